@@ -43,7 +43,17 @@ export class ProtocolClient {
     const { leader: peer, region } = this.#cluster.scheduler.getRegion(clusterKey) ?? {};
     if (peer === undefined || region === undefined) return { type: 'notSent', cause: new Error('no leader is known') };
     const context = kvrpcpb.Context.create({ regionId: region.id, regionEpoch: region.regionEpoch, peer });
+    return this.sendTo(context, method, fields, timeoutMs);
+  }
+
+  /** Sends a request to the replica that a context names, whatever keys the request has. */
+  sendTo<Request, Response>(
+    context: kvrpcpb.Context,
+    method: CodedMethod<Request, Response>,
+    fields: Partial<Request>,
+    timeoutMs = 5_000,
+  ): Promise<AttemptOutcome<Response>> {
     const request = method.request.create({ ...fields, context });
-    return this.#channels.attempt(peer.storeId, method, request, new AbortController().signal, timeoutMs);
+    return this.#channels.attempt(context.peer?.storeId ?? 0, method, request, new AbortController().signal, timeoutMs);
   }
 }

@@ -74,4 +74,45 @@ export const hostileMutants: readonly Mutant[] = [
     profile,
     edits: [{ module: 'mvcc/steps/pessimistic', find: 'bytes > maxValuesBytes', replace: 'false' }],
   },
+  {
+    id: 'foreign-cursor-believed',
+    description: "a node resumes a backfill at a cursor before the user's collection, and indexes other collections",
+    profile,
+    edits: [
+      {
+        module: 'txn-format/index-catalog',
+        find: 'prefix) !== 0)\n        return undefined;',
+        replace: 'prefix) !== 0) return { indexId: id, after: Object.assign(key, { isWhole: true }), entries };',
+      },
+      {
+        module: 'collection/indexes/confined-collection',
+        find: 'successorOf(Buffer.concat([prefix, after]))',
+        replace: 'successorOf(after.isWhole ? after : Buffer.concat([prefix, after]))',
+      },
+    ],
+  },
+  {
+    id: 'misrouted-prewrite-let-in',
+    description: "a prewrite to a region without its key is refused too late, and switches that region's indexes off",
+    profile,
+    edits: [
+      {
+        module: 'mvcc/region-steps',
+        find: 'this.enter(request, change)',
+        replace: 'this.enter(request, request.mutations ? {} : change)',
+      },
+      { module: 'mvcc/request-scope', find: 'isKeyInRegion(records.clusterKey, this.#view)', replace: 'true' },
+      {
+        module: 'mvcc/indexes/schema-record',
+        find: " || content.toString('latin1', prefixAt) !== prefix",
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'forged-count-reported',
+    description: "text in a queue's record of counts reaches the figures that a node gives its metrics",
+    profile,
+    edits: [{ module: 'queue/queue-survey', find: '!Number.isFinite(figure)', replace: 'false' }],
+  },
 ];

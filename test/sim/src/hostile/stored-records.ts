@@ -1,27 +1,38 @@
 import { dataRange, userKey } from '@flotilla/engine';
-import { isSnapshotHold, keyText, withoutVersion } from '@flotilla/region';
+import { isSnapshotHold, keyText, readSnapshotHold, withoutVersion } from '@flotilla/region';
 import type { TestCluster } from '@flotilla/test-harness';
+import { userKeyOf } from '@flotilla/transaction';
 import { versionIn } from '@flotilla/transaction/store';
+import { collectionOf, holdsSecret } from './secrets.ts';
 
 /** What the regions hold, read from one replica of each. */
 export interface StoredRecords {
   /** By key, the timestamps of its commits and rollbacks. */
   readonly versions: ReadonlyMap<string, readonly bigint[]>;
-  readonly holds: number;
+  /** For each hold, until when it counts. */
+  readonly holds: readonly number[];
+  /** The collections that have the secret in a key or a value, of any version. */
+  readonly withSecret: ReadonlySet<string | undefined>;
 }
 
 /** Reads the records from the engines of the regions' leaders. */
 export async function readStoredRecords(cluster: TestCluster): Promise<StoredRecords> {
   const versions = new Map<string, bigint[]>();
-  let holds = 0;
+  const holds: number[] = [];
+  const withSecret = new Set<string | undefined>();
   for (const { region } of cluster.scheduler.regions()) {
     await cluster.until(`region ${region.id} has a leader`, () => cluster.leader(region.id) !== undefined);
     const engine = cluster.leader(region.id)?.kvEngine;
     const read = async (family: 'default' | 'write' | 'history') => {
       const pairs = engine && (await cluster.run(engine.scan(dataRange(family, region.startKey, region.endKey))));
-      return (pairs ?? []).map(({ key, value }) => ({ key: userKey(family, key), value }));
+      const records = (pairs ?? []).map(({ key, value }) => ({ key: userKey(family, key), value }));
+      for (const { key, value } of records) {
+        const own = userKeyOf(key);
+        if (own !== undefined && (holdsSecret(own) || holdsSecret(value))) withSecret.add(collectionOf(own));
+      }
+      return records;
     };
-    holds += (await read('default')).filter(isSnapshotHold).length;
+    for (const { value } of (await read('default')).filter(isSnapshotHold)) holds.push(readSnapshotHold(value).untilMs);
     for (const family of ['write', 'history'] as const) {
       for (const { key, value } of await read(family)) {
         const [name, at] = [keyText(withoutVersion(key)), versionIn(family, key, value)];
@@ -29,5 +40,5 @@ export async function readStoredRecords(cluster: TestCluster): Promise<StoredRec
       }
     }
   }
-  return { versions, holds };
+  return { versions, holds, withSecret };
 }
