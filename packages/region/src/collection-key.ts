@@ -3,7 +3,7 @@
 //   an entry              RESERVED 'c' name 0xff key       the name is UTF-8, which has no byte 0xff
 //   its indexes' catalog  RESERVED 'c' name 0xfe           just before the entries, so mostly in the same region
 //   a row of an index     RESERVED 'd' name 0xff …
-//   unfinished index work RESERVED 'd' 0xff name
+//   a schema change       RESERVED 'd' 0xff name
 //   a lock's fence        RESERVED 'f' name
 //
 // So locks, splits, backups and the collection of old versions treat them as any transactional key. Other scans skip them.

@@ -8,8 +8,8 @@ import type { RegionRequests } from './region-requests.ts';
 import type { SecondaryCommits } from './secondary-commits.ts';
 import type { TimestampSource } from './timestamp-source.ts';
 
-/** The generation of indexes that a transaction keeps for each of its entries, by their `keyText`. */
-export type KeptGenerations = ReadonlyMap<string, bigint>;
+/** The schema version that a transaction keeps for each of its entries, by their `keyText`. */
+export type KeptSchemaVersions = ReadonlyMap<string, bigint>;
 
 /** The writes of a transaction, by the `keyText` of their keys. A deletion has no value. */
 export interface OwnWrites {
@@ -20,7 +20,7 @@ export interface OwnWrites {
 /** What a commit needs to keep the indexes of collections true. */
 export interface IndexUpkeep {
   /** Adds the rows of indexes to a transaction's writes; `undefined` if none of its collections is known to have an index. */
-  addRows(writes: OwnWrites, version: bigint, time: CallTime): Promise<KeptGenerations> | undefined;
+  addRows(writes: OwnWrites, version: bigint, time: CallTime): Promise<KeptSchemaVersions> | undefined;
   /** Reads the indexes for whose sake a store has refused a write. Resolves with false for any other failure. */
   learnFrom(error: unknown, time: CallTime): Promise<boolean>;
 }

@@ -2,7 +2,7 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { clusterKeyOf } from '@flotilla/txn-format';
-import type { ClientDependencies, KeptGenerations } from './client-dependencies.ts';
+import type { ClientDependencies, KeptSchemaVersions } from './client-dependencies.ts';
 import { HeartBeat } from './heart-beat.ts';
 import type { RoutableMutation } from './prewriter.ts';
 import { undo } from './undo.ts';
@@ -90,9 +90,12 @@ export class HeldLocks {
   }
 
   /** Begins a prewrite, and returns its mutations in the order of their keys. Without a lock, the smallest key becomes the primary key. */
-  beginPrewrite(generations: KeptGenerations | undefined): { primary: Uint8Array; mutations: RoutableMutation[] } {
+  beginPrewrite(schemaVersions: KeptSchemaVersions | undefined): {
+    primary: Uint8Array;
+    mutations: RoutableMutation[];
+  } {
     assert(this.#stage !== 'givenUp', 'no prewrite follows a rollback', { start: this.#start });
-    const mutations = this.#names().map((name) => this.#mutationOf(name, generations?.get(name)));
+    const mutations = this.#names().map((name) => this.#mutationOf(name, schemaVersions?.get(name)));
     const [first] = mutations;
     assert(first !== undefined, 'a commit has something to write', { start: this.#start });
     this.#stage = 'prewritten';

@@ -2,7 +2,7 @@ import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { assert, optionCheck } from '@flotilla/runtime';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import { CallTime } from './call-time.ts';
-import type { ClientDependencies, KeptGenerations } from './client-dependencies.ts';
+import type { ClientDependencies, KeptSchemaVersions } from './client-dependencies.ts';
 import { Committer } from './committer.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf, raisedFence } from './fences.ts';
@@ -67,7 +67,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #pendingWrites: Promise<void> | undefined;
   #usesCollections = false;
   /** Set once the rows of indexes are among the writes. */
-  #generations: KeptGenerations | undefined;
+  #schemaVersions: KeptSchemaVersions | undefined;
   /** How often rows were added after a prewrite. The primary lock may lack them in its list of keys, so then only its commit decides. */
   #lateRounds = 0;
   /** Steps that read and write just before the commit. */
@@ -237,7 +237,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#enter({ type: 'committing' });
     const isSecondTry = !locks.isOpen;
     const mayHaveLocks = isSecondTry || locks.hasKeysForUpdate;
-    const { mutations, primary } = locks.beginPrewrite(this.#generations);
+    const { mutations, primary } = locks.beginPrewrite(this.#schemaVersions);
     // A transaction without writes needs no validation: it is serialized at its snapshot.
     const reads = this.#writes.size > 0 ? this.#checked : undefined;
     const validate =
@@ -394,8 +394,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   #addRows(time: CallTime): Promise<void> | undefined {
-    return this.#deps.indexes.addRows(this.#writes, this.#version, time)?.then((generations) => {
-      this.#generations = generations;
+    return this.#deps.indexes.addRows(this.#writes, this.#version, time)?.then((schemaVersions) => {
+      this.#schemaVersions = schemaVersions;
     });
   }
 
@@ -404,11 +404,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     try {
       if (!(await this.#deps.indexes.learnFrom(cause, time))) return toTransactionError(cause);
       // A new run leaves no rows of a dropped index behind.
-      if ((this.#generations !== undefined && this.#isRepeatable) || this.#lateRounds === maxLateRounds) {
+      if ((this.#schemaVersions !== undefined && this.#isRepeatable) || this.#lateRounds === maxLateRounds) {
         return new TransactionError('conflict', 'the indexes of a collection have changed');
       }
       this.#lateRounds += 1;
-      this.#generations = undefined;
+      this.#schemaVersions = undefined;
       await this.#addRows(time);
       return undefined;
     } catch (error) {

@@ -6,7 +6,7 @@ import type {
   CallTime,
   ClientDependencies,
   IndexUpkeep,
-  KeptGenerations,
+  KeptSchemaVersions,
   OwnWrites,
 } from '@flotilla/txn-client';
 import { type BytePair, maxReadsUnderWay, SnapshotReader, TransactionError } from '@flotilla/txn-client';
@@ -18,7 +18,7 @@ import { type ReadPairs, type RowChange, rowWrites } from './row-writes.ts';
 
 /** The indexes of a collection as a client has last read them. */
 interface Kept {
-  readonly generation: bigint;
+  readonly schemaVersion: bigint;
   readonly indexes: readonly IndexRows[];
 }
 
@@ -45,9 +45,9 @@ export class IndexKeeper implements IndexUpkeep {
   /** Takes in a catalog that was just read. */
   note(collection: string, { generation, indexes }: IndexCatalog): void {
     if (indexes.length === 0) this.#kept.delete(collection);
-    else if (this.#kept.get(collection)?.generation !== BigInt(generation)) {
+    else if (this.#kept.get(collection)?.schemaVersion !== BigInt(generation)) {
       const rows = indexes.map((index) => new IndexRows(collection, index));
-      this.#kept.set(collection, { generation: BigInt(generation), indexes: rows });
+      this.#kept.set(collection, { schemaVersion: BigInt(generation), indexes: rows });
     }
   }
 
@@ -57,7 +57,7 @@ export class IndexKeeper implements IndexUpkeep {
     return collection !== undefined;
   }
 
-  addRows(writes: OwnWrites, version: bigint, time: CallTime): Promise<KeptGenerations> | undefined {
+  addRows(writes: OwnWrites, version: bigint, time: CallTime): Promise<KeptSchemaVersions> | undefined {
     if (this.#kept.size === 0) return undefined;
     const byCollection = new Map<string, BufferedWrite[]>();
     for (const write of writes.byKey.values()) {
@@ -68,12 +68,12 @@ export class IndexKeeper implements IndexUpkeep {
     const reader = new SnapshotReader(version, this.#deps());
     const planning = [...byCollection].map(([name, own]) => this.#plan(name, own, reader, time));
     return Promise.all(planning).then((plans) => {
-      const generations = new Map<string, bigint>();
-      for (const { entries, generation, rows } of plans) {
+      const schemaVersions = new Map<string, bigint>();
+      for (const { entries, schemaVersion, rows } of plans) {
         for (const { key, value } of [...entries, ...rows]) writes.set(key, value);
-        for (const { key } of entries) generations.set(keyText(key), generation);
+        for (const { key } of entries) schemaVersions.set(keyText(key), schemaVersion);
       }
-      return generations;
+      return schemaVersions;
     });
   }
 
@@ -92,14 +92,14 @@ export class IndexKeeper implements IndexUpkeep {
   /** The writes to one collection with their rows. */
   async #plan(collection: string, own: readonly BufferedWrite[], reader: SnapshotReader, time: CallTime) {
     while (true) {
-      const { generation = 0n, indexes = [] } = this.#kept.get(collection) ?? {};
+      const { schemaVersion = 0n, indexes = [] } = this.#kept.get(collection) ?? {};
       try {
-        return { generation, ...(await this.#withRows(indexes, own, reader, time)) };
+        return { schemaVersion, ...(await this.#withRows(indexes, own, reader, time)) };
       } catch (error) {
         if (!(error instanceof TransactionError && ['duplicate', 'invalidArgument'].includes(error.code))) throw error;
         // No store has seen this write, and so none has told that the index in its way is gone.
         await this.#read(collection, time.renewed());
-        if (this.#kept.get(collection)?.generation === generation) throw error;
+        if (this.#kept.get(collection)?.schemaVersion === schemaVersion) throw error;
       }
     }
   }

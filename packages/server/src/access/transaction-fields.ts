@@ -7,7 +7,7 @@ import { also, bound, boundedByHandler, compared, flag, list, message, type Rule
 import { readsKeys, readsRange, writesKeys, writesRange } from './key-demand.ts';
 import { context, key, usesTransactions, value } from './store-fields.ts';
 
-/** Clients send 256 keys at a time. */
+/** Clients send up to 1,024 keys at a time. */
 const maxKeys = 4_096;
 /** The primary key's lock holds them all. By default clients send up to 256 keys and 4 KiB. */
 const maxSecondaries = 65_536;
