@@ -6,6 +6,7 @@
 //   - never if it was only prefetched.
 //
 // A job that was lost is not prefetched again. When it has been lost several times in a row and has one attempt left, it counts as a poison job.
+// Poison jobs run one at a time, which takes long if they are many. So the jobs of a large lease first use that attempt together.
 import { endBundles } from './held-bundles.ts';
 import { endMsOf, type Leases, mainKeyOf } from './lease-records.ts';
 import type { JobError } from './queue-calls.ts';
@@ -30,6 +31,8 @@ export interface LeaseLook {
 export async function returnLostJobs(edit: QueueEdit, leases: Leases, attempts: number): Promise<LeaseLook> {
   let leaseEndMs: number | undefined;
   const poisoned: PoisonedJob[] = [];
+  const crowds = new Map<string, number>();
+  for (const [key, { jobs }] of leases) crowds.set(mainKeyOf(key), (crowds.get(mainKeyOf(key)) ?? 0) + jobs.length);
   for (const [key, lease] of leases) {
     const untilMs = endMsOf(key, leases);
     if (untilMs > edit.nowMs) {
@@ -39,8 +42,9 @@ export async function returnLostJobs(edit: QueueEdit, leases: Leases, attempts: 
     edit.records.delete(key);
     // This conflicts with a renewal also where a worker of 0.4 has deleted the main record and left the pages.
     edit.records.delete(mainKeyOf(key));
+    const sharedAttempts = (crowds.get(mainKeyOf(key)) ?? 0) > limits.maxPoisonCrowd ? attempts : attempts - 1;
     for (const job of await endBundles(edit, lease.jobs, () => 'returns')) {
-      if (!putReplacement(edit, job)) poisoned.push(...returnJob(edit, job, lease, attempts));
+      if (!putReplacement(edit, job)) poisoned.push(...returnJob(edit, job, lease, sharedAttempts));
     }
   }
   return { leaseEndMs, poisoned };
@@ -52,7 +56,8 @@ export function putReplacement(edit: QueueEdit, { againAtMs, place, state }: Hel
   return againAtMs !== undefined;
 }
 
-function returnJob(edit: QueueEdit, job: HeldJob, lease: Lease, attempts: number): PoisonedJob[] {
+/** `sharedAttempts` are the attempts that a job may use beside other jobs that were lost. */
+function returnJob(edit: QueueEdit, job: HeldJob, lease: Lease, sharedAttempts: number): PoisonedJob[] {
   const { isSuspect, place } = job;
   const id = idAt(place);
   const deaths = job.state.isLost ? (job.state.deaths ?? 1) + 1 : 1;
@@ -66,7 +71,7 @@ function returnJob(edit: QueueEdit, job: HeldJob, lease: Lease, attempts: number
     edit.fail(id, state, error);
     return [{ id, error }];
   }
-  const isPoison = deaths >= limits.deathsOfPoisonJob && Math.max(deaths, state.attempts ?? 0) + 1 >= attempts;
+  const isPoison = deaths >= limits.deathsOfPoisonJob && Math.max(deaths, state.attempts ?? 0) >= sharedAttempts;
   if (isPoison) edit.putAsPoison(id, state, error);
   else edit.putAt(place, state);
   return [];

@@ -53,6 +53,7 @@ export const limits = {
   maxTakenBytes: 32 * 1024 * 1024, // The values that a round reads for free slots, beyond the first.
   conflictsWithoutPause: 2,
   deathsOfPoisonJob: 2, // A job is not taken for poison before so many workers in a row have died with it.
+  maxPoisonCrowd: 16, // Jobs that were lost among more than these are not taken for poison before their attempts are used up.
   closingGraceMs: 5_000, // For the handlers when a client closes, and for a closed worker's last records.
 
   // Prefetching.

@@ -60,6 +60,10 @@ export class Life {
     });
   }
 
+  get isDead(): boolean {
+    return this.#messagesLeft <= 0;
+  }
+
   /** Dies with one of the next messages: before it leaves, or when its answer comes. */
   dieAfter(messages: number): void {
     if (this.#messagesLeft > 0) this.#messagesLeft = messages;

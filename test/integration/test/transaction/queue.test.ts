@@ -2,19 +2,7 @@ import { TestCluster } from '@flotilla/test-harness';
 import type { Job } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { intercepting, lostAnswer } from './faulty-channels.ts';
-
-const empty = { waiting: 0, delayed: 0, active: 0, failed: 0 };
-const never = () => new Promise<never>(() => {});
-
-/** A client's queue, with the means to end its process. */
-function processOf(cluster: TestCluster, name: string) {
-  const runtime = cluster.world.createRuntime(name);
-  return { runtime, queue: cluster.createTransactionClient(name, { runtime }).queue<string>('mails') };
-}
-
-function pass(cluster: TestCluster, ms: number): Promise<void> {
-  return cluster.run(cluster.clock.timers.sleep(ms), ms + 1);
-}
+import { countingWrites, empty, never, pass, processOf } from './queue-processes.ts';
 
 test("delays and retries go by the database's time, and a failed job can be listed and retried", async () => {
   await using cluster = await TestCluster.start(1);
@@ -27,7 +15,7 @@ test("delays and retries go by the database's time, and a failed job can be list
     runs.push([attempt, Math.floor((cluster.world.nowMs - beganMs) / 1_000)]);
     if (runs.length <= 3) throw new Error('no such mailbox');
   };
-  const worker = consumer.queue.work(handler, { backoffMs: (attempt) => 2_000 * attempt });
+  const worker = consumer.queue.work(handler, { backoffMs: (attempt) => 2_000 * attempt, onError() {} });
   const id = await cluster.run(producer.queue.add('ada', { delayMs: 5_000 }));
   await pass(cluster, 6_000);
   expect(await cluster.run(producer.queue.counts())).toEqual({ ...empty, delayed: 1 });
@@ -70,7 +58,7 @@ test('a job that kills its workers fails, and the jobs that died beside it do no
       start();
       return never();
     };
-    own.work(handler, { concurrency: 3, leaseMs: 1_000 });
+    own.work(handler, { concurrency: 3, leaseMs: 1_000, onError() {} });
   };
   start();
   await pass(cluster, 10_000);
@@ -171,19 +159,6 @@ test('a busy worker finds a job whose transaction began long before its commit',
   expect(begun).toContain('late');
 });
 
-/** Counts the requests that write, and those among them that lose a conflict. */
-function countingWrites() {
-  const counts = { writes: 0, keys: 0, conflicts: 0 };
-  const through = intercepting('KvPrewrite', async (send, _count, request) => {
-    const outcome = await send();
-    const isLost = outcome.type === 'answered' && (outcome.response as { errors: unknown[] }).errors.length > 0;
-    counts[isLost ? 'conflicts' : 'writes'] += 1;
-    if (!isLost) counts.keys += (request as { mutations: unknown[] }).mutations.length;
-    return outcome;
-  });
-  return { counts, through };
-}
-
 test('the workers of eight clients share the jobs with few conflicts, and write far fewer keys than there are jobs', async () => {
   await using cluster = await TestCluster.start(1);
   const { counts, through } = countingWrites();
@@ -215,7 +190,7 @@ test('the jobs of a bundle keep their values when one of them throws, and when t
   }
   const handler = ({ value }: Job<string>) =>
     value === 'throws' ? Promise.reject(value) : value === 'done' || never();
-  first.queue.work(handler, { concurrency: 7, leaseMs: 1_000, attempts: 1 });
+  first.queue.work(handler, { concurrency: 7, leaseMs: 1_000, attempts: 1, onError() {} });
   await pass(cluster, 100);
   first.runtime.halt();
   const values: string[] = [];

@@ -58,7 +58,7 @@ export class SchedulerProcess extends SimulatedScheduler {
 
   /** Ends the process hard. Its disk keeps only the writes that were synced. */
   crash(): void {
-    this.#earlierOperators.push(...this.core.listOperators());
+    if (this.core.isBootstrapped) this.#earlierOperators.push(...this.core.listOperators());
     this.#run?.runtime.halt();
     this.#run = undefined;
     this.#disk.crash(0);

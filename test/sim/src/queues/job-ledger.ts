@@ -1,4 +1,4 @@
-import type { FailedJob, Job } from '@flotilla/transaction';
+import type { Job, Rate, WholeFailedJob } from '@flotilla/transaction';
 
 /** What a job's handler does. */
 export interface Task {
@@ -6,12 +6,33 @@ export interface Task {
   readonly ms: number;
   /** The first attempts that throw. */
   readonly throws: number;
-  readonly killsWorker: boolean;
+  readonly quirk?:
+    | 'killsWorker'
+    | 'blocksWorker'
+    | 'closesWorker'
+    | 'postpones'
+    | 'failsForGood'
+    | 'overruns'
+    | undefined;
   /** Makes some values too large to travel with their job. */
   readonly padding: string;
 }
 
+/** A worker as the ledger asks it. */
+export interface Witness {
+  /** Whether the worker has died, or has said from this time on that it may have lost a job. */
+  isExcusedSince(ms: number): boolean;
+}
+
+/** How a handler has ended. */
+export type RunEnd = 'done' | 'threw' | 'failedForGood' | 'postponed';
+
 interface Run {
+  readonly worker: Witness;
+  readonly attempt: number;
+  readonly beganMs: number;
+  /** Set when the handler has ended with a signal that had not aborted. */
+  end?: { readonly kind: RunEnd; readonly atMs: number };
   readonly untilMs: number;
   /** Set when another run has begun while this one was still to go on. */
   isOvertaken: boolean;
@@ -27,31 +48,68 @@ interface Account {
   removedAtMs: number;
   mayBeRetried: boolean;
   isDone: boolean;
-  readonly runs: Map<number, Run>;
+  readonly runs: Run[];
 }
 
 /** A job that is due this late stays in the queue to the end. */
 export const farMs = 3_600_000;
+/** The workers' first pause after an attempt that has failed. */
+export const backoffMs = 300;
+/** The workers' time limit for an attempt. */
+export const timeoutMs = 4_000;
+/** For how long a job is postponed. */
+export const postponeMs = 1_500;
 
-/** What producers were told and what handlers did, by the name of each task, and the checks that need no more than that. */
+/** How long after each end of a handler its job must not run again. */
+const pausesMs: Record<RunEnd, number> = {
+  done: Number.POSITIVE_INFINITY,
+  failedForGood: Number.POSITIVE_INFINITY,
+  threw: backoffMs,
+  postponed: postponeMs,
+};
+/** The database's time has whole milliseconds. */
+const roundingMs = 2;
+
+/** What producers were told and what handlers did, by the name of each task, and the checks that need no more than that. All times are the world's true ones. */
 export class JobLedger {
   readonly complaints: string[] = [];
-  readonly counts = { 'added jobs': 0, runs: 0, 'repeated runs': 0, 'aborted runs': 0 };
+  readonly counts = { 'added jobs': 0, runs: 0, 'repeated runs': 0, 'aborted runs': 0, occurrences: 0 };
   readonly #nowMs: () => number;
-  readonly #hasTrueClocks: boolean;
+  readonly #rate: Rate | undefined;
   readonly #accounts = new Map<string, Account>();
+  readonly #runsById = new Map<string, Run[]>();
+  readonly #startsMs: number[] = [];
+  readonly #idsOfOccurrences = new Map<number, string>();
 
-  /** With wrong clocks on the nodes, delays and leases may end early. */
-  constructor(nowMs: () => number, hasTrueClocks: boolean) {
+  constructor(nowMs: () => number, rate: Rate | undefined) {
     this.#nowMs = nowMs;
-    this.#hasTrueClocks = hasTrueClocks;
+    this.#rate = rate;
+  }
+
+  get nowMs(): number {
+    return this.#nowMs();
+  }
+
+  isAdded(name: string): boolean {
+    return this.#accounts.get(name)?.isAdded === true;
+  }
+
+  callsOf(name: string): number {
+    return this.#accountOf(name).runs.length;
   }
 
   /** Notes a call that adds a task, perhaps once more under the same id. The returned function takes the call's outcome. */
   adding(task: Task, delayMs: number): (outcome: 'added' | 'refused' | 'unknown') => void {
     const account = this.#accounts.get(task.name) ?? {
-      ...{ task, dueMs: this.#nowMs() + delayMs, runs: new Map(), removedAtMs: Number.POSITIVE_INFINITY },
-      ...{ isAdded: false, openAdds: 0, mayBeRemoved: false, mayBeRetried: false, isDone: false },
+      task,
+      dueMs: this.#nowMs() + delayMs,
+      runs: [],
+      removedAtMs: Number.POSITIVE_INFINITY,
+      isAdded: false,
+      openAdds: 0,
+      mayBeRemoved: false,
+      mayBeRetried: false,
+      isDone: false,
     };
     this.#accounts.set(task.name, account);
     account.openAdds += 1;
@@ -73,49 +131,82 @@ export class JobLedger {
     };
   }
 
+  replacing(name: string): void {
+    this.#accountOf(name).mayBeRemoved = true;
+  }
+
   retrying(name: string): void {
     this.#accountOf(name).mayBeRetried = true;
   }
 
-  /** Notes that a handler begins. The returned function is called when its time is over, and says whether it has succeeded. */
-  running({ attempt, signal, value: { ms, name } }: Job<Task>): (isDone: boolean) => void {
+  /** Notes that the job of a schedule's occurrence begins. */
+  occurring(occurrence: number, id: string): void {
+    this.#noteStart();
+    if ((this.#idsOfOccurrences.get(occurrence) ?? id) !== id) this.complaints.push('an occurrence has added two jobs');
+    this.counts.occurrences = this.#idsOfOccurrences.set(occurrence, id).size;
+  }
+
+  /** Notes that a handler begins. The returned function is called when its time is over. */
+  running({ attempt, id, signal, value: { ms, name, quirk } }: Job<Task>, worker: Witness): (kind: RunEnd) => void {
     const account = this.#accountOf(name);
     const nowMs = this.#nowMs();
-    const run = { untilMs: nowMs + ms, isOvertaken: false };
-    if (account.runs.has(attempt) && !account.mayBeRetried)
-      this.complaints.push(`attempt ${attempt} of job ${name} ran twice`);
-    if (this.#hasTrueClocks) {
-      if (nowMs < account.dueMs - 2) this.complaints.push(`job ${name} ran ${account.dueMs - nowMs} ms early`);
-      if (nowMs > account.removedAtMs) this.complaints.push(`job ${name} ran after it was removed`);
-      for (const other of account.runs.values()) other.isOvertaken ||= other.untilMs > nowMs;
-    }
+    const run: Run = { worker, attempt, beganMs: nowMs, untilMs: nowMs + ms, isOvertaken: false };
+    const others = this.#runsById.get(id) ?? [];
+    this.#noteStart();
+    if (nowMs < account.dueMs - roundingMs) this.complaints.push(`job ${name} ran ${account.dueMs - nowMs} ms early`);
+    if (nowMs > account.removedAtMs) this.complaints.push(`job ${name} ran after it was removed`);
+    for (const other of others) other.isOvertaken ||= other.untilMs > nowMs;
+    this.#runsById.set(id, [...others, run]);
     this.counts.runs += 1;
-    if (account.runs.size > 0) this.counts['repeated runs'] += 1;
-    account.runs.set(attempt, run);
-    return (isDone) => {
-      account.isDone ||= isDone;
+    if (account.runs.push(run) > 1) this.counts['repeated runs'] += 1;
+    return (kind) => {
+      account.isDone ||= kind === 'done';
       if (signal.aborted) this.counts['aborted runs'] += 1;
       else if (run.isOvertaken) this.complaints.push(`two workers ran job ${name} at once, and the first was not told`);
+      else if (quirk === 'overruns') this.complaints.push(`job ${name} ran over its time, and was not told`);
+      else run.end = { kind, atMs: this.#nowMs() };
     };
   }
 
   /** Called when the queue has no more work. `beganMs` is when the first job was added. */
-  judge(failed: readonly FailedJob<Task>[], attempts: number, beganMs: number): void {
+  judge(failed: readonly WholeFailedJob<Task>[], attempts: number, beganMs: number): void {
     const failures = new Map(failed.map((job) => [job.value.name, job]));
-    for (const [name, { dueMs, isAdded, isDone, mayBeRemoved, openAdds, runs }] of this.#accounts) {
+    for (const [name, account] of this.#accounts) {
+      const { dueMs, isAdded, isDone, mayBeRemoved, mayBeRetried, openAdds, runs, task } = account;
       const failure = failures.get(name);
-      if (openAdds === 0 && runs.size > 0)
-        this.complaints.push(`job ${name} ran although it was refused or rolled back`);
+      const complain = (text: string) => this.complaints.push(`job ${name} ${text}`);
+      const lastAttempt = Math.max(0, ...runs.map(({ attempt }) => attempt));
+      if (openAdds === 0 && runs.length > 0) complain('ran although it was refused or rolled back');
       if (isAdded && !isDone && failure === undefined && !mayBeRemoved && dueMs < beganMs + farMs) {
-        this.complaints.push(`job ${name} is lost: it has neither succeeded nor failed`);
+        complain('is lost: it has neither succeeded nor failed');
       }
-      if (failure !== undefined && failure.attempts < attempts) this.complaints.push(`job ${name} has failed early`);
-      // Only the loss of a worker earns a job an attempt beyond its number.
-      if (Math.max(0, ...runs.keys()) > attempts + 1) this.complaints.push(`job ${name} ran too often`);
+      const mayFailEarly = failure?.lastError.code === 'workerLost' || failure?.lastError.name === 'PermanentError';
+      if (failure !== undefined && !mayFailEarly && lastAttempt < attempts) complain('has failed early');
+      if (failure !== undefined && failure.attempts > runs.length + 1) {
+        complain(`has failed with ${failure.attempts} attempts after ${runs.length} calls`);
+      }
+      // Only the loss of workers earns a job attempts beyond its number. Postponing begins the count of those losses anew.
+      if (lastAttempt > attempts + (task.quirk === 'postpones' ? 4 : 2)) complain('ran too often');
+      if (!mayBeRetried && runs.some((run, at) => isRepeatedEarly(run, runs[at + 1]))) {
+        complain('ran again after its end or before its pause was over, and its worker has not said why');
+      }
     }
+  }
+
+  #noteStart(): void {
+    const nowMs = this.#nowMs();
+    const { jobs = Number.POSITIVE_INFINITY, perMs = 0 } = this.#rate ?? {};
+    const earlierMs = this.#startsMs[this.#startsMs.length - jobs] ?? Number.NEGATIVE_INFINITY;
+    if (nowMs - earlierMs < perMs) this.complaints.push(`more than ${jobs} jobs began within ${perMs} ms`);
+    this.#startsMs.push(nowMs);
   }
 
   #accountOf(name: string): Account {
     return this.#accounts.get(name) as Account;
   }
+}
+
+function isRepeatedEarly({ beganMs, end, worker }: Run, next: Run | undefined): boolean {
+  if (end === undefined || next === undefined) return false;
+  return next.beganMs < end.atMs + pausesMs[end.kind] - roundingMs && !worker.isExcusedSince(beganMs);
 }

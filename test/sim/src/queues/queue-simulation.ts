@@ -1,6 +1,5 @@
-import type { Timers } from '@flotilla/runtime';
 import { cancelOrders, type TestCluster } from '@flotilla/test-harness';
-import { type Job, type QueueWorker, queueCollectionPrefix } from '@flotilla/transaction';
+import { type QueueWorker, queueCollectionPrefix, type RunningJob, type WorkOptions } from '@flotilla/transaction';
 import { CollectionRegions } from '../collections/collection-regions.ts';
 import { drawCollectionsPlan } from '../collections/collection-simulation.ts';
 import type { FaultContext } from '../fault-context.ts';
@@ -9,11 +8,13 @@ import { type SimulationExtension, type SimulationOutcome, simulate } from '../s
 import { TxnAnswers } from '../txn-answers.ts';
 import { Life } from '../txn-life.ts';
 import { ViolationError } from '../violation-error.ts';
-import { farMs, JobLedger, type Task } from './job-ledger.ts';
+import { backoffMs, farMs, JobLedger, type Task, timeoutMs } from './job-ledger.ts';
 import { JobProducer, queueName } from './job-producer.ts';
+import { playTrial } from './queue-trials.ts';
+import { RestartingOracle } from './restarting-oracle.ts';
+import { TaskWorker, tickCron, tickTask } from './task-worker.ts';
 
 const collectionName = queueCollectionPrefix + queueName;
-const settings = { attempts: 3, leaseMs: 2_000, backoffMs: 100, onError: () => {} };
 const limitMs = 240_000;
 /** Workers go on standing still for this long after the other faults. Where scans take a request for each key, that keeps costing them their leases. */
 const standstillsMs = 60_000;
@@ -29,30 +30,44 @@ export async function simulateQueues(seed: number): Promise<SimulationOutcome> {
   return { ...(await simulate(drawQueuesPlan(seed), { extension: users })), counts: users.counts };
 }
 
-/** Two producers, and three workers with wrong clocks that die, stand still and are killed by jobs. */
+/** Two producers, and three workers with wrong clocks that die, stand still, close, and are blocked and killed by jobs. */
 class QueueUsers implements SimulationExtension {
   counts: Record<string, number> = {};
   readonly #answers = new TxnAnswers();
   readonly #workers = new Map<Life, QueueWorker>();
+  readonly #closed = new Set<Life>();
   #cluster!: TestCluster;
   #ledger!: JobLedger;
   #producers!: readonly [JobProducer, JobProducer];
   #regions!: CollectionRegions;
+  #oracle!: RestartingOracle;
+  #settings!: WorkOptions<Task> & { readonly attempts: number };
   #beganMs = 0;
   #lives = 0;
   #isEnding = false;
 
   async prepare(context: FaultContext): Promise<void> {
-    const { cluster, plan } = context;
+    const { cluster } = context;
     const { world } = cluster;
     const options = { config: { timeoutMs: 3_000, requestTimeoutMs: 2_000 }, routing: { retryMaxMs: 500 } };
     const producer = (name: string) =>
-      new JobProducer(name, cluster.createTransactionClient(name, options), this.#ledger, world.random.fork(name));
+      new JobProducer(
+        name,
+        cluster.createTransactionClient(name, options),
+        this.#ledger,
+        world.random.fork(name),
+        cluster.clock.clock,
+      );
+    const random = world.random.fork('settings of the queue');
+    const rate = random.fraction() < 0.3 ? { jobs: 30, perMs: 500 } : undefined;
+    this.#settings = { attempts: random.integer(1, 4), leaseMs: 2_000, backoffMs, timeoutMs, rate };
+    this.#oracle = await cluster.run(RestartingOracle.takeOver(context));
     this.#cluster = cluster;
     this.#beganMs = world.nowMs;
     this.#regions = new CollectionRegions(context, collectionName);
-    this.#ledger = new JobLedger(() => world.nowMs, !plan.active.has('clockJumps') && !plan.active.has('clockDrift'));
+    this.#ledger = new JobLedger(() => world.nowMs, rate);
     this.#producers = [producer('shop'), producer('office')];
+    await cluster.run(this.#producers[0].queue.schedule('tick', { cron: tickCron }, tickTask));
     for (let count = 0; count < 3; count += 1) this.#beginLife();
   }
 
@@ -66,6 +81,8 @@ class QueueUsers implements SimulationExtension {
     };
     await Promise.all([
       ...this.#producers.map((producer) => repeat(plan.meanPauseMs, () => producer.act())),
+      repeat(3_000, () => this.#oracle.restartRapidly()),
+      repeat(4_000, () => void this.#close([...this.#workers.keys()][random.integer(0, 3)])),
       repeat(600, () => this.#regions.reshape()),
       repeat(2_500, () => [...this.#workers.keys()][random.integer(0, 3)]?.dieAfter(random.integer(1, 12))),
     ]);
@@ -74,30 +91,40 @@ class QueueUsers implements SimulationExtension {
   async settle({ cluster }: FaultContext): Promise<void> {
     cancelOrders(cluster);
     await cluster.run(this.#finish(), 3 * limitMs);
-    this.counts = { ...this.#ledger.counts, 'dead workers': this.#lives - 3, ...this.#regions.counts };
+    this.counts = {
+      ...this.#ledger.counts,
+      'dead workers': this.#lives - 3,
+      'restarts of the oracle': this.#oracle.restarts,
+      ...this.#regions.counts,
+    };
   }
 
   async #finish(): Promise<void> {
     const [producer, other] = this.#producers;
+    await this.#stopSchedule();
     await this.#untilDrained();
     this.#isEnding = true;
     await Promise.all([...this.#workers].map(([life, worker]) => Promise.race([worker.close(), life.died])));
     await this.#tryCalmWorkers();
-    this.#ledger.judge(await producer.queue.failed(), settings.attempts, this.#beganMs);
+    this.#ledger.judge(await producer.queue.failed(), this.#settings.attempts, this.#beganMs);
     await this.#checkRecords();
     this.#throwComplaint();
+    await playTrial(this.#cluster);
     await Promise.all([producer.client.close(), other.client.close()]);
   }
 
   /** Without faults, idle workers begin a new job at once, and a job that outlasts many leases runs once. */
   async #tryCalmWorkers(): Promise<void> {
     const { timers } = this.#cluster.clock;
-    const runs: Job<Task>[] = [];
-    const handler = (job: Job<Task>): Promise<void> => {
-      runs.push(job);
-      return this.#handle(job, timers, () => {});
-    };
-    const workers = this.#producers.map(({ queue }) => queue.work(handler, { ...settings, leaseMs: 5_000 }));
+    const runs: RunningJob<Task>[] = [];
+    const workers = this.#producers.map(({ queue }) => {
+      const tasks = new TaskWorker(this.#ledger, timers);
+      const handler = (job: RunningJob<Task>): Promise<void> => {
+        runs.push(job);
+        return tasks.handle(job);
+      };
+      return queue.work(handler, { ...this.#settings, leaseMs: 5_000, timeoutMs: undefined, onError: tasks.hear });
+    });
     await timers.sleep(3_000);
     const id = await this.#producers[0].addPlain(7_000);
     await timers.sleep(2_000);
@@ -107,6 +134,20 @@ class QueueUsers implements SimulationExtension {
     await Promise.all(workers.map((worker) => worker.close()));
     if (runs.some((job) => job.id === id && job.attempt > 1))
       throw new ViolationError('a living worker has lost its lease');
+  }
+
+  /** The schedule has to add a job once the faults are over. A dead worker's locks may still fail a call. */
+  async #stopSchedule(): Promise<void> {
+    const { clock, world } = this.#cluster;
+    const ticks = this.#ledger.counts.occurrences;
+    for (const endMs = world.nowMs + limitMs; world.nowMs < endMs; await clock.timers.sleep(1_000)) {
+      this.#throwComplaint();
+      if (world.nowMs > endMs - limitMs + standstillsMs)
+        for (const life of this.#workers.keys()) life.mayStandStill = false;
+      if (this.#ledger.counts.occurrences === ticks) continue;
+      if ((await this.#producers[0].queue.unschedule('tick').catch(() => undefined)) !== undefined) return;
+    }
+    throw new ViolationError('the schedule adds no more jobs');
   }
 
   /** Goes by the records, since the counts are under test. */
@@ -154,21 +195,33 @@ class QueueUsers implements SimulationExtension {
     const random = this.#cluster.world.random.fork(`settings of ${name}`);
     const life = new Life(name, { cluster: this.#cluster, timeScale: 1, answers: this.#answers });
     life.runtime.clock.jumpWall(random.integer(-2 * farMs, 2 * farMs));
-    const handler = (job: Job<Task>) => this.#handle(job, life.runtime.timers, () => life.die());
-    const concurrency = random.integer(1, 9);
-    this.#workers.set(life, life.client.queue<Task>(queueName).work(handler, { ...settings, concurrency }));
+    const tasks = new TaskWorker(this.#ledger, life.runtime.timers, {
+      runtime: life.runtime,
+      worldTimers: this.#cluster.clock.timers,
+      die: () => life.die(),
+      close: () => this.#close(life),
+      isDead: () => life.isDead && !this.#closed.has(life),
+    });
+    const concurrency = random.fraction() < 0.4 ? 40 : random.integer(1, 9);
+    const options = { ...this.#settings, concurrency, onError: tasks.hear };
+    this.#workers.set(
+      life,
+      life.client.queue<Task>(queueName).work((job) => tasks.handle(job), options),
+    );
     void life.died.then(() => {
       this.#workers.delete(life);
       if (!this.#isEnding) this.#beginLife();
     });
   }
 
-  async #handle(job: Job<Task>, timers: Timers, die: () => void): Promise<void> {
-    const end = this.#ledger.running(job);
-    const { killsWorker, ms, throws } = job.value;
-    if (killsWorker) die();
-    await timers.sleep(ms);
-    end(job.attempt > throws);
-    if (job.attempt <= throws) throw new Error('the task fails');
+  /** Closes a worker, and then ends its process in order. A handler may await the call. */
+  #close(life: Life | undefined): Promise<void> {
+    const worker = life && this.#workers.get(life);
+    if (life === undefined || worker === undefined) return Promise.resolve();
+    void life.client.closeQueues()?.then(() => {
+      if (!life.isDead) this.#closed.add(life);
+      life.die();
+    });
+    return Promise.race([worker.close(), life.died]);
   }
 }
