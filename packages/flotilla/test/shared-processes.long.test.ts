@@ -185,7 +185,10 @@ test.skipIf(process.geteuid?.() !== 0)("killed processes of root's do not lock t
   }
   // As an earlier version of root's would have left it.
   await chown(join(directory, 'shared.sock'), 0, 0);
-  await startOwner().heard(/run 3/);
+  const restarted = startOwner();
+  await restarted.heard(/run 3/);
   expect(await script.collection('runs').get('n')).toBe(3);
   await script.close();
+  await restarted.stop('SIGKILL');
+  await startProgram(built('main/index.js'), directory, 'await open(directory);').heard(/FLOTILLA_OTHER_OWNER/);
 });
