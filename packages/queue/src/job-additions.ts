@@ -3,10 +3,10 @@ import { TransactionError } from '@flotilla/txn-client';
 import type { CheckedJob } from './checked-job.ts';
 import { endBundles } from './held-bundles.ts';
 import { type FoundHeld, findJobs, removeJob } from './job-finder.ts';
-import { type Leases, writeLease } from './lease-records.ts';
+import { type Leases, mainKeyOf, readLeases, writeLease } from './lease-records.ts';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
-import { type HeldJob, isPosition, positionOf, prefixOf } from './queue-records.ts';
+import { type HeldJob, isPosition, type Lease, positionOf, prefixOf } from './queue-records.ts';
 
 interface Addition {
   readonly job: CheckedJob;
@@ -107,7 +107,9 @@ async function replaceHeld(
 ): Promise<void> {
   const { endMs, id, key } = found;
   const { claim, place, sinceMs } = found.job;
+  const mainKey = mainKeyOf(key);
   const lease = rewritten.get(key) ?? found.lease;
+  const main = key === mainKey ? undefined : (await readLeases(edit, [mainKey])).get(mainKey);
   const winner = winners.get(id) as ReadyAddition;
   const opened = await endBundles(edit, lease.jobs, (job) => (job.claim === claim ? 'returns' : 'goesOn'));
   let jobs: HeldJob[];
@@ -121,7 +123,12 @@ async function replaceHeld(
     jobs = opened.map((job) => (job.claim === claim ? next : job));
     winners.delete(id);
   }
-  const changed = { ...lease, jobs };
-  rewritten.set(key, changed);
-  writeLease(edit, key, changed);
+  const rewrite = (recordKey: string, record: Lease): void => {
+    rewritten.set(recordKey, record);
+    writeLease(edit, recordKey, record);
+  };
+  rewrite(key, { ...lease, jobs });
+  // Without a main record the worker reads its pages anyway. The write makes a round conflict that is under way.
+  if (main !== undefined) rewrite(mainKey, { ...main, hasEditedPage: true });
+  else if (key !== mainKey) edit.records.delete(mainKey);
 }

@@ -86,7 +86,8 @@ export class LeasingWorker<Value> implements QueueWorker {
   }
 
   async close(options?: CollectionCallOptions): Promise<void> {
-    checkOptions('close', options, callOptions);
+    // Unlike other calls, this one can do with no time at all.
+    checkOptions('close', options?.timeoutMs === 0 ? { ...options, timeoutMs: undefined } : options, callOptions);
     const caller = HandlerContext.current;
     this.#closing.abort();
     this.#poller.close();

@@ -20,13 +20,13 @@ export interface LeaseContent {
 }
 
 /**
- * Remembers which record has which claims, so that a round reads only the records that it changes. The memory is true while the main record
- * exists and each round's outcome is known. Otherwise a round reads all records.
+ * Remembers the records, so that a round reads only the main one. The memory of the pages is true while the main record exists and tells of no
+ * edit, and each round's outcome is known. Otherwise a round reads all pages.
  */
 export class OwnLease {
   readonly #leaseMs: number;
   #mainKey: string | undefined;
-  readonly #records = new Map<string, { readonly untilMs: number; readonly claims: readonly number[] }>();
+  readonly #records = new Map<string, Lease>();
   readonly #keyOfClaim = new Map<number, string>();
   /** The next claim after each of the last writes. */
   readonly #claimsAtWrites: number[] = [];
@@ -42,7 +42,7 @@ export class OwnLease {
   }
 
   /**
-   * Reads the main record, the pages with claims that end, and the pages whose time would end before the main record's. `all` are the
+   * Gives the main record, the pages with claims that end, and the pages whose time would end before the main record's. `all` are the
    * records of all workers if the round has read them, and lose this worker's.
    */
   async read(
@@ -55,10 +55,11 @@ export class OwnLease {
     const keys = new Set([mainKey]);
     for (const claim of ending) keys.add(this.#keyOfClaim.get(claim) ?? mainKey);
     for (const [key, { untilMs }] of this.#records) if (untilMs < edit.nowMs + this.#leaseMs) keys.add(key);
-    const stored = all ?? (await readLeases(edit, [...keys]));
-    const records = new Map([...keys].map((key) => [key, stored.get(key)]));
-    if (isUncertain || (!stored.has(mainKey) && this.#records.size > 0)) {
-      for (const key of this.#records.keys()) records.set(key, stored.get(key));
+    const main = (all ?? (await readLeases(edit, [mainKey]))).get(mainKey);
+    const records = new Map([...keys].map((key) => [key, this.#records.get(key)]));
+    records.set(mainKey, main);
+    if (isUncertain || (main === undefined ? this.#records.size > 0 : main.hasEditedPage)) {
+      for (const key of this.#records.keys()) if (key !== mainKey) records.set(key, undefined);
       const pages = all ?? (await scanLeases(edit, pagePrefixOf(mainKey)));
       for (const [key, page] of pages) if (mainKeyOf(key) === mainKey) records.set(key, page);
     }
@@ -98,13 +99,12 @@ export class OwnLease {
 
   /** Takes in what a round has committed, and returns the claims that were in its records before. */
   remember(records: LeaseRecords, nextClaim: number | undefined): number[] {
-    const before = [...records.keys()].flatMap((key) => this.#records.get(key)?.claims ?? []);
+    const before = [...records.keys()].flatMap((key) => claimsOf(this.#records.get(key)));
     for (const claim of before) this.#keyOfClaim.delete(claim);
     for (const [key, lease] of records) {
-      const claims = lease?.jobs.map(({ claim }) => claim) ?? [];
       if (lease === undefined) this.#records.delete(key);
-      else this.#records.set(key, { untilMs: lease.untilMs, claims });
-      for (const claim of claims) this.#keyOfClaim.set(claim, key);
+      else this.#records.set(key, lease);
+      for (const claim of claimsOf(lease)) this.#keyOfClaim.set(claim, key);
     }
     if (nextClaim !== undefined && this.#claimsAtWrites.push(nextClaim) > limits.roundsBeforePage)
       this.#claimsAtWrites.shift();
@@ -115,6 +115,10 @@ export class OwnLease {
   get size(): number {
     return this.#keyOfClaim.size;
   }
+}
+
+function claimsOf(lease: Lease | undefined): number[] {
+  return lease?.jobs.map(({ claim }) => claim) ?? [];
 }
 
 /** Moves the old jobs of the main record to pages, as far as they fill them. The jobs of a bundle stay together. */

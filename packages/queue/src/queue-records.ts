@@ -74,6 +74,8 @@ export interface Lease {
   readonly begun?: number | undefined;
   /** The claims below this one have a slot, and the others are prefetched. It is `begun` unless given. */
   readonly slotted?: number | undefined;
+  /** Tells the worker, in its main record, that another client has rewritten one of its pages. */
+  readonly hasEditedPage?: true | undefined;
 }
 
 /** Why and when a job has failed. */

@@ -12,7 +12,7 @@ test('each occurrence adds one job among three workers, also while their slots a
   await cluster.run(Promise.all(queues.map((own) => own.schedule('tick', { cron: '* * * * * *' }, 'first'))));
   await pass(cluster, 6_000);
   expect(await cluster.run(queue.counts())).toEqual({ ...empty, active: 3, waiting: 3 });
-  await cluster.run(Promise.all(workers.map((worker) => worker.close({ timeoutMs: 1 }))));
+  await cluster.run(Promise.all(workers.map((worker) => worker.close({ timeoutMs: 0 }))));
   await pass(cluster, 10_000);
   await cluster.run(queue.schedule('tick', { cron: '* * * * * *' }, 'second'));
   const values: string[] = [];
@@ -75,6 +75,20 @@ test('jobs of a bundle are replaced while they wait and while their worker dies'
   processOf(cluster, 'second').queue.work(({ value }) => values.push(value));
   await pass(cluster, 1_500);
   expect(values.sort()).toEqual(['a', 'd', 'e', 'f', 'new 1', 'new 2', 'new 6', 'new 7']);
+});
+
+test('a long job is replaced in its page of the lease, and runs again', async () => {
+  await using cluster = await TestCluster.start(1);
+  const { queue } = processOf(cluster, 'client');
+  const ids = await cluster.run(queue.addMany(Array.from({ length: 20 }, () => ({ value: 'old' }))));
+  const values: string[] = [];
+  const handler = ({ value }: Job<string>) => cluster.clock.timers.sleep(1_500).then(() => values.push(value));
+  queue.work(handler, { concurrency: 20, leaseMs: 500 });
+  await pass(cluster, 1_000);
+  await cluster.run(queue.add('new', { id: ids[4], ifExists: 'replace' }));
+  await pass(cluster, 2_500);
+  expect(values).toEqual([...Array(20).fill('old'), 'new']);
+  expect(await cluster.run(queue.counts())).toEqual(empty);
 });
 
 test('a rejected job fails its own call or transaction, and no other', async () => {
