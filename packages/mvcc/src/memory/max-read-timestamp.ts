@@ -53,7 +53,8 @@ export class MaxReadTimestamp {
 
   /** As `beforeKey`, for a range; an empty end is the end of all keys. */
   beforeRange(start: Uint8Array, end: Uint8Array, version: bigint): Promise<unknown> | undefined {
-    const [from, to] = [keyText(start), keyText(end)];
+    const from = keyText(start);
+    const to = keyText(end);
     const isInRange = (name: string): boolean => from <= name && (to === '' || name < to);
     const awaited = this.#latches
       .firsts()

@@ -144,7 +144,8 @@ class OpenRun {
   }
 }
 
-const [reservedFrom, reservedTo] = [keyText(reservedStart), keyText(reservedEnd)];
+const reservedFrom = keyText(reservedStart);
+const reservedTo = keyText(reservedEnd);
 
 /** A run of other keys says nothing about the keys of collections between its bounds. */
 function withoutReserved(run: TombstoneRun): TombstoneRun[] {

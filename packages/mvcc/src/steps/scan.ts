@@ -63,7 +63,8 @@ async function gatherPairs(
   const { create } = kvrpcpb.ScanResponse;
   const { keysOnly, limit, mayStop } = request;
   const pairs: kvrpcpb.KvPair[] = [];
-  let [bytes, passed] = [0, 0];
+  let bytes = 0;
+  let passed = 0;
   // As many deleted keys are expected as were passed so far.
   while (await walk.load(limit - pairs.length + (passed - pairs.length))) {
     for (let found = walk.take(); found !== undefined; found = walk.take()) {
