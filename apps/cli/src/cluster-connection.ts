@@ -1,7 +1,7 @@
 import type { BackupSource, Pair, RegionHashReport, StoreReport } from '@flotilla/client';
 import type { flotillapb } from '@flotilla/protocol';
 import type { OperatorClient, RegionWithLeader } from '@flotilla/scheduler-client';
-import type { IndexingClient, QueueCalls } from '@flotilla/transaction';
+import type { IndexingClient, WholeQueueCalls } from '@flotilla/transaction';
 import type { ClusterRecords } from './backup/cluster-records.ts';
 import type { RecordLimits } from './load/record-line.ts';
 
@@ -59,7 +59,7 @@ export type ReadKeys = 'raw' | 'collections' | { readonly collection: string };
 /** The data of a cluster or of a data directory: the raw keys, and the way to the others. */
 export interface DataAccess extends KeyAccess {
   /** Transactions over any keys, and collections; connected when first asked for. */
-  transactions(): Promise<IndexingClient<Uint8Array> & QueueCalls>;
+  transactions(): Promise<IndexingClient<Uint8Array> & WholeQueueCalls>;
 }
 
 /** A cluster as the commands see it: its data, the scheduler and the stores' own reports. */

@@ -1,7 +1,7 @@
 import { createRawClient, type WholeRawClient } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
 import type { OperatorClient, RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
-import type { IndexingClient, QueueCalls } from '@flotilla/transaction';
+import type { IndexingClient, WholeQueueCalls } from '@flotilla/transaction';
 import type { ClusterRecords } from './backup/cluster-records.ts';
 import type { ClusterConnection } from './cluster-connection.ts';
 import { CommandError } from './command-context.ts';
@@ -43,7 +43,7 @@ export function connectionOver(
     administration ??= connectOperators(signal);
     return administration;
   };
-  let transactions: (IndexingClient<Uint8Array> & QueueCalls) | undefined;
+  let transactions: (IndexingClient<Uint8Array> & WholeQueueCalls) | undefined;
   let records: ClusterRecords | undefined;
   return {
     ...rawAccess(schedulerClient.clusterId, client, bulkClient),

@@ -2,69 +2,75 @@ import type { Queues } from '../src/api/queues.ts';
 import { Column } from './column.tsx';
 import { ConnectionNotice } from './connection-notice.tsx';
 import { useLive } from './live.ts';
-import { whole } from './quantity.ts';
+import type { PageProps } from './page.ts';
+import { span, whole } from './quantity.ts';
+import { QueueJobs } from './queue-jobs.tsx';
+import { jobStates, linkToQueue, queuePlaceOf } from './queue-place.ts';
 
-const columns = [
-  ['waiting', 'Waiting'],
-  ['delayed', 'Delayed'],
-  ['active', 'Active'],
-  ['failed', 'Failed'],
-] as const;
-
-/** The page with the counts of all queues. */
-export function QueuePage() {
+/** The page with the counts of all queues, or with the counts, jobs and schedules of one. */
+export function QueuePage({ rest }: PageProps) {
+  const place = queuePlaceOf(rest);
   const live = useLive<{ readonly queues: Queues }>(['queues']);
-  const queues = live.values.queues?.queues;
+  const queues = live.values.queues?.queues.filter(({ name }) => place === undefined || name === place.queue);
   return (
     <>
       <ConnectionNotice live={live} />
-      {queues === undefined && <p class="soft">Asking the cluster …</p>}
-      {queues?.length === 0 && (
+      {place !== undefined && (
+        <p>
+          <a href="#/queues">All queues</a>
+        </p>
+      )}
+      {queues === undefined && place === undefined && <p class="soft">Asking the cluster …</p>}
+      {queues?.length === 0 && place === undefined && (
         <p class="soft">
           There are no queues. A program makes one with <code>db.queue(name).add(value)</code>.
         </p>
       )}
       {queues !== undefined && queues.length > 0 && <QueueTable queues={queues} />}
+      {place !== undefined && <QueueJobs key={place.queue} place={place} />}
     </>
   );
 }
 
 function QueueTable({ queues }: Queues) {
   return (
-    <section aria-labelledby="jobs-title">
-      <h2 id="jobs-title">Jobs</h2>
-      <div class="scroll">
-        <table class="queues">
-          <thead>
-            <tr>
-              <Column title="Queue" />
-              {columns.map(([state, title]) => (
-                <Column key={state} title={title} kind="number" />
-              ))}
-            </tr>
-          </thead>
-          <tbody>
-            {queues.map((queue) => (
-              <tr key={queue.name}>
-                <th scope="row">{queue.name}</th>
-                {'error' in queue ? (
-                  <td colSpan={columns.length}>Not read: {queue.error}</td>
-                ) : (
-                  columns.map(([state, title]) => (
-                    <td key={state} class="number" data-label={title}>
-                      {whole(queue[state])}
-                    </td>
-                  ))
-                )}
-              </tr>
+    <div class="scroll">
+      <table class="queues" aria-label="Counts of jobs">
+        <thead>
+          <tr>
+            <Column title="Queue" />
+            {jobStates.map(([state, title]) => (
+              <Column key={state} title={title} kind="number" />
             ))}
-          </tbody>
-        </table>
-      </div>
-      <p class="soft">
-        <code>flotilla queue failed NAME</code> lists the failed jobs of a queue with their errors, and{' '}
-        <code>flotilla queue retry NAME ID</code> returns one.
-      </p>
-    </section>
+            <Column title="Longest wait" kind="number wait" />
+          </tr>
+        </thead>
+        <tbody>
+          {queues.map((queue) => (
+            <tr key={queue.name}>
+              <th scope="row">
+                <a href={linkToQueue({ queue: queue.name })}>{queue.name}</a>
+              </th>
+              {'error' in queue ? (
+                <td colSpan={jobStates.length + 1}>Not read: {queue.error}</td>
+              ) : (
+                <>
+                  {jobStates.map(([state, title]) => (
+                    <td key={state} class="number" data-label={title}>
+                      {queue[state] === 0 ? (
+                        '0'
+                      ) : (
+                        <a href={linkToQueue({ queue: queue.name, state })}>{whole(queue[state])}</a>
+                      )}
+                    </td>
+                  ))}
+                  <td class="number wait">{queue.waiting === 0 ? '–' : span(queue.oldestWaitingMs ?? 0)}</td>
+                </>
+              )}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
   );
 }

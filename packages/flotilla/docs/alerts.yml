@@ -89,3 +89,10 @@ groups:
           severity: warning
         annotations:
           summary: A certificate expires within two weeks. Renew it.
+      - alert: FlotillaQueueBehind
+        expr: max by (queue) (flotilla_queue_oldest_waiting_seconds) > 600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A job has waited for more than ten minutes. The queue's workers are down or too few. `flotilla queue list` shows the counts.

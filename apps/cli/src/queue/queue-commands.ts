@@ -1,15 +1,17 @@
 import {
   type CollectionCallOptions,
   type FailedJob,
-  type Queue,
+  type JobStateName,
   queueCollectionPrefix,
-  structuredText,
   surveyQueues,
+  type WholeQueue,
   type WholeTransactionClient,
 } from '@flotilla/transaction';
 import { type Command, type CommandContext, CommandError, printOk, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { shortDuration } from '../load/progress.ts';
 import { TextTable } from '../text-table.ts';
+import { errorHeadline, jobReport, jsonLine, timeText, valueText } from './job-text.ts';
 
 interface OfQueue {
   readonly name: string;
@@ -26,20 +28,86 @@ const failedPerPage = 256;
 export const queueList: Command<Partial<OfQueue>> = async (context, { name }) => {
   const { options, terminal } = context;
   const queues = await withConnection(context, async (connection) => {
-    const [client, limits] = [await connection.transactions(), limitsOf(context)];
+    const client = await connection.transactions();
+    const limits = limitsOf(context);
     if (name === undefined) return surveyQueues(client, limits);
-    const counts = await client.queue(name).counts(limits);
+    const counts = await client.queue(name).survey(limits);
     await requireQueue(client, name, limits);
     return [{ name, ...counts }];
   });
-  const table = new TextTable(terminal, ['queue', ...states], { freeText: ['queue'] });
+  const table = new TextTable(terminal, ['queue', ...states, 'longest wait'], { freeText: ['queue'] });
   for (const queue of queues) {
-    if ('error' in queue) terminal.writeError(`queue ${JSON.stringify(queue.name)} was not read: ${queue.error}\n`);
-    else table.push(queue.name, ...states.map((state) => String(queue[state])));
+    if ('error' in queue) {
+      terminal.writeError(`queue ${JSON.stringify(queue.name)} was not read: ${queue.error}\n`);
+      continue;
+    }
+    const wait = queue.waiting === 0 ? '' : shortDuration(queue.oldestWaitingMs / 1_000);
+    table.push(queue.name, ...states.map((state) => String(queue[state])), wait);
   }
   if (options.json) await terminal.write(`${JSON.stringify({ queues })}\n`);
   else await terminal.write(queues.length === 0 ? 'there are no queues\n' : table.toString());
   return table.length === queues.length ? exitCode.ok : exitCode.unavailable;
+};
+
+/** `queue jobs QUEUE`: a table, or with `--json` a line for each job. */
+export const queueJobs: Command<OfQueue & { readonly state?: JobStateName; readonly limit?: number }> = async (
+  context,
+  { limit, name, state },
+) => {
+  const { options, terminal } = context;
+  const showsDue = state === undefined || state === 'delayed';
+  const columns = ['id', 'state', 'attempts', 'since', ...(showsDue ? ['due at'] : []), 'last error'];
+  const table = new TextTable(terminal, columns, { freeText: ['last error'] });
+  await withQueue(context, name, async (queue, limits, client) => {
+    await requireQueue(client, name, limits);
+    for await (const { cursor: _cursor, ...job } of queue.list({ ...limits, limit, state })) {
+      const error = job.lastError === undefined ? '' : errorHeadline(job.lastError);
+      const due = showsDue ? [timeText(job.dueAt)] : [];
+      if (options.json) await terminal.write(jsonLine(job));
+      else table.push(job.id, job.state, String(job.attempts), timeText(job.since), ...due, error);
+    }
+  });
+  const none = state === undefined ? 'the queue has no jobs' : `the queue has no ${state} jobs`;
+  return options.json ? exitCode.ok : printTable(context, table, none);
+};
+
+/** `queue show QUEUE ID`. */
+export const queueShow: Command<OfJob> = async (context, { id, name }) => {
+  const job = await withQueue(context, name, async (queue, limits, client) => {
+    const found = await queue.get(id, limits);
+    if (found !== undefined) return found;
+    await requireQueue(client, name, limits);
+    throw new CommandError(`the queue has no job ${JSON.stringify(id)}`, exitCode.notFound);
+  });
+  await context.terminal.write(context.options.json ? jsonLine(job) : jobReport(job));
+  return exitCode.ok;
+};
+
+/** `queue schedules [QUEUE]`. One queue needs only the permission to read it. */
+export const queueSchedules: Command<Partial<OfQueue>> = async (context, { name }) => {
+  const { options, terminal } = context;
+  const schedules = await withConnection(context, async (connection) => {
+    const client = await connection.transactions();
+    const limits = limitsOf(context);
+    if (name !== undefined) await requireQueue(client, name, limits);
+    const found = [];
+    for (const queue of name === undefined ? await client.queues(limits) : [name]) {
+      for (const schedule of await client.queue(queue, { values: 'bytes' }).schedules(limits)) {
+        found.push({ queue, ...schedule, value: valueText(schedule.value) });
+      }
+    }
+    return found;
+  });
+  if (options.json) {
+    await terminal.write(`${JSON.stringify({ schedules })}\n`);
+    return exitCode.ok;
+  }
+  const columns = ['queue', 'schedule', 'cron', 'time zone', 'next', 'last'];
+  const table = new TextTable(terminal, columns, { freeText: ['queue', 'schedule'] });
+  for (const { cron, lastAt, name: schedule, nextAt, queue, timeZone } of schedules) {
+    table.push(queue, schedule, cron, timeZone, timeText(nextAt), timeText(lastAt));
+  }
+  return printTable(context, table, 'there are no schedules');
 };
 
 /** `queue add QUEUE VALUE`. */
@@ -62,10 +130,9 @@ export const queueAdd: Command<
 export const queueFailed: Command<OfQueue> = async (context, { name }) => {
   const { options, terminal } = context;
   const table = new TextTable(terminal, ['id', 'attempts', 'failed at', 'error'], { freeText: ['error'] });
-  const show = async ({ value, ...job }: FailedJob<Uint8Array | undefined>): Promise<void> => {
-    const text = value && (structuredText(value) ?? Buffer.from(value).toString());
-    if (options.json) await terminal.write(`${JSON.stringify({ ...job, value: text })}\n`);
-    else table.push(job.id, String(job.attempts), `${job.failedAt.toISOString().slice(0, 19)}Z`, job.error);
+  const show = async (job: FailedJob<Uint8Array | undefined>): Promise<void> => {
+    if (options.json) await terminal.write(jsonLine(job));
+    else table.push(job.id, String(job.attempts), timeText(job.failedAt), job.error);
   };
   await withQueue(context, name, async (queue, limits, client) => {
     await requireQueue(client, name, limits);
@@ -76,9 +143,7 @@ export const queueFailed: Command<OfQueue> = async (context, { name }) => {
       after = page[failedPerPage - 1]?.id;
     } while (after !== undefined);
   });
-  if (options.json) return exitCode.ok;
-  for (const page of table.length === 0 ? ['no job has failed\n'] : table.pages()) await terminal.write(page);
-  return exitCode.ok;
+  return options.json ? exitCode.ok : printTable(context, table, 'no job has failed');
 };
 
 /** `queue retry QUEUE ID`. */
@@ -97,11 +162,16 @@ async function change(context: CommandContext, { id, name }: OfJob, call: 'retry
   return printOk(context);
 }
 
+async function printTable({ terminal }: CommandContext, table: TextTable, ifEmpty: string) {
+  for (const page of table.length === 0 ? [`${ifEmpty}\n`] : table.pages()) await terminal.write(page);
+  return exitCode.ok;
+}
+
 function withQueue<Result>(
   context: CommandContext,
   name: string,
   work: (
-    queue: Queue<Uint8Array>,
+    queue: WholeQueue<Uint8Array>,
     limits: CollectionCallOptions,
     client: WholeTransactionClient<unknown>,
   ) => Promise<Result>,

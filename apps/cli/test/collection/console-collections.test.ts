@@ -1,4 +1,4 @@
-// The console's Data routes over a real store in memory, with the grants that `flotilla role grant` makes.
+// The console's routes of data and queues over a real store in memory, with the grants that `flotilla role grant` makes.
 import { type ConsoleCluster, createConsole } from '@flotilla/console';
 import { coordinatorOver, createCoordinationMachine, openLocalNode } from '@flotilla/coordination';
 import { collectionPrefix } from '@flotilla/region';
@@ -166,4 +166,44 @@ test('says which other key spaces have a key, as far as the user may read them',
   expect(await get('/elsewhere', { key: base64('caird') })).toEqual(everywhere);
   rights = new Rights([grant('read', 'ships', 'c'), grant('write', 'boats')]);
   expect(await get('/elsewhere', { key: base64('caird') })).toEqual({ ...nowhere, collections: ['ships'] });
+});
+
+async function ofQueue(path: string, query: Record<string, string>) {
+  const answer = await app.inject({ url: `/api/queues/${path}`, query, headers });
+  return { status: answer.statusCode, ...answer.json() };
+}
+
+test('lists the jobs of a queue page by page, and its schedules', async () => {
+  const ids = await db.queue('pages').addMany(Array.from({ length: 51 }, () => ({ value: 'x'.repeat(1_000) })));
+  await db.queue('pages').schedule('nightly', { cron: '0 3 * * *' }, 1);
+  const first = await ofQueue('jobs', { queue: 'pages' });
+  const second = await ofQueue('jobs', { queue: 'pages', after: first.next });
+  expect([...first.jobs, ...second.jobs].map(({ id }) => id)).toEqual(ids);
+  expect(second.next).toBeUndefined();
+  expect(second.jobs).toMatchObject([{ value: { beginning: base64(`"${'x'.repeat(199)}`), bytes: 1_002 } }]);
+  expect((await ofQueue('jobs', { queue: 'pages', state: 'failed' })).jobs).toEqual([]);
+  expect((await ofQueue('jobs', { queue: 'pages', after: 'nonsense' })).status).toBe(400);
+  expect((await ofQueue('schedules', { queue: 'pages' })).schedules).toMatchObject([{ name: 'nightly' }]);
+});
+
+test('shows a failed job to those who may read its queue, and retries it for those who may write', async () => {
+  const mails = db.queue('mails');
+  await mails.add(1, { id: 'welcome' });
+  const thrown = new TypeError('not sent', { cause: Object.assign(new Error('refused'), { code: 550 }) });
+  await new Promise((resolve) => {
+    const worker = mails.work(() => Promise.reject(thrown), { attempts: 1, onError: () => resolve(worker.close()) });
+  });
+  const payload = { queue: 'mails', id: 'welcome' };
+  const retry = async () =>
+    (await app.inject({ method: 'POST', url: '/api/queues/retry', payload, headers })).statusCode;
+
+  rights = new Rights([{ type: 'monitor' }, grant('read', 'queue:mail'), grant('read', 'queue:mails', 'failed')]);
+  for (const path of ['job', 'jobs', 'schedules']) expect((await ofQueue(path, payload)).status).toBe(403);
+  rights = new Rights([grant('read', 'queue:mails')]);
+  const errors = [{ name: 'TypeError', stack: thrown.stack }, { code: '550' }];
+  expect(await ofQueue('job', payload)).toMatchObject({ job: { state: 'failed', errors }, isEditable: false });
+  expect(await retry()).toBe(403);
+  rights = new Rights([grant('read', 'queue:mails'), grant('write', 'queue:mails')]);
+  expect([await retry(), await retry()]).toEqual([200, 409]);
+  expect(await ofQueue('job', payload)).toMatchObject({ job: { state: 'waiting' }, isEditable: true });
 });

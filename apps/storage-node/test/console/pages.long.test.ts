@@ -173,7 +173,8 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       await page.getByRole('row', { name: /^mails\D+2\D+1\D+0\D+0$/ }).waitFor();
       await until(async () => {
         const metrics = await (await fetch(`${cluster.urls[0]}/metrics`)).text();
-        return metrics.includes('flotilla_queue_jobs{queue="mails",state="waiting"} 2\n');
+        const age = /^flotilla_queue_oldest_waiting_seconds\{queue="mails"\} (.*)/m.exec(metrics)?.[1];
+        return metrics.includes('flotilla_queue_jobs{queue="mails",state="waiting"} 2\n') && Number(age) > 0;
       });
       await sample.db.collection('queue:mails').clear();
       const long = 'x'.repeat(122);
@@ -184,6 +185,31 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
         await table.evaluate((box: { scrollWidth: number; clientWidth: number }) => box.scrollWidth - box.clientWidth),
       ).toBe(0);
       await sample.db.collection(`queue:${long}`).clear();
+    },
+    limitMs,
+  );
+
+  test(
+    'shows a failed job and a schedule as text whatever they hold, and retries the job after it has asked',
+    async () => {
+      const hostile = '<img src=x> 100% a&b/#c';
+      const queue = sample.db.queue('reports');
+      await queue.add(hostile, { id: hostile });
+      await new Promise((resolve) => {
+        const fail = () => Promise.reject(new Error('not sent', { cause: new RangeError(hostile) }));
+        const worker = queue.work(fail, { attempts: 1, onError: () => resolve(worker.close()) });
+      });
+      await queue.schedule('nightly', { cron: '0 3 * * *' }, hostile);
+      const page = await open('queues');
+      await page.getByRole('link', { name: 'reports' }).click();
+      await page.getByRole('row', { name: /^nightly 0 3 / }).waitFor();
+      await page.getByRole('link', { name: hostile }).click();
+      await page.getByText(`RangeError: ${hostile}`, { exact: true }).waitFor();
+      await page.getByRole('button', { name: 'Retry …' }).click();
+      expect(await page.locator('main img').count()).toBe(0);
+      await page.getByRole('button', { name: 'Retry it' }).click();
+      await page.getByRole('cell', { name: 'waiting', exact: true }).waitFor();
+      await sample.db.collection('queue:reports').clear();
     },
     limitMs,
   );

@@ -13,7 +13,8 @@ import {
   createTransactionClient,
   type IndexedCollection,
   type IndexingClient,
-  type QueueCalls,
+  type WholeQueue,
+  type WholeQueueCalls,
 } from '@flotilla/transaction';
 import type { StoreHistory } from '../history/store-history.ts';
 
@@ -47,7 +48,7 @@ export class ClusterAccess {
   #stores: readonly flotillapb.WholeStoreInfo[] = [];
   #channels: StoreChannels | undefined;
   #client: RawClient | undefined;
-  #transactions: (IndexingClient<Uint8Array> & QueueCalls) | undefined;
+  #transactions: (IndexingClient<Uint8Array> & WholeQueueCalls) | undefined;
   #coordinator: Coordinator | undefined;
 
   constructor(cluster: ConsoleCluster, runtime: Runtime) {
@@ -105,7 +106,7 @@ export class ClusterAccess {
   }
 
   /** The client for transactions and collections. */
-  get transactions(): IndexingClient<Uint8Array> & QueueCalls {
+  get transactions(): IndexingClient<Uint8Array> & WholeQueueCalls {
     const { schedulerClient, localStore } = this.cluster;
     const config = { timeoutMs: 10_000 };
     this.#transactions ??= createTransactionClient({ schedulerClient, localStore, runtime: this.#runtime, config });
@@ -115,6 +116,11 @@ export class ClusterAccess {
   /** @throws {TransactionError} with code `invalidArgument` for a name that no collection can have. */
   collection(name: string): ByteCollection {
     return this.transactions.collection(name, { keys: 'bytes', values: 'bytes' });
+  }
+
+  /** @throws {TransactionError} with code `invalidArgument` for a name that no queue can have. */
+  queue(name: string): WholeQueue<Uint8Array> {
+    return this.transactions.queue(name, { values: 'bytes' });
   }
 
   /** The client for locks, services and configuration. */

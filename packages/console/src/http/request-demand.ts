@@ -1,5 +1,6 @@
 import type { Demand, KeyArea } from '@flotilla/security';
 import { readsPrefix, usesKey } from '../data/key-permission.ts';
+import { usesQueue } from '../queue/queue-permission.ts';
 
 /** The parts of a request that decide which permissions it needs. */
 export interface AskedRequest {
@@ -30,6 +31,7 @@ export function demandsOf({ body, method, path, query }: AskedRequest): readonly
   const asked = query as Readonly<Record<string, unknown>>;
   if (method !== 'GET' && method !== 'HEAD') return demandsOfChange(path, body);
   if (path.startsWith('/api/config/')) return [seesAll('coordination')];
+  if (path.startsWith('/api/queues/')) return [usesQueue('read', queueOf(asked))];
   if (path === '/api/data') {
     // An index leads to any key of its collection.
     return [readsPrefix(collectionOf(asked), asked['index'] === undefined ? bytesOf(asked['prefix']) : noKey)];
@@ -49,14 +51,20 @@ function demandsOfTopic(topic: string): readonly Demand[] {
 
 function demandsOfChange(path: string, body: unknown): readonly Demand[] {
   if (path === '/api/settings/preview') return [monitor];
-  if (path !== '/api/data/put' && path !== '/api/data/delete') return [{ type: 'admin' }];
   const asked = (body ?? {}) as Readonly<Record<string, unknown>>;
+  if (path === '/api/queues/retry') return [usesQueue('read', queueOf(asked)), usesQueue('write', queueOf(asked))];
+  if (path !== '/api/data/put' && path !== '/api/data/delete') return [{ type: 'admin' }];
   return (['read', 'write'] as const).map((access) => usesKey(access, collectionOf(asked), bytesOf(asked['key'])));
 }
 
 /** The routes refuse an `in` that is no text. */
 function collectionOf({ in: name }: Readonly<Record<string, unknown>>): string | undefined {
   return typeof name === 'string' ? name : undefined;
+}
+
+/** The routes refuse a `queue` that is no text. */
+function queueOf({ queue }: Readonly<Record<string, unknown>>): string {
+  return typeof queue === 'string' ? queue : '';
 }
 
 function bytesOf(base64: unknown): Uint8Array {

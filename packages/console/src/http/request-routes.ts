@@ -3,6 +3,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import type { ConfigHistory } from '../api/coordination.ts';
 import type { DataElsewhere, DataIndexes, DataPage, DataTuple } from '../api/data.ts';
+import type { JobDetail } from '../api/queues.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import { readConfigHistory } from '../coordination/coordination-reader.ts';
 import { bytes, changeData, changeEntry, dataDelete, dataPut, entryDelete, entryPut } from '../data/data-change.ts';
@@ -11,6 +12,8 @@ import { type Allows, readsPrefix } from '../data/key-permission.ts';
 import { readElsewhere, readSpaces } from '../data/key-spaces.ts';
 import { keyOfTupleText } from '../data/tuple-text.ts';
 import { previewSetting, settingChange } from '../decision/decision-reader.ts';
+import { readJob, readJobs, readSchedules } from '../queue/job-reader.ts';
+import { usesQueue } from '../queue/queue-permission.ts';
 
 /** The dependencies of the routes. */
 export interface RequestRouteOptions {
@@ -40,6 +43,12 @@ const lookupQuery = inQuery.extend({
 });
 const valueQuery = space.extend({ key: bytes });
 const tupleQuery = z.object({ text: z.string() });
+const ofQueue = z.object({ queue: z.string() });
+const ofJob = ofQueue.extend({ id: z.string() });
+const jobsQuery = ofQueue.extend({
+  state: z.enum(['waiting', 'delayed', 'active', 'failed']).optional(),
+  after: z.string().optional(),
+});
 const rollback = z.object({ key: z.string().min(1), version: z.string().regex(/^\d{1,19}$/) });
 
 /** Adds the routes for single reads and for changes. */
@@ -84,6 +93,16 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
   api.get('/api/data/tuple', async ({ query }): Promise<DataTuple> => {
     return { key: Buffer.from(keyOfTupleText(tupleQuery.parse(query).text)).toString('base64') };
   });
+  api.get('/api/queues/jobs', ({ query }) => {
+    const { after, queue, state } = jobsQuery.parse(query);
+    return readJobs(access().queue(queue), state, after);
+  });
+  api.get('/api/queues/job', async (request): Promise<JobDetail> => {
+    const { id, queue } = ofJob.parse(request.query);
+    const job = await readJob(access().queue(queue), id);
+    return { job, isEditable: isEditable && allowsOf(request)(usesQueue('write', queue)) };
+  });
+  api.get('/api/queues/schedules', ({ query }) => readSchedules(access().queue(ofQueue.parse(query).queue)));
   api.register(async (changes) => {
     changes.addHook('onRequest', async (_request, reply) => {
       if (isEditable) return undefined;
@@ -94,6 +113,11 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
       const { key, version } = rollback.parse(body);
       const written = await access().coordinator.configCenter().rollback(key, BigInt(version), { author: 'console' });
       return { version: String(written.version) };
+    });
+    changes.post('/api/queues/retry', async ({ body }, reply) => {
+      const { id, queue } = ofJob.parse(body);
+      if (await access().queue(queue).retry(id)) return {};
+      return reply.code(409).send({ error: 'the queue has no failed job with this id' });
     });
     changes.post('/api/data/put', { bodyLimit: maxBodyBytes }, async ({ body }) => {
       const { in: name } = space.parse(body);

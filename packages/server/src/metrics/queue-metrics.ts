@@ -1,15 +1,15 @@
 import { Deadline, type Runtime } from '@flotilla/runtime';
-import { type QueueCalls, surveyQueues } from '@flotilla/transaction';
+import { type QueueSurvey, type SurveyedQueue, surveyQueues, type WholeQueueCalls } from '@flotilla/transaction';
 import { Gauge, type Registry } from 'prom-client';
 
 /** A scrape must not hang on the rest of the cluster. */
 const scrapeWaitMs = 1_500;
 const states = ['waiting', 'delayed', 'active', 'failed'] as const;
 
-/** Adds the counts of all queues to `registry`. A scrape asks nobody, and so wakes no region, unless `mayHaveQueues`. */
+/** Adds the counts of all queues and the ages of their oldest waiting jobs to `registry`. A scrape asks nobody, and so wakes no region, unless `mayHaveQueues`. */
 export function registerQueueMetrics(
   registry: Registry,
-  client: QueueCalls,
+  client: WholeQueueCalls,
   runtime: Runtime,
   mayHaveQueues: () => Promise<boolean> = async () => true,
 ): void {
@@ -19,20 +19,39 @@ export function registerQueueMetrics(
     // A single slow queue fails by its own time, before the others are given up.
     return await surveyQueues(client, { signal: deadline.signal, timeoutMs: scrapeWaitMs / 2 });
   };
-  const gauge: Gauge = new Gauge({
+  // A scrape collects all gauges at once, and they share one survey.
+  let underWay: Promise<SurveyedQueue<QueueSurvey>[]> | undefined;
+  const readQueues = async () => {
+    underWay ??= survey()
+      .catch((error: unknown) => {
+        runtime.logger.debug('the queues were not counted for a scrape', { error });
+        return [];
+      })
+      .finally(() => {
+        underWay = undefined;
+      });
+    return (await underWay).flatMap((queue) => ('error' in queue ? [] : [queue]));
+  };
+  const jobs: Gauge = new Gauge({
     name: 'flotilla_queue_jobs',
     help: 'Waiting, delayed, active and failed jobs of each queue. Every node with a replica of a queue reports the whole cluster, so take the maximum.',
     labelNames: ['queue', 'state'],
     registers: [registry],
     collect: async () => {
-      const queues = await survey().catch((error: unknown) => {
-        runtime.logger.debug('the queues were not counted for a scrape', { error });
-        return [];
-      });
-      gauge.reset();
-      for (const queue of queues) {
-        if (!('error' in queue)) for (const state of states) gauge.set({ queue: queue.name, state }, queue[state]);
-      }
+      const queues = await readQueues();
+      jobs.reset();
+      for (const queue of queues) for (const state of states) jobs.set({ queue: queue.name, state }, queue[state]);
+    },
+  });
+  const ages: Gauge = new Gauge({
+    name: 'flotilla_queue_oldest_waiting_seconds',
+    help: 'For how long the oldest waiting job of each queue has been due; 0 if no job waits. Take the maximum over the nodes.',
+    labelNames: ['queue'],
+    registers: [registry],
+    collect: async () => {
+      const queues = await readQueues();
+      ages.reset();
+      for (const { name, oldestWaitingMs } of queues) ages.set({ queue: name }, oldestWaitingMs / 1_000);
     },
   });
 }
