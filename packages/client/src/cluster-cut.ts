@@ -1,6 +1,6 @@
 import { flotillapb, type MethodDefinition, metapb, type raft_serverpb } from '@flotilla/protocol';
 import { compareKeys, epochOf, RegionTree } from '@flotilla/region';
-import { backoffMs } from '@flotilla/runtime';
+import { backoffMs, type TimerHandle } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
 import { damageError, refusedError } from './call-failure.ts';
@@ -19,7 +19,7 @@ export interface ClusterCut {
   readonly approximateBytes: number;
   /**
    * Reads all pairs of the cut, once, in no order. The stores keep what is overwritten until it has been
-   * read.
+   * read, and give the cut up when the reader pauses for more than ten minutes.
    *
    * @throws {ClientError} with code `unavailable` when a store has gone, and its part with it.
    */
@@ -45,6 +45,10 @@ const maxHoldMs = 10_000;
 /** Each attempt holds writes for longer, and pauses for longer after a failure. */
 const holds = { backoffInitialMs: 1_000, backoffMaxMs: maxHoldMs };
 const pauses = { backoffInitialMs: 50, backoffMaxMs: 1_000 };
+/** A store drops a cut after a minute without a request. */
+const keepAliveMs = 15_000;
+/** A reader that takes no page for this long loses the cut, because the stores keep all that is overwritten meanwhile. */
+const maxReaderPauseMs = 600_000;
 const { Backups } = flotillapb;
 
 /**
@@ -162,30 +166,54 @@ class OpenClusterCut implements ClusterCut {
   readonly #options: StoreCallParts;
   readonly #parts: Set<Part>;
   readonly #closing = new AbortController();
+  readonly #keepAlive: TimerHandle;
+  /** The monotonic time at which the reader last took a page. */
+  #readMs: number;
+  #isGivenUp = false;
 
   constructor(options: StoreCallParts, parts: readonly Part[], led: RegionTree<LedRegion>) {
     this.#options = options;
     this.#parts = new Set(parts);
     this.approximateBytes = [...led.entries()].reduce((sum, { bytes }) => sum + bytes, 0);
+    this.#readMs = options.runtime.clock.monotonicMs();
+    this.#keepAlive = options.runtime.timers.every(keepAliveMs, () => this.#keepParts());
+    this.#keepAlive.keepAlive?.(false);
   }
 
   async *pages(): AsyncGenerator<CutPage> {
     const next = new Map([...this.#parts].map((part) => [part, this.#read(part)]));
     while (next.size > 0) {
       const { page, part } = await Promise.race(next.values());
-      if (page.isLast) {
-        next.delete(part);
-        this.#parts.delete(part);
-      } else {
-        next.set(part, this.#read(part));
-      }
+      this.#readMs = this.#options.runtime.clock.monotonicMs();
+      // Of the pages that have come, the race gives the first. The store goes to the end, so that the stores take turns.
+      next.delete(part);
+      if (page.isLast) this.#parts.delete(part);
+      else next.set(part, this.#read(part));
       if (page.pairs.length > 0) yield { columnFamily: page.cf, pairs: page.pairs };
     }
+    this.#keepAlive.cancel();
   }
 
   async close(): Promise<void> {
+    this.#keepAlive.cancel();
     this.#closing.abort(new Error('the cut was closed'));
     await Promise.all([...this.#parts].map((part) => endPart(this.#options, part)));
+  }
+
+  /** Keeps the stores from dropping their parts while the reader is slow. Releasing the writes again changes nothing, and every release knows that request. */
+  #keepParts(): void {
+    const { channels, config, runtime } = this.#options;
+    if (runtime.clock.monotonicMs() - this.#readMs > maxReaderPauseMs) {
+      this.#isGivenUp = true;
+      this.#keepAlive.cancel();
+      return;
+    }
+    for (const { cutId, storeId } of this.#parts) {
+      // The next read finds out about a store that is lost.
+      channels
+        .attempt(storeId, Backups.releaseWrites, { cutId }, this.#closing.signal, config.attemptTimeoutMs)
+        .catch(() => {});
+    }
   }
 
   /** Begins to read the next page of a store. */
@@ -203,7 +231,9 @@ class OpenClusterCut implements ClusterCut {
     const outcome = await channels.attempt(storeId, Backups.readCut, { cutId }, signal, config.requestTimeoutMs);
     if (outcome.type === 'answered') return { part, page: outcome.response };
     const { cause } = outcome;
-    const lost = `store ${storeId} was lost together with its snapshot for the backup`;
+    const lost = this.#isGivenUp
+      ? `store ${storeId} has dropped its snapshot for the backup, because the target took nothing for over ten minutes`
+      : `store ${storeId} was lost together with its snapshot for the backup`;
     throw damageError('backup', cause) ?? new UnavailableError(lost, { cause });
   }
 }

@@ -76,6 +76,39 @@ describe('a cut through the cluster', () => {
   }
 });
 
+describe('a slow reader of a cut', () => {
+  /** Reads 4 MB of each of three stores, and pauses after the first page. Gives the first letters of the keys. */
+  async function readWithPause(pauseMs: number): Promise<string> {
+    await using cluster = await TestCluster.start(3, { seed: 1 });
+    for (const splitKey of ['b', 'c']) await cluster.orders.split(splitKey);
+    const writer = cluster.createClient('writer');
+    for (const letter of 'abc') {
+      for (let at = 0; at < 8; at += 1) await cluster.run(writer.put(`${letter}${at}`, 'x'.repeat(530_000)));
+    }
+    spreadLeaders(cluster, 0);
+    await cluster.world.advance(1_000);
+    const cut = await cluster.run(createTaker(cluster).takeCut(), 200_000);
+    const read = async (): Promise<string> => {
+      let letters = '';
+      for await (const { pairs } of cut.pages()) {
+        await cluster.clock.timers.sleep(letters === '' ? pauseMs : 500);
+        letters += pairs.map(({ key }) => Buffer.from(key).toString()[0]).join('');
+      }
+      return letters;
+    };
+    return await cluster.run(read(), pauseMs + 60_000);
+  }
+
+  it('gets all of it, although the stores are asked for no page for over a minute', async () => {
+    const letters = await readWithPause(90_000);
+    expect([...letters].sort().join('')).toBe('a'.repeat(8) + 'b'.repeat(8) + 'c'.repeat(8));
+  });
+
+  it('loses it after more than ten minutes, and is told why', async () => {
+    await expect(readWithPause(700_000)).rejects.toThrow('the target took nothing');
+  });
+});
+
 /** A client whose requests reach the stores far apart, so that others write in between. */
 function createTaker(cluster: TestCluster): RawClient {
   const through = (channels: StoreChannels): StoreChannels => ({
