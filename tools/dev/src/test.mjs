@@ -2,6 +2,9 @@
 // files named `*.long.test.ts`, all end-to-end tests, and harm to real processes and files. `npm test -- --soak` also runs the files named
 // `*.soak.test.ts`, and gives some tests more data. Every run ends with `N passed, M failed`, which counts each test, each house rule,
 // and the lint, the build and the types as one each.
+//
+// Tests run against the built modules, through the target that `nx-plugin.mjs` adds. Two jobs run at a time, the longest first. The steps
+// that replace built files, or that need a quiet machine, run alone at the end.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
