@@ -24,7 +24,9 @@ export async function openShell(scripts: Readonly<Record<string, string>> = {}):
   const project = installedPackage().directory;
   const directory = await mkdtemp(join(project, 'page-'));
   const bin = join(directory, 'bin');
-  const path = [join(project, 'node_modules', '.bin'), join(process.execPath, '..'), process.env['PATH']].join(delimiter);
+  const path = [join(project, 'node_modules', '.bin'), join(process.execPath, '..'), process.env['PATH']].join(
+    delimiter,
+  );
   await mkdir(bin);
   for (const [name, script] of Object.entries(scripts)) {
     const text = `#!/bin/sh\nREAL=$(PATH='${path}' command -v ${name})\n${script}\n`;

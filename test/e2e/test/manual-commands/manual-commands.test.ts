@@ -15,7 +15,7 @@ function plan(shown: readonly ShownCommand[]) {
   const left = new Set(shown.filter((command) => !isListed(command) && !hasOwnTest(command) && !isMention(command)));
   const faults: string[] = [];
   const commandsOfSession = ({ steps }: Session): PlannedCommand[] =>
-    steps.flatMap((step) => {
+    steps.flatMap((step): PlannedCommand[] => {
       if ('own' in step) return [{ ...step, page: 'the test', text: step.own, output: '' }];
       const fitting = [...left].filter(({ page, text }) => page === step.page && text.startsWith(step.start));
       if (fitting.length === 0) faults.push(`${step.page} has no further command that begins with "${step.start}"`);
@@ -52,12 +52,18 @@ test.each([
   ['new.md', 'Run `flotilla status --verbose`.', 'neither run nor listed'],
   ['indexes.md', '```console\n$ flotilla --scheduler example.org:7410 status\n```', 'it names example.org'],
 ])('a further command in %s is noticed: %j', (page, markdown, fault) => {
-  expect(plan([...shownCommands(), ...commandsOf(page, markdown)]).faults).toContainEqual(expect.stringContaining(fault));
+  expect(plan([...shownCommands(), ...commandsOf(page, markdown)]).faults).toContainEqual(
+    expect.stringContaining(fault),
+  );
 });
 
 // Only Linux has further addresses on loopback.
-test.runIf(process.platform === 'linux').for(planned)('$name', { timeout: 600_000 }, async ({ commands, needs }, { skip }) => {
-  const missing = needs.filter((program) => spawnSync('sh', ['-c', `command -v ${program}`]).status !== 0);
-  skip(missing.length > 0, `${missing.join(' and ')} must be installed`);
-  await runSession(commands);
-});
+test.runIf(process.platform === 'linux').for(planned)(
+  '$name',
+  { timeout: 600_000 },
+  async ({ commands, needs }, { skip }) => {
+    const missing = needs.filter((program) => spawnSync('sh', ['-c', `command -v ${program}`]).status !== 0);
+    skip(missing.length > 0, `${missing.join(' and ')} must be installed`);
+    await runSession(commands);
+  },
+);

@@ -40,7 +40,19 @@ export interface Session {
 export type PlannedCommand = Typing & Pick<ShownCommand, 'page' | 'text' | 'output'>;
 
 /** The manual's ports. Each gets the offset of its position from a free base. */
-const ports = [...Array.from({ length: 42 }, (_, at) => 7400 + at), 2379, 2380, 2381, 2382, 2383, 2384, 2385, 7171, 7172, 7173];
+const ports = [
+  ...Array.from({ length: 42 }, (_, at) => 7400 + at),
+  2379,
+  2380,
+  2381,
+  2382,
+  2383,
+  2384,
+  2385,
+  7171,
+  7172,
+  7173,
+];
 
 /** Linux has all of 127.0.0.0/8 on loopback, so each machine of the manual gets an address of its own. */
 function localised(command: string, base: number): string {
@@ -48,7 +60,9 @@ function localised(command: string, base: number): string {
     .replace(/\b0\.0\.0\.0\b/g, 'db1')
     .replace(/(?<![\w-])db(\d)\b/g, '127.0.0.1$1')
     .replace(/\b10\.0\.0\.(\d)\b/g, '127.0.0.2$1')
-    .replace(/(?<=:|--base-port )\d{4}\b/g, (port) => (ports.includes(+port) ? String(base + ports.indexOf(+port)) : port))
+    .replace(/(?<=:|--base-port )\d{4}\b/g, (port) =>
+      ports.includes(+port) ? String(base + ports.indexOf(+port)) : port,
+    )
     .replace(/(?<=[ =])\/(etc|var)\//g, '$PWD/$1/');
 }
 
@@ -101,7 +115,8 @@ export async function runSession(commands: readonly PlannedCommand[]): Promise<v
       expect(result.output, name).toMatch(pattern);
     };
     if (serves !== undefined) await serve(shell, name, typed, serves);
-    else if (isRepeated === true) await expect.poll(() => check().then(() => true), { timeout: 120_000, interval: 500 }).toBe(true);
+    else if (isRepeated === true)
+      await expect.poll(() => check().then(() => true), { timeout: 120_000, interval: 500 }).toBe(true);
     else await check();
   }
   // A playground's nodes have process groups of their own.

@@ -34,7 +34,8 @@ const ready = /the node is ready|ready to serve client requests/;
 /** A founding member is ready only once the others run. */
 const begun = /\S/;
 const stop: OwnStep = { own: 'stop' };
-const storeAt = (address: string) => `$(flotilla status --json | pick 'it.stores.find((store) => store.address === "${address}").id')`;
+const storeAt = (address: string) =>
+  `$(flotilla status --json | pick 'it.stores.find((store) => store.address === "${address}").id')`;
 const isWell: OwnStep = { own: 'flotilla status --json | pick it.problems.length', prints: /^0$/, isRepeated: true };
 
 function from(page: string, start = '', typing: Omit<PageStep, 'page' | 'start'> = {}): PageStep {
@@ -64,7 +65,7 @@ const oneNode: Session = {
     from('tour.md', 'npx flotilla config set', { prints: 'as shown' }),
     next('tour.md', 'npx flotilla config history', { prints: /ada.*\n.*bob/ }),
     from('README.md'),
-    from('command-line.md'),
+    from('command-line.md', 'flotilla put'),
     from('getting-started.md', 'flotilla put'),
     from('getting-started.md', 'flotilla --scheduler', { fill: { $nodes: '127.0.0.1:7410' } }),
     from('network.md', 'flotilla --scheduler'),
@@ -78,12 +79,17 @@ const oneNode: Session = {
     from('backup.md', 'npx flotilla --data-dir'),
     from('damage.md'),
     { own: 'rm -r data' },
+    program(`const db = await open('./data'); await db.queue('mails').add('hello'); await db.close();`),
+    from('command-line.md', 'npx flotilla --data-dir'),
+    { own: 'rm -r data' },
     from('getting-started.md', 'flotilla-node', { serves: ready }),
     from('backup.md', '', { fill: { 'new-db1': '127.0.0.1' } }),
     { own: 'flotilla get hello', prints: /^world$/ },
     stop,
     from('console.md', 'flotilla-node', { serves: ready }),
-    { own: `echo "import { connect } from 'flotilla'; const db = await connect('127.0.0.1:7410'); console.log(await db.get('hello')); await db.close();" > program.mjs` },
+    {
+      own: `echo "import { connect } from 'flotilla'; const db = await connect('127.0.0.1:7410'); console.log(await db.get('hello')); await db.close();" > program.mjs`,
+    },
     from('database.md', 'npx esbuild'),
     { own: 'node --no-warnings out/program.js', prints: /^world$/ },
   ],
@@ -103,7 +109,10 @@ const playground: Session = {
     next('tour.md', 'npx flotilla put'),
     next('tour.md', 'npx flotilla scheduler members', { prints: /leader/ }),
     next('tour.md', 'env -u', { serves: ready }),
-    next('tour.md', 'npx flotilla store remove', { fill: { '10': storeAt('127.0.0.1:7430') }, prints: /removed for good/ }),
+    next('tour.md', 'npx flotilla store remove', {
+      fill: { '10': storeAt('127.0.0.1:7430') },
+      prints: /removed for good/,
+    }),
     next('tour.md', 'npx flotilla region list'),
     next('tour.md', 'npx flotilla scheduler members'),
     isWell,
@@ -125,7 +134,9 @@ const certificates: Session = {
     next('security.md', 'flotilla --certs ./certs status'),
     next('security.md', 'export'),
     from('security.md', 'flotilla cert'),
-    from('security.md', 'openssl', { fill: { openssl: 'cd certs && openssl', 'root.p12': 'root.p12 -passout pass: && cd ..' } }),
+    from('security.md', 'openssl', {
+      fill: { openssl: 'cd certs && openssl', 'root.p12': 'root.p12 -passout pass: && cd ..' },
+    }),
     from('security.md'),
     from('collections.md', 'flotilla role'),
     { own: `flotilla --certs ./for-alice put 1042 '{}' --in orders`, isRepeated: true },
@@ -139,7 +150,9 @@ const certificates: Session = {
     },
     { own: 'stop; unset FLOTILLA_SCHEDULER' },
     from('network.md', 'flotilla cert', { fill: { '--host': '--to ./for-db1 --host' } }),
-    { own: 'mkdir -p etc/flotilla && cp -r for-db1 etc/flotilla/certs && flotilla cert node --host db3 --to ./for-db3' },
+    {
+      own: 'mkdir -p etc/flotilla && cp -r for-db1 etc/flotilla/certs && flotilla cert node --host db3 --to ./for-db3',
+    },
     next('production.md', 'flotilla-node', { serves: begun }),
     ...[2, 3].map((n) => ({
       own: `flotilla-node --data-dir node-${n} --certs for-db${n} --listen db${n}:7410 --http db${n}:7411 --join db1:7410,db2:7410,db3:7410`,
@@ -147,7 +160,10 @@ const certificates: Session = {
     })),
     next('production.md', 'export'),
     isWell,
-    from('production.md', 'for host', { fill: { 'ssh "$host" systemctl restart flotilla-node': 'echo restarted' }, prints: /(restarted[\s\S]*){3}/ }),
+    from('production.md', 'for host', {
+      fill: { 'ssh "$host" systemctl restart flotilla-node': 'echo restarted' },
+      prints: /(restarted[\s\S]*){3}/,
+    }),
     from('production.md'),
   ],
 };
@@ -160,7 +176,10 @@ const etcd: Session = {
   name: "etcd's clients and members",
   needs: ['etcd', 'etcdctl'],
   steps: [
-    { own: 'etcd --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379 --listen-peer-urls http://127.0.0.1:2380', serves: ready },
+    {
+      own: 'etcd --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379 --listen-peer-urls http://127.0.0.1:2380',
+      serves: ready,
+    },
     { own: 'etcdctl put /config/a kept && etcdctl put /events/a gone' },
     next('etcd.md', 'etcdctl snapshot save'),
     stop,
@@ -168,9 +187,14 @@ const etcd: Session = {
     next('etcd.md', 'etcdctl get', { prints: /kept/ }),
     from('coordination.md', 'etcdctl get'),
     from('coordination.md', 'etcdctl lock', { serves: /^\/locks\/a\// }),
-    from('coordination.md', 'etcdctl elect', { fill: { '/elections/e': '/elections/e me' }, serves: /^\/elections\/e\// }),
+    from('coordination.md', 'etcdctl elect', {
+      fill: { '/elections/e': '/elections/e me' },
+      serves: /^\/elections\/e\//,
+    }),
     next('etcd.md', 'etcdctl del', { prints: /^1$/ }),
-    next('etcd.md', 'etcdctl compact', { fill: { '<current revision>': '$(etcdctl get a -w json | pick it.header.revision)' } }),
+    next('etcd.md', 'etcdctl compact', {
+      fill: { '<current revision>': '$(etcdctl get a -w json | pick it.header.revision)' },
+    }),
     next('etcd.md', 'etcdctl defrag'),
     next('etcd.md', 'etcdctl alarm'),
     stop,
@@ -179,10 +203,16 @@ const etcd: Session = {
     { own: `${etcdAt('c', 2383)} --initial-cluster ${members},c=http://127.0.0.1:2384`, serves: ready },
     { own: 'etcdctl endpoint health', isRepeated: true },
     next('etcd.md', 'flotilla --scheduler'),
-    next('etcd.md', 'etcdctl member remove', { fill: { '1f': `$(etcdctl member list | grep ', c, ' | cut -d, -f1)` }, isRepeated: true }),
+    next('etcd.md', 'etcdctl member remove', {
+      fill: { '1f': `$(etcdctl member list | grep ', c, ' | cut -d, -f1)` },
+      isRepeated: true,
+    }),
     next('etcd.md', 'etcdctl member add', { isRepeated: true }),
     next('etcd.md', 'flotilla-etcd', {
-      fill: { 'a=…,b=…': members, ' …': ' --listen-client-urls http://10.0.0.4:2379 --listen-peer-urls http://10.0.0.4:2380' },
+      fill: {
+        'a=…,b=…': members,
+        ' …': ' --listen-client-urls http://10.0.0.4:2379 --listen-peer-urls http://10.0.0.4:2380',
+      },
       serves: ready,
     }),
     next('etcd.md', 'etcdctl --endpoints', { isRepeated: true }),
@@ -195,10 +225,16 @@ const kubernetes: Session = {
   name: 'from etcd to Flotilla and back, with certificates',
   needs: ['etcd', 'etcdctl', 'openssl'],
   steps: [
-    { own: `mkdir -p ${pki} && flotilla --certs ${pki}/etcd cert init && flotilla --certs ${pki}/etcd cert node --host 10.0.0.1,10.0.0.2` },
-    { own: `(cd ${pki}/etcd; for end in crt key; do cp node.$end server.$end; cp root.$end ../apiserver-etcd-client.$end; done)` },
+    {
+      own: `mkdir -p ${pki} && flotilla --certs ${pki}/etcd cert init && flotilla --certs ${pki}/etcd cert node --host 10.0.0.1,10.0.0.2`,
+    },
+    {
+      own: `(cd ${pki}/etcd; for end in crt key; do cp node.$end server.$end; cp root.$end ../apiserver-etcd-client.$end; done)`,
+    },
     from('kubernetes.md', 'flotilla cert'),
-    { own: 'mkdir -p etc/flotilla && cp -r for-cp1 etc/flotilla/certs && flotilla cert node --host 10.0.0.2 --to ./for-cp2' },
+    {
+      own: 'mkdir -p etc/flotilla && cp -r for-cp1 etc/flotilla/certs && flotilla cert node --host 10.0.0.2 --to ./for-cp2',
+    },
     {
       own: `etcd --listen-client-urls https://10.0.0.1:2379 --advertise-client-urls https://10.0.0.1:2379 --listen-peer-urls http://10.0.0.1:2380 --cert-file ${pki}/etcd/server.crt --key-file ${pki}/etcd/server.key`,
       serves: ready,

@@ -22,7 +22,7 @@ export interface IdleOptions {
 export const idleUsage = `npm run bench -- idle [options]
 
   --rounds N          times that the clusters are founded and measured; medians count (3)
-  --settle S          time from the start of the members to the measurement (60)
+  --settle S          time from the start of the members to the measurement (180)
   --seconds S         length of a measurement (30)
   --only NAME,NAME,…  ${programs.join(', ')} (all)
   --json              print everything that was measured as JSON`;
@@ -49,7 +49,7 @@ export function parseIdleOptions(args: readonly string[]): IdleOptions {
 function valuesOf(args: readonly string[]) {
   const text = (otherwise: string) => ({ type: 'string', default: otherwise }) as const;
   const json = { type: 'boolean', default: false } as const;
-  const options = { rounds: text('3'), settle: text('60'), seconds: text('30'), only: text(''), json };
+  const options = { rounds: text('3'), settle: text('180'), seconds: text('30'), only: text(''), json };
   try {
     return parseArgs({ args: [...args], options }).values;
   } catch (error) {
