@@ -40,13 +40,15 @@ describe('whole clusters under faults hold', () => {
 });
 
 // In a thorough run these seeds take as long as all others together, so they get both cores.
-it.runIf(isThorough)(`the program plays ${seedsOf('swarm')} seeds of the profile swarm on two threads`, {
-  timeout: 1_800_000,
-}, async () => {
-  const program = fileURLToPath(new URL('../dist/main.js', import.meta.url));
-  const args = [program, '--profile', 'swarm', '--seeds', String(seedsOf('swarm')), '--jobs', '2'];
-  // A failure's message has the program's output, which names the seed.
-  const { stdout } = await promisify(execFile)(process.execPath, args).catch((error) => error);
-  expect(stdout).toMatch(/^shortcut valueCache: \d+, in \d+ of \d+ seeds$/m);
-  expect(stdout).toMatch(new RegExp(`\\n${seedsOf('swarm')} passed, 0 failed\\n$`));
-});
+it.runIf(isThorough)(
+  `the program plays ${seedsOf('swarm')} seeds of the profile swarm on two threads`,
+  { timeout: 1_800_000 },
+  async () => {
+    const program = fileURLToPath(new URL('../dist/main.js', import.meta.url));
+    const args = [program, '--profile', 'swarm', '--seeds', String(seedsOf('swarm')), '--jobs', '2'];
+    // A failure's message has the program's output, which names the seed.
+    const { stdout } = await promisify(execFile)(process.execPath, args).catch((error) => error);
+    expect(stdout).toMatch(/^shortcut valueCache: \d+, in \d+ of \d+ seeds$/m);
+    expect(stdout).toMatch(new RegExp(`\\n${seedsOf('swarm')} passed, 0 failed\\n$`));
+  },
+);
