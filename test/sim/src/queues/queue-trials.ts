@@ -12,7 +12,7 @@ const takeOverMs = 2 * leaseMs;
 const maxLeaseBytes = 3_000;
 const never = () => new Promise<never>(() => {});
 
-/** Plays one of the trials. @throws {ViolationError} */
+/** Plays the short trial, and one of the three long ones. @throws {ViolationError} */
 export async function playTrial(cluster: TestCluster): Promise<void> {
   const trial = new Trial(cluster);
   await trial.play();
@@ -37,7 +37,8 @@ class Trial {
     this.#second = processOf('second of the trial');
   }
 
-  play(): Promise<void> {
+  async play(): Promise<void> {
+    await this.#handlerReplacesAndCloses();
     const dice = this.#random.integer(0, 3);
     if (dice === 0) return this.#prefetchedJobsKeepAttempts();
     return dice === 1 ? this.#returnedJobsFillSlots() : this.#longJobsCostOthersNothing();
@@ -46,6 +47,24 @@ class Trial {
   async end(): Promise<void> {
     this.#first.runtime.resume();
     await Promise.all([this.#first.client.close(), this.#second.client.close()]);
+  }
+
+  /** A job replaces itself, and its second run awaits the close of its worker. */
+  async #handlerReplacesAndCloses(): Promise<void> {
+    const { queue } = this.#first;
+    const options = { id: 'row', ifExists: 'replace' } as const;
+    const ended: number[] = [];
+    await queue.add(1, options);
+    const worker = queue.work(async ({ value }) => {
+      await (value === 1 ? queue.add(2, options) : worker.close());
+      ended.push(value);
+    });
+    for (let waits = 0; waits < 40 && ended.length < 2; waits += 1) await this.#sleep(100);
+    if (ended.length < 2)
+      throw new ViolationError('a job that replaces an active one and closes its worker does not end');
+    await worker.close();
+    if ((await queue.get('row'))?.state !== 'done')
+      throw new ViolationError('a closed worker has given up a finished job');
   }
 
   async #prefetchedJobsKeepAttempts(): Promise<void> {
