@@ -87,6 +87,17 @@ export const dataCases: CommandCases<{ readonly directory: string }> = {
     await command.other('queue add reports 1 --delay-ms 600000');
     await command.run('', /reports\W+0\W+1\W+0\W+0\W/);
   },
+  async 'queue jobs'(command) {
+    await command.other('queue add exports 1 --id monday');
+    await command.run('exports --state waiting', /monday\W+waiting\W+0\W/);
+  },
+  async 'queue show'(command) {
+    await command.other('queue add imports 7 --id tuesday');
+    await command.run('imports tuesday', /^id +tuesday\nstate +waiting\nattempts +0\nsince +\S+\nvalue +7\n$/);
+  },
+  async 'queue schedules'(command) {
+    await command.run('', /^there are no schedules\n$/);
+  },
   async 'queue failed'(command) {
     await command.other('queue add invoices 1');
     await command.run('invoices', /^no job has failed\n$/);
