@@ -107,6 +107,20 @@ async function leadAllAt(cluster: ProcessCluster, node: number): Promise<void> {
   );
 }
 
+/** Has a node lead the scheduler. No command does that, so the other leaders are restarted, and hand over as they stop. */
+async function leadSchedulerAt(cluster: ProcessCluster, node: number): Promise<void> {
+  for (;;) {
+    const { members } = JSON.parse(await outputOf(flotilla(cluster, 'scheduler', 'members', '--json')));
+    const { address } = members.find(({ role }: { role: string }) => role === 'leader');
+    const leader = cluster.plans.findIndex(({ listen }) => listen === address);
+    if (leader === node) return;
+    await cluster.stop(leader);
+    cluster.spawn(leader);
+    await cluster.awaitReady(leader);
+    await cluster.awaitReplicas();
+  }
+}
+
 test.for(releases)(
   'nothing acknowledged is lost while a cluster of %s is upgraded node by node',
   { timeout: 10 * minute },
@@ -118,7 +132,7 @@ test.for(releases)(
     const current = { node: released.get('flotilla-node')!, scheduler: released.get('flotilla-scheduler')! };
     const cluster = await ProcessCluster.start({ programs: current, nodeOptions });
     closers.push(() => cluster.close());
-    const coordinator = await create({ cluster: { schedulers: [cluster.schedulerAddress] } });
+    const coordinator = await create({ cluster: { schedulers: [cluster.schedulerAddress] }, dialTimeoutMs: minute });
     closers.push(() => coordinator.close());
     const load = new Load(cluster, coordinator);
     await Promise.all([load.load(), load.configure()]);
@@ -189,12 +203,12 @@ test.for(releases)(
 );
 
 test.for([
-  { number: '0.3', version: 3, format: 4 },
-  { number: '0.4', version: 4, format: 5 },
+  ['0.3', { version: 3, format: 4 }],
+  ['0.4', { version: 4, format: 5 }],
 ] as const)(
-  'the first upgraded node of a cluster of $number goes back with all data',
+  'the first upgraded node of a cluster of %s goes back with all data',
   { timeout: 10 * minute },
-  async ({ format, number, version }, context) => {
+  async ([number, { format, version }], context) => {
     const release = await buildRelease(number);
     if (release === undefined) return context.skip(`the history of this checkout does not have release ${number}`);
     const released = commandsOf(release.packages);
@@ -202,7 +216,7 @@ test.for([
     const cluster = await ProcessCluster.start({ programs: current, nodeOptions, scheduler: 'inside' });
     closers.push(() => cluster.close());
     const releasedFlotilla = (...args: readonly string[]) => run(released.get('flotilla')!, cluster, args);
-    const coordinator = await create({ cluster: { schedulers: cluster.plans.map(({ listen }) => listen) } });
+    const coordinator = await create({ cluster: { schedulers: cluster.plans.map(({ listen }) => listen) }, dialTimeoutMs: minute });
     closers.push(() => coordinator.close());
     const load = new Load(cluster, coordinator);
     const restartFirstAs = async (program: string): Promise<void> => {
@@ -210,7 +224,6 @@ test.for([
       cluster.spawn(0);
       await cluster.awaitReady(0);
       await cluster.awaitReplicas();
-      await leadAllAt(cluster, 0);
     };
     await outputOf(releasedFlotilla('scheduler', 'pause', 'balance-leader'));
     await Promise.all([load.load(), load.configure()]);
@@ -218,6 +231,15 @@ test.for([
 
     expect((await cluster.stop(0))?.code).toBe(0);
     await restartFirstAs(programs.node);
+    const createIndex = () => flotilla(cluster, 'index', 'create', 'n', '--on', 'n', '--in', 'orders');
+    if (number === '0.3') {
+      const { code, errors } = await createIndex();
+      expect({ code, errors }).toEqual({ code: 73, errors: expect.stringContaining('still has older nodes') });
+      expect(errors).not.toContain(cluster.planOf(0).listen);
+    }
+    // The earlier release is to read what this one has written to the scheduler's database too.
+    await leadSchedulerAt(cluster, 0);
+    await leadAllAt(cluster, 0);
     await Promise.all([load.load(), load.configure()]);
     for (const key of ['added', 'changed']) await outputOf(flotilla(cluster, 'put', key, '2', '--in', 'orders'));
     await outputOf(flotilla(cluster, 'delete', '--prefix', 'deleted', '--in', 'orders'));
@@ -226,15 +248,15 @@ test.for([
     const holders = clusterVersion.heldBackBy.map(({ address }: { address: string }) => address);
     expect(holders.sort()).toEqual([cluster.planOf(1).listen, cluster.planOf(2).listen].sort());
     if (number === '0.3') {
-      const { code, errors } = await flotilla(cluster, 'index', 'create', 'n', '--on', 'n', '--in', 'orders');
-      expect({ code, errors }).toEqual({ code: 73, errors: expect.stringContaining('still has older nodes') });
-      expect(errors).not.toContain(cluster.planOf(0).listen);
+      const [, named = ''] = (await createIndex()).errors.split('still has older nodes: ');
+      expect(cluster.plans.map(({ listen }) => named.includes(listen))).toEqual([false, true, true]);
     }
 
     // The earlier release also has to replay a log that this one has written.
     await cluster.kill(0);
     expect(await formatsOf(cluster)).toEqual([format, format, format]);
     await restartFirstAs(released.get('flotilla-node')!);
+    await leadAllAt(cluster, 0);
     await Promise.all([load.load(), load.configure()]);
     expect((await outputOf(releasedFlotilla('scan'))).split('\n')).toEqual(load.lines.sort());
     expect(await outputOf(releasedFlotilla('scan', '--in', 'orders'))).toBe('added\t2\nchanged\t2');

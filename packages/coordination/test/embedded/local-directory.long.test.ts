@@ -127,6 +127,14 @@ it.each([
   await expectMigrated(revision);
 });
 
+it('marks a directory of format 4 with the new format, since its one store is upgraded', async () => {
+  const backend = await openEmbeddedCoordination({ dataDirectory });
+  const { revision } = await backend.put({ key, value: Buffer.from('Endurance') });
+  await backend.close();
+  await writeCheckedFile(inside('FLOTILLA'), { format: 4, isEmbedded: true });
+  await expectMigrated(revision);
+});
+
 it('refuses the directory of a retired node, and of one whose scheduler is elsewhere', async () => {
   await mkdir(dataDirectory);
   for (const [retirement, text] of [

@@ -86,7 +86,7 @@ export async function openLocalDirectory(
   await checkDatabaseMark(raftEngine, 'raft', isNew);
   const fields = marker?.fields ?? embeddedMarkerFields;
   const mark = (format: number): Promise<void> => writeDirectoryMarker(path, nodeFormats, fields, format);
-  // A directory keeps its format until its store has opened, so that the earlier version can go on after a refusal.
+  // A directory keeps its format until its store registers, so that the earlier version can go on after an earlier failure.
   const format = marker?.format ?? nodeFormats.latest;
   if (isNew || marker.damage !== undefined) await mark(format);
   await rm(join(path, 'raft'), { recursive: true, force: true });
