@@ -1,8 +1,17 @@
-import { nodeFormats } from '@flotilla/engine';
+import { MemoryEngine, nodeFormats } from '@flotilla/engine';
 import { metapb } from '@flotilla/protocol';
-import { silentLogger } from '@flotilla/runtime';
-import { currentVersion, directoryFormatOf, type VersionFields, versionFieldsOf } from '@flotilla/scheduler-client';
+import { SimulatedWorld, silentLogger } from '@flotilla/runtime';
+import {
+  clusterVersionOf,
+  currentVersion,
+  directoryFormatOf,
+  MockScheduler,
+  type VersionFields,
+  versionFieldsOf,
+} from '@flotilla/scheduler-client';
 import { expect, test, vi } from 'vitest';
+import { openRaftStore } from '../src/open-raft-store.ts';
+import { MemorySnapshotDirectory } from '../src/snapshot/memory-snapshot-directory.ts';
 import { StoreVersion } from '../src/store-version.ts';
 
 /** A store whose directory has format 4, beside one other store. */
@@ -40,4 +49,49 @@ test('a store that closes while it asks leaves its directory alone', async () =>
   await version.close();
   expect(await advanced).toBe(false);
   expect(mark).not.toHaveBeenCalled();
+});
+
+test.for(['alone', 'beside an older store'])('a store that opens %s raises the cluster version', async (place) => {
+  const world = new SimulatedWorld(1);
+  const runtime = world.createRuntime('store');
+  const scheduler = new MockScheduler(runtime);
+  const mark = vi.fn(async (_format: number) => {});
+  const other = metapb.Store.create({ id: 99, address: 'other:7410', hasCollections: true });
+  if (place !== 'alone') {
+    const peers = [metapb.Peer.create({ id: 101, storeId: other.id })];
+    scheduler.bootstrap(other, metapb.Region.create({ id: 100, regionEpoch: { confVer: 1, version: 1 }, peers }));
+  }
+  const settled = async <Result>(work: Promise<Result>): Promise<Result> => {
+    let isSettled = false;
+    const end = (): void => {
+      isSettled = true;
+    };
+    work.then(end, end);
+    await world.runUntil(() => isSettled, 60_000);
+    return work;
+  };
+  const store = await settled(
+    openRaftStore({
+      runtime,
+      config: { storeHeartbeatIntervalMs: 1_000 },
+      kvEngine: new MemoryEngine(),
+      raftEngine: new MemoryEngine(),
+      transport: { send: () => 'unknownStore', sendSnapshot: () => Promise.reject(new Error('alone')) },
+      schedulerClient: scheduler.createClient(),
+      storeAddress: 'own:7410',
+      snapshotDirectory: new MemorySnapshotDirectory(runtime.clock),
+      taskWorkers: 'inline',
+      directoryFormat: { format: 4, mark },
+    }),
+  );
+  if (place !== 'alone') {
+    await world.advance(5_000);
+    expect(mark).not.toHaveBeenCalled();
+    scheduler.putStore({ ...other, ...versionFieldsOf() });
+    expect(clusterVersionOf(scheduler.getAllStores())).toBe(3);
+    await world.advance(2_500);
+  }
+  expect(mark.mock.calls).toEqual([[5]]);
+  expect(clusterVersionOf(scheduler.getAllStores())).toBe(currentVersion);
+  await settled(store.close());
 });
