@@ -216,12 +216,17 @@ test.for([
     const cluster = await ProcessCluster.start({ programs: current, nodeOptions, scheduler: 'inside' });
     closers.push(() => cluster.close());
     const releasedFlotilla = (...args: readonly string[]) => run(released.get('flotilla')!, cluster, args);
-    const coordinator = await create({ cluster: { schedulers: cluster.plans.map(({ listen }) => listen) }, dialTimeoutMs: minute });
+    const coordinator = await create({
+      cluster: { schedulers: cluster.plans.map(({ listen }) => listen) },
+      dialTimeoutMs: minute,
+    });
     closers.push(() => coordinator.close());
     const load = new Load(cluster, coordinator);
     const restartFirstAs = async (program: string): Promise<void> => {
       current.node = program;
       cluster.spawn(0);
+      // The other nodes stay as they are, also when they are restarted.
+      current.node = released.get('flotilla-node')!;
       await cluster.awaitReady(0);
       await cluster.awaitReplicas();
     };
