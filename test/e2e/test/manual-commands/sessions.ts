@@ -73,6 +73,13 @@ const oneNode: Session = {
     { own: 'flotilla index create byTeam --on team --in users' },
     from('indexes.md'),
     { own: `flotilla put 1042 '{"ship":"Endurance"}' --in orders` },
+    program(
+      `const db = await connect('127.0.0.1:7410'); const mails = db.queue('mails'); await mails.add('hello', { id: 'ID' });
+      await new Promise((done) => mails.work(() => { done(); throw new Error('bounced'); }, { attempts: 1 })); await db.close();`,
+      /^/,
+    ),
+    next('queues.md', 'flotilla queue jobs', { prints: /bounced/, isRepeated: true }),
+    from('queues.md', 'flotilla queue'),
     next('backup.md', 'npx flotilla backup'),
     stop,
     { own: 'mv monday.backup cluster.backup' },
