@@ -67,6 +67,8 @@ const pausesMs: Record<RunEnd, number> = {
   threw: backoffMs,
   postponed: postponeMs,
 };
+/** With three attempts, a poison job has killed so many workers when it fails, and one more is allowed for. */
+const maxKills = 5;
 /** The database's time has whole milliseconds. */
 const roundingMs = 2;
 
@@ -157,6 +159,9 @@ export class JobLedger {
     if (nowMs > account.removedAtMs) this.complaints.push(`job ${name} ran after it was removed`);
     for (const other of others) other.isOvertaken ||= other.untilMs > nowMs;
     this.#runsById.set(id, [...others, run]);
+    if (quirk === 'killsWorker' && account.runs.length >= maxKills) {
+      this.complaints.push(`job ${name} kills one worker after the other`);
+    }
     this.counts.runs += 1;
     if (account.runs.push(run) > 1) this.counts['repeated runs'] += 1;
     return (kind) => {

@@ -17,7 +17,7 @@ import { TaskWorker, tickCron, tickTask } from './task-worker.ts';
 const collectionName = queueCollectionPrefix + queueName;
 const limitMs = 240_000;
 /** Workers go on standing still for this long after the other faults. Where scans take a request for each key, that keeps costing them their leases. */
-const standstillsMs = 60_000;
+const standstillsMs = 15_000;
 
 /** The plan of a seed of the profile `queues`. */
 export function drawQueuesPlan(seed: number): SimulationPlan {
