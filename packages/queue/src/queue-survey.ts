@@ -5,13 +5,15 @@ import { limits } from './queue-limits.ts';
 import { StoredQueue } from './stored-queue.ts';
 
 /** A queue with its counts, or with the reason why they could not be read. */
-export type SurveyedQueue<Counts = QueueCounts> = { readonly name: string } & (Counts | { readonly error: string });
+export type SurveyedQueue = Surveyed<QueueCounts>;
+
+type Surveyed<Counts> = { readonly name: string } & (Counts | { readonly error: string });
 
 /** The counts of all queues and the ages of their oldest waiting jobs, in the order of their names. A queue that cannot be read does not hide the others. */
 export function surveyQueues(
   client: WholeQueueCalls,
   options?: CollectionCallOptions,
-): Promise<SurveyedQueue<QueueSurvey>[]>;
+): Promise<Surveyed<QueueSurvey>[]>;
 /** Queues that a program has made itself tell only their counts. */
 export function surveyQueues(client: QueueCalls, options?: CollectionCallOptions): Promise<SurveyedQueue[]>;
 export async function surveyQueues(client: QueueCalls, options?: CollectionCallOptions): Promise<SurveyedQueue[]> {

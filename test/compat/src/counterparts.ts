@@ -60,6 +60,7 @@ export class Counterparts {
   /** The overload whose parameters are most like those of `signature`. Of equal ones a call takes the first. */
   overload(signature: Signature, overloads: readonly Signature[]): Signature {
     const partsOf = (one: Signature) => this.#shapes.parametersOf(one).map(({ type }) => type);
+    const resultOf = (one: Signature) => this.#shapes.describe(this.#checker.getReturnTypeOfSignature(one)!);
     const wanted = partsOf(signature);
     const likeness = (overload: Signature) => {
       const parts = partsOf(overload);
@@ -70,7 +71,9 @@ export class Counterparts {
           this.#checker.isTypeAssignableTo(other, type) || this.#shapes.describe(other) === this.#shapes.describe(type)
         );
       });
-      return same.length - Math.abs(parts.length - wanted.length) / 2;
+      // The result decides only between overloads whose parameters are equally alike.
+      const hasSameResult = resultOf(overload) === resultOf(signature);
+      return same.length - Math.abs(parts.length - wanted.length) / 2 + (hasSameResult ? 0.25 : 0);
     };
     return overloads.reduce((best, one) => (likeness(one) > likeness(best) ? one : best));
   }

@@ -133,7 +133,7 @@ export class IndexRows {
   }
 
   /** @throws {TransactionError} with code `invalidArgument` for a row that cannot be stored. */
-  checkSize(row: Row): void {
+  checkSize(row: Omit<Row, 'variant'>): void {
     if (this.fits(row)) return;
     const { key, value } = row;
     const text = `its fields and key take ${key.length} bytes in index ${shown(this.index.name)}, the limit is ${maxRowKeyBytes}`;

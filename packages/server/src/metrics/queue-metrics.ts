@@ -1,5 +1,5 @@
 import { Deadline, type Runtime } from '@flotilla/runtime';
-import { type QueueSurvey, type SurveyedQueue, surveyQueues, type WholeQueueCalls } from '@flotilla/transaction';
+import { type QueueSurvey, surveyQueues, type WholeQueueCalls } from '@flotilla/transaction';
 import { Gauge, type Registry } from 'prom-client';
 
 /** A scrape must not hang on the rest of the cluster. */
@@ -20,7 +20,7 @@ export function registerQueueMetrics(
     return await surveyQueues(client, { signal: deadline.signal, timeoutMs: scrapeWaitMs / 2 });
   };
   // A scrape collects all gauges at once, and they share one survey.
-  let underWay: Promise<SurveyedQueue<QueueSurvey>[]> | undefined;
+  let underWay: Promise<({ readonly name: string } & (QueueSurvey | { readonly error: string }))[]> | undefined;
   const readQueues = async () => {
     underWay ??= survey()
       .catch((error: unknown) => {
