@@ -17,7 +17,8 @@
 // A made-up id is the position that the job has without a delay. A place is the key by which a job is sorted: that id alone, or else POSITION/ID.
 // Poison jobs have the position zero, so that they lie in a range of their own and hide no other job.
 //
-// These are queue records 1. Clients of 0.4 share them: they pass over the keys and fields that they do not know, and keep those of a `JobState`.
+// These are queue records 2. They add keys and optional fields to the records 1 of release 0.4, which therefore need no migration. Clients of 0.4
+// share them: they pass over the keys and fields that they do not know, and keep those of a `JobState`.
 
 import { invalid, shown } from '@flotilla/collection';
 import { utf8TextOf } from '@flotilla/runtime';

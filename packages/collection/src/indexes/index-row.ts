@@ -6,7 +6,7 @@
 // A Date is written as the number of its milliseconds under the type 8, so dates sort after all other parts.
 // JSON can hold half of a surrogate pair, which UTF-8 cannot. It is written as U+FFFD, so different fields can have the same key, and
 // only their `variant` tells them apart. Where another variant has the key in a unique index, a row lies at its spare key: the key, 00, and
-// the variant in UTF-16LE.
+// the variant in UTF-16LE. Spare keys are all that these index rows 2 add to the rows 1 of release 0.4, which therefore need no migration.
 // The row of an entry that expires outlives it by `rowGraceMs`, since another leader with another clock may hold the row. So only a
 // row without an expiry proves that its entry exists.
 import { types } from 'node:util';
