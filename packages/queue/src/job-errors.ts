@@ -23,7 +23,8 @@ export function isPermanent(thrown: unknown): boolean {
 export function jobErrorOf(thrown: unknown, causesLeft = limits.maxCauses): JobError {
   const message = fieldOf(thrown, 'message') ?? thrown;
   const code = fieldOf(thrown, 'code');
-  const cause = causesLeft > 0 ? fieldOf(thrown, 'cause') : undefined;
+  // Node reports a refused connection by an `AggregateError` without a message, so the first of its errors stands for the cause.
+  const cause = causesLeft > 0 ? (fieldOf(thrown, 'cause') ?? fieldOf(fieldOf(thrown, 'errors'), '0')) : undefined;
   return {
     name: cutText(fieldOf(thrown, 'name'), limits.maxErrorLength) ?? 'Error',
     message: cutText(message, limits.maxErrorLength) ?? described(thrown),

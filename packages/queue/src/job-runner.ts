@@ -234,9 +234,8 @@ export class JobRunner<Value> {
     if (attempt.hasEnded && attempt.timeout !== undefined) return;
     const error = jobErrorOf(thrown);
     const isLast = attempt.number >= settings.attempts || isPermanent(thrown);
-    const final = isLast && this.#running.has(attempt.held.claim) ? error : undefined;
     const retryInMs = isLast ? undefined : this.#pauseMs(attempt, thrown);
-    scope.runInAsyncScope(() => reports.attemptFailed(thrown, idAt(attempt.held.place), attempt.job, final));
+    scope.runInAsyncScope(() => reports.attemptFailed(thrown, attempt.job));
     this.#end(attempt, { type: 'threw', error, retryInMs });
   }
 

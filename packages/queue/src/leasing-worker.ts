@@ -16,6 +16,7 @@ import { OwnLease } from './own-lease.ts';
 import type { QueueWorker, RunningJob } from './queue-calls.ts';
 import type { QueueClock } from './queue-clock.ts';
 import { limits } from './queue-limits.ts';
+import { idAt } from './queue-records.ts';
 import type { QueueStore } from './queue-store.ts';
 import { ScheduleTimer } from './schedule-timer.ts';
 import type { WorkSettings } from './work-settings.ts';
@@ -226,6 +227,7 @@ export class LeasingWorker<Value> implements QueueWorker {
     // After a round of unknown outcome, an outcome that is missing from the lease may have been recorded.
     const lost = expected.filter((claim) => !found.has(claim) && this.#inDoubt?.has(claim) !== true);
     this.#inDoubt = undefined;
+    this.#reportFailures(plan, new Set([...result.replaced, ...lost]));
     runner.forget(plan.outcomes.keys());
     if (lost.length > 0) this.#lose(lost);
     const held = runner.held.size + taken.length;
@@ -237,6 +239,15 @@ export class LeasingWorker<Value> implements QueueWorker {
     if (this.#isClosing) runner.giveBack(taken);
     else runner.run(taken);
     for (const job of result.poisoned) this.#reports.poisoned(job);
+  }
+
+  /** Reports the jobs that a round has failed for good. The jobs of the claims `runAgain` were replaced or lost. */
+  #reportFailures({ outcomes }: RoundPlan, runAgain: ReadonlySet<number>): void {
+    for (const [claim, outcome] of outcomes) {
+      if (outcome.type !== 'threw' || outcome.retryInMs !== undefined || runAgain.has(claim)) continue;
+      const job = this.#runner.held.get(claim);
+      if (job !== undefined) this.#reports.jobFailed(idAt(job.place), outcome.error);
+    }
   }
 
   /** `startMs` is from before the timestamp by which the lease was written. */

@@ -23,7 +23,10 @@ export interface ReadSchedule extends Omit<Schedule<unknown>, 'value'> {
   readonly content: Uint8Array | undefined;
 }
 
-/** Writes nothing if the schedule is stored as given. An occurrence that is overdue stays, also if the times change. */
+/**
+ * Writes nothing if the schedule is stored as given. An overdue occurrence is not lost. Where the times change, its job is added now and
+ * with the former value, since the new value may be meant for the new times alone.
+ */
 export async function writeSchedule(edit: QueueEdit, name: string, times: CronTimes, content: Buffer): Promise<void> {
   const [stored, storedContent] = await Promise.all([
     edit.read<StoredSchedule>(prefixOf.schedule + name),
@@ -35,8 +38,11 @@ export async function writeSchedule(edit: QueueEdit, name: string, times: CronTi
   if (comingMs === undefined && !hasSameTimes)
     throw invalid(`cron: ${shown(times.cron)} has no occurrence in the future`);
   const isOverdue = stored?.nextMs !== undefined && stored.nextMs <= edit.nowMs;
+  const addsJob = isOverdue && !hasSameTimes && storedContent !== undefined;
+  if (addsJob) addJob(edit, storedContent);
   edit.values.put(prefixOf.scheduleValue + name, content);
-  rewrite(edit, name, stored, { ...times, nextMs: isOverdue ? stored.nextMs : comingMs, lastMs: stored?.lastMs });
+  const nextMs = isOverdue && hasSameTimes ? stored.nextMs : comingMs;
+  rewrite(edit, name, stored, { ...times, nextMs, lastMs: addsJob ? edit.nowMs : stored?.lastMs });
 }
 
 /** Resolves with whether there was such a schedule. */
@@ -86,9 +92,13 @@ async function addOccurrence(edit: QueueEdit, key: string): Promise<void> {
   edit.records.delete(key);
   // Somebody has deleted a part of the schedule from the queue's collection.
   if (stored === undefined || content === undefined) return;
+  addJob(edit, content);
+  rewrite(edit, name, stored, { ...stored, nextMs: occurrenceAfter(stored, edit.nowMs), lastMs: edit.nowMs });
+}
+
+function addJob(edit: QueueEdit, content: Uint8Array): void {
   const id = positionOf(edit.start, edit.nextNumber());
   edit.putAt(id, edit.storeValue(id, Buffer.from(content), undefined));
-  rewrite(edit, name, stored, { ...stored, nextMs: occurrenceAfter(stored, edit.nowMs), lastMs: edit.nowMs });
 }
 
 function rewrite(edit: QueueEdit, name: string, before: StoredSchedule | undefined, after: StoredSchedule): void {

@@ -29,11 +29,14 @@ export class WorkerReports<Value> {
       warn(`A worker of the queue ${this.#queue} reports: ${error.message}`, 'FLOTILLA_WORKER_ERROR');
   }
 
-  /** An attempt has failed. `job` is `undefined` if the value could not be read, and `final` is given if no attempt follows. */
-  attemptFailed(thrown: unknown, id: string, job: Job<Value> | undefined, final: JobError | undefined): void {
-    if (this.#tell(thrown, job)) return;
-    if (final !== undefined) this.#warnOfFailure(id, final);
-    else if (job === undefined) this.#warnOnce(thrown);
+  /** An attempt has failed. `job` is `undefined` if the value could not be read. */
+  attemptFailed(thrown: unknown, job: Job<Value> | undefined): void {
+    if (!this.#tell(thrown, job) && job === undefined) this.#warnOnce(thrown);
+  }
+
+  /** A round has recorded that a job has failed for good. An `onError` has heard of its last attempt already. */
+  jobFailed(id: string, error: JobError): void {
+    if (this.#onError === undefined) this.#warnOfFailure(id, error);
   }
 
   poisoned({ error, id }: PoisonedJob): void {
@@ -48,9 +51,9 @@ export class WorkerReports<Value> {
     return onError !== undefined;
   }
 
-  #warnOfFailure(id: string, { message, name }: JobError): void {
+  #warnOfFailure(id: string, { cause, message, name }: JobError): void {
     // The error may quote the job's value, so its control characters are escaped.
-    const reason = JSON.stringify(`${name}: ${message}`);
+    const reason = JSON.stringify(`${name}: ${message || (cause?.message ?? '')}`);
     warn(`The job ${shown(id)} of the queue ${this.#queue} has failed for good: ${reason}`, 'FLOTILLA_JOB_FAILED');
   }
 

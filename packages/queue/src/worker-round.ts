@@ -49,6 +49,8 @@ export interface RoundResult extends LeaseLook {
   readonly records: LeaseRecords;
   /** The claims that those records had before the round. */
   readonly found: ReadonlySet<number>;
+  /** The ended claims whose jobs were replaced meanwhile, and so run again whatever their outcome. */
+  readonly replaced: ReadonlySet<number>;
   readonly taken: readonly TakenJob[];
   readonly isRenewed: boolean;
   /** `undefined` if the round was to take nothing. */
@@ -71,7 +73,7 @@ export async function playRound(edit: QueueEdit, wish: RoundPlan): Promise<Round
     plan.slots + plan.prefetch > 0 ? readCandidates(edit, plan) : undefined,
     plan.blocks > 1 ? readShards(edit, mainKey) : undefined,
   ]);
-  const { found, hasChanged, kept } = await settleClaims(edit, own, plan);
+  const { found, hasChanged, kept, replaced } = await settleClaims(edit, own, plan);
   const look = await returnLostJobs(edit, others, plan.attempts);
   const choice = candidates && (await takeJobs(edit, candidates, shards ?? soleShard, plan));
   const chosen = choice?.chosen ?? [];
@@ -82,6 +84,7 @@ export async function playRound(edit: QueueEdit, wish: RoundPlan): Promise<Round
     start: edit.start,
     records: isRenewed ? plan.lease.write(edit, { kept, chosen, begun: plan.begun, slots: plan.slots }) : own,
     found,
+    replaced,
     taken: chosen.map((held, at) => ({ held, content: contents[at] })),
     isRenewed,
     backlog: choice?.backlog,
@@ -123,12 +126,14 @@ async function settleClaims(edit: QueueEdit, records: LeaseRecords, plan: RoundP
     ({ claim, state }) => state.attempts && plan.outcomes.get(claim)?.type === 'postponed',
   );
   const whereabouts = await edit.readMany<Whereabouts>(postponed.map(({ place }) => prefixOf.id + idAt(place)));
+  const replaced = new Set<number>();
   for (const job of ended) {
-    if (!putReplacement(edit, job)) settle(edit, job, plan.outcomes.get(job.claim), whereabouts);
+    if (putReplacement(edit, job)) replaced.add(job.claim);
+    else settle(edit, job, plan.outcomes.get(job.claim), whereabouts);
   }
   // Pages outlive their main record only if a worker of 0.4 has deleted it. The round then writes it again.
   const lacksMainRecord = found.size > 0 && records.get(plan.lease.mainKey(edit)) === undefined;
-  return { found, kept, hasChanged: ended.length > 0 || lacksMainRecord };
+  return { found, kept, replaced, hasChanged: ended.length > 0 || lacksMainRecord };
 }
 
 function settle(

@@ -31,6 +31,37 @@ test('each occurrence adds one job among three workers, also while their slots a
   expect(values).toHaveLength(7);
 });
 
+test('an occurrence that was missed before the times are changed runs with the former value', async () => {
+  await using cluster = await TestCluster.start(1);
+  const { queue } = processOf(cluster, 'client');
+  await cluster.run(queue.schedule('report', { cron: '* * * * * *' }, 'every second'));
+  await pass(cluster, 2_500);
+  await cluster.run(queue.schedule('report', { cron: '0 0 1 7 *' }, 'only in July'));
+  const [schedule] = await cluster.run(queue.schedules());
+  expect(schedule?.nextAt?.toISOString()).toMatch(/-07-01T00:00/);
+  const values: string[] = [];
+  queue.work(({ value }) => values.push(value));
+  await pass(cluster, 3_000);
+  expect(values).toEqual(['every second']);
+});
+
+test('only a job that has really failed for good gives a warning, which names the first error of an aggregate', async () => {
+  await using cluster = await TestCluster.start(1);
+  const { queue } = processOf(cluster, 'client');
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const handler = async ({ value }: Job<string>): Promise<void> => {
+    await cluster.clock.timers.sleep(300);
+    throw new AggregateError([new Error(`${value} was refused`)]);
+  };
+  await cluster.run(queue.add('the first value', { id: 'row' }));
+  queue.work(handler, { attempts: 1 });
+  await pass(cluster, 100);
+  await cluster.run(queue.add('the second value', { id: 'row', ifExists: 'replace' }));
+  await pass(cluster, 1_000);
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('the second value was refused')]);
+});
+
 test('a replaced job runs with its last value, whether it was delayed, active, failed or done', async () => {
   await using cluster = await TestCluster.start(1);
   const { client, queue } = processOf(cluster, 'client');
