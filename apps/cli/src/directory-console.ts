@@ -38,7 +38,11 @@ export async function startConsole(
   const registry = new (class extends Registry {
     override async metrics(): Promise<string> {
       using deadline = new Deadline(runtime, { timeoutMs });
-      return (await directory.metrics(deadline.signal)) + (await super.metrics());
+      const ofStore = await directory.metrics(deadline.signal).catch((cause: unknown) => {
+        const text = `no process that holds the directory has answered within ${timeoutMs} ms`;
+        throw deadline.signal.aborted ? Object.assign(new Error(text, { cause }), { statusCode: 503 }) : cause;
+      });
+      return ofStore + (await super.metrics());
     }
   })();
   registerQueueMetrics(registry, queues, runtime);

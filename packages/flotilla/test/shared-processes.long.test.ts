@@ -109,6 +109,10 @@ test('flotilla console serves the pages, the data and the metrics of a directory
   expect((await ask('api/data/put', { method: 'POST', headers: { 'x-flotilla-console': '1' } })).status).toBe(403);
   const port = new URL(served.output).port;
   expect(await command(directory, `console --port ${port}`, 72)).toContain('the address is in use');
+  await db.close();
+  const withoutHolder = await ask('metrics');
+  expect(withoutHolder.status).toBe(503);
+  expect(await withoutHolder.text()).toContain('no process that holds the directory');
   if (process.platform !== 'win32') expect(await served.stop()).toMatchObject({ code: 0, errors: '' });
 });
 

@@ -100,7 +100,9 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   app.setErrorHandler(async (error: Error & { readonly statusCode?: number }, request, reply) => {
     const statusCode = error.statusCode ?? 500;
     if (statusCode >= 500) runtime.logger.error('an HTTP request failed', { url: request.url, error });
-    return reply.code(statusCode).send({ error: statusCode >= 500 ? 'internal error' : error.message });
+    // Only a route that knows why it cannot answer gives 503. The message of any other failure may tell of the server's inside.
+    const isExplained = statusCode < 500 || statusCode === 503;
+    return reply.code(statusCode).send({ error: isExplained ? error.message : 'internal error' });
   });
   options.addRoutes?.(app, visitors.refusalOf, visitors.allows);
   await app.ready();
