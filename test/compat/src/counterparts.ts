@@ -71,10 +71,20 @@ export class Counterparts {
           this.#checker.isTypeAssignableTo(other, type) || this.#shapes.describe(other) === this.#shapes.describe(type)
         );
       });
-      // The result decides only between overloads whose parameters are equally alike.
+      const ofParameters = same.length - Math.abs(parts.length - wanted.length) / 2;
+      // A parameter that names a type parameter fits no other overload's. Only then do the result and the type parameters break a tie.
+      if (same.length >= Math.min(parts.length, wanted.length)) return ofParameters;
       const hasSameResult = resultOf(overload) === resultOf(signature);
-      return same.length - Math.abs(parts.length - wanted.length) / 2 + (hasSameResult ? 0.25 : 0);
+      return ofParameters + (hasSameResult ? 0.25 : 0) + sharedTypeParameters(overload, signature) / 8;
     };
     return overloads.reduce((best, one) => (likeness(one) > likeness(best) ? one : best));
   }
+}
+
+/** The share of the type parameters of two signatures that both have, by their names. */
+function sharedTypeParameters(one: Signature, other: Signature): number {
+  const namesOf = (signature: Signature) => signature.getTypeParameters().map((type) => type.getSymbol()?.name);
+  const names = namesOf(one);
+  const others = namesOf(other);
+  return names.filter((name) => others.includes(name)).length / Math.max(1, new Set([...names, ...others]).size);
 }
