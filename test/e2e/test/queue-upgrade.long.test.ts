@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { buildRelease } from '@flotilla/compat';
 import { TestCluster } from '@flotilla/test-harness';
 import * as present from '@flotilla/transaction';
 import { expect, type TestContext, test } from 'vitest';
+import { buildRelease } from '../../compat/src/index.ts';
 
 const empty = { waiting: 0, delayed: 0, active: 0, failed: 0 };
 const never = () => new Promise<never>(() => {});

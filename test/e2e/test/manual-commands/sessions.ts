@@ -198,6 +198,8 @@ const etcd: Session = {
       fill: { '/elections/e': '/elections/e me' },
       serves: /^\/elections\/e\//,
     }),
+    // Both give up their keys when they are stopped, and would wait for ever if the node had gone first.
+    { own: 'holders=$(jobs -pr | tail -n 2); kill $holders; wait $holders; true' },
     next('etcd.md', 'etcdctl del', { prints: /^1$/ }),
     next('etcd.md', 'etcdctl compact', {
       fill: { '<current revision>': '$(etcdctl get a -w json | pick it.header.revision)' },
