@@ -100,7 +100,7 @@ test('flotilla console serves the pages, the data and the metrics of a directory
   const directory = await temporaryDirectory();
   const db = await share(directory);
   await db.queue('mails').add('hello');
-  const served = startCommand(directory, 'console --read-only');
+  const served = startCommand(directory, 'console --read-only --timeout-ms 10000');
   await served.heard(/^http:\/\/127\.0\.0\.1:\d+\/\n/);
   const ask = (path: string, init?: RequestInit) => fetch(served.output.trim() + path, init);
   expect(await (await ask('')).text()).toContain('<body data-directory>');

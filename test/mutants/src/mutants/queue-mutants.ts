@@ -128,8 +128,8 @@ export const queueMutants: readonly Mutant[] = [
     'replacement-dropped',
     'a job that replaces an active one does not run',
     'worker-round',
-    '!putReplacement(edit, job)',
-    'true',
+    'if (putReplacement(edit, job))',
+    'if (false)',
   ),
   bug('rate-per-round', 'a round takes no notice of the jobs that have begun', 'rate-window', 'sum + jobs', 'sum'),
   bug(
