@@ -19,6 +19,24 @@ const reuseMsPerStore = 1_000;
 const fewStores = 7;
 const longestReuseMs = 60_000;
 
+const gauges = [
+  {
+    name: 'flotilla_cluster_tolerated_losses',
+    help: 'How many nodes can be lost now, whichever they are, as this node sees it; 0 if it cannot find out.',
+    figureOf: (tolerance?: Tolerance) => tolerance,
+  },
+  {
+    name: 'flotilla_cluster_tolerated_host_losses',
+    help: 'How many hosts can be lost now with all their nodes, whichever they are; 0 if this node cannot find out.',
+    figureOf: (tolerance?: Tolerance) => tolerance?.hosts,
+  },
+  {
+    name: 'flotilla_cluster_tolerated_zone_losses',
+    help: 'How many zones can be lost now with all their nodes, whichever they are; 0 without zones, or if this node cannot find out.',
+    figureOf: (tolerance?: Tolerance) => tolerance?.zones,
+  },
+] as const;
+
 /** A node's look at the whole cluster, for its probe, its console and its metric. Nothing is opened or asked until one of them needs it. */
 export class ClusterLook {
   readonly #link: SchedulerLink;
@@ -60,24 +78,34 @@ export class ClusterLook {
     return tolerance;
   }
 
-  /** Adds the figure to a node's metrics. */
+  /** Adds the figures to a node's metrics. */
   register(registry: Registry): void {
-    const gauge: Gauge = new Gauge({
-      name: 'flotilla_cluster_tolerated_losses',
-      help: 'How many nodes can be lost now, whichever they are, as this node sees it; 0 if it cannot find out.',
-      registers: [registry],
-      collect: async () => {
-        using deadline = new Deadline(this.#runtime, { timeoutMs: scrapeWaitMs });
-        const tolerance = await untilAborted(this.tolerance(), deadline.signal).catch(() => undefined);
-        gauge.set(tolerance?.tolerates ?? 0);
-      },
-    });
+    // A scrape collects all gauges at once, and they share one judgement.
+    let judging: Promise<Tolerance | undefined> | undefined;
+    for (const { figureOf, help, name } of gauges) {
+      const gauge: Gauge = new Gauge({
+        name,
+        help,
+        registers: [registry],
+        collect: async () => {
+          judging ??= this.#toleranceForScrape().finally(() => {
+            judging = undefined;
+          });
+          gauge.set(figureOf(await judging)?.tolerates ?? 0);
+        },
+      });
+    }
   }
 
   async close(): Promise<void> {
     this.#closing.abort(new Error('the node is closing'));
     await this.#asking?.catch(() => {});
     await Promise.all([this.#client?.close(), this.#operators?.close()]);
+  }
+
+  async #toleranceForScrape(): Promise<Tolerance | undefined> {
+    using deadline = new Deadline(this.#runtime, { timeoutMs: scrapeWaitMs });
+    return await untilAborted(this.tolerance(), deadline.signal).catch(() => undefined);
   }
 
   async #ask(): Promise<ToleranceFacts> {

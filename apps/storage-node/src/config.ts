@@ -19,6 +19,7 @@ import * as z from 'zod';
 import { etcdClientSchema, etcdClientViolations } from './etcd/client-options.ts';
 import { etcdPeerSchema, etcdPeerViolations, hasPeerFiles } from './etcd/peer-options.ts';
 import { retentionOf } from './history-retention.ts';
+import { labelSchema } from './node-labels.ts';
 import { tlsLimitSchema, tlsLimitViolations } from './tls-limits.ts';
 
 /** The schema of the options. Its keys are the options' names in configuration files. */
@@ -28,6 +29,7 @@ export const storageNodeSchema = z.object({
   http: listenAddress,
   console: z.enum(['on', 'read-only', 'off'], { error: 'expected on, read-only or off' }).optional(),
   advertise: dialAddress.optional(),
+  label: labelSchema.optional(),
   ...protectionSchema,
   ...tlsLimitSchema,
   ...siteSchema,
@@ -80,6 +82,7 @@ export const storageNodeSchema = z.object({
  * - `console`: whether `http` has pages that show the cluster, and whether they may change its data. Unless given, they may where only
  *   this machine reaches them.
  * - `advertise`: where other stores and clients reach `listen`, if elsewhere.
+ * - `label`: where the node is, as in `zone=north,host=db1`. Unless given, `host` is the machine's name.
  * - `certs`, `insecure`: one of them is needed where other machines can connect.
  * - `tlsMinVersion`, `tlsMaxVersion`, `tlsCipherSuites`: what TLS may use on every port, with etcd's names.
  * - `allowHosts`, `allowOrigins`: further names under which HTTP requests are accepted, and sites whose pages may make them; lists with commas.

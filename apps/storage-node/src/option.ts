@@ -20,6 +20,13 @@ const nodeRows: readonly Row[] = [
   ['dataDir', '<path>', "the directory for the node's data"],
   ['listen', '<host:port>', 'the address for clients and other nodes'],
   ['advertise', '<host:port>', 'the address under which others reach this process, if it differs from --listen'],
+  {
+    key: 'label',
+    argument: '<key=value,...>',
+    type: 'text',
+    isList: true,
+    description: "where the node is, such as zone=north,host=db1; host is the machine's name unless given",
+  },
   ['http', '<host:port>', 'the address of the console, /livez, /readyz, /metrics and /status'],
   [
     'console',

@@ -45,6 +45,7 @@ import { coordinationHeapBytes } from './heap-share.ts';
 import { retentionOf } from './history-retention.ts';
 import { updateMarker } from './marker.ts';
 import { NodeError } from './node-error.ts';
+import { labelsOfNode } from './node-labels.ts';
 import type { ReadinessProbe } from './readiness-probe.ts';
 import { removeStore } from './remove-store.ts';
 import { lateSnapshot } from './start-checks.ts';
@@ -117,6 +118,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   });
   cleanup.push('the transport', () => transport.close());
   const address = config.advertise ?? formatListenAddress(parts.grpc.address);
+  const labels = labelsOfNode(config.label);
   const startTimeMs = runtime.clock.wallMs();
   let fail: (error: Error) => void = () => {};
   const failed = new Promise<Error>((resolve) => {
@@ -134,6 +136,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
       transport,
       schedulerClient: scheduler,
       storeAddress: address,
+      labels,
       etcdMember: etcdMemberOf(config, parts.etcdPorts, parts.holdsAllData),
       firstData: await firstDataOf(parts),
       directoryFormat: { format, mark },
@@ -144,7 +147,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   cleanup.push('the store', () => store.close());
   suspect = (storeId) => store.suspect(storeId);
   void addresses.follow(config.storeHeartbeatIntervalMs);
-  const describe = () => metapb.Store.create({ id: store.storeId, address, ...versionFieldsOf(format) });
+  const describe = () => metapb.Store.create({ id: store.storeId, address, labels, ...versionFieldsOf(format) });
   registerStoreMetrics(parts.registry, store);
   const localStore = () => createLocalStore(store, defaultServerConfig, transactions);
   const transactions: TransactionStore = openTransactionStore({

@@ -1,4 +1,4 @@
-import type { Finding, Glance, ToleranceGlance } from '../src/api/glance.ts';
+import type { Finding, Glance, LocationGlance, ToleranceGlance } from '../src/api/glance.ts';
 import { counted } from './quantity.ts';
 
 /** Whether the cluster is well in one line; what is wrong, and what to do. */
@@ -26,6 +26,8 @@ export function HealthCard({ glance }: { readonly glance: Glance }) {
         , cluster {glance.clusterId}
       </p>
       {glance.tolerance !== undefined && <ToleranceLine tolerance={glance.tolerance} />}
+      <LocationLine noun="host" found={glance.tolerance?.hosts} said={glance.tolerance?.reason} />
+      <LocationLine noun="zone" found={glance.tolerance?.zones} said={glance.tolerance?.reason} />
       {findings.length > 0 && (
         <ul class="findings">
           {findings.map((finding, position) => (
@@ -43,6 +45,27 @@ function ToleranceLine({ tolerance: { mustStay, reason, tolerates } }: { readonl
       <strong>Tolerates {tolerates === 0 ? 'no loss' : `the loss of any ${counted(tolerates, 'node')}`}</strong>
       {tolerates === 0 && `: ${reason}.`}
       {mustStay.length > 0 && ` Must stay up: ${mustStay.map(({ name }) => name).join(', ')}.`}
+    </p>
+  );
+}
+
+interface LocationLineProps {
+  readonly noun: 'host' | 'zone';
+  readonly found: LocationGlance | undefined;
+  /** The reason that the line about nodes has given already. */
+  readonly said: string | undefined;
+}
+
+function LocationLine({ found, noun, said }: LocationLineProps) {
+  if (found === undefined) return null;
+  const { count, reason, tolerates } = found;
+  if (count === 1) return <p class="soft">No {noun} can be lost, since there is only one.</p>;
+  return (
+    <p class="tolerance">
+      <strong>
+        {tolerates === 0 ? 'None' : `Any ${tolerates}`} of {counted(count, noun)} can be lost
+      </strong>
+      {tolerates === 0 && reason !== said && `: ${reason}.`}
     </p>
   );
 }

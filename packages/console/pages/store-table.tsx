@@ -31,7 +31,7 @@ export function StoreTable({ stores }: { readonly stores: readonly StoreGlance[]
 }
 
 function StoreRow({ store }: { readonly store: StoreGlance }) {
-  const { id, address, state, silentMs, diskBytes, diskFreeBytes } = store;
+  const { id, address, labels = [], state, silentMs, diskBytes, diskFreeBytes } = store;
   const silence = silentMs === null ? '' : ` for ${span(silentMs)}`;
   const states = { up: 'up', silent: `silent${silence}`, leaving: 'leaving', gone: 'gone' } as const;
   return (
@@ -42,6 +42,7 @@ function StoreRow({ store }: { readonly store: StoreGlance }) {
           {address}
           {store.isHere ? ' (this node)' : ''}
         </span>
+        {labels.length > 0 && <span class="address">{labels.join(', ')}</span>}
       </th>
       <td class="number" data-label="Writes">
         {state === 'silent' ? '–' : rate(store.writesPerSecond)}

@@ -51,10 +51,12 @@ function commandOf<Config extends object>(program: ProgramDescription<Config>, o
     .exitOverride()
     .configureOutput({ writeOut: (text) => output.writeOut(text), writeErr: (text) => output.writeError(text) })
     .allowExcessArguments(false);
-  for (const { key, flag, argument, description, group } of program.options) {
+  for (const { key, flag, argument, description, group, isList } of program.options) {
     const standard = defaults[key];
     const shown = standard === undefined || standard === false ? '' : ` (default: ${standard})`;
-    command.addOption(inGroup(group, new Option(`${flag} ${argument}`.trimEnd(), `${description}${shown}`)));
+    const option = new Option(`${flag} ${argument}`.trimEnd(), `${description}${shown}`);
+    if (isList === true) option.argParser((text, earlier?: string) => (earlier ? `${earlier},${text}` : text));
+    command.addOption(inGroup(group, option));
   }
   return command
     .addOption(inGroup(lastGroup, new Option('--config <file>', 'JSON file of options, named as in --print-config')))

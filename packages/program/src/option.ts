@@ -8,6 +8,8 @@ export interface ProgramOption<Key extends string = string> {
   /** A `flag` takes no argument: it is there or not. */
   readonly type: 'text' | 'number' | 'flag';
   readonly description: string;
+  /** Whether the value is a list with commas, to which a repeated flag adds. */
+  readonly isList?: boolean | undefined;
   /** Heading of its group in the help; without one it stands under the general heading. */
   readonly group?: string | undefined;
 }
@@ -20,7 +22,7 @@ export interface ForeignOption extends Omit<ProgramOption, 'environment'> {
 /** An option by its name; flag and variable follow from that, so that none can differ. */
 export type OptionRow<Key extends string> = Pick<
   ProgramOption<Key>,
-  'key' | 'argument' | 'type' | 'description' | 'group'
+  'key' | 'argument' | 'type' | 'description' | 'group' | 'isList'
 >;
 
 /** `maxPeerCount` is the flag `--max-peer-count` and, with the prefix `FLOTILLA_`, the variable `FLOTILLA_MAX_PEER_COUNT`. */

@@ -32,6 +32,8 @@ export interface BootstrapOptions {
   readonly client: SchedulerClient;
   /** Where other stores and clients reach this one. */
   readonly storeAddress: string;
+  /** The store's labels, as in `zone=north,host=db1`. */
+  readonly labels?: string | undefined;
   /** How the store appears to etcd's clients, if not by its id and address. */
   readonly etcdMember?: metapb.EtcdMember | undefined;
   /** The data of a new cluster, if this store makes its first region. */
@@ -70,9 +72,9 @@ export async function bootstrapStore(options: BootstrapOptions): Promise<Bootstr
     if (options.firstData !== undefined) await writeFirstData(options.kvEngine, options.firstData);
     prepared = await prepareFirstRegion(options, ident.storeId);
   }
-  const { storeAddress: address, etcdMember } = options;
+  const { storeAddress: address, etcdMember, labels } = options;
   const version = new StoreVersion(options.directoryFormat, client, runtime.logger.child({ storeId: ident.storeId }));
-  const describe = () => metapb.Store.create({ id: ident.storeId, address, etcdMember, ...version.fields });
+  const describe = () => metapb.Store.create({ id: ident.storeId, address, etcdMember, labels, ...version.fields });
   if (prepared !== undefined) await settleFirstRegion(options, describe(), prepared);
   const lineage = new StoreLineage({ kvEngine, runtime, ident });
   const register = async (): Promise<void> => {

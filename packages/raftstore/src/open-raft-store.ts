@@ -30,6 +30,7 @@ export async function openRaftStore(options: OpenRaftStoreOptions): Promise<Raft
     logStore,
     client: schedulerClient,
     storeAddress,
+    labels: options.labels,
     etcdMember: options.etcdMember,
     firstData,
     directoryFormat: options.directoryFormat,

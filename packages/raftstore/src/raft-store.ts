@@ -70,6 +70,8 @@ export interface OpenRaftStoreOptions {
   readonly schedulerClient: SchedulerClient;
   /** Where other stores and clients reach this one. */
   readonly storeAddress: string;
+  /** The store's labels, as in `zone=north,host=db1`. */
+  readonly labels?: string | undefined;
   /** How the store appears to etcd's clients, if not by its id and address. */
   readonly etcdMember?: metapb.EtcdMember | undefined;
   /** Where snapshot files live: a directory's path, or a twin of one. A path is needed for workers on threads. */

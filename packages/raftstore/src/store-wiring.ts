@@ -459,6 +459,7 @@ export class StoreWiring {
     return schedulerpb.StoreStats.create({
       capacity: room?.capacityBytes ?? 0,
       available: room?.availableBytes ?? 0,
+      labels: this.#options.labels,
       canMerge: true,
       storeId: this.#storeId,
       regionCount: this.raftWorker.peers.size,

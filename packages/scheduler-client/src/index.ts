@@ -27,6 +27,13 @@ export { type BackoffBounds, backoffMs } from '@flotilla/runtime';
 export { describeDownLinks, type StoreLinks } from './down-links.ts';
 export { type InProcessScheduler, InProcessSchedulerClient } from './in-process-scheduler-client.ts';
 export { leaderHint } from './leader-hint.ts';
+export {
+  ClusterLocations,
+  type LocatedProcess,
+  type LocationLevel,
+  locationLevels,
+} from './location/cluster-locations.ts';
+export { formatLabels, labelsOfStore, parseLabels, type StoreLabel } from './location/store-labels.ts';
 export { memberAddress, memberAddresses } from './member-address.ts';
 export type { MockRegion } from './mock/mock-region-table.ts';
 export { type HeartbeatOutcome, MockScheduler } from './mock/mock-scheduler.ts';
@@ -38,6 +45,7 @@ export {
   fitHeir,
   judgeStep,
   type OperatorStep,
+  promotedBy,
   requestOf,
   type StepProgress,
   type StepRequest,
@@ -116,9 +124,10 @@ export { followLineage, lineageNumbersPerMs, registeredLineage } from './store-l
 export { mergeStore, refuseTombstone } from './store-record.ts';
 export { type TimestampCalls, timestampCallsOf } from './timestamp-calls.ts';
 export { gatherToleranceFacts, type ToleranceSources } from './tolerance/gather-facts.ts';
-export type { AskedStore, ClusterNode, ToleranceFacts } from './tolerance/raft-groups.ts';
+export type { LocationTolerance } from './tolerance/location-tolerance.ts';
+export { type AskedStore, type ClusterNode, nameOfNode, type ToleranceFacts } from './tolerance/raft-groups.ts';
 export { lossesSurvivedBy, mostReplicas } from './tolerance/replica-count.ts';
-export { judgeTolerance, nameOfNode, type Tolerance } from './tolerance/tolerance.ts';
+export { judgeTolerance, type Tolerance } from './tolerance/tolerance.ts';
 export {
   binaryVersionOf,
   type ClusterFeature,

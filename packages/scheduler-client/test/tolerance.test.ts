@@ -147,3 +147,59 @@ test('schedulers that run on their own are nodes too', () => {
   expect([summary(weakened), mayStop(weakened, 1)]).toEqual(['0, the scheduler at a:1, the scheduler at b:1', true]);
   expect(summary({ ...apart, members: [] })).toBe('0, the scheduler');
 });
+
+/** The cluster with a text of labels for each store; an empty one stands for a node of an earlier release. */
+function labelled(facts: ToleranceFacts, ...labels: readonly string[]): ToleranceFacts {
+  const stores = facts.stores.map((asked, at) => ({ ...asked, store: { ...asked.store, labels: labels[at] } }));
+  return { ...facts, stores };
+}
+
+const onHosts = (names: string, given: Case = {}): ToleranceFacts =>
+  labelled(clusterOf({ size: names.length, ...given }), ...[...names].map((name) => `host=${name}`));
+
+test.each([
+  ['aaa', 0],
+  ['aab', 0],
+  ['abc', 1],
+  ['aabbc', 1],
+  ['aaabc', 0],
+  ['aabcd', 1],
+  ['abcde', 2],
+])('voters on the hosts %s survive the loss of %i', (names, tolerates) => {
+  const { hosts, zones } = judgeTolerance(onHosts(names));
+  expect([hosts?.tolerates, hosts?.count, zones]).toEqual([tolerates, new Set(names).size, undefined]);
+});
+
+test('the figure of hosts counts only voters that count, and the members of the scheduler too', () => {
+  expect(judgeTolerance(onHosts('aabcd', { stores: { 2: 'none' } })).hosts?.tolerates).toBe(1);
+  expect(judgeTolerance(onHosts('aabcd', { stores: { 5: 'none' } })).hosts?.tolerates).toBe(0);
+  const facts = onHosts('aabc', { regions: [regionOn([1, 3, 4])] });
+  expect(judgeTolerance({ ...facts, members: facts.members.slice(0, 3) })).toMatchObject({
+    tolerates: 1,
+    hosts: { tolerates: 0, reason: 'the scheduler needs 2 of its 3 voting members, and 2 of them are in host a' },
+  });
+});
+
+test('a store without labels has the host of its address, and may be in any zone', () => {
+  const facts = labelled(clusterOf(), 'zone=x,host=a', 'zone=y,host=b', '');
+  expect(judgeTolerance(facts)).toMatchObject({
+    hosts: { tolerates: 1, count: 3 },
+    zones: { tolerates: 0, count: 2, reason: expect.stringContaining('the zone of store 3 is not known') },
+  });
+  const setLabels = new Map([
+    [
+      3,
+      [
+        { key: 'Zone', value: 'z' },
+        { key: 'host', value: 'A' },
+      ],
+    ],
+  ]);
+  expect(judgeTolerance({ ...facts, setLabels })).toMatchObject({ hosts: { tolerates: 0 }, zones: { tolerates: 1 } });
+});
+
+test('a scheduler of its own is lost with the nodes at its address', () => {
+  const hostsWith = (...addresses: string[]) =>
+    judgeTolerance({ ...onHosts('abc'), members: addresses.map((address) => memberAt(address)) }).hosts?.tolerates;
+  expect([hostsWith('n1:2', 'n2:2', 's:2'), hostsWith('n1:2', 'n1:3', 's:2')]).toEqual([1, 0]);
+});

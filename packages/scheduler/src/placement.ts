@@ -13,6 +13,7 @@ import type { ClusterView, HeatView, StoreFigures } from './view/cluster-view.ts
 import { HotRegions } from './view/hot-regions.ts';
 import { bytesPerMiB } from './view/region-size.ts';
 import type { RegionTable } from './view/region-table.ts';
+import { StoreLocations } from './view/store-locations.ts';
 import { StorePace } from './view/store-pace.ts';
 import { isDown, may, type StandingContext } from './view/store-standing.ts';
 
@@ -62,6 +63,7 @@ export class Placement {
   readonly #startedAtMs: number;
   /** When regions were split last, monotonic. */
   readonly #splitAtMs = new Map<number, number>();
+  #locations: StoreLocations | undefined;
 
   constructor(options: PlacementOptions) {
     const { runtime, regions, settings, tryAllocateId, push } = options;
@@ -88,13 +90,15 @@ export class Placement {
     this.coordinator = new Coordinator({ runtime, view: () => this.view(), operators: this.operators, push });
   }
 
-  /** The cluster as it is now, with other settings if some are given. */
+  /** The cluster as it is now, with other settings if some are given. Its `locationLabels` are all levels that are in force. */
   view(settings = this.#options.settings()): ClusterView {
     const { runtime, stated, isHeld } = this.#options;
-    const stores = new Map(this.#options.stores().map((store) => [store.store.id, this.#figures(store)]));
+    const all = this.#options.stores();
+    const locations = this.#locationsOf(all, settings);
+    const stores = new Map(all.map((store) => [store.store.id, this.#figures(store, locations)]));
     return {
       ...this.#standing(),
-      settings,
+      settings: locations.settings,
       stores,
       random: runtime.random,
       regions: this.regions,
@@ -133,11 +137,23 @@ export class Placement {
   }
 
   #figuresOf(storeId: number): StoreFigures | undefined {
-    const store = this.#options.stores().find((each) => each.store.id === storeId);
-    return store === undefined ? undefined : this.#figures(store);
+    const all = this.#options.stores();
+    const store = all.find((each) => each.store.id === storeId);
+    return store === undefined ? undefined : this.#figures(store, this.#locationsOf(all, this.#options.settings()));
   }
 
-  #figures({ store, stats, silentMs, startedMs, liveness, spaceSwingBytes = 0 }: StoreView): StoreFigures {
+  #locationsOf(stores: readonly StoreView[], settings: PlacementSettings): StoreLocations {
+    const described = stores.map(({ store }) => ({ store, attributes: this.#options.attributesOf(store.id) }));
+    if (this.#locations?.isCurrent(described, settings) !== true) {
+      this.#locations = new StoreLocations(described, settings);
+    }
+    return this.#locations;
+  }
+
+  #figures(
+    { store, stats, silentMs, startedMs, liveness, spaceSwingBytes = 0 }: StoreView,
+    locations: StoreLocations,
+  ): StoreFigures {
     const holdings = this.regions.holdingsOf(store.id);
     const attributes = this.#options.attributesOf(store.id);
     const regionSizeMiB = holdings.regionBytes / bytesPerMiB;
@@ -160,7 +176,7 @@ export class Placement {
       usedMiB: (stats?.usedSize ?? 0) === 0 ? regionSizeMiB : (stats?.usedSize ?? 0) / bytesPerMiB,
       leaderWeight: attributes.leaderWeight,
       regionWeight: attributes.regionWeight,
-      labels: lowerCase(attributes.labels),
+      labels: locations.labelsOf(store.id),
       namespace: attributes.namespace,
       canMerge: stats?.canMerge ?? false,
       rosterRole: this.#options.rosterRoleOf?.(store),
@@ -187,8 +203,4 @@ export class Placement {
 
 function largestOf(stats: schedulerpb.StoreStats | undefined): number {
   return Math.max(stats?.sendingSnapCount ?? 0, stats?.receivingSnapCount ?? 0, stats?.applyingSnapCount ?? 0);
-}
-
-function lowerCase(labels: StoreAttributes['labels']): ReadonlyMap<string, string> {
-  return new Map(Object.entries(labels).map(([key, value]) => [key.toLowerCase(), value.toLowerCase()]));
 }

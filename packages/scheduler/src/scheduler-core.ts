@@ -14,7 +14,6 @@ import {
   SchedulerError,
   type StepRequest,
   splitAnswer,
-  withLaterVersions,
 } from '@flotilla/scheduler-client';
 import { type Observable, Subject } from 'rxjs';
 import { type Ancestry, decodeAncestry, joinAncestries, noAncestry } from './ancestry.ts';
@@ -38,7 +37,7 @@ import { SerialRunner } from './serial-runner.ts';
 import { configuredSettings } from './settings/configured-settings.ts';
 import { PlacementStore } from './settings/placement-store.ts';
 import type { StateReader, StateStorage } from './state-storage.ts';
-import { checkStore, StoreRegistry, type StoreView } from './store-registry.ts';
+import { checkStore, StoreRegistry, type StoreView, updatedByHeartbeat } from './store-registry.ts';
 import { type MemberPlaces, obstacleToRemoval } from './store-removal.ts';
 import { TimestampOracle } from './timestamp-oracle.ts';
 import type { RegionView } from './view/region-view.ts';
@@ -351,9 +350,9 @@ export class SchedulerCore {
     this.#stores.heartbeat(stats);
     this.placement.pace.observe(stats);
     const known = this.#stores.get(stats.storeId);
-    if (known === undefined || withLaterVersions(known.store, stats) === undefined) return;
+    if (known === undefined || updatedByHeartbeat(known.store, stats) === undefined) return;
     // In turn with registrations, and durable before any store acts on it. After a failure the next heartbeat tries again.
-    this.#changes.run(() => this.#stores.raiseVersions(stats)).catch(() => {});
+    this.#changes.run(() => this.#stores.updateRecord(stats)).catch(() => {});
   }
 
   getRegion(key: Uint8Array): RegionView | undefined {

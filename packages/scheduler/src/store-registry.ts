@@ -180,10 +180,10 @@ export class StoreRegistry {
     await this.#save({ ...store, etcdMember: metapb.EtcdMember.create({ ...store.etcdMember, holdsAllData: true }) });
   }
 
-  /** Records the versions in a store's heartbeat, if they are later than the known ones. Calls that change stores must not overlap. */
-  async raiseVersions(stats: schedulerpb.StoreStats): Promise<void> {
-    const raised = withLaterVersions(this.#require(stats.storeId), stats);
-    if (raised !== undefined) await this.#save(raised);
+  /** Brings a store's record up to date with its heartbeat. Calls that change stores must not overlap. */
+  async updateRecord(stats: schedulerpb.StoreStats): Promise<void> {
+    const updated = updatedByHeartbeat(this.#require(stats.storeId), stats);
+    if (updated !== undefined) await this.#save(updated);
   }
 
   get(storeId: number): StoreView | undefined {
@@ -293,6 +293,16 @@ export class StoreRegistry {
     if (silentMs > this.#config.storeUnhealthyAfterMs) return 'unhealthy';
     return silentMs > this.#config.storeDisconnectedAfterMs ? 'disconnected' : 'up';
   }
+}
+
+/**
+ * A store's record with the versions and labels of its heartbeat, which a scheduler of an earlier release drops from a registration;
+ * `undefined` if the record has them.
+ */
+export function updatedByHeartbeat(store: metapb.Store, stats: schedulerpb.StoreStats): metapb.Store | undefined {
+  const raised = withLaterVersions(store, stats);
+  const { labels = store.labels } = stats;
+  return labels === store.labels ? raised : { ...(raised ?? store), labels };
 }
 
 /** @throws {SchedulerError} with code `invalidArgument` when the store has no id. */

@@ -1,6 +1,6 @@
-import { metapb } from '@flotilla/protocol';
+import { metapb, type schedulerpb } from '@flotilla/protocol';
 import { type ClusterView, type OperatorPlan, type StoreFigures, withPeerIds } from '@flotilla/scheduler';
-import type { OperatorStep } from '@flotilla/scheduler-client';
+import { type OperatorStep, promotedBy } from '@flotilla/scheduler-client';
 import { CaseFailure, type StatedRegion } from './case-file.ts';
 import { leaderOf, peerIdOf } from './stated-region.ts';
 
@@ -77,7 +77,7 @@ function take(
       mustBeAbleToLead(step.peer, now, region, view, source);
       return { ...now, leader: step.peer.storeId };
     case 'changePeers':
-      return leaveJoint(now);
+      return leaveJoint(enterJoint(now, step.changes));
     case 'mergeRegion':
       return { ...now, mergedInto: step.target.id };
     default:
@@ -87,6 +87,15 @@ function take(
 
 function added(now: RegionCourse, { storeId, id }: metapb.Peer, role: 'voters' | 'learners'): RegionCourse {
   return { ...now, [role]: [...now[role], storeId], peerIds: { ...now.peerIds, [storeId]: id } };
+}
+
+function enterJoint(now: RegionCourse, changes: readonly schedulerpb.ChangePeer[]): RegionCourse {
+  if (changes.length === 0) return now;
+  const incoming = promotedBy(changes).map(({ storeId }) => storeId);
+  if (incoming.some((storeId) => !now.learners.includes(storeId))) throw new CaseFailure('a learner to promote', now);
+  const demoting = changes.map(({ peer }) => peer?.storeId ?? 0).filter((storeId) => !incoming.includes(storeId));
+  const learners = now.learners.filter((storeId) => !incoming.includes(storeId));
+  return { ...now, voters: [...now.voters, ...incoming], learners, incoming, demoting };
 }
 
 function leaveJoint(now: RegionCourse): RegionCourse {

@@ -20,6 +20,8 @@ export async function withUser(options: GlobalOptions, runtime: Runtime, termina
   const { certs: directory, user } = options;
   if (directory === undefined) return runtime;
   const users = await usersIn(directory);
+  // A node's machine has no other certificate.
+  if (user === 'node' && users.length === 0) return withCertificates(runtime, { directory, name: user });
   const name = user === undefined || !users.includes(user) ? await findUser(directory) : user;
   const certified = await withCertificates(runtime, { directory, name });
   if (user === undefined || user === name) return certified;

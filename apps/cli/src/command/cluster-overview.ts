@@ -1,5 +1,6 @@
 import type { StoreReport } from '@flotilla/client';
 import type { flotillapb, metapb } from '@flotilla/protocol';
+import type { StoreLabel } from '@flotilla/scheduler-client';
 
 /** One peer of a region: where it is, and what its store says of it if the store answered. */
 export interface PeerStatus {
@@ -18,6 +19,7 @@ export interface RegionOverview {
 /** One store with its own report. */
 export interface StoreOverview {
   readonly report: StoreReport;
+  readonly labels?: readonly StoreLabel[] | undefined;
   readonly regions: number;
   readonly leaders: number;
 }

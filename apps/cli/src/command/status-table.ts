@@ -1,3 +1,4 @@
+import { formatLabels } from '@flotilla/scheduler-client';
 import { keyRangeText } from '../key-range-text.ts';
 import { counted, grouped } from '../load/progress.ts';
 import type { Terminal } from '../terminal.ts';
@@ -8,7 +9,10 @@ import { renderStoreLoad } from './store-load.ts';
 
 /** Renders the overview as tables, page after page: a cluster may have many thousand regions. */
 export function* renderStatus(overview: ClusterOverview, terminal: Terminal): Generator<string> {
-  const stores = new TextTable(terminal, ['store', 'address', 'state', 'regions', 'leaders']);
+  const columns = ['store', 'address', 'state', 'regions', 'leaders'];
+  // The nodes of one machine all have the same host, which tells nothing.
+  const labelsDiffer = new Set(overview.stores.map(({ labels = [] }) => formatLabels(labels))).size > 1;
+  const stores = new TextTable(terminal, labelsDiffer ? [...columns, 'labels'] : columns);
   for (const store of overview.stores) stores.push(...storeRow(store));
   const names = ['region', 'keys', 'peer', 'store', 'role', 'term', 'applied', 'commit', 'log'];
   const regions = new TextTable(terminal, names, { freeText: ['keys'] });
@@ -25,9 +29,16 @@ export function* renderStatus(overview: ClusterOverview, terminal: Terminal): Ge
   yield renderStoreDamage(overview.stores, terminal);
 }
 
-function storeRow({ report, regions, leaders }: StoreOverview): Cell[] {
+function storeRow({ report, labels = [], regions, leaders }: StoreOverview): Cell[] {
   const state: Cell = report.type === 'answered' ? { text: 'up', style: 'green' } : { text: 'no answer', style: 'red' };
-  return [String(report.store.id), report.store.address, state, grouped(regions), grouped(leaders)];
+  return [
+    String(report.store.id),
+    report.store.address,
+    state,
+    grouped(regions),
+    grouped(leaders),
+    formatLabels(labels),
+  ];
 }
 
 function peerRow({ region }: RegionOverview, status: PeerStatus, isFirst: boolean): Cell[] {

@@ -1,6 +1,6 @@
 import type { StoreReport } from '@flotilla/client';
 import type { flotillapb, metapb } from '@flotilla/protocol';
-import { judgeTolerance, type RegionWithLeader } from '@flotilla/scheduler-client';
+import { judgeTolerance, labelsOfStore, type RegionWithLeader, type ToleranceFacts } from '@flotilla/scheduler-client';
 import { type Command, type CommandContext, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { groupBy } from '../group-by.ts';
@@ -19,7 +19,12 @@ export const status: Command<Record<string, never>> = async (context) => {
   const read = () =>
     withConnection(context, async (connection) => {
       const facts = await askCluster(context, connection);
-      const overview = overviewOf(connection.clusterId, facts.stores, await connection.regions(interrupt));
+      const overview = overviewOf(
+        connection.clusterId,
+        facts.stores,
+        await connection.regions(interrupt),
+        facts.setLabels,
+      );
       return { overview, problems: problemsOf(overview, facts.maxReplicas ?? 0), tolerance: judgeTolerance(facts) };
     });
   const { overview, problems, tolerance } = await explainingLostMajority(context, read).catch(
@@ -66,6 +71,7 @@ export function overviewOf(
   clusterId: number,
   reports: readonly StoreReport[],
   regions: readonly RegionWithLeader[],
+  setLabels?: ToleranceFacts['setLabels'],
 ): ClusterOverview {
   const statusOf = new Map<string, flotillapb.RegionStatus>();
   for (const report of reports) {
@@ -90,6 +96,7 @@ export function overviewOf(
   const leadersOn = groupBy(regionOverviews, ({ leader }) => leader?.storeId);
   const stores = reports.map((report) => ({
     report,
+    labels: labelsOfStore(report.store, setLabels?.get(report.store.id)),
     regions: regionsOn.get(report.store.id)?.length ?? 0,
     leaders: leadersOn.get(report.store.id)?.length ?? 0,
   }));
@@ -107,9 +114,10 @@ function leaderOf(reports: readonly (flotillapb.RegionStatus | undefined)[]): me
 function jsonOf(overview: ClusterOverview): object {
   return {
     clusterId: overview.clusterId,
-    stores: overview.stores.map(({ report, regions, leaders }) => ({
+    stores: overview.stores.map(({ report, labels = [], regions, leaders }) => ({
       id: report.store.id,
       address: report.store.address,
+      labels: Object.fromEntries(labels.map(({ key, value }) => [key, value])),
       answers: report.type === 'answered',
       ...(report.type === 'silent' ? { reason: report.reason } : {}),
       regions,

@@ -40,10 +40,9 @@ export function addStoreCommands(program: Command, run: Run): void {
     .command('safe-to-stop')
     .description('tell whether the nodes of these stores can be stopped now, all at once; exits with 73 if not')
     .addArgument(
-      new Argument('<stores...>', 'store ids').argParser((text, before: readonly number[] = []) => [
-        ...before,
-        id(text),
-      ]),
+      new Argument('<stores...>', 'store ids, or the addresses of nodes as host:port').argParser(
+        (text, before: readonly (number | string)[] = []) => [...before, /.:\d+$/.test(text) ? text : id(text)],
+      ),
     )
     .option('--wait', 'wait until they can, and report what is in the way; Ctrl-C ends the waiting')
     .action(runs(run, async () => (await import('./safe-to-stop.ts')).safeToStop, 'stores'));

@@ -1,3 +1,4 @@
+import type { metapb } from '@flotilla/protocol';
 import { judgeTolerance } from '@flotilla/scheduler-client';
 import type { ClusterConnection } from '../cluster-connection.ts';
 import { explainingLostMajority } from '../command/lost-majority.ts';
@@ -9,25 +10,32 @@ import { counted } from '../load/progress.ts';
 
 /** Whose nodes are to be stopped. */
 export interface SafeToStopArguments {
-  readonly stores: readonly number[];
+  /** Store ids, or the addresses that nodes advertise. */
+  readonly stores: readonly (number | string)[];
   readonly wait?: boolean | undefined;
 }
 
 /** `toleratesThen` is the number of further nodes that could be lost. */
-type Verdict =
+type Verdict = { readonly ids: readonly number[] } & (
   | { readonly isSafe: true; readonly toleratesThen: number }
-  | { readonly isSafe: false; readonly reason: string };
+  | { readonly isSafe: false; readonly reason: string }
+);
+
+type NamedStores = SafeToStopArguments['stores'];
 
 const pollIntervalMs = 500;
 
 /** `store safe-to-stop`: ends with 0 only if every region and the scheduler keep a majority without these nodes. It stops nothing. */
 export const safeToStop: Command<SafeToStopArguments> = async (context, { stores, wait }) => {
-  const ids = [...new Set(stores)];
-  const names = `${ids.length === 1 ? 'store' : 'stores'} ${ids.join(', ')}`;
+  const named = [...new Set(stores)];
+  const names = `${named.length === 1 ? 'store' : 'stores'} ${named.join(', ')}`;
   const verdict =
     wait === true
-      ? await waitUntilSafe(context, ids, names)
-      : await explainingLostMajority(context, () => withConnection(context, (cluster) => judge(context, cluster, ids)));
+      ? await waitUntilSafe(context, named, names)
+      : await explainingLostMajority(context, () =>
+          withConnection(context, (cluster) => judge(context, cluster, named)),
+        );
+  const { ids } = verdict;
   if (verdict.isSafe) {
     const { toleratesThen } = verdict;
     const then = toleratesThen === 0 ? 'no further loss' : `the loss of ${counted(toleratesThen, 'more node')}`;
@@ -40,19 +48,23 @@ export const safeToStop: Command<SafeToStopArguments> = async (context, { stores
   });
 };
 
-async function judge(context: CommandContext, connection: ClusterConnection, ids: readonly number[]): Promise<Verdict> {
+async function judge(context: CommandContext, connection: ClusterConnection, named: NamedStores): Promise<Verdict> {
   const facts = await askCluster(context, connection);
-  const known = facts.stores.map(({ store }) => store.id);
-  const unknown = ids.find((id) => !known.includes(id));
-  if (unknown !== undefined) {
-    throw new CommandError(`there is no store ${unknown}; the cluster has ${known.join(', ')}`, exitCode.notDone);
-  }
+  const known = facts.stores.map(({ store }) => store);
+  const ids = [...new Set(named.map((name) => idOf(name, known)))];
   const { hasMajorities, reason, tolerates } = judgeTolerance(facts, ids);
-  return hasMajorities ? { isSafe: true, toleratesThen: tolerates } : { isSafe: false, reason };
+  return hasMajorities ? { ids, isSafe: true, toleratesThen: tolerates } : { ids, isSafe: false, reason };
+}
+
+function idOf(name: number | string, stores: readonly metapb.Store[]): number {
+  const names = stores.map(({ address, id }) => (typeof name === 'number' ? id : address));
+  const store = stores[names.indexOf(name)];
+  if (store !== undefined) return store.id;
+  throw new CommandError(`there is no store ${name}; the cluster has ${names.join(', ')}`, exitCode.notDone);
 }
 
 /** Reports each new obstacle on standard error. A cluster that does not answer is one: the node that was named may just be restarting. */
-async function waitUntilSafe(context: CommandContext, ids: readonly number[], names: string): Promise<Verdict> {
+async function waitUntilSafe(context: CommandContext, named: NamedStores, names: string): Promise<Verdict> {
   const { interrupt, runtime, terminal } = context;
   let reported: string | undefined;
   const pause = (reason: string): Promise<void> => {
@@ -62,7 +74,7 @@ async function waitUntilSafe(context: CommandContext, ids: readonly number[], na
   };
   const follow = async (connection: ClusterConnection): Promise<Verdict> => {
     for (;;) {
-      const verdict = await judge(context, connection, ids);
+      const verdict = await judge(context, connection, named);
       if (verdict.isSafe) return verdict;
       await pause(verdict.reason);
     }

@@ -1,4 +1,5 @@
 import { type flotillapb, metapb } from '@flotilla/protocol';
+import { labelsOfStore } from '@flotilla/scheduler-client';
 import { type Command, CommandError, withOperators } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { grouped } from '../load/progress.ts';
@@ -89,7 +90,7 @@ function storeJson(info: flotillapb.WholeStoreInfo): unknown {
     regionBytes: info.regionBytes,
     leaderScore: info.leaderScore,
     regionScore: info.regionScore,
-    labels: Object.fromEntries(info.labels.map(({ key, value }) => [key, value])),
+    labels: Object.fromEntries(labelsOfStore(store, info.labels).map(({ key, value }) => [key, value])),
     leaderWeight: info.leaderWeight,
     regionWeight: info.regionWeight,
     namespace: info.namespace,

@@ -38,7 +38,11 @@ export function addSchedulingCommands(program: Command, run: Run): void {
     ?.command('set')
     .description('set the labels and weights of a store')
     .addArgument(new Argument('<store>', 'store id').argParser(id))
-    .option('--label <key=value...>', 'labels, such as zone=north; an empty value takes a label away', labels)
+    .option(
+      '--label <key=value...>',
+      "labels, such as zone=north, which win over the node's own; an empty value takes one back",
+      labels,
+    )
     .option('--leader-weight <weight>', 'leaders it should have, compared with a store of weight 1', weight)
     .option('--region-weight <weight>', 'replicas it should have, compared with a store of weight 1', weight)
     .option('--namespace <name>', 'only regions of this namespace get replicas there')

@@ -1,10 +1,11 @@
+import { parseLabels } from '@flotilla/scheduler-client';
 import { type Command, CommandError, withOperators } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 
 /** Changes to a store's attributes. Omitted fields keep their values. */
 export interface StoreSetArguments {
   readonly store: number;
-  /** Each as `key=value`. */
+  /** Each as `key=value`, or several with commas between them. */
   readonly label?: readonly string[] | undefined;
   readonly leaderWeight?: number | undefined;
   readonly regionWeight?: number | undefined;
@@ -17,10 +18,7 @@ export const changeStore: Command<StoreSetArguments> = (context, args) => {
   if (label.length === 0 && leaderWeight === undefined && regionWeight === undefined && namespace === undefined) {
     throw new CommandError('say what to set: --label, --leader-weight, --region-weight or --namespace', exitCode.usage);
   }
-  const labels = label.map((text) => {
-    const [key = '', ...value] = text.split('=');
-    return { key, value: value.join('=') };
-  });
+  const labels = label.flatMap(parseLabels);
   return withOperators(context, async (operators) => {
     const weights = { leaderWeight: leaderWeight ?? 0, regionWeight: regionWeight ?? 0 };
     await operators.changeStore({ storeId, labels, ...weights, namespace: namespace ?? '' }, context.interrupt);

@@ -18,3 +18,18 @@ test.each([
 ])('%s leaves out what `flotilla cert` writes into a checkout', (file, patterns) => {
   expect(read(file).split('\n')).toEqual(expect.arrayContaining(patterns));
 });
+
+test('the instances of the systemd template are confined as the unit is, and share neither a port nor a directory', () => {
+  const settingsOf = (file: string): string[] => {
+    const lines = read(`apps/deploy/${file}`).replaceAll('\\\n', '').split('\n');
+    return lines.filter((line) => /^\w+=/.test(line));
+  };
+  const template = settingsOf('flotilla-node@.service');
+  const own = /^(Description|ExecStart|Environment|EnvironmentFile|StateDirectory)=/;
+  expect(template.filter((line) => !own.test(line))).toEqual(
+    settingsOf('flotilla-node.service').filter((line) => !own.test(line)),
+  );
+  const directory = /^StateDirectory=(.*%i)$/m.exec(template.join('\n'))?.[1];
+  expect(template).toContain(`Environment=FLOTILLA_DATA_DIR=/var/lib/${directory}`);
+  expect(template.find((line) => line.startsWith('ExecStart='))).toMatch(/--listen=\S+:%i .*--http=\S+:1%i/);
+});

@@ -70,14 +70,16 @@ test('shows a store that does not answer, and what the scheduler knows of its pe
     clusterVersion: expect.anything(),
     tolerates: 0,
     toleranceReason: expect.any(String),
+    hosts: { tolerates: 0, count: 1, reason: expect.any(String) },
+    zones: null,
     mustStay: [
       { storeId: 2, address: '127.0.0.1:7420' },
       { storeId: null, address: '' },
     ],
     problems: [expect.stringMatching(/^1 region has no majority.*flotilla recover/)],
     stores: [
-      { id: 1, address: '127.0.0.1:7410', answers: false, reason: 'not here', regions: 1, leaders: 1 },
-      { id: 2, address: '127.0.0.1:7420', answers: true, regions: 1, leaders: 0 },
+      { id: 1, address: '127.0.0.1:7410', labels: {}, answers: false, reason: 'not here', regions: 1, leaders: 1 },
+      { id: 2, address: '127.0.0.1:7420', labels: {}, answers: true, regions: 1, leaders: 0 },
     ],
     regions: [
       {

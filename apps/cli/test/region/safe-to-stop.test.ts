@@ -74,3 +74,27 @@ test('status tells the figure, and the nodes that must stay', async () => {
     /tolerates no loss: .*store 3 does not answer\nmust stay up: store 1, store 2\n/,
   );
 });
+
+test('takes the address of a node for its store', async () => {
+  expect(await bench.run('store', 'safe-to-stop', 'n2:1', '2', '--json')).toBe(0);
+  expect(JSON.parse(bench.terminal.output)).toEqual({ stores: [2], safe: true, toleratesThen: 0 });
+  expect(await bench.run('store', 'safe-to-stop', 'n2:1', 'n3:1')).toBe(73);
+  expect(await bench.run('store', 'safe-to-stop', 'n9:1', '--wait')).toBe(73);
+  expect(bench.terminal.errors).toContain('there is no store n9:1; the cluster has n1:1, n2:1, n3:1');
+});
+
+test('status says how many hosts and zones can be lost, by the labels of nodes and those that were set', async () => {
+  bench.cluster.reports = reportsWithout().map((report) => {
+    return { ...report, store: { ...report.store, labels: `zone=north,host=db${report.store.id}` } };
+  });
+  const labels = [{ key: 'zone', value: 'south' }];
+  bench.cluster.memoryOperators.stores = [
+    flotillapb.StoreInfo.create({ store: metapb.Store.create({ id: 3 }), labels }),
+  ];
+  expect(await bench.run('status')).toBe(0);
+  expect(bench.terminal.output).toContain('│ zone=south,host=db3 │');
+  expect(bench.terminal.output).toContain(
+    'hosts: any 1 of 3 can be lost\n' +
+      'zones: none of 2 can be lost: region 10 needs 2 of its 3 voting replicas, and 2 of them are in zone north\n',
+  );
+});

@@ -98,6 +98,16 @@ test('operators are listed and ended', async () => {
   expect(await bench.run('operator', 'cancel', '32')).toBe(73);
 });
 
+test('labels can be written as for a node, with commas between them', async () => {
+  expect(await bench.run('store', 'set', '2', '--label', 'zone=north,host=db1', 'note=a,b')).toBe(0);
+  const labels = [
+    { key: 'zone', value: 'north' },
+    { key: 'host', value: 'db1' },
+    { key: 'note', value: 'a,b' },
+  ];
+  expect(operators().changes).toMatchObject([{ labels }]);
+});
+
 test('a store gets labels and weights', async () => {
   expect(await bench.run('store', 'set', '2', '--label', 'zone=north', 'host=', '--leader-weight', '2')).toBe(0);
   const labels = [

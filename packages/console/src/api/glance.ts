@@ -25,6 +25,8 @@ export interface Health {
 export interface StoreGlance {
   readonly id: number;
   readonly address: string;
+  /** Each as `key=value`. */
+  readonly labels?: readonly string[] | undefined;
   /** `up`, `silent`, `leaving` or `gone`. */
   readonly state: 'up' | 'silent' | 'leaving' | 'gone';
   /** The time since the store's last heartbeat; `null` when the scheduler has had none since it started. */
@@ -44,6 +46,16 @@ export interface StoreGlance {
   readonly isHere: boolean;
 }
 
+/** The losses of whole hosts, or of whole zones, that the cluster survives now. */
+export interface LocationGlance {
+  /** Any so many can be lost. */
+  readonly tolerates: number;
+  /** How many of them have stores. */
+  readonly count: number;
+  /** What limits the figure, as a clause. */
+  readonly reason: string;
+}
+
 /** The losses that the cluster survives now. */
 export interface ToleranceGlance {
   /** Any so many nodes can be lost. */
@@ -52,6 +64,9 @@ export interface ToleranceGlance {
   readonly reason: string;
   /** The nodes that must not be lost. A scheduler that runs on its own has no store. */
   readonly mustStay: readonly { readonly name: string; readonly storeId: number | null }[];
+  readonly hosts?: LocationGlance | undefined;
+  /** Missing if no store has the label `zone`. */
+  readonly zones?: LocationGlance | undefined;
 }
 
 /** The answer of `/api/glance`. */

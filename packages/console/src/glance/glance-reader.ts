@@ -1,5 +1,5 @@
 import { type flotillapb, metapb } from '@flotilla/protocol';
-import { nameOfNode } from '@flotilla/scheduler-client';
+import { labelsOfStore, nameOfNode } from '@flotilla/scheduler-client';
 import type { Glance, StoreGlance, ToleranceGlance, Traffic } from '../api/glance.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import type { RegionSnapshot, RegionWatch } from '../cluster/region-watch.ts';
@@ -85,7 +85,7 @@ export class GlanceReader {
     const found = await this.#access.cluster.tolerance?.(before !== this.#judgedStates).catch(() => undefined);
     if (found === undefined) return undefined;
     const mustStay = found.mustStay.map((node) => ({ name: nameOfNode(node), storeId: node.storeId ?? null }));
-    return { tolerates: found.tolerates, reason: found.reason, mustStay };
+    return { tolerates: found.tolerates, reason: found.reason, mustStay, hosts: found.hosts, zones: found.zones };
   }
 
   /** For each silent store, the time from its last known sample to its last heartbeat. It has served nothing since. */
@@ -142,6 +142,7 @@ export class GlanceReader {
     return {
       id,
       address: store?.address ?? '',
+      labels: labelsOfStore(store, info.labels).map(({ key, value }) => `${key}=${value}`),
       state: stateOf(info, told),
       silentMs: liveness === 'silent' ? null : silentMs,
       regions: info.regionCount,

@@ -100,7 +100,9 @@ export function requestOf(step: OperatorStep, report: RegionReport): StepRequest
       return heir === undefined ? {} : { transferLeader: { peer: heir } };
     }
     case 'changePeers':
-      return { changePeerV2: { changes: isJoint(report.region) ? [] : step.changes } };
+      if (isJoint(report.region)) return { changePeerV2: { changes: [] } };
+      if (promotedBy(step.changes).some((peer) => isPending(peer, report))) return {};
+      return { changePeerV2: { changes: step.changes } };
     case 'splitRegion':
       return { splitRegion: { keys: step.keys } };
     case 'mergeRegion':
@@ -124,6 +126,11 @@ export function describeStep(step: OperatorStep): string {
     default:
       return `${verbs[step.type]} ${describePeer(step.peer)}`;
   }
+}
+
+/** The peers that get a vote by these changes. */
+export function promotedBy(changes: readonly schedulerpb.ChangePeer[]): metapb.Peer[] {
+  return changes.flatMap(({ changeType, peer }) => (changeType === AddNode && peer !== undefined ? [peer] : []));
 }
 
 /** The peer that could lead in the leader's place: a voter that has caught up and is heard of. */

@@ -9,7 +9,9 @@ import type { AskedStore, ToleranceFacts } from './raft-groups.ts';
 /** The ways to a cluster's scheduler and stores. */
 export interface ToleranceSources<Store extends AskedStore> {
   readonly clusterId: number;
-  readonly operators: Pick<OperatorClient, 'listMembers' | 'listSettings'>;
+  /** Without `listStores`, only the labels that the nodes were started with say where they are. */
+  readonly operators: Pick<OperatorClient, 'listMembers' | 'listSettings'> &
+    Partial<Pick<OperatorClient, 'listStores'>>;
   /** Asks every store for its status. */
   readonly askStores: () => Promise<readonly Store[]>;
   readonly runtime: Runtime;
@@ -26,9 +28,10 @@ export async function gatherToleranceFacts<Store extends AskedStore>(
 ): Promise<ToleranceFacts & { readonly stores: readonly Store[] }> {
   const { askStores, clusterId, operators, runtime, signal } = sources;
   // The scheduler comes first: its answer may wait for an election, and those of the stores would be old by then.
-  const [members, settings] = await Promise.all([
+  const [members, settings, listed = []] = await Promise.all([
     unlessUnimplemented(operators.listMembers(signal), []),
     unlessUnimplemented(operators.listSettings(signal), []),
+    operators.listStores && unlessUnimplemented(operators.listStores(signal), []),
   ]);
   const stores = (await askStores()).filter(({ store }) => store.state !== metapb.StoreState.Tombstone);
   const followers = members.flatMap(({ isLeader, isVoter, member }) => (isVoter && !isLeader && member) || []);
@@ -40,5 +43,6 @@ export async function gatherToleranceFacts<Store extends AskedStore>(
     members,
     silentMembers: apart.filter((_, position) => clusterIds[position] !== clusterId),
     maxReplicas: Number(settings.find(({ name }) => name === 'maxReplicas')?.value ?? 0),
+    setLabels: new Map(listed.map(({ labels, store }) => [store?.id ?? 0, labels])),
   };
 }

@@ -4,6 +4,7 @@
 // minute if the region hibernates, and a new leader of the scheduler has had no reports at all.
 import { flotillapb, metapb } from '@flotilla/protocol';
 import { compareKeys, epochOf, isEpochStale, isInitialized, overlap } from '@flotilla/region';
+import type { StoreLabel } from '../location/store-labels.ts';
 import { memberAddress } from '../member-address.ts';
 
 /** A store, and its answer if it has given one. */
@@ -21,6 +22,8 @@ export interface ToleranceFacts {
   readonly silentMembers?: readonly string[] | undefined;
   /** The scheduler's setting. Replicas beyond this number are about to be removed. */
   readonly maxReplicas?: number | undefined;
+  /** The labels that an administrator has set, by store id. */
+  readonly setLabels?: ReadonlyMap<number, readonly StoreLabel[]> | undefined;
 }
 
 /** A process that can be lost: a storage node, or a scheduler that runs on its own and so has no store. */
@@ -71,6 +74,12 @@ interface KnownStore {
   readonly damagedRegionIds: ReadonlySet<number>;
   /** By the id of the peer. */
   readonly replicas: ReadonlyMap<number, ReplicaStatus>;
+}
+
+/** A node for people. */
+export function nameOfNode({ address, storeId }: ClusterNode): string {
+  if (storeId !== undefined) return `store ${storeId}`;
+  return address === '' ? 'the scheduler' : `the scheduler at ${address}`;
 }
 
 /** Finds the groups of all regions and of the scheduler. */

@@ -1,8 +1,10 @@
 // How many nodes a cluster can lose now. Every raft group needs a majority of its voters, and any nodes may be the lost ones. So the figure
 // is the least number of voters that a group has to spare. In doubt a voter does not count: the figure may be too low for a moment, as
 // during an election, but never too high.
+import { judgeLocations, type LocationTolerance, type Margin } from './location-tolerance.ts';
 import {
   type ClusterNode,
+  nameOfNode,
   type RaftGroup,
   raftGroupsOf,
   silence,
@@ -27,12 +29,10 @@ export interface Tolerance {
   readonly schedulerVoters: number;
   /** What limits the figure, as a clause. */
   readonly reason: string;
-}
-
-/** What a group has to spare, which is negative without a majority. */
-interface Margin {
-  readonly spare: number;
-  readonly reason: () => string;
+  /** The same figure for whole hosts. */
+  readonly hosts?: LocationTolerance | undefined;
+  /** The same figure for whole zones; missing if no store has the label `zone`. */
+  readonly zones?: LocationTolerance | undefined;
 }
 
 /** Whether one node has found another silent on the direct way. */
@@ -45,7 +45,8 @@ export function judgeTolerance(facts: ToleranceFacts, stoppedIds: readonly numbe
   const marginWithout = (group: RaftGroup, lost?: ClusterNode): Margin =>
     marginOf(group, (node) => node === lost || stoppedIds.includes(node.storeId ?? 0), isCut, facts.maxReplicas);
   const gap: Margin = { spare: -1, reason: () => 'no store that answers has a replica of some of the keys' };
-  const margins = groups.map((group) => marginWithout(group));
+  const judged = groups.map((group) => ({ group, margin: marginWithout(group) }));
+  const margins = judged.map(({ margin }) => margin);
   const least = [...(isComplete ? [] : [gap]), ...margins].reduce((a, b) => (b.spare < a.spare ? b : a));
   const mustStay = new Set<ClusterNode>();
   const silent = new Map<string, ClusterNode>();
@@ -66,13 +67,9 @@ export function judgeTolerance(facts: ToleranceFacts, stoppedIds: readonly numbe
     leastReplicas: isComplete ? sizes.reduce((a, b) => Math.min(a, b)) : 0,
     schedulerVoters: groups.find(({ regionId }) => regionId === undefined)?.voters.length ?? 0,
     reason: least.reason(),
+    hosts: judgeLocations('host', facts, judged, least),
+    zones: judgeLocations('zone', facts, judged, least),
   };
-}
-
-/** A node for people. */
-export function nameOfNode({ address, storeId }: ClusterNode): string {
-  if (storeId !== undefined) return `store ${storeId}`;
-  return address === '' ? 'the scheduler' : `the scheduler at ${address}`;
 }
 
 function marginOf(group: RaftGroup, isLost: (node: ClusterNode) => boolean, isCut: IsCut, maxReplicas = 0): Margin {

@@ -4,6 +4,7 @@ import { isHealthy, type Move, type OperatorPlan, planMoves, planOf } from '../o
 import type { ClusterView } from '../view/cluster-view.ts';
 import { sizeInMiB } from '../view/region-size.ts';
 import type { RegionView } from '../view/region-view.ts';
+import { sharedLevels } from '../view/score.ts';
 import type { Notes } from './notes.ts';
 
 const { Up } = metapb.StoreState;
@@ -70,12 +71,23 @@ function placeObjection(region: RegionView, neighbour: RegionView, view: Cluster
   return undefined;
 }
 
+/** Pairs the stores, the nearest first, so that no host or zone has a second replica while the others are still to move. */
+function nearestMoves(leaving: readonly number[], wanted: readonly number[], view: ClusterView): Move[] {
+  const nearness = ({ from, to }: Move): number => sharedLevels(from, to, view);
+  const pairs = leaving.flatMap((from) => wanted.map((to): Move => ({ from, to })));
+  const moves: Move[] = [];
+  for (const pair of pairs.sort((one, other) => nearness(other) - nearness(one))) {
+    if (moves.every(({ from, to }) => from !== pair.from && to !== pair.to)) moves.push(pair);
+  }
+  return moves;
+}
+
 function planMerge(region: RegionView, target: RegionView, view: ClusterView, notes: Notes): OperatorPlan | undefined {
   const here = region.region.peers.map(({ storeId }) => storeId);
   const there = target.region.peers.map(({ storeId }) => storeId);
   const wanted = there.filter((storeId) => !here.includes(storeId));
   const leaving = here.filter((storeId) => !there.includes(storeId));
-  const moves = leaving.map((from, position): Move => ({ from, to: wanted[position] as number }));
+  const moves = nearestMoves(leaving, wanted, view);
   const reason = `it is small enough to merge into region ${target.region.id}`;
   const motive = { source: 'merge-checker', reason, kind: 'merge' } as const;
   const preparation = planMoves(region, moves, motive, view);

@@ -2,7 +2,7 @@ import { metapb } from '@flotilla/protocol';
 import { type OperatorPlan, planAddition, planMoves, planRemoval } from '../operator/operator-plan.ts';
 import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
-import { isolationScore, regionScore } from '../view/score.ts';
+import { highestIsolation, isolationScore, regionScore } from '../view/score.ts';
 import { isDown } from '../view/store-standing.ts';
 import { bestStoreFor } from './best-store.ts';
 import { isStranded } from './member-checkers.ts';
@@ -114,6 +114,7 @@ const relocate: Rule = (region, view, notes) => {
   }
   const { peer, isolation } = worstOf(voters, region, view);
   const staying = storesOf(region.region.peers, view, peer);
+  if (isolation >= highestIsolation(staying.length, view)) return undefined;
   const store = bestStoreFor({ region, staying, above: isolation }, view, notes);
   if (store === undefined) return undefined;
   const reason = `store ${store.id} is further from its other replicas than store ${peer.storeId}`;

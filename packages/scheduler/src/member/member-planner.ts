@@ -2,7 +2,7 @@ import { type flotillapb, metapb } from '@flotilla/protocol';
 import type { Clock } from '@flotilla/runtime';
 import { memberAddress } from '@flotilla/scheduler-client';
 import type { SchedulerCore } from '../scheduler-core.ts';
-import type { StoreFigures } from '../view/cluster-view.ts';
+import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
 import {
   hasVacancy,
   isWelcome,
@@ -37,15 +37,17 @@ export class MemberPlanner {
 
   /** Whether the node at an address should run a member. A new node at the address of a removed store is welcome once its own store is known. */
   welcomes(address: string): boolean {
-    const stores = this.#storesByAddress();
+    const view = this.#core.placement.view();
+    const stores = this.#storesByAddress(view);
     const store = stores.get(address);
-    return (store === undefined || store.state === Up) && isWelcome(store, this.#facts(stores));
+    return (store === undefined || store.state === Up) && isWelcome(store, this.#facts(stores, view));
   }
 
   /** The change to make now, if any. To be called several times a second. */
   nextStep(): MemberStep | undefined {
-    const stores = this.#storesByAddress();
-    const facts = this.#facts(stores);
+    const view = this.#core.placement.view();
+    const stores = this.#storesByAddress(view);
+    const facts = this.#facts(stores, view);
     const nowMs = this.#clock.monotonicMs();
     const isVacant = hasVacancy(facts);
     if (!isVacant) this.#vacantSinceMs = nowMs;
@@ -60,7 +62,7 @@ export class MemberPlanner {
     return step;
   }
 
-  #facts(stores: ReadonlyMap<string, StoreFigures>): MemberFacts {
+  #facts(stores: ReadonlyMap<string, StoreFigures>, { settings }: ClusterView): MemberFacts {
     const emptied = this.#core.emptiedStores().map(({ id }) => id);
     const members = this.#describeMembers().map(({ isAlive, isLeader, isVoter, member, missingChanges, silentMs }) => {
       const store = stores.get((member && memberAddress(member)) ?? 'none');
@@ -76,14 +78,13 @@ export class MemberPlanner {
         isStoreEmptied: store !== undefined && emptied.includes(store.id),
       };
     });
-    return { members, settings: this.#core.control.settings };
+    return { members, settings };
   }
 
   /** Removed stores keep their address, and count only where no other store has it. */
-  #storesByAddress(): Map<string, StoreFigures> {
+  #storesByAddress({ stores: figures }: ClusterView): Map<string, StoreFigures> {
     const byAddress = new Map<string, StoreFigures>();
     if (!this.#core.isBootstrapped) return byAddress;
-    const figures = this.#core.placement.view().stores;
     for (const { store } of this.#core.getAllStores()) {
       if (store.address === '' || (store.state === Tombstone && byAddress.has(store.address))) continue;
       byAddress.set(store.address, figures.get(store.id) as StoreFigures);

@@ -6,6 +6,7 @@ import {
   OperatorHistory,
   type OperatorRecord,
   type OperatorStep,
+  promotedBy,
   type RegionReport,
   type StepRequest,
 } from '@flotilla/scheduler-client';
@@ -179,7 +180,7 @@ export class OperatorController implements OperatorsUnderWay {
       }
       const step = running.operator.steps[running.finishedSteps];
       if (overdueMs > 0 || step === undefined) continue;
-      const isQuick = ['transferLeader', 'evictLeader', 'promoteLearner'].includes(step.type);
+      const isQuick = ['transferLeader', 'evictLeader', 'promoteLearner', 'changePeers'].includes(step.type);
       if (nowMs - running.askedAtMs < (isQuick ? repeatAfterMs.quick : repeatAfterMs.slow)) continue;
       const pushed = this.currentRequest(running.operator.regionId);
       if (pushed !== undefined) due.push(pushed);
@@ -209,9 +210,11 @@ export class OperatorController implements OperatorsUnderWay {
 
   /** Ends the running operators that have yet to give a store a voter. If the store is lost, they would wait until their time is up. */
   cancelArrivals(storeId: number, reason: string): void {
-    const arrives = (step: OperatorStep): boolean =>
-      (step.type === 'addPeer' || step.type === 'addLearner' || step.type === 'promoteLearner') &&
-      step.peer.storeId === storeId;
+    const arrives = (step: OperatorStep): boolean => {
+      if (step.type === 'changePeers') return promotedBy(step.changes).some((peer) => peer.storeId === storeId);
+      const isArrival = step.type === 'addPeer' || step.type === 'addLearner' || step.type === 'promoteLearner';
+      return isArrival && step.peer.storeId === storeId;
+    };
     for (const [regionId, running] of [...this.#running]) {
       if (this.unfinishedSteps(regionId).some(arrives)) this.#end(running, CANCEL, reason);
     }

@@ -1,9 +1,9 @@
-import { metapb } from '@flotilla/protocol';
+import { eraftpb, metapb } from '@flotilla/protocol';
 import { epochOf } from '@flotilla/region';
 import type { OperatorStep } from '@flotilla/scheduler-client';
 import type { ClusterView, OperatorKind, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
-import { leaderScore } from '../view/score.ts';
+import { leaderScore, sharedLevels } from '../view/score.ts';
 import { may } from '../view/store-standing.ts';
 
 /** An operator gives way to one of higher priority only. */
@@ -68,6 +68,9 @@ export function planRemoval(
  * Replicas go from store to store, one after the other: each new one has the data before the old one goes. The leader's goes last,
  * and leadership passes just before. `leaderStoreId`, if given, leads afterwards; otherwise the least loaded store does, if the
  * leader has to change. Undefined when no store could lead.
+ *
+ * Within a host or zone, the vote passes from the old replica to the new one in a joint change. If both voted for a while, the loss of
+ * that location would cost the region its majority.
  */
 export function planMoves(
   view: RegionView,
@@ -82,7 +85,6 @@ export function planMoves(
   );
   const steps: OperatorStep[] = [];
   let peers = [...view.region.peers];
-  let passesLeadership = false;
   const pass = (): boolean => {
     const candidates = peers.filter((peer) => peer.id !== view.leader?.id);
     const heir =
@@ -91,23 +93,58 @@ export function planMoves(
         : candidates.find(({ storeId }) => storeId === leaderStoreId);
     if (heir === undefined) return false;
     steps.push({ type: 'transferLeader', peer: heir });
-    passesLeadership = true;
     return true;
   };
   for (const { from, to } of ordered) {
     const old = peers.find(({ storeId }) => storeId === from);
     if (old === undefined) return undefined;
     const added = newPeer(to);
+    const staying = peers.filter((peer) => peer !== old);
+    const exchange =
+      sharedLevels(from, to, cluster) > 0 ? exchangeOf(view, old, added, staying, cluster, leaderStoreId) : undefined;
+    if (exchange !== undefined) {
+      steps.push(...exchange);
+      peers = [...staying, added];
+      continue;
+    }
     steps.push(...(old.role === Learner ? additionOf(added).slice(0, 1) : additionOf(added)));
     peers = [...peers, { ...added, role: old.role === Learner ? Learner : Voter }];
     if (from === leaderStore && !pass()) return undefined;
     steps.push({ type: 'removePeer', peer: old });
     peers = peers.filter((peer) => peer !== old);
   }
-  const hasToPass = leaderStoreId !== undefined && leaderStoreId !== leaderStore && !passesLeadership;
+  const leading = steps.findLast((step) => step.type === 'transferLeader')?.peer.storeId ?? leaderStore;
+  const hasToPass = leaderStoreId !== undefined && leaderStoreId !== leading;
   if (hasToPass && !pass()) return undefined;
   const moved: OperatorKind[] = moves.length > 0 ? ['region'] : [];
+  const passesLeadership = steps.some(({ type }) => type === 'transferLeader');
   return planOf(view, steps, passesLeadership ? [...moved, 'leader'] : moved, motive);
+}
+
+/**
+ * The steps by which `added` takes the vote of `old` in a joint change. A leader cannot be demoted, so it first hands over to one of the
+ * `staying` voters. Undefined if `old` has no vote, or none of them could lead.
+ */
+function exchangeOf(
+  view: RegionView,
+  old: metapb.Peer,
+  added: metapb.Peer,
+  staying: readonly metapb.Peer[],
+  cluster: ClusterView,
+  leaderStoreId: number | undefined,
+): OperatorStep[] | undefined {
+  if (old.role !== Voter) return undefined;
+  const steps: OperatorStep[] = [{ type: 'addLearner', peer: added }];
+  if (old.id === view.leader?.id) {
+    const heir = staying.find(({ storeId }) => storeId === leaderStoreId) ?? heirOf(view, staying, cluster);
+    if (heir === undefined) return undefined;
+    steps.push({ type: 'transferLeader', peer: heir });
+  }
+  const changes = [
+    { peer: added, changeType: eraftpb.ConfChangeType.AddNode },
+    { peer: { ...old, role: Learner }, changeType: eraftpb.ConfChangeType.AddLearnerNode },
+  ];
+  return [...steps, { type: 'changePeers', changes, known: [added, old] }, { type: 'removePeer', peer: old }];
 }
 
 /** A plan of any steps. */
@@ -176,11 +213,16 @@ function newPeer(storeId: number): metapb.Peer {
 /** The steps with ids for the peers that they add; one id for each store. */
 export function withPeerIds(steps: readonly OperatorStep[], takeId: () => number): OperatorStep[] {
   const ids = new Map<number, number>();
+  const identified = (peer: metapb.Peer): metapb.Peer => {
+    if (peer.id !== 0) return peer;
+    const id = ids.get(peer.storeId) ?? takeId();
+    ids.set(peer.storeId, id);
+    return { ...peer, id };
+  };
   return steps.map((step) => {
-    if (!('peer' in step) || step.peer.id !== 0) return step;
-    const { storeId } = step.peer;
-    const id = ids.get(storeId) ?? takeId();
-    ids.set(storeId, id);
-    return { ...step, peer: { ...step.peer, id } };
+    if ('peer' in step) return { ...step, peer: identified(step.peer) };
+    if (step.type !== 'changePeers' || step.known === undefined) return step;
+    const changes = step.changes.map((change) => ({ ...change, peer: change.peer && identified(change.peer) }));
+    return { ...step, changes, known: step.known.map(identified) };
   });
 }

@@ -20,7 +20,10 @@ export interface LabelMatch {
  */
 const rules = {
   maxReplicas: whole(3, 1, mostReplicas, 'replicas of each region'),
-  locationLabels: names([], 'labels of stores that say where they are, the outermost first, such as zone,rack,host'),
+  locationLabels: names(
+    [],
+    'labels that keep replicas apart, the outermost first, such as zone,rack; empty: zone and host, where there are enough',
+  ),
   isolationLevel: text('', 'the location label in which all replicas of a region must differ; empty: none must'),
   leaderScheduleLimit: whole(4, 0, 10_000, 'changes of leader under way at once; 0 stops them'),
   regionScheduleLimit: whole(64, 0, 10_000, 'moves of replicas under way at once for balance; 0 stops them'),

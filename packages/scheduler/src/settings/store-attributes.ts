@@ -2,7 +2,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
 
 /** The attributes of a store that an administrator sets. All its other figures are measured. */
 export interface StoreAttributes {
-  /** Where the store is and what it is for, such as `zone: north`. Letter case does not matter. */
+  /** Where the store is and what it is for, such as `zone: north`. Letter case does not matter. They win over the node's own labels. */
   readonly labels: Readonly<Record<string, string>>;
   /** The store's share of leaders relative to a store of weight 1, from 0.001 to 1000. */
   readonly leaderWeight: number;

@@ -61,6 +61,19 @@ export function isolationScore(
   return score;
 }
 
+/** The isolation score of a store that differs from so many others in the outermost level. */
+export function highestIsolation(others: number, { settings }: Pick<ClusterView, 'settings'>): number {
+  return others * 100 ** (settings.locationLabels.length - 1);
+}
+
+/** How many of the levels two stores have the same label for. Stores with any in common can fail together. */
+export function sharedLevels(one: number, other: number, { settings, stores }: ClusterView): number {
+  return settings.locationLabels.filter((name) => {
+    const location = stores.get(one)?.labels.get(name.toLowerCase());
+    return location !== undefined && location === stores.get(other)?.labels.get(name.toLowerCase());
+  }).length;
+}
+
 /** The first of the levels in which two stores differ. */
 export function differingLevel(
   left: StoreFigures['labels'],

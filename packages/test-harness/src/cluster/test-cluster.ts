@@ -288,6 +288,7 @@ export class TestCluster implements AsyncDisposable {
       transport: run.transport(this.network.transportOf(() => node.storeId)),
       schedulerClient,
       storeAddress: node.address ?? `${node.name}:1`,
+      labels: node.labels,
       snapshotDirectory: node.snapshots,
       diskSpace: { measure: async () => ({ capacityBytes: 2 ** 40, availableBytes: node.freeDiskBytes }) },
       taskWorkers: 'inline',

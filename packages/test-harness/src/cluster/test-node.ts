@@ -12,6 +12,8 @@ export interface TestNode {
   readonly name: string;
   /** The address that the store tells the scheduler at its next start; one made of the name unless set. */
   address?: string;
+  /** The labels that the store has from its next start on, as in `zone=north,host=db1`. */
+  labels?: string | undefined;
   readonly kvDisk: MemoryDisk;
   readonly raftDisk: MemoryLogDisk;
   snapshots: MemorySnapshotDirectory;

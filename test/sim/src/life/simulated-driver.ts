@@ -3,13 +3,13 @@ import { defaultRaftStoreConfig, type RaftStoreConfig } from '@flotilla/raftstor
 import type { KeyRange } from '@flotilla/region';
 import type { SimulatedRuntime } from '@flotilla/runtime';
 import type { SchedulerCore } from '@flotilla/scheduler';
-import { isSchedulerError, judgeTolerance } from '@flotilla/scheduler-client';
+import { isSchedulerError, judgeTolerance, type Tolerance } from '@flotilla/scheduler-client';
 import { timestampOf } from '@flotilla/transaction';
 import { SchedulerConnection } from '../balancing/scheduler-connection.ts';
 import { DrawnCluster } from '../limits.ts';
 import { connectCoordination } from '../turnover/long-lived-client.ts';
 import { ViolationError } from '../violation-error.ts';
-import { type ClusterLook, type LifeClient, type LifeDriver, places } from './life-driver.ts';
+import type { ClusterLook, LifeClient, LifeDriver } from './life-driver.ts';
 import { ReplicatedScheduler } from './replicated-scheduler.ts';
 import { type NodeWorld, SimulatedNode } from './simulated-node.ts';
 import { gatherRemains, type SimulatedRemains, succeed } from './simulated-remains.ts';
@@ -51,7 +51,7 @@ export class SimulatedDriver implements LifeDriver, NodeWorld {
   }
 
   nodeAt(address: string): SimulatedNode | undefined {
-    return this.#nodes.get(places.find((place) => this.#addressOf(place) === address) ?? -1);
+    return this.#nodes.get([...this.#nodes.keys()].find((place) => this.#addressOf(place) === address) ?? -1);
   }
 
   sleep(ms: number): Promise<void> {
@@ -103,6 +103,11 @@ export class SimulatedDriver implements LifeDriver, NodeWorld {
     this.#nodes.delete(place);
   }
 
+  /** Gives a node labels, as in `zone=north,host=db1`, from its next start on. */
+  label(place: number, labels: string): void {
+    this.#nodeOf(place).store.labels = labels;
+  }
+
   move(place: number): void {
     if (!this.#moved.delete(place)) this.#moved.add(place);
   }
@@ -127,11 +132,16 @@ export class SimulatedDriver implements LifeDriver, NodeWorld {
         .regions()
         .map(({ region: { id, peers } }) => peers.map((peer) => (isInOrder(id, peer) ? peer.storeId : undefined))),
       members: this.scheduler.leader.describeMembers().map(({ isAlive, isVoter }) => ({ isAlive, isVoter })),
-      tolerates: this.#judge(this.scheduler.core),
+      tolerates: this.#judge(this.scheduler.core).tolerates,
     };
   }
 
-  tolerates(): Promise<number> {
+  async tolerates(): Promise<number> {
+    return (await this.tolerance()).tolerates;
+  }
+
+  /** The losses of nodes, hosts and zones that the cluster says it survives now. */
+  tolerance(): Promise<Tolerance> {
     return this.#ask(async (core) => this.#judge(core));
   }
 
@@ -166,13 +176,13 @@ export class SimulatedDriver implements LifeDriver, NodeWorld {
   }
 
   /** The product's figure, from what the leader and the running stores would answer now. */
-  #judge(core: SchedulerCore): number {
+  #judge(core: SchedulerCore): Tolerance {
     const stores = core.getAllStores().map(({ store }) => {
       const regions = this.cluster.nodeOf(store.id)?.store?.status();
       return { store, status: regions && flotillapb.StoreStatusResponse.create({ regions: [...regions] }) };
     });
     const members = this.scheduler.leader.describeMembers();
-    return judgeTolerance({ stores, members, maxReplicas: core.control.settings.maxReplicas }).tolerates;
+    return judgeTolerance({ stores, members, maxReplicas: core.control.settings.maxReplicas });
   }
 
   #gather(stopped: readonly number[]): Promise<SimulatedRemains> {

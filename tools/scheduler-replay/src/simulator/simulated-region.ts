@@ -44,7 +44,7 @@ export class SimulatedRegion {
 
   /** Begins what the scheduler asks for, unless something is under way. `merge` takes this region into its neighbour. */
   obey(response: schedulerpb.RegionHeartbeatResponse, merge: (target: metapb.Region) => void): void {
-    const { changePeer, transferLeader, mergeRegion, regionEpoch } = response;
+    const { changePeer, changePeerV2, transferLeader, mergeRegion, regionEpoch } = response;
     const { version, confVer } = this.region.regionEpoch ?? { version: 0, confVer: 0 };
     if (this.#task !== undefined || regionEpoch?.version !== version || regionEpoch.confVer !== confVer) return;
     if (transferLeader?.peer !== undefined) {
@@ -55,6 +55,12 @@ export class SimulatedRegion {
     } else if (mergeRegion?.target !== undefined) {
       const { target } = mergeRegion;
       this.#begin(1, () => merge(target));
+    } else if (changePeerV2 !== undefined) {
+      this.#begin(1, () => {
+        for (const { peer, changeType } of changePeerV2.changes) {
+          if (peer !== undefined) this.#changePeer(peer, changeType);
+        }
+      });
     } else if (changePeer?.peer !== undefined) {
       const { peer, changeType } = changePeer;
       const isNew = changeType !== RemoveNode && !this.stores.includes(peer.storeId);
