@@ -43,7 +43,8 @@ export class StoreLineage {
   async advance(mayWrite: boolean): Promise<metapb.StoreLineage> {
     if (this.#told !== undefined) return this.#told;
     const last = this.#numbers.at(-1) ?? 0;
-    if (!mayWrite) return { latest: last, earlier: this.#numbers.slice(0, -1) };
+    // The acknowledged number always comes first, because a new leader of the scheduler may remember only one from before it.
+    if (!mayWrite) return { latest: last, earlier: this.#numbers.slice(0, Math.max(1, this.#numbers.length - 1)) };
     const { kvEngine, ident, runtime } = this.#options;
     // The clock is in it because a cloned machine goes on with the same chance.
     const drawn =
