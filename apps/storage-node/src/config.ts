@@ -67,6 +67,7 @@ export const storageNodeSchema = z.object({
   hibernateAfterMs: wholeNumber(0, 3_600_000),
   idleRegionHeartbeatIntervalMs: wholeNumber(10, 3_600_000),
   storeHeartbeatIntervalMs: wholeNumber(10, 600_000),
+  diskStallMs: wholeNumber(0, 3_600_000),
   scrubBytesPerSecond: wholeNumber(0, 1_000_000_000_000),
   consistencyCheckIntervalMs: wholeNumber(0, 31_536_000_000),
   consistencyCheckBytesPerSecond: wholeNumber(1_024, 1_000_000_000_000),
@@ -105,7 +106,7 @@ export const storageNodeSchema = z.object({
  * - `renewal`: whether a node gives up a damaged store, or a damaged member of the scheduler, and gets the data anew from its cluster.
  * - `versionLifetimeMs`: how long old versions of transactional keys are kept, for snapshots of the past; ten seconds at least.
  * - `tickIntervalMs`, `electionTicks`, `heartbeatTicks`, `logGc…`, `region…Bytes`, `splitCheckIntervalMs`,
- *   `snapshotGcIntervalMs`, `hibernateAfterMs`, `…HeartbeatIntervalMs`, `scrubBytesPerSecond`, `consistencyCheck…`: as in the
+ *   `snapshotGcIntervalMs`, `hibernateAfterMs`, `…HeartbeatIntervalMs`, `diskStallMs`, `scrubBytesPerSecond`, `consistencyCheck…`: as in the
  *   raftstore's configuration.
  * - `shutdownTimeoutMs`: how long a shutdown may spend on handing leadership to other stores.
  */
@@ -116,6 +117,7 @@ type ResolvedNodeConfig = Readonly<z.infer<typeof storageNodeSchema>>;
 /** Options that a program may omit even when it writes the configuration out in full. */
 type Defaulted =
   | 'renewal'
+  | 'diskStallMs'
   | 'scrubBytesPerSecond'
   | 'snapshotGcIntervalMs'
   | 'versionLifetimeMs'
@@ -152,6 +154,7 @@ export const defaultStorageNodeConfig: ResolvedNodeConfig = Object.freeze({
   hibernateAfterMs: 30_000,
   idleRegionHeartbeatIntervalMs: 60_000,
   storeHeartbeatIntervalMs: 3_000,
+  diskStallMs: 1_000,
   scrubBytesPerSecond: defaultScrubBytesPerSecond,
   consistencyCheckIntervalMs: 6 * 3_600_000,
   consistencyCheckBytesPerSecond: 8 * 1024 * 1024,

@@ -6,6 +6,7 @@ import type { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { DamageWatch } from './healing/damage-watch.ts';
+import type { ReadinessProbe } from './readiness-probe.ts';
 
 /** The parts of a node that its member of the scheduler needs. */
 export interface NodeMemberOptions {
@@ -13,6 +14,7 @@ export interface NodeMemberOptions {
   readonly directory: DataDirectory;
   readonly members: RememberedMembers;
   readonly watch: DamageWatch;
+  readonly probe?: Pick<ReadinessProbe, 'hasSickDisk'> | undefined;
   readonly runtime: Runtime;
   readonly cleanup: CleanupStack;
   /** The process's place for a member. Its services are served where the node is reached. */
@@ -33,11 +35,12 @@ export class NodeMember {
 
   /** Opens the first member of a cluster, one that is invited, or the one that was there before. */
   async open(invitation?: Invitation): Promise<SchedulerMember> {
-    const { address, config, directory, host, runtime, watch } = this.#options;
+    const { address, config, directory, host, probe, runtime, watch } = this.#options;
     this.#engine ??= await openMemberDatabase({ path: directory.schedulerPath }, runtime);
     const engine = this.#engine;
     const own = { name: nodeMemberName, address, config: { maxPeerCount: config.maxPeerCount } };
-    const member = await host.open({ ...own, engine, runtime, invitation });
+    const disk = { diskStallMs: config.diskStallMs, isDiskSick: () => probe?.hasSickDisk === true };
+    const member = await host.open({ ...own, ...disk, engine, runtime, invitation });
     watch.watchMember(member, engine);
     return member;
   }

@@ -181,7 +181,7 @@ async function start(context: StartContext): Promise<NodeRun> {
     isCutOff: () => context.playground?.isCutOff === true,
   });
   const serving = await openStore({
-    ...context,
+    ...starting,
     directory,
     databases,
     grpc,

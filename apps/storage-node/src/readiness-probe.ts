@@ -1,4 +1,4 @@
-import { initialIndex, type RaftStoreHandle } from '@flotilla/raftstore';
+import { initialIndex, type RaftStore } from '@flotilla/raftstore';
 import type { Clock } from '@flotilla/runtime';
 import type { Readiness } from '@flotilla/server';
 
@@ -9,8 +9,8 @@ export type NodePhase = 'starting' | 'healing' | 'serving' | 'stopping' | 'faile
 const firstElectionMs = 5_000;
 
 /**
- * Decides whether a node is ready: it serves, the founding of its cluster is over, and every region here knows its leader or is just electing
- * its first one.
+ * Decides whether a node is ready: it serves, the founding of its cluster is over, its disk is not sick, and every region here knows its
+ * leader or is just electing its first one.
  */
 export class ReadinessProbe {
   phase: NodePhase = 'starting';
@@ -18,7 +18,7 @@ export class ReadinessProbe {
   waitsFor: string | undefined;
   /** What the cluster lacks, for as long as it is being founded. */
   founding: string | undefined;
-  #store: Pick<RaftStoreHandle, 'status'> | undefined;
+  #store: Pick<RaftStore, 'diskTrouble' | 'status'> | undefined;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** When each new region without a leader was first seen. */
   #newSinceMs = new Map<number, number>();
@@ -27,8 +27,13 @@ export class ReadinessProbe {
     this.#clock = clock;
   }
 
+  /** Whether the disk hangs or is slow while other nodes' are quick. Where no node does better, callers gain nothing by turning away. */
+  get hasSickDisk(): boolean {
+    return this.#store?.diskTrouble?.()?.hasQuickerPeers === true;
+  }
+
   /** The store whose regions count from now on. */
-  watch(store: Pick<RaftStoreHandle, 'status'>): void {
+  watch(store: Pick<RaftStore, 'diskTrouble' | 'status'>): void {
     this.#store = store;
   }
 
@@ -36,6 +41,8 @@ export class ReadinessProbe {
     const reasons = this.phase === 'serving' ? this.#leaderless() : [`the node is ${this.phase}`];
     if (this.phase === 'healing' && this.waitsFor !== undefined) reasons.push(this.waitsFor);
     if (this.phase === 'serving' && this.founding !== undefined) reasons.push(this.founding);
+    if (this.phase === 'serving' && this.hasSickDisk)
+      reasons.push("the disk hangs or is far slower than the other nodes'");
     return { isReady: reasons.length === 0, reasons };
   }
 

@@ -30,6 +30,7 @@ import {
   type PortNeighbour,
   registerStoreMetrics,
   registerTransactionMetrics,
+  type SchedulerHost,
   StoreAddresses,
 } from '@flotilla/server';
 import { maxRecordKeyBytes, openTransactionStore, type TransactionStore } from '@flotilla/transaction/store';
@@ -93,6 +94,8 @@ export interface StoreParts {
   /** The store's recent history, shown by the console. */
   readonly history: StoreHistory;
   readonly damageOf: (store: RaftStore) => flotillapb.DamageReport;
+  /** The place of the node's member of the scheduler, whose database is on the same disk. */
+  readonly host?: Pick<SchedulerHost, 'member'> | undefined;
   readonly onWait?: WaitListener | undefined;
   /** Gives up waiting for the scheduler. */
   readonly signal: AbortSignal;
@@ -140,6 +143,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
       etcdMember: etcdMemberOf(config, parts.etcdPorts, parts.holdsAllData),
       firstData: await firstDataOf(parts),
       directoryFormat: { format, mark },
+      otherDiskWork: () => parts.host?.member?.diskWork,
       onFatal: fail,
       signal,
     }),
@@ -313,6 +317,7 @@ function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> 
     hibernateAfterMs: config.hibernateAfterMs,
     idleRegionHeartbeatIntervalMs: config.idleRegionHeartbeatIntervalMs,
     storeHeartbeatIntervalMs: config.storeHeartbeatIntervalMs,
+    diskStallMs: config.diskStallMs ?? defaultStorageNodeConfig.diskStallMs,
     scrubBytesPerSecond: config.scrubBytesPerSecond ?? defaultStorageNodeConfig.scrubBytesPerSecond,
     consistencyCheckIntervalMs:
       config.consistencyCheckIntervalMs ?? defaultStorageNodeConfig.consistencyCheckIntervalMs,

@@ -35,3 +35,13 @@ test('a region that a split has made has some time for its first election', () =
   nowMs = 5_000;
   expect(probe.read().reasons).toEqual(['region 20 knows no leader']);
 });
+
+test('is not ready while other nodes have quicker disks than its own', () => {
+  const probe = new ReadinessProbe({ monotonicMs: () => 0 });
+  let hasQuickerPeers = true;
+  probe.watch({ status: () => [], diskTrouble: () => flotillapb.DiskTrouble.create({ hasQuickerPeers }) });
+  probe.phase = 'serving';
+  expect(probe.read()).toEqual({ isReady: false, reasons: ["the disk hangs or is far slower than the other nodes'"] });
+  hasQuickerPeers = false;
+  expect(probe.read().isReady).toBe(true);
+});

@@ -90,3 +90,13 @@ test('a renewal is a warning in place of the silent store, then a note for a wee
   expect(judgeRenewal(true, 6)).toEqual(['note: Store 2 has replaced store 9, whose data were damaged']);
   expect(judgeRenewal(true, 8)).toEqual([]);
 });
+
+test('a store with a sick disk is named while it answers', () => {
+  const trouble = flotillapb.DiskTrouble.create({ waitMs: 2_400, hasQuickerPeers: true });
+  const diskTroubles = new Map([[3, trouble]]);
+  const { findings, headline } = judge(three, [regionOn(1, 2, 3)], { diskTroubles });
+  expect(headline).toBe("Store 3 at host-3:7410 has a disk that hangs or is far slower than the others'");
+  expect(findings[0]?.todo).toMatch(/^It has waited 2\.4 s for its raft log\. The store hands over/);
+  const stores = [storeGlance(1), storeGlance(2), storeGlance(3, { state: 'silent' })];
+  expect(judge(stores, [regionOn(1, 2, 3)], { diskTroubles }).headline).toBe('Store 3 at host-3:7410 does not answer');
+});

@@ -1,3 +1,4 @@
+import type { DiskWork } from './disk-work.ts';
 import type { WriteFlow } from './flow/write-flow.ts';
 import type { Integrity } from './integrity/integrity.ts';
 import type { KeyRange } from './key-range.ts';
@@ -98,6 +99,8 @@ export interface Engine extends EngineReader {
   readonly flow?: WriteFlow | undefined;
   /** Absent where deleted keys take no space, as in memory, and in a thread that has joined another thread's database. */
   readonly space?: Space | undefined;
+  /** The writes and the asynchronous reads that wait for the disk. Absent in a thread that has joined another thread's database. */
+  readonly diskWork?: DiskWork | undefined;
   /** Reads that the value cache has answered. Absent where there is no such cache. */
   readonly valueCacheHits?: number | undefined;
   batch(): WriteBatch;

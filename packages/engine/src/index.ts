@@ -15,6 +15,7 @@ export {
   writeDirectoryMarker,
 } from './directory-marker.ts';
 export { embeddedMarkerFields, hasFormerMarker, takeOverDirectory } from './directory-takeover.ts';
+export { DiskWait, DiskWork } from './disk-work.ts';
 export type {
   Engine,
   EngineReader,

@@ -1,4 +1,5 @@
 import { copyToBuffer } from '@flotilla/runtime';
+import { DiskWork } from './disk-work.ts';
 import type { KeyRange, WriteBatch, WriteOptions } from './engine.ts';
 import { checkKey, EngineError } from './engine-error.ts';
 import type { EngineLimits } from './engine-limits.ts';
@@ -30,6 +31,7 @@ export class LevelEngine extends ViewEngine {
   /** Counts the open LevelDB snapshots of all threads. */
   readonly epochs = new SnapshotEpochs();
   readonly flow: DebtMeter | undefined;
+  readonly diskWork: DiskWork = new DiskWork();
   readonly #pending = new PendingWrites();
   readonly #reader: LevelReader;
   readonly #cache: ValueCache | undefined;
@@ -46,8 +48,9 @@ export class LevelEngine extends ViewEngine {
     const { valueCacheBytes } = this.limits;
     this.#cache = integrity && valueCacheBytes > 0 ? new ValueCache(valueCacheBytes, integrity) : undefined;
     this.flow = flow;
-    this.#reader = new LevelReader(level, this.epochs);
+    this.#reader = new LevelReader(level, this.epochs, this.diskWork);
     this.#queue = new LevelWriteQueue(level, files, {
+      diskWork: this.diskWork,
       before: async (batches) => {
         if (this.#keepers.size > 0) await this.#keepValues(batches);
         await this.epochs.settled();

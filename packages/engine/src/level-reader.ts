@@ -1,4 +1,5 @@
 import { hasEnd } from './byte-order.ts';
+import { DiskWork } from './disk-work.ts';
 import type { KeyValue } from './engine.ts';
 import type { Level, LevelIteratorOptions } from './level.ts';
 import { toEngineError } from './level-failure.ts';
@@ -9,8 +10,10 @@ import type { SnapshotEpochs } from './snapshot-epochs.ts';
 export class LevelReader implements CurrentReader {
   readonly #level: Level;
   readonly #epochs: Pick<SnapshotEpochs, 'during'>;
+  readonly #diskWork: DiskWork;
 
-  constructor(level: Level, epochs: Pick<SnapshotEpochs, 'during'>) {
+  constructor(level: Level, epochs: Pick<SnapshotEpochs, 'during'>, diskWork: DiskWork = new DiskWork()) {
+    this.#diskWork = diskWork;
     this.#level = level;
     this.#epochs = epochs;
   }
@@ -33,18 +36,24 @@ export class LevelReader implements CurrentReader {
   }
 
   async getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    const operation = this.#diskWork.begin();
     try {
       return await this.#epochs.during(() => this.#level.getMany(keys));
     } catch (error) {
       throw toEngineError(error, 'reading keys', this.path);
+    } finally {
+      this.#diskWork.end(operation);
     }
   }
 
   async readSlice(options: SliceOptions, limit: SliceLimit): Promise<Slice> {
+    const operation = this.#diskWork.begin();
     try {
       return await this.#epochs.during(() => this.#readSlice(options, limit));
     } catch (error) {
       throw toEngineError(error, 'reading a range', this.path);
+    } finally {
+      this.#diskWork.end(operation);
     }
   }
 

@@ -7,6 +7,7 @@
 //
 // The queue's bound is its callers': each write is awaited by whoever made it, and every maker has a bounded mailbox.
 import { createSystemTimers, nextTurn } from '@flotilla/runtime';
+import type { DiskWork } from './disk-work.ts';
 import type { WriteOptions } from './engine.ts';
 import { EngineError } from './engine-error.ts';
 import type { Level, LevelBatch, LevelFiles } from './level.ts';
@@ -33,6 +34,8 @@ interface QueuedWrite extends WriteOptions {
 
 /** Steps before and after each write of a group. */
 export interface WriteSurroundings {
+  /** Counts the write of each group as one operation. */
+  readonly diskWork?: DiskWork | undefined;
   /** Awaited before the group is written. */
   readonly before: (batches: readonly OperationBatch[]) => Promise<void>;
   /** Called when the write has ended, before its callers hear of it. */
@@ -87,6 +90,8 @@ export class LevelWriteQueue {
     while (this.#queued.length > 0) {
       if (!this.#isUrgent()) await this.#gather();
       const group = this.#takeGroup();
+      const diskWork = this.#surroundings?.diskWork;
+      const operation = diskWork?.begin() ?? 0;
       try {
         this.checkFailure();
         await this.#writeGroup(group);
@@ -96,6 +101,7 @@ export class LevelWriteQueue {
         if (error.code !== 'engineClosed' && error.code !== 'engineFailed') this.#failure = error;
         for (const { reject } of group) reject(error);
       }
+      diskWork?.end(operation);
     }
     this.#running = undefined;
   }

@@ -1,5 +1,6 @@
 import { copyBytes } from '@flotilla/runtime';
 import { walk } from './byte-map.ts';
+import { DiskWork } from './disk-work.ts';
 import type {
   Engine,
   EngineSnapshot,
@@ -24,6 +25,7 @@ export class MemoryEngine extends TreeReader<Uint8Array> implements Engine {
   declare readonly path: undefined;
   readonly disk: MemoryDisk;
   readonly integrity: MemoryIntegrity;
+  readonly diskWork: DiskWork = new DiskWork();
   readonly #generation: number;
   #hasFailed = false;
 
@@ -59,12 +61,15 @@ export class MemoryEngine extends TreeReader<Uint8Array> implements Engine {
   async write(batch: WriteBatch, options: WriteOptions): Promise<void> {
     const claimed = OperationBatch.claim(batch);
     this.#checkWritable();
+    const operation = this.diskWork.begin();
     try {
       if (claimed.count > 0) this.disk.write(claimed);
       if (options.sync) await this.disk.sync();
     } catch (error) {
       this.#hasFailed = true;
       throw error;
+    } finally {
+      this.diskWork.end(operation);
     }
   }
 

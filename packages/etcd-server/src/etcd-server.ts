@@ -1,6 +1,6 @@
 import { createMachineClient, type LocalStore } from '@flotilla/client';
 import { machineRange } from '@flotilla/coordination/machine';
-import type { RaftStoreHandle } from '@flotilla/raftstore';
+import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import { recentCallersOf, type ServedMethod } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
@@ -41,7 +41,7 @@ import { createWatchService } from './service/watch-service.ts';
 /** The dependencies of the server, which closes none of them. */
 export interface EtcdServerOptions extends SpaceLimits {
   /** A store of a cluster with a coordination machine. */
-  readonly store: RaftStoreHandle & MeasuredStore;
+  readonly store: RaftStoreHandle & MeasuredStore & Pick<RaftStore, 'diskTrouble'>;
   /** The same store as a client of this process reaches it. */
   readonly localStore: LocalStore;
   readonly schedulerClient: SchedulerClient;
@@ -175,7 +175,7 @@ function createPages(
   const { metrics, runtime, standing, store, version = defaultEtcdVersion } = options;
   const cluster = clusterVersionOf(version);
   return {
-    ...createProbePages(machine, standing, runtime),
+    ...createProbePages(machine, standing, runtime, () => store.diskTrouble?.()?.hasQuickerPeers === true),
     '/version': {
       isOpen: true,
       show: async () => ({

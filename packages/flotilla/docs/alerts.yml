@@ -43,6 +43,19 @@ groups:
           severity: critical
         annotations:
           summary: A node refuses puts. Delete keys or make room on its disk.
+      - alert: FlotillaDiskSick
+        expr: flotilla_store_disk_sick == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A node's disk hangs, or is far slower than the others'. `flotilla status` names the node. Check its disk.
+      - alert: FlotillaDiskFlaps
+        expr: increase(flotilla_store_disk_sicknesses_total[1h]) > 2
+        labels:
+          severity: warning
+        annotations:
+          summary: A node has handed over three times within an hour because its disk hung or was slow. Check its disk.
       - alert: FlotillaDamagedData
         expr: flotilla_store_damaged_ranges > 0 or flotilla_node_awaits_renewal == 1
         for: 10m

@@ -130,6 +130,14 @@ export class RawNode {
     if (raft.role !== 'leader') raft.electionElapsed = Math.max(raft.electionElapsed, raft.config.electionTick);
   }
 
+  /**
+   * A reluctant node campaigns only after every other node has had its turn. It votes as usual, and still leads where no other node can
+   * win. For a node that would be a poor leader.
+   */
+  setReluctant(isReluctant: boolean): void {
+    this.#raft.isReluctant = isReluctant;
+  }
+
   /** Campaigns now, if this node may. */
   campaign(): void {
     step(this.#raft, draftMessage('MsgHup', this.#raft.id));

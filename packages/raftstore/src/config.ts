@@ -149,6 +149,11 @@ export interface RaftStoreConfig {
   readonly slowWriteMs: number;
   /** At most one such warning for each database in this time. */
   readonly slowWriteWarningIntervalMs: number;
+  /**
+   * A disk is sick when writes of the raft log have hung for this long, or have each taken a fifth of it, while other stores' disks were ten
+   * times as quick. Reads and writes of the data get twice this time. 0 turns the watch off.
+   */
+  readonly diskStallMs?: number;
   /** Snapshot, split and log-GC tasks that may wait for each worker. */
   readonly taskQueueCapacity: number;
   /** The longest that one snapshot, split or log-GC task may take. */
@@ -231,6 +236,7 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   stopOnInconsistency: false,
   slowWriteMs: 1_000,
   slowWriteWarningIntervalMs: 10_000,
+  diskStallMs: 1_000,
   taskQueueCapacity: 4096,
   taskDeadlineMs: 600_000,
 });
@@ -245,6 +251,7 @@ export const testRaftStoreConfig: RaftStoreConfig = Object.freeze({
   storeHeartbeatIntervalMs: 500,
   allowBlankSecondVoter: true,
   consistencyCheckIntervalMs: 0,
+  diskStallMs: 0,
 });
 
 /** A configuration that breaks its limits; `violations` names every field at once. */
@@ -269,6 +276,7 @@ const refuse = (violations: readonly string[]) => new RaftStoreConfigError(viola
 /** Settings of which 0 means never. */
 const mayBeZero: ReadonlySet<string> = new Set<keyof RaftStoreConfig>([
   'consistencyCheckIntervalMs',
+  'diskStallMs',
   'minFreeDiskBytes',
   'scrubBytesPerSecond',
   'hibernateAfterMs',

@@ -78,6 +78,10 @@ export interface StoreMetricsSnapshot extends Partial<FlowFigures> {
   readonly regionTasksPending: number;
   /** 1 while the store refuses puts because its disk has no room. */
   readonly diskFull: number;
+  /** 1 while the disk hangs, or is far slower than those of other stores. */
+  readonly diskSick?: number;
+  /** Times that the store has found its disk sick and begun to hand over. */
+  readonly diskSicknesses?: number;
   /** An estimate of the bytes that were deleted, and whose range has not been compacted for it yet. */
   readonly deletedBytes?: number;
   /** Bytes that compactions of deleted ranges have given back to the file system. */
@@ -122,6 +126,7 @@ export class StoreMetrics {
   campaigns = 0;
   electionsWon = 0;
   slowWrites = 0;
+  diskSicknesses = 0;
   soleReplicaReads = 0;
   logBytes = 0;
   logAppends = 0;

@@ -1,6 +1,6 @@
 import type { HandlerLife } from '@flotilla/actor';
-import type { Engine } from '@flotilla/engine';
-import type { metapb } from '@flotilla/protocol';
+import type { DiskWork, Engine } from '@flotilla/engine';
+import type { flotillapb, metapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { Observable } from 'rxjs';
@@ -37,6 +37,8 @@ export interface RaftStore extends Required<RaftStoreHandle> {
   readonly snapshotEvents: Observable<readonly SnapshotEvent[]>;
   /** Counters, queue lengths and histograms of times, as of now. */
   metrics(): StoreMetricsSnapshot;
+  /** What is wrong with the pace of the store's disk; `undefined` while nothing is. */
+  diskTrouble?(): flotillapb.DiskTrouble | undefined;
   /**
    * Splits a region that is led here, at keys in order or, without any, in the middle. Resolves once and never rejects: with
    * the parts in `response.adminResponse.split`, or with an error as `execute` has them.
@@ -78,6 +80,8 @@ export interface OpenRaftStoreOptions {
   readonly snapshotDirectory: string | SnapshotDirectory;
   /** Tells the room on the store's disks; by default the file systems' of the databases, where they have paths. */
   readonly diskSpace?: DiskSpace | undefined;
+  /** The operations of another database of this process, such as the scheduler's. When they hang, the store's disk counts as sick. */
+  readonly otherDiskWork?: (() => DiskWork | undefined) | undefined;
   /** Whether snapshots and split checks work on threads that open the same kv database (by default), or in this thread. */
   readonly taskWorkers?: 'inline' | 'thread' | undefined;
   /** The state machines that replicas of this cluster have, the same on all of its stores; none unless given. */

@@ -216,6 +216,10 @@ export class RunningStore implements RaftStore {
     return this.#wiring.metricsSnapshot();
   }
 
+  diskTrouble(): flotillapb.DiskTrouble | undefined {
+    return this.#wiring.diskHealth.trouble;
+  }
+
   transferLeadershipAway(signal: AbortSignal): Promise<void> {
     const { config, runtime } = this.#options;
     return drainLeaders({

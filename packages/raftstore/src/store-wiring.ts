@@ -11,7 +11,9 @@ import type { RaftStoreConfig } from './config.ts';
 import { ConsistencyChecker } from './consistency/consistency-checker.ts';
 import type { Inconsistency } from './consistency/inconsistency.ts';
 import { StoreDamage } from './damage/store-damage.ts';
+import { DiskHealth } from './disk/disk-health.ts';
 import { DiskWatch } from './disk/disk-watch.ts';
+import { refusalOfSickFollower } from './disk/sick-disk.ts';
 import { BacklogGate } from './flow/backlog-gate.ts';
 import { FlowControl } from './flow/flow-control.ts';
 import { aliveMessage, StoreLiveness } from './hibernation/store-liveness.ts';
@@ -81,6 +83,7 @@ export class StoreWiring {
   readonly snapshots: SnapshotManager;
   readonly consistency: ConsistencyChecker;
   readonly disk: DiskWatch;
+  readonly diskHealth: DiskHealth;
   readonly damage: StoreDamage;
   readonly machines: RegionMachines;
   readonly inconsistencies: Subject<Inconsistency> = new Subject<Inconsistency>();
@@ -111,12 +114,14 @@ export class StoreWiring {
       clock: runtime.clock,
       metrics: this.metrics,
       slowWrites: this.slowWrites.raft,
+      maxPendingBytes: config.maxPendingLogBytes,
       onPersisted: (effects) => this.raftWorker.complete(effects),
       onFailure: (cause) => options.onFailure('the raft database refused a write', cause),
     });
     this.#liveness = this.#createLiveness();
     this.raftWorker = this.#createRaftWorker();
     this.disk = new DiskWatch(options.diskSpace, config, logger, options.kvEngine.space);
+    this.diskHealth = this.#watchDiskHealth();
     this.damage = this.#watchDamage();
     this.consistency = this.#createConsistencyChecker();
     this.machines = new RegionMachines({
@@ -124,6 +129,10 @@ export class StoreWiring {
       kvEngine: options.kvEngine,
       runtime,
       execute: (request) => this.execute(request),
+      refusalToFollow: (regionId) => {
+        const peer = this.raftWorker.peers.get(regionId);
+        return peer && refusalOfSickFollower(peer);
+      },
     });
     this.applyWorker = this.#createApplyWorker();
     this.snapshots = this.#createSnapshotManager();
@@ -133,6 +142,7 @@ export class StoreWiring {
       lineage: options.lineage,
       version: options.version,
       mayWrite: () => !this.disk.isFull,
+      isDiskSick: () => this.diskHealth.isSick,
       runtime,
       logger,
       onDismissed: (cause) => options.onFailure('the scheduler knows this store no more', cause),
@@ -159,6 +169,10 @@ export class StoreWiring {
       return 'accepted';
     }
     this.#liveness.heard(fromStoreId);
+    if (message.extra?.disk !== undefined) {
+      this.diskHealth.hear(fromStoreId, message.extra.disk);
+      return 'accepted';
+    }
     this.flow.received(message);
     const outcome = this.host.router.send(message.regionId, { type: 'raftMessage', message });
     const final = outcome === 'notFound' ? this.storeMailbox.send({ type: 'storeRaftMessage', message }) : outcome;
@@ -198,6 +212,7 @@ export class StoreWiring {
       ...this.flow.figures(),
       regionTasksPending: this.tasks.region.pending,
       diskFull: this.disk.isFull ? 1 : 0,
+      diskSick: this.diskHealth.trouble === undefined ? 0 : 1,
       ...this.damage.figures,
       damagedReplicas: peers.filter((peer) => peer.isDamaged).length,
       valueCacheHits: this.#options.kvEngine.valueCacheHits ?? 0,
@@ -219,6 +234,32 @@ export class StoreWiring {
   #watchWrites(database: 'kv' | 'raft'): SlowWriteWatch {
     const { config, logger, runtime } = this.#options;
     return new SlowWriteWatch({ database, config, clock: runtime.clock, logger, metrics: this.metrics });
+  }
+
+  #watchDiskHealth(): DiskHealth {
+    return new DiskHealth({
+      ...this.#options,
+      storeId: this.#storeId,
+      mayWrite: () => !this.disk.isExhausted,
+      neighbours: () => this.#neighbours(),
+      send: (message) => this.host.send(message),
+      onChange: () => {
+        this.schedulerMailbox.send({ type: 'storeHeartbeat', stats: this.#storeStats() });
+        if (!this.diskHealth.isSick) return;
+        this.metrics.diskSicknesses += 1;
+        this.logWriter.endWaits();
+        this.raftWorker.wakeLeaders();
+      },
+    });
+  }
+
+  /** The stores that share a region with this one. */
+  #neighbours(): Set<number> {
+    const storeIds = new Set<number>();
+    for (const { region } of this.raftWorker.peers.values())
+      for (const { storeId } of region.peers) storeIds.add(storeId);
+    storeIds.delete(this.#storeId);
+    return storeIds;
   }
 
   #watchDamage(): StoreDamage {
@@ -252,6 +293,7 @@ export class StoreWiring {
       config: this.#options.config,
       mailbox: this.raftMailbox,
       logWriter: this.logWriter,
+      isDiskSick: () => this.diskHealth.isSick,
       onUnrouted: (_regionId, message) => {
         if (message.type !== 'raftMessage') return;
         this.storeMailbox.send({ type: 'storeRaftMessage', message: message.message, members: message.members });
@@ -411,6 +453,7 @@ export class StoreWiring {
       config,
       timers: runtime.timers,
       onTick: () => {
+        this.diskHealth.tick();
         this.raftWorker.tick();
         this.slowWrites.kv.check();
         this.slowWrites.raft.check();
@@ -438,6 +481,7 @@ export class StoreWiring {
       liveness: this.#liveness,
       consistency: this.consistency,
       disk: this.disk,
+      diskHealth: this.diskHealth,
       damage: this.damage,
       machines: this.machines,
       scheduler: this.schedulerMailbox,
@@ -468,7 +512,7 @@ export class StoreWiring {
       applyingSnapCount: this.snapshots.applying,
       startTime: Math.floor(this.#startTimeMs / 1000),
       opLatencies: this.#latencies.take(),
-      isBusy: this.disk.isFull || this.host.applyQueue.bytes >= config.maxApplyQueueBytes,
+      isBusy: this.disk.isFull || this.diskHealth.isSick || this.host.applyQueue.bytes >= config.maxApplyQueueBytes,
     });
   }
 }

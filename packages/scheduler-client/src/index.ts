@@ -24,6 +24,7 @@ export {
   textFrame,
 } from '@flotilla/rpc';
 export { type BackoffBounds, backoffMs } from '@flotilla/runtime';
+export { describeDiskTrouble } from './disk-trouble.ts';
 export { describeDownLinks, type StoreLinks } from './down-links.ts';
 export { type InProcessScheduler, InProcessSchedulerClient } from './in-process-scheduler-client.ts';
 export { leaderHint } from './leader-hint.ts';

@@ -68,6 +68,7 @@ const full = flotillapb.StoreMetrics.create({ gauges: [{ name: 'disk_full', valu
 test.each<[string, Case]>([
   ['does not answer', { stores: { 3: 'none' } }],
   ['is stopping', { stores: { 3: { isStopping: true } } }],
+  ['has a disk that hangs', { stores: { 3: { diskTrouble: flotillapb.DiskTrouble.create() } } }],
   ['has a full disk', { stores: { 3: { metrics: full } } }],
   ['has damaged data', { stores: { 3: { damage: flotillapb.DamageReport.create({ damagedRegionIds: [10] }) } } }],
   ['has damaged data', { replicas: { 3: { isInconsistent: true } } }],

@@ -41,6 +41,7 @@ export { RegisterClient } from './cluster/register-client.ts';
 export { awaitEqualReplicas, replicaHashes } from './cluster/replica-data.ts';
 export { SchedulerLink } from './cluster/scheduler-link.ts';
 export { SimulatedClient, type TextPair } from './cluster/simulated-client.ts';
+export { type DiskDelay, slowDisks } from './cluster/slow-disks.ts';
 export { storedPeers } from './cluster/stored-peers.ts';
 export type { Counts } from './cluster/tally.ts';
 export { type TaskFate, TaskLife } from './cluster/task-life.ts';

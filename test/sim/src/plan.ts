@@ -143,6 +143,8 @@ function drawConfig(random: Random, active: ReadonlySet<Disturbance>, timeScale:
   const scaled = (ms: number): number => ms * timeScale;
   return {
     ...defaultRaftStoreConfig,
+    // The profiles `liveness` and `life` have sick disks.
+    diskStallMs: 0,
     tickIntervalMs: scaled(100),
     regionHeartbeatIntervalMs: scaled(1_000),
     storeHeartbeatIntervalMs: scaled(5_000),

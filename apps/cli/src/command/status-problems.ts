@@ -1,16 +1,20 @@
 import { metapb } from '@flotilla/protocol';
-import { describeDownLinks } from '@flotilla/scheduler-client';
+import { describeDiskTrouble, describeDownLinks } from '@flotilla/scheduler-client';
 import { grouped } from '../load/progress.ts';
 import type { ClusterOverview, RegionOverview } from './cluster-overview.ts';
 
-/** What is wrong with the replicas and the links of a cluster, each as a sentence with the next step. */
+/** What is wrong with the replicas, the disks and the links of a cluster, each as a sentence with the next step. */
 export function problemsOf(overview: ClusterOverview, maxReplicas: number): string[] {
   const links = overview.stores.map(({ report }) => ({
     ...report.store,
     downLinks: report.type === 'answered' ? (report.status.links?.down ?? []) : undefined,
   }));
-  const linkProblems = describeDownLinks(links).map(({ todo, what }) => `${what}. ${todo}`);
-  return [...replicaProblemsOf(overview, maxReplicas), ...linkProblems];
+  const disks = overview.stores.flatMap(({ report }) => {
+    const trouble = report.type === 'answered' ? report.status.diskTrouble : undefined;
+    return trouble === undefined ? [] : describeDiskTrouble(report.store, trouble);
+  });
+  const others = [...disks, ...describeDownLinks(links)].map(({ todo, what }) => `${what}. ${todo}`);
+  return [...replicaProblemsOf(overview, maxReplicas), ...others];
 }
 
 function replicaProblemsOf({ regions, stores }: ClusterOverview, maxReplicas: number): string[] {

@@ -30,15 +30,19 @@ export function* renderStatus(overview: ClusterOverview, terminal: Terminal): Ge
 }
 
 function storeRow({ report, labels = [], regions, leaders }: StoreOverview): Cell[] {
-  const state: Cell = report.type === 'answered' ? { text: 'up', style: 'green' } : { text: 'no answer', style: 'red' };
   return [
     String(report.store.id),
     report.store.address,
-    state,
+    stateOf(report),
     grouped(regions),
     grouped(leaders),
     formatLabels(labels),
   ];
+}
+
+function stateOf(report: StoreOverview['report']): Cell {
+  if (report.type !== 'answered') return { text: 'no answer', style: 'red' };
+  return report.status.diskTrouble === undefined ? { text: 'up', style: 'green' } : { text: 'sick disk', style: 'red' };
 }
 
 function peerRow({ region }: RegionOverview, status: PeerStatus, isFirst: boolean): Cell[] {

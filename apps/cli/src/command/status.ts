@@ -1,5 +1,5 @@
 import type { StoreReport } from '@flotilla/client';
-import type { flotillapb, metapb } from '@flotilla/protocol';
+import { type flotillapb, type metapb, raft_serverpb } from '@flotilla/protocol';
 import { judgeTolerance, labelsOfStore, type RegionWithLeader, type ToleranceFacts } from '@flotilla/scheduler-client';
 import { type Command, type CommandContext, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -111,6 +111,10 @@ function leaderOf(reports: readonly (flotillapb.RegionStatus | undefined)[]): me
   return newest?.leader;
 }
 
+function diskTroubleJson(trouble: flotillapb.DiskTrouble | undefined): object | undefined {
+  return trouble && { ...trouble, part: trouble.part === raft_serverpb.DiskPart.Log ? 'log' : 'data' };
+}
+
 function jsonOf(overview: ClusterOverview): object {
   return {
     clusterId: overview.clusterId,
@@ -126,6 +130,7 @@ function jsonOf(overview: ClusterOverview): object {
         ? { metrics: storeMetricsJson(report.status.metrics) }
         : {}),
       ...(report.type === 'answered' ? { damage: report.status.damage, downLinks: report.status.links?.down } : {}),
+      diskTrouble: report.type === 'answered' ? diskTroubleJson(report.status.diskTrouble) : undefined,
     })),
     regions: overview.regions.map(({ region, leader, peers }) => ({
       id: region.id,

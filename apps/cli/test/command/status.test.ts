@@ -189,3 +189,16 @@ test('names the nodes that hold the cluster version back by their own word, alth
     "  held back by the scheduler's leader, which runs an earlier release or has only just begun",
   ]);
 });
+
+test('names a store whose disk is sick', async () => {
+  const diskTrouble = flotillapb.DiskTrouble.create({ waitMs: 1_200, hasQuickerPeers: true });
+  const status = { ...statusOf(peers[1]!, peers[0]!, 6), diskTrouble };
+  bench.cluster.reports = [answered(0, 0, 6), { type: 'answered', store: stores[1]!, status }];
+  await bench.run('status');
+  expect(bench.terminal.output).toMatch(/│ 2 +│ 127\.0\.0\.1:7420 │ sick disk │/);
+  expect(bench.terminal.output).toContain('WARNING: Store 2 at 127.0.0.1:7420 has a disk that hangs or is far slower');
+  bench.clear();
+  await bench.run('status', '--json');
+  const told = JSON.parse(bench.terminal.output).stores;
+  expect(told[1].diskTrouble).toEqual({ part: 'log', waitMs: 1_200, hasQuickerPeers: true });
+});

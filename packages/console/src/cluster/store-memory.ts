@@ -14,6 +14,7 @@ export interface RememberedStore {
   /** `undefined` for a store of an earlier version. */
   readonly damage?: flotillapb.DamageReport | undefined;
   readonly downLinks?: readonly flotillapb.DownLink[] | undefined;
+  readonly diskTrouble?: flotillapb.DiskTrouble | undefined;
 }
 
 const nothing: RememberedStore = { refusal: undefined, latest: undefined, inconsistencies: 0 };
@@ -79,7 +80,7 @@ export class StoreMemory {
     const outcome = await askHistory(this.#access, storeId, this.#requestOf(storeId), this.#call);
     const known = this.#stores.get(storeId) ?? nothing;
     if (outcome.type === 'answered') {
-      const { damage, links, traffic, inconsistencies } = outcome.response;
+      const { damage, diskTrouble, links, traffic, inconsistencies } = outcome.response;
       this.#onTraffic(traffic);
       this.#stores.set(storeId, {
         refusal: undefined,
@@ -87,6 +88,7 @@ export class StoreMemory {
         inconsistencies,
         damage,
         downLinks: links?.down,
+        diskTrouble,
       });
       return;
     }

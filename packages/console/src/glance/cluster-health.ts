@@ -1,5 +1,10 @@
 import type { flotillapb } from '@flotilla/protocol';
-import { describeDownLinks, describeLostMajority, type LostMajority } from '@flotilla/scheduler-client';
+import {
+  describeDiskTrouble,
+  describeDownLinks,
+  describeLostMajority,
+  type LostMajority,
+} from '@flotilla/scheduler-client';
 import type { Finding, Health, StoreGlance, ToleranceGlance } from '../api/glance.ts';
 import { counted } from '../counted.ts';
 import { damageFindings } from './damage-findings.ts';
@@ -22,6 +27,8 @@ export interface ClusterCondition {
   readonly damage: ReadonlyMap<number, flotillapb.DamageReport>;
   /** The addresses that stores do not reach directly, by store id. */
   readonly downLinks?: ReadonlyMap<number, readonly flotillapb.DownLink[]> | undefined;
+  /** The disks that hang or are slow, by store id. */
+  readonly diskTroubles?: ReadonlyMap<number, flotillapb.DiskTrouble | undefined> | undefined;
   /** Unix time in milliseconds. */
   readonly nowMs: number;
 }
@@ -39,6 +46,7 @@ export function judgeHealth(condition: ClusterCondition): Health {
     ...schedulerFindings(condition),
     ...[...condition.damage].flatMap(([storeId, report]) => damageFindings(storeId, report, condition.nowMs)),
     ...condition.stores.filter(({ id }) => !replaced.includes(id)).flatMap(storeFindings),
+    ...diskFindings(condition),
     ...linkFindings(condition),
     ...dataFindings(condition),
     ...replicaFindings(condition),
@@ -104,6 +112,14 @@ function storeFindings(store: StoreGlance): Finding[] {
     });
   }
   return findings;
+}
+
+function diskFindings({ diskTroubles, stores }: ClusterCondition): Finding[] {
+  return stores.flatMap((store) => {
+    const trouble = store.state === 'silent' ? undefined : diskTroubles?.get(store.id);
+    if (trouble === undefined) return [];
+    return { severity: trouble.hasQuickerPeers ? 'warning' : 'trouble', ...describeDiskTrouble(store, trouble) };
+  });
 }
 
 function linkFindings({ downLinks, stores }: ClusterCondition): Finding[] {

@@ -67,6 +67,7 @@ export class GlanceReader {
         [...this.#memory.stores].flatMap(([storeId, { damage }]) => (damage ? [[storeId, damage] as const] : [])),
       ),
       downLinks: new Map([...this.#memory.stores].map(([storeId, { downLinks = [] }]) => [storeId, downLinks])),
+      diskTroubles: new Map([...this.#memory.stores].map(([storeId, { diskTrouble }]) => [storeId, diskTrouble])),
       nowMs: atMs,
     });
     const { clusterId } = this.#access.cluster;
@@ -81,7 +82,8 @@ export class GlanceReader {
 
   async #tolerance(stores: readonly StoreGlance[]): Promise<ToleranceGlance | undefined> {
     const before = this.#judgedStates;
-    this.#judgedStates = stores.map(({ id, state }) => `${id} ${state}`).join();
+    const hasDiskTrouble = (id: number): boolean => this.#memory.stores.get(id)?.diskTrouble !== undefined;
+    this.#judgedStates = stores.map(({ id, state }) => `${id} ${state} ${hasDiskTrouble(id)}`).join();
     const found = await this.#access.cluster.tolerance?.(before !== this.#judgedStates).catch(() => undefined);
     if (found === undefined) return undefined;
     const mustStay = found.mustStay.map((node) => ({ name: nameOfNode(node), storeId: node.storeId ?? null }));

@@ -1,4 +1,5 @@
 import { walk } from '../byte-map.ts';
+import { DiskWork } from '../disk-work.ts';
 import type { Engine, KeyRange, WriteBatch, WriteOptions } from '../engine.ts';
 import { EngineError } from '../engine-error.ts';
 import { DamageError } from '../integrity/damage.ts';
@@ -39,6 +40,7 @@ interface QueuedChange {
  * write, so that every sync also has to write the file's metadata.
  */
 export class LogEngine extends TreeReader<Place> implements Engine {
+  readonly diskWork: DiskWork = new DiskWork();
   readonly #files: SegmentFiles;
   readonly #index: PlaceIndex;
   readonly #segments: Segment[];
@@ -50,6 +52,8 @@ export class LogEngine extends TreeReader<Place> implements Engine {
   /** A step of `shrink` that waits for its turn between two records. It never rejects. */
   #step: (() => Promise<void>) | undefined;
   #running: Promise<void> | undefined;
+  /** Whether the latest write has asked that its thread is not held up. That holds for deletions of ranges too. */
+  #isThreadBusy = false;
   #isShrinking = false;
   #bytesSinceShrink = 0;
   #failure: EngineError | undefined;
@@ -93,6 +97,7 @@ export class LogEngine extends TreeReader<Place> implements Engine {
   async write(batch: WriteBatch, { isBusy = false }: WriteOptions): Promise<void> {
     const claimed = OperationBatch.claim(batch);
     this.#checkOpen();
+    this.#isThreadBusy = isBusy;
     if (claimed.count > 0) await this.#enqueue(claimed, isBusy);
     else {
       await this.#running;
@@ -102,7 +107,7 @@ export class LogEngine extends TreeReader<Place> implements Engine {
 
   async deleteRange(range: KeyRange): Promise<void> {
     this.#checkOpen();
-    if (this.#index.hasKeysIn(range)) await this.#enqueue({ range }, false);
+    if (this.#index.hasKeysIn(range)) await this.#enqueue({ range }, this.#isThreadBusy);
   }
 
   async approximateSize(range: KeyRange): Promise<number> {
@@ -178,9 +183,14 @@ export class LogEngine extends TreeReader<Place> implements Engine {
     while (this.#queued.length > 0 || this.#step !== undefined) {
       const step = this.#step;
       this.#step = undefined;
-      if (step !== undefined) await step();
+      if (step !== undefined) {
+        const operation = this.diskWork.begin();
+        await step();
+        this.diskWork.end(operation);
+      }
       if (this.#queued.length === 0) continue;
       const group = this.#takeGroup();
+      const operation = this.diskWork.begin();
       try {
         this.#checkFailure();
         await this.#writeGroup(group);
@@ -189,6 +199,7 @@ export class LogEngine extends TreeReader<Place> implements Engine {
         const error = this.#fail(thrown);
         for (const { reject } of group) reject(error);
       }
+      this.diskWork.end(operation);
     }
     this.#running = undefined;
   }

@@ -146,7 +146,7 @@ export class LogTail {
     const bytes = Buffer.alloc(spare?.zeroedTo === zeroedTo ? sectorBytes : zeroedTo);
     encodeSegmentHeader({ number, salt }).copy(bytes);
     try {
-      await file.write(bytes, 0);
+      await file.write(bytes, 0, true);
     } catch (error) {
       this.spares.add(temporary, file);
       throw error;
@@ -173,7 +173,7 @@ export class LogTail {
     const from = Math.max(segment.end, segment.zeroedTo);
     const to = Math.max(from + this.#sizes.extentBytes, segment.end + recordBytes + sectorBytes);
     for (let at = from; at < to; at += zeros.length) {
-      await segment.file.write(zeros.subarray(0, Math.min(zeros.length, to - at)), at);
+      await segment.file.write(zeros.subarray(0, Math.min(zeros.length, to - at)), at, true);
     }
     segment.zeroedTo = to;
   }

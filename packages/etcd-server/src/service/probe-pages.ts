@@ -6,6 +6,7 @@ import type { MemberStanding } from './member-standing.ts';
 
 /** How long the cluster may take to answer a probe's read. */
 const readTimeoutMs = 1_000;
+const sickDisk = "the member's disk hangs or is far slower than the others'";
 const joining = 'the member, or its new cluster, is still getting its data and its vote';
 
 type Read = (consistency: 'linearizable' | 'serializable') => Promise<MemberState>;
@@ -13,8 +14,15 @@ type Read = (consistency: 'linearizable' | 'serializable') => Promise<MemberStat
 type Checks = Readonly<Record<string, () => Promise<unknown>>>;
 
 /** `/health`, `/livez` and `/readyz`, with the checks, parameters and texts of etcd 3.6. */
-export function createProbePages(machine: MachineAccess, standing: MemberStanding, runtime: Runtime): Pages {
+export function createProbePages(
+  machine: MachineAccess,
+  standing: MemberStanding,
+  runtime: Runtime,
+  hasSickDisk: () => boolean,
+): Pages {
   const read: Read = async (consistency) => {
+    // Another member would answer the read, but clients had better ask that member themselves.
+    if (consistency === 'linearizable' && hasSickDisk()) throw new Error(sickDisk);
     const timeout = () => new Error('context deadline exceeded');
     using patience = new Deadline(runtime, { timeoutMs: readTimeoutMs }, { timeout });
     return await untilAborted(readMemberState(machine, consistency, patience.signal), patience.signal);

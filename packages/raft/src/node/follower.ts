@@ -65,6 +65,8 @@ export function tickElection(raft: RaftState): void {
   raft.electionElapsed += 1;
   if (raft.quietTicks > 0) raft.quietTicks -= 1;
   if (raft.electionElapsed < raft.electionTimeout || !raft.isPromotable()) return;
+  // Two more timeouts are longer than any other node waits.
+  if (raft.isReluctant && raft.electionElapsed < raft.electionTimeout + 2 * raft.config.electionTick) return;
   raft.electionElapsed = 0;
   startElection(raft, 'timeout');
 }

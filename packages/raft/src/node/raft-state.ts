@@ -59,6 +59,9 @@ export class RaftState {
   /** Ticks after which this node campaigns; drawn anew at every change of role or term. */
   electionTimeout = 0;
 
+  /** Whether this node leaves the others time to win an election before it campaigns itself. */
+  isReluctant = false;
+
   /** Ticks for which this node, restarted, still refuses votes. */
   quietTicks: number;
 

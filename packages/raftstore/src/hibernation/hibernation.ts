@@ -128,6 +128,7 @@ function mayFollowToSleep(peer: Replica, from: metapb.Peer, extra: raft_serverpb
 
 /** Whether the peer is a leader at rest that knows all of `members` to have caught up, so that it may ask them to sleep. */
 function mayLeadToSleep(peer: Replica, members: readonly metapb.Peer[]): boolean {
+  if (peer.context.diskHealth.isSick) return false;
   if (!peer.isLeader || !isAtRest(peer) || !peer.sizeEstimate.isSettled) return false;
   const status = peer.node.status();
   return status.transferee === 0 && haveAll(status, members);

@@ -16,6 +16,8 @@ export interface RegionMachinesOptions {
   readonly runtime: Runtime;
   /** Runs a command of the store's own; always answers. */
   readonly execute: (request: raft_cmdpb.RaftCmdRequest) => Promise<CommandResult>;
+  /** Why a region's replica here cannot keep a subscriber up to date, if it cannot. */
+  readonly refusalToFollow?: ((regionId: number) => errorpb.Error | undefined) | undefined;
 }
 
 /** The outcome of a request to follow a machine. */
@@ -69,10 +71,14 @@ export class RegionMachines {
   subscribe(key: Uint8Array, payload: Uint8Array): SubscribeOutcome {
     const kind = this.kinds.ofKey(key);
     if (kind === undefined) return refused(invalidRequest('key', 'no machine of this store has the key'));
-    const replica = [...this.#replicas.values()].find((one) => one.kind === kind);
+    const [regionId = 0, replica] = [...this.#replicas].find(([, one]) => one.kind === kind) ?? [];
     if (replica === undefined) return refused(machineNotHere(kind.name));
     if (!replica.isReady) return refused(serverIsBusy(`the machine ${kind.name} is being loaded`));
-    return { type: 'subscribed', subscription: replica.subscribe(payload) };
+    const subscription = replica.subscribe(payload);
+    const refusal = subscription.needsNoLeader === true ? undefined : this.#options.refusalToFollow?.(regionId);
+    if (refusal === undefined) return { type: 'subscribed', subscription };
+    subscription.close();
+    return refused(refusal);
   }
 
   /** Sends all subscribers elsewhere: the store is about to end. */

@@ -3,6 +3,7 @@ import { fromWireMessage, type Message } from '@flotilla/raft';
 import { epochOf, findPeer, findPeerOnStore, isEpochStale, isInitialized } from '@flotilla/region';
 import { screenForRebuild } from '../damage/replica-rebuild.ts';
 import { lacksRoomFor, noteDiskOfSender } from '../disk/full-disk.ts';
+import { cannotStore } from '../disk/sick-disk.ts';
 import { handleSleepMessage } from '../hibernation/hibernation.ts';
 import { handleMergeMessage } from '../merge/merge-driver.ts';
 import { isAwaitedByTarget } from '../merge/target-check.ts';
@@ -69,6 +70,7 @@ export function handleRaftMessage(
   }
   noteDiskOfSender(peer, message);
   if (lacksRoomFor(peer, message)) return;
+  if (cannotStore(peer, message)) return;
   peer.noteIntroduction(message);
   const read = readRaftMessage(peer, message.message);
   const raftMessage = read && screenForRebuild(peer, read);

@@ -2,6 +2,7 @@ import { type errorpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import type { ProgressStatus } from '@flotilla/raft';
 import { findPeer, mayLead } from '@flotilla/region';
 import { isOnFullDisk } from '../disk/full-disk.ts';
+import { isOnSickDisk } from '../disk/sick-disk.ts';
 import { invalidRequest, serverIsBusy } from '../region-error.ts';
 import type { Reply } from '../reply.ts';
 import type { Replica } from './replica.ts';
@@ -42,7 +43,25 @@ export function successorAfter(peer: Replica, id: number): number | undefined {
   return ids.find((one) => one > id) ?? ids[0];
 }
 
+/** Whether the other voters that are alive and on healthy disks are a majority, and so can elect a leader without this peer's vote. */
+export function areOthersEnough(peer: Replica): boolean {
+  const { membership, progress } = peer.node.status();
+  const isHealthy = (each: ProgressStatus): boolean =>
+    each.id !== peer.meta.id && isAlive(peer, each) && !isOnSickDisk(peer, each.id);
+  const healthy = new Set(progress.filter(isHealthy).map(({ id }) => id));
+  return [membership.incoming, membership.outgoing].every(
+    (voters) => voters.length === 0 || 2 * voters.filter((id) => healthy.has(id)).length > voters.length,
+  );
+}
+
+/** A voter on a sick disk is the last resort of a leader that cannot stay. */
 function successorsOf(peer: Replica): ProgressStatus[] {
+  const able = ableVotersOf(peer);
+  const healthy = able.filter(({ id }) => !isOnSickDisk(peer, id));
+  return healthy.length === 0 && peer.node.mustHandOver ? able : healthy;
+}
+
+function ableVotersOf(peer: Replica): ProgressStatus[] {
   return peer.node.status().progress.filter((progress) => {
     const member = findPeer(peer.region, progress.id);
     if (member === undefined || member.id === peer.meta.id || !mayLead(member)) return false;
@@ -62,6 +81,7 @@ function checkTarget(peer: Replica, targetId: number): errorpb.Error | undefined
   if (!isAlive(peer, progress)) return serverIsBusy(`peer ${targetId} has not been heard of lately`);
   if (needsSnapshot(peer, progress)) return serverIsBusy(`peer ${targetId} needs a snapshot first`);
   if (peer.damagedMembers.has(targetId)) return serverIsBusy(`peer ${targetId} is damaged and has to be rebuilt first`);
+  if (isOnSickDisk(peer, targetId)) return serverIsBusy(`peer ${targetId} is on a disk that hangs or is slow`);
   const lag = peer.node.lastIndex - progress.match;
   if (lag <= peer.context.config.maxTransferLagEntries) return undefined;
   return serverIsBusy(`peer ${targetId} is ${lag} entries behind`);

@@ -1,4 +1,5 @@
 import type { errorpb, raft_cmdpb } from '@flotilla/protocol';
+import { isLogBackedUp, sickDiskReason } from '../disk/sick-disk.ts';
 import { notLeader, raftEntryTooLarge, serverIsBusy } from '../region-error.ts';
 import type { Reply } from '../reply.ts';
 import type { Replica } from './replica.ts';
@@ -14,6 +15,7 @@ export function checkRoom(peer: Replica, entryBytes: number): errorpb.Error | un
     return serverIsBusy('too many proposals of the region are under way');
   }
   if (peer.commitWatch.isStalled(peer.node)) return serverIsBusy(stallReason);
+  if (isLogBackedUp(peer)) return serverIsBusy(sickDiskReason);
   if (applyQueue.bytes >= config.maxApplyQueueBytes) return serverIsBusy('the apply queue is full');
   return undefined;
 }

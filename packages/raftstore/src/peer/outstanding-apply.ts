@@ -1,5 +1,7 @@
 import type { Entry, Message } from '@flotilla/raft';
+import type { CommandResult } from '../command-result.ts';
 import { failed, outcomeUnknown } from '../region-error.ts';
+import { answerIfOpen, ignoreReply } from '../reply.ts';
 import type { PeerContext } from './peer-context.ts';
 import type { Proposal, ProposalQueue } from './proposal-queue.ts';
 
@@ -15,6 +17,7 @@ export class OutstandingApply {
   #isUnderWay = false;
   /** Bytes of the entries that the apply worker has. */
   #underWayBytes = 0;
+  #underWayProposals: readonly (Proposal | undefined)[] | undefined;
   #entries: Entry[] = [];
   #proposals: (Proposal | undefined)[] | undefined;
   #responses: Message[] = [];
@@ -57,6 +60,15 @@ export class OutstandingApply {
     if (this.#entries.length > 0) this.#hand();
   }
 
+  /** Answers the callers of all entries that are not applied yet. The entries are applied all the same. */
+  release(result: CommandResult): void {
+    for (const proposal of [...(this.#underWayProposals ?? []), ...(this.#proposals ?? [])]) {
+      if (proposal === undefined) continue;
+      answerIfOpen(proposal.reply, result);
+      proposal.reply = ignoreReply;
+    }
+  }
+
   /** Gives up what has not been handed over; nobody can tell whether other replicas applied it. */
   abandon(): void {
     for (const proposal of this.#proposals ?? []) proposal?.reply(failed(outcomeUnknown('the peer was destroyed')));
@@ -75,11 +87,13 @@ export class OutstandingApply {
   #forgetUnderWay(): void {
     this.#context.applyQueue.bytes -= this.#underWayBytes;
     this.#underWayBytes = 0;
+    this.#underWayProposals = undefined;
   }
 
   #hand(): void {
     this.#isUnderWay = true;
     this.#underWayBytes = bytesOf(this.#entries);
+    this.#underWayProposals = this.#proposals;
     const [entries, proposals, responses] = [this.#entries, this.#proposals, this.#responses];
     this.#entries = [];
     this.#proposals = undefined;

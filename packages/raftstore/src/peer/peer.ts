@@ -291,6 +291,7 @@ export class Peer implements AppliedReplica {
   /** A base tick has passed. */
   tick(): void {
     if (this.isDestroying) return;
+    this.node.setReluctant(this.context.diskHealth.isSick);
     // A region that is neither old nor new must not be led from here.
     if (!this.isResuming) this.node.tick();
     this.#followContact();

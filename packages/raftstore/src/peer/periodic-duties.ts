@@ -1,3 +1,4 @@
+import { releaseFromSickDisk } from '../disk/sick-disk.ts';
 import { failed, outcomeUnknown } from '../region-error.ts';
 import { splitAtBoundaries } from '../split/boundary-split.ts';
 import { followCatchingUp } from './catching-up.ts';
@@ -21,6 +22,7 @@ export function doPeriodicDuties(peer: Replica): void {
   watchLeader(peer);
   watchCommits(peer);
   if (peer.leaderContact.isLost) releaseCallers(peer);
+  releaseFromSickDisk(peer);
   if (boundaries.tick()) splitAtBoundaries(peer);
   peer.context.machines.get(peer.regionId)?.tick(peer.leadership);
   stepAside(peer);

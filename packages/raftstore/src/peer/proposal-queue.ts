@@ -10,7 +10,8 @@ export interface Proposal {
   readonly term: number;
   /** The command as it was before encoding, so that the leader need not decode its own entries. */
   readonly request: raft_cmdpb.RaftCmdRequest;
-  readonly reply: Reply;
+  /** Replaced by a reply that does nothing when the caller is answered before the entry is applied. */
+  reply: Reply;
   readonly proposedAtMs: number;
 }
 

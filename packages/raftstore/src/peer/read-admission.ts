@@ -1,4 +1,5 @@
 import type { errorpb, raft_cmdpb } from '@flotilla/protocol';
+import { refusalOfSickFollower } from '../disk/sick-disk.ts';
 import { failed, invalidRequest, notLeader, serverIsBusy, storeNotMatch } from '../region-error.ts';
 import type { PendingRead } from './read-queue.ts';
 import type { Replica } from './replica.ts';
@@ -23,7 +24,9 @@ export function checkReplicaRead(peer: Replica, request: raft_cmdpb.RaftCmdReque
   if (asked !== undefined && asked.id !== 0 && asked.id !== meta.id) {
     return invalidRequest('header.peer', `peer ${asked.id} is not here, peer ${meta.id} is`);
   }
-  return peer.isInitialized && peer.leader !== undefined ? undefined : notLeader(peer.regionId, peer.leader);
+  return peer.isInitialized && peer.leader !== undefined
+    ? refusalOfSickFollower(peer)
+    : notLeader(peer.regionId, peer.leader);
 }
 
 /**

@@ -1,13 +1,17 @@
-import { successorAfter } from './leader-transfer.ts';
+import { areOthersEnough, bestSuccessor, successorAfter } from './leader-transfer.ts';
 import type { Replica } from './replica.ts';
 
 /**
- * Lets a leader that can do nothing hand its leadership to one voter after the other, until one takes it: because its disk is full,
- * its data are damaged, its own removal is next in the log, or the region is being merged into one that has no replica here. A voter on a
+ * Lets a leader that can do nothing hand its leadership to one voter after the other, until one takes it: because its disk is full
+ * or sick, its data are damaged, its own removal is next in the log, or the region is being merged into one that has no replica here. A voter on a
  * full disk is passed over, since it would ignore the order to campaign. Called at each tick.
  */
 export function stepAside(peer: Replica): void {
   const { timetable } = peer;
+  if (peer.isLeader && peer.context.diskHealth.isSick && !peer.node.mustHandOver) {
+    leaveSickDisk(peer);
+    return;
+  }
   if (
     !peer.isLeader ||
     !(peer.context.disk.isFull || peer.isDamaged || peer.node.mustHandOver || isFarFromTarget(peer))
@@ -19,6 +23,20 @@ export function stepAside(peer: Replica): void {
   timetable.stepAside.restart();
   const successor = successorAfter(peer, timetable.lastSuccessor);
   if (successor === undefined) return;
+  timetable.lastSuccessor = successor;
+  peer.node.transferLeader(successor);
+}
+
+/** Callers wait meanwhile, so the voter with the longest log is asked first, and as soon as there is one. */
+function leaveSickDisk(peer: Replica): void {
+  const { timetable } = peer;
+  if (!timetable.stepAside.pass()) return;
+  // An election that needs the vote of a sick log may never end, whereas this leader can still serve reads.
+  if (peer.context.diskHealth.isLogSick && !areOthersEnough(peer)) return;
+  const best = bestSuccessor(peer);
+  const successor = best === timetable.lastSuccessor ? successorAfter(peer, best) : best;
+  if (successor === undefined) return;
+  timetable.stepAside.restart();
   timetable.lastSuccessor = successor;
   peer.node.transferLeader(successor);
 }

@@ -16,6 +16,8 @@ export interface LogWriterOptions {
   readonly clock: Clock;
   readonly metrics: StoreMetrics;
   readonly slowWrites: SlowWriteWatch;
+  /** Bytes that may gather behind the write under way. */
+  readonly maxPendingBytes: number;
   /** Called with the parts that are durable, in the order they were added. */
   readonly onPersisted: (effects: readonly LogEffect[]) => void;
   readonly onFailure: (cause: unknown) => void;
@@ -23,6 +25,8 @@ export interface LogWriterOptions {
 
 /** With this many clients waiting for their writes, the store has other work while the disk writes. */
 const busyWriters = 8;
+/** Answers to a leader's empty appends have no bytes, and yet gather without end behind a write that hangs. */
+const maxPendingEffects = 65_536;
 
 /**
  * Group commit of the raft database: what all peers have to write goes into one batch and one sync. While a batch is being
@@ -37,6 +41,7 @@ export class LogWriter {
   #effects: LogEffect[] = [];
   #mustSync = false;
   #isBusy = false;
+  #keepsThreadFree = false;
   #gatheringSinceMs = 0;
   #isWriting = false;
   #hasFailed = false;
@@ -52,6 +57,11 @@ export class LogWriter {
     return this.#batch.byteLength;
   }
 
+  /** Whether as much has gathered behind the write under way as may. */
+  get isBackedUp(): boolean {
+    return this.pendingBytes > this.#options.maxPendingBytes || this.#effects.length > maxPendingEffects;
+  }
+
   /** Lets a peer add to the batch that gathers; `effect` follows once it is durable. `sync` is for what votes and entries need. */
   add(effect: LogEffect, sync: boolean, fill: (batch: WriteBatch) => void): void {
     fill(this.#batch);
@@ -65,6 +75,11 @@ export class LogWriter {
     this.#isBusy = count >= busyWriters;
   }
 
+  /** From now on the store's thread never waits for the disk itself, because a write that hangs would stop the whole process. */
+  keepThreadFree(): void {
+    this.#keepsThreadFree = true;
+  }
+
   /** Writes what has gathered unless a write is under way; then it follows by itself. */
   flush(): void {
     if (this.#isWriting || this.#hasFailed || this.#effects.length === 0) return;
@@ -72,7 +87,7 @@ export class LogWriter {
     void this.#write();
   }
 
-  /** Resolves when no write is under way. */
+  /** Resolves when no write is under way, or at `endWaits`. */
   whenIdle(): Promise<void> {
     if (!this.#isWriting) return Promise.resolve();
     return new Promise((resolve) => {
@@ -97,7 +112,7 @@ export class LogWriter {
     slowWrites.begin();
     if (sync) metrics.append.record(clock.monotonicMs() - this.#gatheringSinceMs);
     try {
-      if (batch.count > 0) await engine.write(batch, { sync, isBusy: this.#isBusy });
+      if (batch.count > 0) await engine.write(batch, { sync, isBusy: this.#isBusy || this.#keepsThreadFree });
     } catch (cause) {
       slowWrites.end();
       this.#hasFailed = true;
@@ -114,6 +129,11 @@ export class LogWriter {
 
   #settle(): void {
     this.#isWriting = false;
+    this.endWaits();
+  }
+
+  /** Resolves what `whenIdle` has returned, whether or not the write has ended. */
+  endWaits(): void {
     const waiting = this.#idle;
     this.#idle = [];
     for (const resolve of waiting) resolve();

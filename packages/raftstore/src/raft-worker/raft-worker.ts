@@ -15,6 +15,7 @@ export interface RaftWorkerOptions {
   readonly config: RaftStoreConfig;
   readonly mailbox: Mailbox<RaftWorkerMessage>;
   readonly logWriter: LogWriter;
+  readonly isDiskSick: () => boolean;
   /** Takes a message for a region that has no peer here, for the store worker to look at. */
   readonly onUnrouted: (regionId: number, message: PeerMessage) => void;
   /** Sends this loop's messages at once, because the log write that follows may block the thread. */
@@ -95,26 +96,33 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
     this.complete([{ regionId, message }]);
   }
 
-  /** Waits when too many log bytes are queued behind the current write. The mailbox then fills up, which pushes back on senders. */
+  /**
+   * Waits when too many log bytes are queued behind the current write. The mailbox then fills up, which pushes back on senders.
+   * On a sick disk the peers refuse entries instead.
+   */
   handleBatch(messages: readonly RaftWorkerMessage[]): void | Promise<void> {
-    const { config, flushMessages, logWriter, onLoopEnd } = this.#options;
+    const { config, flushMessages, isDiskSick, logWriter, onLoopEnd } = this.#options;
     this.#inHand = messages;
     for (const message of messages) this.#dispatch(message);
     let writers = 0;
+    let isReplicated = false;
     for (const peer of this.#touched) {
       peer.handleReady();
       // A sole replica has no acknowledgements to handle while the disk writes.
       if (peer.region.peers.length > 1) writers += peer.proposals.length + peer.writes.waiting;
+      isReplicated ||= peer.region.peers.length !== 1;
       if (this.#ticking.asleep.has(peer)) this.#ticking.settle(peer);
     }
     this.#touched.clear();
     flushMessages();
     logWriter.noteWriters(writers);
+    // Only a thread that runs can hand regions over, and say why.
+    if (isReplicated && config.diskStallMs !== 0) logWriter.keepThreadFree();
     logWriter.flush();
     onLoopEnd();
     if (this.#completions.length > 0) this.#announce();
     this.#inHand = [];
-    return logWriter.pendingBytes > config.maxPendingLogBytes ? logWriter.whenIdle() : undefined;
+    return logWriter.pendingBytes > config.maxPendingLogBytes && !isDiskSick() ? logWriter.whenIdle() : undefined;
   }
 
   /** Answers what waits in every peer, and in the batch that a failure cut off, because the store closes or has failed. */
@@ -152,6 +160,11 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
   /** Wakes the replicas whose data are damaged, so that they give up leadership and are rebuilt. */
   wakeDamaged(): void {
     this.#wakeWhere((peer) => peer.isDamaged);
+  }
+
+  /** Wakes the leaders, so that they hand over. */
+  wakeLeaders(): void {
+    this.#wakeWhere((peer) => peer.isLeader);
   }
 
   #wakeWhere(matches: (peer: Peer) => boolean, isLeaderLost: (peer: Peer) => boolean = () => false): void {

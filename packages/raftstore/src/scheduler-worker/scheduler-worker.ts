@@ -19,6 +19,7 @@ export interface SchedulerWorkerOptions {
   readonly version: StoreVersion;
   /** Whether there is room on the disk. */
   readonly mayWrite: () => boolean;
+  readonly isDiskSick: () => boolean;
   readonly runtime: Runtime;
   readonly logger: Logger;
   /** Called when the store was removed, or runs elsewhere: this process must stop acting as that store. */
@@ -46,6 +47,8 @@ export class SchedulerWorker implements ActorHandler<SchedulerMessage> {
   readonly #splits: SplitAsker;
   readonly #members: MemberCheck;
   readonly #senders: SenderCheck;
+  /** Store heartbeats that wait for their lineage to be written. */
+  #heartbeatsAtDisk = 0;
   #isStoreHeartbeatUnderWay = false;
   #isAdvancing = false;
   #isClosed = false;
@@ -115,14 +118,25 @@ export class SchedulerWorker implements ActorHandler<SchedulerMessage> {
     }
   }
 
-  /** A scheduler that cannot be reached stops nothing: regions go on without it. One that dismisses the store ends it. */
+  /**
+   * A scheduler that cannot be reached stops nothing: regions go on without it. One that dismisses the store ends it. While the disk is sick,
+   * heartbeats write nothing, and pass the one that waits for the disk.
+   *
+   * Invariant: one heartbeat at a time is sent, because the scheduler would take an older lineage after a newer one for that of a copy.
+   */
   async #storeHeartbeat(stats: schedulerpb.StoreStats): Promise<void> {
-    if (this.#isStoreHeartbeatUnderWay) return;
-    this.#isStoreHeartbeatUnderWay = true;
-    const { client, lineage, logger, mayWrite, onDismissed, runtime, version } = this.#options;
-    using deadline = new Deadline(runtime, { timeoutMs: heartbeatTimeoutMs });
+    const { client, isDiskSick, lineage, logger, mayWrite, onDismissed, runtime, version } = this.#options;
+    if (this.#isStoreHeartbeatUnderWay || (this.#heartbeatsAtDisk > 0 && !isDiskSick())) return;
+    let isSending = false;
+    this.#heartbeatsAtDisk += 1;
     try {
-      const told = await lineage.advance(mayWrite());
+      const told = await lineage.advance(mayWrite() && !isDiskSick());
+      // The next heartbeat tells the new number.
+      if (this.#isStoreHeartbeatUnderWay) return;
+      isSending = true;
+      this.#heartbeatsAtDisk -= 1;
+      this.#isStoreHeartbeatUnderWay = true;
+      using deadline = new Deadline(runtime, { timeoutMs: heartbeatTimeoutMs });
       await client.storeHeartbeat({ ...stats, ...version.fields, lineage: told }, deadline.signal);
       lineage.acknowledge(told);
     } catch (error) {
@@ -130,7 +144,8 @@ export class SchedulerWorker implements ActorHandler<SchedulerMessage> {
       if (error instanceof SchedulerError && dismissals.has(error.code)) onDismissed(error);
       else logger.warn('a store heartbeat failed', { error });
     } finally {
-      this.#isStoreHeartbeatUnderWay = false;
+      if (isSending) this.#isStoreHeartbeatUnderWay = false;
+      else this.#heartbeatsAtDisk -= 1;
     }
   }
 }

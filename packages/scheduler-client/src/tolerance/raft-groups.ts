@@ -4,6 +4,7 @@
 // minute if the region hibernates, and a new leader of the scheduler has had no reports at all.
 import { flotillapb, metapb } from '@flotilla/protocol';
 import { compareKeys, epochOf, isEpochStale, isInitialized, overlap } from '@flotilla/region';
+import { diskTroubleClause } from '../disk-trouble.ts';
 import type { StoreLabel } from '../location/store-labels.ts';
 import { memberAddress } from '../member-address.ts';
 
@@ -61,6 +62,8 @@ const maxMissingEntries = 1_000;
 const maxMissingChanges = 100;
 /** A member answers its leader five times a second. */
 const maxMemberSilenceMs = 800;
+/** A member whose disk hangs still answers, and may lack only a few changes. */
+const maxMemberBehindMs = 2_000;
 
 const { DemotingVoter, IncomingVoter, Voter: FullVoter } = metapb.PeerRole;
 
@@ -98,9 +101,10 @@ function knownStoreOf({ status, store }: AskedStore): KnownStore {
     (replica): replica is ReplicaStatus => replica.region !== undefined && isInitialized(replica.region),
   );
   const leave = status?.isStopping === true ? 'is stopping' : undefined;
+  const sickness = status?.diskTrouble && diskTroubleClause(status.diskTrouble);
   return {
     node: { address: store.address, storeId: store.id },
-    absence: status === undefined ? silence : leave,
+    absence: status === undefined ? silence : (leave ?? sickness),
     isFull: status?.metrics?.gauges.some(({ name, value }) => name === 'disk_full' && value > 0) === true,
     damagedRegionIds: new Set(status?.damage?.damagedRegionIds),
     replicas: new Map(replicas.map((replica) => [replica.peer?.id ?? 0, replica])),
@@ -180,7 +184,9 @@ function groupOfScheduler(
   return { regionId: undefined, voters: members.filter(({ isVoter }) => isVoter).map(voterOf) };
 }
 
-function doubtMember({ isAlive, mayLackChange, missingChanges, silentMs }: flotillapb.MemberInfo): string | undefined {
+function doubtMember(info: flotillapb.MemberInfo): string | undefined {
+  const { behindMs = 0, isAlive, mayLackChange, missingChanges, silentMs } = info;
   if (!isAlive || silentMs > maxMemberSilenceMs) return 'follows no leader';
+  if (behindMs > maxMemberBehindMs) return 'does not store changes in time';
   return mayLackChange === true || missingChanges > maxMissingChanges ? 'is catching up' : undefined;
 }

@@ -17,6 +17,7 @@ import {
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import type { MemberLog } from './member-log.ts';
+import { MemberPace } from './member-pace.ts';
 import type { MemberTable } from './member-table.ts';
 import { encodeState, replayChanges } from './state-changes.ts';
 
@@ -39,6 +40,10 @@ export interface MemberRaftOptions {
   readonly runtime: Runtime;
   /** Sends messages to another member; resolves with whether they have arrived there. */
   readonly send: (memberId: number, messages: readonly Message[]) => Promise<boolean>;
+  readonly diskStallMs: number;
+  readonly isDiskSick: () => boolean;
+  /** Hands leadership to another member, since this one's disk hangs or is slow. */
+  readonly handOverTo: (memberId: number) => void;
   /** Hears after anything may have changed: leadership, members, state. */
   readonly onChange: () => void;
   /** Hears that this member cannot go on, because of its storage or because an invariant is broken. */
@@ -56,6 +61,9 @@ interface Proposal {
 const patienceTicks = 4 * memberTiming.electionTicks;
 const mostPatience = 4;
 
+/** The time in which a transfer is given up, and as much again in which the leader serves as well as it can. */
+const handOverTicks = 2 * memberTiming.electionTicks;
+
 /** How long a snapshot of the state may serve further members. */
 const snapshotLifeMs = 30_000;
 
@@ -68,6 +76,7 @@ export class MemberRaft {
   readonly #node: RawNode;
   readonly #lease = new ReadLease(leaseMsOf(memberTiming));
   readonly #ticks: TimerHandle;
+  readonly #pace: MemberPace;
   readonly #proposals = new Map<number, Proposal>();
   /** The members after each change that the log still has, the oldest first. */
   readonly #confStates: { readonly index: number; readonly confState: ConfState }[];
@@ -83,6 +92,9 @@ export class MemberRaft {
   /** Whether a sole voter is still to take the lead without waiting, once it knows that it is one. */
   #isEager = true;
   #ticksWithoutLeader = 0;
+  #ticksUntilHandOver = 0;
+  /** The member that leadership was last offered to because of the disk. */
+  #lastHeir: number;
   #changedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: MemberRaftOptions) {
@@ -111,6 +123,13 @@ export class MemberRaft {
       log,
       { random: runtime.random.fork('raft'), logger: runtime.logger },
     );
+    this.#lastHeir = log.memberId;
+    this.#pace = new MemberPace({
+      diskWork: options.engine.diskWork,
+      timers: runtime.timers,
+      tickMs: memberTiming.tickIntervalMs,
+      stallMs: options.diskStallMs,
+    });
     this.#ticks = runtime.timers.every(memberTiming.tickIntervalMs, () => this.#tick());
   }
 
@@ -136,6 +155,11 @@ export class MemberRaft {
     const heardAtMs = this.#options.runtime.clock.monotonicMs() - inactiveTicks * tickIntervalMs;
     const isJoint = this.#confStates.at(-1)!.confState.votersOutgoing.length > 0;
     return isJoint || heardAtMs < this.#changedAtMs + 2 * heartbeatTicks * tickIntervalMs;
+  }
+
+  /** For how long a follower of this leader has lacked a committed change. */
+  behindMsOf(memberId: number): number {
+    return memberId === this.#node.id ? 0 : this.#pace.behindMsOf(memberId);
   }
 
   /** Whether no other member can be leader at this moment. */
@@ -209,9 +233,26 @@ export class MemberRaft {
 
   /** Leaves ticks out while nobody can be elected. Nobody who leads relies on a member that votes sooner. */
   #tick(): void {
+    this.#watchDisk();
     this.#ticksWithoutLeader = this.#node.hasLeader ? 0 : this.#ticksWithoutLeader + 1;
     const patience = Math.min(mostPatience, 1 + Math.floor(this.#ticksWithoutLeader / patienceTicks));
     if (this.#ticksWithoutLeader % patience === 0) this.#step((node) => node.tick());
+  }
+
+  /** A leader on a sick disk offers leadership to the others in turn, and any other member on one campaigns last. */
+  #watchDisk(): void {
+    const isSick = this.#options.isDiskSick();
+    const leading = this.#node.isLeader && !this.#isSoleVoter ? this.#node.status() : undefined;
+    this.#pace.tick(leading);
+    this.#node.setReluctant(isSick || this.#pace.isStalled);
+    this.#ticksUntilHandOver = leading === undefined ? 0 : Math.max(0, this.#ticksUntilHandOver - 1);
+    if (leading === undefined || this.#ticksUntilHandOver > 0) return;
+    const heirs = this.#pace.heirs(leading, isSick).sort((left, right) => left - right);
+    const heir = heirs.find((id) => id > this.#lastHeir) ?? heirs[0];
+    if (heir === undefined) return;
+    this.#lastHeir = heir;
+    this.#ticksUntilHandOver = handOverTicks;
+    this.#options.handOverTo(heir);
   }
 
   /** Applies `act` to the raft node, then carries out the work that the node has ready. */

@@ -1,4 +1,4 @@
-import type { Engine } from '@flotilla/engine';
+import type { DiskWork, Engine } from '@flotilla/engine';
 import { flotillapb, metapb, type schedulerpb } from '@flotilla/protocol';
 import type { ConfChange, ConfChangeStep, Message, ProgressStatus } from '@flotilla/raft';
 import type { TimerHandle } from '@flotilla/runtime';
@@ -50,13 +50,20 @@ export interface SchedulerMemberOptions extends Omit<SchedulerCoreOptions, 'engi
   readonly invitation?: Invitation | undefined;
   /** Where another member was met last. That comes before its recorded address, which only a majority can change. */
   readonly metAt?: ((memberId: number) => string | undefined) | undefined;
+  /** A leader hands over when its disk has hung for this long while its followers' were quick: 1,000 unless given, and 0 is never. */
+  readonly diskStallMs?: number | undefined;
+  /** Whether the member's node has found its disk sick. The member then leads only where no other can. */
+  readonly isDiskSick?: (() => boolean) | undefined;
 }
 
 /** How often the leading member looks whether the members have to change. */
 const planEveryMs = 300;
 /** A member is alive while it was heard from within this time. */
 const aliveMs = 3000;
+/** A member that has lacked a committed change for this long would not take over in time. */
+const stuckMs = 1_000;
 const leadStepMs = 10_000;
+const defaultDiskStallMs = 1_000;
 
 /**
  * One of the members that replicate a scheduler. Each has the state on disk; the one that leads has a `SchedulerCore` over it,
@@ -96,7 +103,16 @@ export class SchedulerMember {
     this.#clusterId = log.invitedTo ?? 0;
     const { engine, runtime } = options;
     this.#raft = new MemberRaft({
-      ...{ engine, log, members, runtime },
+      engine,
+      log,
+      members,
+      runtime,
+      diskStallMs: options.diskStallMs ?? defaultDiskStallMs,
+      isDiskSick: options.isDiskSick ?? (() => false),
+      handOverTo: (memberId) => {
+        this.#transferLead(memberId);
+        runtime.logger.warn('the disk hangs or is slow: this member hands the scheduler over', { to: memberId });
+      },
       send: (memberId, messages) => this.#send(memberId, messages),
       onChange: () => this.#follow(),
       onFailure: (cause) => this.#fail(cause),
@@ -152,6 +168,11 @@ export class SchedulerMember {
   /** The scheduler, each time that this member begins to lead, and undefined when it no longer does. */
   get cores(): Observable<SchedulerCore | undefined> {
     return this.#cores;
+  }
+
+  /** The operations of the member's database that wait for the disk. */
+  get diskWork(): DiskWork | undefined {
+    return this.#options.engine.diskWork;
   }
 
   /** Why this member cannot go on, if so. */
@@ -241,6 +262,7 @@ export class SchedulerMember {
         silentMs: (known?.inactiveTicks ?? 0) * memberTiming.tickIntervalMs,
         missingChanges: known === undefined ? 0 : Math.max(0, lastIndex - known.match),
         mayLackChange: known !== undefined && this.#raft.mayLackChange(known),
+        behindMs: this.#raft.behindMsOf(member.memberId) || undefined,
       });
     });
   }
@@ -325,7 +347,8 @@ export class SchedulerMember {
   /** Asks another member to lead, if this one does; resolves when it does, or does not in time. */
   async handOver(): Promise<void> {
     const { progress, role } = this.#raft.status();
-    const heir = progress.find((each) => each.id !== this.#memberId && !each.isLearner && isAlive(each));
+    const alive = progress.filter((each) => each.id !== this.#memberId && !each.isLearner && isAlive(each));
+    const heir = alive.find(({ id }) => this.#raft.behindMsOf(id) < stuckMs) ?? alive[0];
     if (role !== 'leader' || heir === undefined) return;
     this.#transferLead(heir.id);
     const { clock, timers } = this.#options.runtime;

@@ -1,4 +1,4 @@
-import { Deadline, type Runtime } from '@flotilla/runtime';
+import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import { type QueueSurvey, surveyQueues, type WholeQueueCalls } from '@flotilla/transaction';
 import { Gauge, type Registry } from 'prom-client';
 
@@ -13,9 +13,14 @@ export function registerQueueMetrics(
   runtime: Runtime,
   mayHaveQueues: () => Promise<boolean> = async () => true,
 ): void {
+  let asking: Promise<boolean> | undefined;
   const survey = async () => {
-    if (!(await mayHaveQueues())) return [];
     using deadline = new Deadline(runtime, { timeoutMs: scrapeWaitMs });
+    // The question is a read of the disk, which may hang. It is not asked again meanwhile, as each such read keeps a thread of the pool.
+    asking ??= mayHaveQueues().finally(() => {
+      asking = undefined;
+    });
+    if (!(await untilAborted(asking, deadline.signal))) return [];
     // A single slow queue fails by its own time, before the others are given up.
     return await surveyQueues(client, { signal: deadline.signal, timeoutMs: scrapeWaitMs / 2 });
   };

@@ -11,6 +11,7 @@ type GaugeField =
   | `snapshots${'Sending' | 'Receiving' | 'Applying'}`
   | 'claimedRanges'
   | 'diskFull'
+  | 'diskSick'
   | `damaged${'Ranges' | 'Replicas'}`
   | 'deletedBytes'
   | 'pendingLogBytes'
@@ -62,6 +63,7 @@ export const storeCounters: readonly StoreFigure<CounterField>[] = figures<Count
   campaigns: 'Times that peers began to ask for votes because they missed a leader.',
   electionsWon: 'Elections won by peers of this store.',
   pacedWrites: 'Write commands that had to wait because compactions lag behind, here or on a follower.',
+  diskSicknesses: 'Times that the store has handed over what it led because its disk hung or was slow.',
   slowWrites: 'Writes to a database that took too long.',
   consistencyChecks: 'Hashes of regions that were computed.',
   consistencyChecksSkipped: 'Hashes left out because too much was being hashed, or their region was written too fast.',
@@ -84,6 +86,7 @@ export const storeGauges: readonly StoreFigure<GaugeField>[] = figures<GaugeFiel
   pacedWriteBytes: 'Bytes of the writes that flow control holds back now.',
   damagedRanges: 'Key ranges that are damaged on this store and have not been repaired.',
   damagedReplicas: 'Replicas with damaged data, those that are being rebuilt included.',
+  diskSick: "1 while the store's disk hangs, or is far slower than those of other stores.",
   diskFull: '1 while the store refuses puts because its disk has no room.',
   deletedBytes: 'An estimate of the bytes that were deleted, and whose range has not been compacted for it yet.',
   snapshotsSending: 'Snapshots being sent.',

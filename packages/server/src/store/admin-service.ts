@@ -1,5 +1,5 @@
 import { errorpb, flotillapb, type metapb } from '@flotilla/protocol';
-import type { RaftStoreHandle } from '@flotilla/raftstore';
+import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import { type CallObserver, type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { ServerConfig } from '../config.ts';
@@ -8,7 +8,7 @@ import { storeMetricsMessage } from '../metrics/store-metrics-message.ts';
 
 /** The dependencies of the admin service. */
 export interface AdminServiceOptions {
-  readonly store: RaftStoreHandle & Pick<MeasuredStore, 'metrics'>;
+  readonly store: RaftStoreHandle & Pick<MeasuredStore, 'metrics'> & Pick<RaftStore, 'diskTrouble'>;
   /** The store as it is known to the scheduler. */
   readonly describe: () => metapb.Store;
   /** Unix time in milliseconds at which the store was opened. */
@@ -53,6 +53,7 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
       regionHash: serveUnary(hash, context, (request) => regionHash(options.store, request)),
       storeHistory: serveUnary(storeHistory, context, async (request) => ({
         ...history(request),
+        diskTrouble: options.store.diskTrouble?.(),
         links: links(),
       })),
     },
@@ -87,5 +88,7 @@ export function storeStatus(
   const metrics = store.metrics === undefined ? undefined : storeMetricsMessage(store.metrics());
   const { clusterId } = store;
   const damage = options.damage?.();
-  return { clusterId, store: describe(), regions: [...store.status()], startTimeMs, version, metrics, damage };
+  const regions = [...store.status()];
+  const diskTrouble = store.diskTrouble?.();
+  return { clusterId, store: describe(), regions, startTimeMs, version, metrics, damage, diskTrouble };
 }

@@ -291,6 +291,7 @@ export class TestCluster implements AsyncDisposable {
       labels: node.labels,
       snapshotDirectory: node.snapshots,
       diskSpace: { measure: async () => ({ capacityBytes: 2 ** 40, availableBytes: node.freeDiskBytes }) },
+      otherDiskWork: () => node.otherDiskWork?.(),
       taskWorkers: 'inline',
       machines: this.#machines,
       createTaskLife: (worker) => new TaskLife(() => node.taskFate?.(worker)),

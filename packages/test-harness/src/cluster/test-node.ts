@@ -1,4 +1,4 @@
-import type { Engine, MemoryDisk, MemoryLogDisk } from '@flotilla/engine';
+import type { DiskWork, Engine, MemoryDisk, MemoryLogDisk } from '@flotilla/engine';
 import type { MemorySnapshotDirectory, RaftStore, RaftStoreConfig, RaftStoreError } from '@flotilla/raftstore';
 import type { MemoryLogger, SimulatedRuntime } from '@flotilla/runtime';
 import type { LocalStoreCalls } from '@flotilla/server/local-store';
@@ -30,6 +30,8 @@ export interface TestNode {
   schedulerLink: SchedulerLink | undefined;
   /** Chooses the fault for each attempt at a worker's task; no faults unless set. */
   taskFate: ((worker: string) => TaskFate | undefined) | undefined;
+  /** The operations of a further database in the node's process. */
+  otherDiskWork?: () => DiskWork | undefined;
   storeId: number;
   fatal: RaftStoreError | undefined;
   /** The free disk space that is reported to the store. */

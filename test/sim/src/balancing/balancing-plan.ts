@@ -61,6 +61,8 @@ function drawStoreConfig(random: Random): RaftStoreConfig {
   const logLimit = random.integer(10, 60);
   return {
     ...defaultRaftStoreConfig,
+    // The profiles `liveness` and `life` have sick disks.
+    diskStallMs: 0,
     // Healing would hide a bug that makes replicas differ.
     consistencyCheckIntervalMs: 0,
     tickIntervalMs: 100 * timeScale,

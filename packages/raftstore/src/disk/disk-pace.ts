@@ -1,0 +1,92 @@
+import { DiskWait, type DiskWork } from '@flotilla/engine';
+import type { Runtime } from '@flotilla/runtime';
+
+/** The dependencies of a disk's pace. */
+export interface DiskPaceOptions {
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+  readonly tickMs: number;
+  /** The operations of each database in this part of the disk. */
+  readonly databases: readonly (() => DiskWork | undefined)[];
+  /** Uses the disk as the store's own work does, and never rejects. Resolves with `false` if the disk could not be tried. */
+  readonly probe: () => Promise<boolean>;
+}
+
+/** For how long a slow operation is held against a disk. */
+const memoryMs = 2_500;
+/** A single quick probe may be a good moment of a slow disk. */
+const leastProbes = 2;
+
+interface Sample {
+  readonly ms: number;
+  readonly isProbe: boolean;
+  ageMs: number;
+}
+
+/** How quick one part of this store's disk is: by the operations that are under way anyway, and by probes when somebody has to know. */
+export class DiskPace {
+  readonly #options: DiskPaceOptions;
+  readonly #waits: readonly DiskWait[];
+  #samples: Sample[] = [];
+  #waitMs = 0;
+  /** The longest wait since the probe under way began; `undefined` without one. */
+  #probeWaitMs: number | undefined;
+  #probedWaitMs: number | undefined;
+
+  constructor(options: DiskPaceOptions) {
+    this.#options = options;
+    this.#waits = options.databases.map(() => new DiskWait(options.runtime.timers, options.tickMs));
+  }
+
+  /** For how long the oldest operation has been under way. */
+  get waitMs(): number {
+    return this.#waitMs;
+  }
+
+  /** The longest wait during the last probe; `undefined` while the first probe since `forgetProbes` has not ended. */
+  get probedWaitMs(): number | undefined {
+    return this.#probedWaitMs;
+  }
+
+  /** The least that the disk takes now. A store judges itself by this figure. */
+  get leastMs(): number {
+    return Math.max(this.#waitMs, this.#probedWaitMs ?? 0);
+  }
+
+  /** The most that the disk has taken lately, which other stores compare themselves with; `undefined` while too little is known. */
+  get mostMs(): number | undefined {
+    const probes = this.#samples.filter(({ isProbe }) => isProbe).length;
+    const isKnown = probes >= leastProbes || this.#waitMs > 0;
+    return isKnown ? Math.ceil(Math.max(0, ...this.#samples.map(({ ms }) => ms))) : undefined;
+  }
+
+  tick(): void {
+    const { databases, tickMs } = this.#options;
+    this.#waitMs = 0;
+    for (const [position, wait] of this.#waits.entries()) {
+      wait.tick(databases[position]?.());
+      this.#waitMs = Math.max(this.#waitMs, wait.ms);
+    }
+    if (this.#probeWaitMs !== undefined) this.#probeWaitMs = Math.max(this.#probeWaitMs, this.#waitMs);
+    if (this.#samples.length > 0) {
+      for (const sample of this.#samples) sample.ageMs += tickMs;
+      this.#samples = this.#samples.filter(({ ageMs }) => ageMs <= memoryMs);
+    }
+    if (this.#waitMs > 0) this.#samples.push({ ms: this.#waitMs, isProbe: false, ageMs: 0 });
+  }
+
+  forgetProbes(): void {
+    this.#probedWaitMs = undefined;
+  }
+
+  /** Tries the disk, unless a probe is still under way. */
+  async probe(): Promise<void> {
+    if (this.#probeWaitMs !== undefined) return;
+    const { clock } = this.#options.runtime;
+    const beganMs = clock.monotonicMs();
+    this.#probeWaitMs = 0;
+    const isTried = await this.#options.probe();
+    this.#probedWaitMs = this.#probeWaitMs;
+    this.#probeWaitMs = undefined;
+    if (isTried) this.#samples.push({ ms: clock.monotonicMs() - beganMs, isProbe: true, ageMs: 0 });
+  }
+}

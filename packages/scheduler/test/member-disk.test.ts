@@ -1,0 +1,73 @@
+import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
+import { SimulatedWorld } from '@flotilla/runtime';
+import { expect, test } from 'vitest';
+import { type Invitation, type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
+import { answer } from './fixtures.ts';
+
+/** Three members without nodes, of which the first leads, under steady requests for timestamps. */
+async function startMembers() {
+  const world = new SimulatedWorld(3);
+  const { timers } = world.createRuntime('world');
+  const members: SchedulerMember[] = [];
+  const disks = [new MemoryDisk(), new MemoryDisk(), new MemoryDisk()];
+  const sick = new Set<number>();
+  const network: MemberNetwork = {
+    async send(address, clusterId, messages) {
+      await timers.sleep(1);
+      members[Number.parseInt(address.slice(1), 10)]?.receive(clusterId, messages);
+      return true;
+    },
+  };
+  for (const [at, disk] of disks.entries()) {
+    const address = `m${at}:1`;
+    const [first] = members;
+    const invitation: Invitation | undefined = first && (await answer(world, first.addMember('m', address, false)));
+    const own = { name: 'm', address, engine: new MemoryEngine(disk), runtime: world.createRuntime(address) };
+    members.push(await SchedulerMember.open({ ...own, network, invitation, isDiskSick: () => sick.has(at) }));
+    await world.advance(500);
+  }
+  await world.runUntil(() => members[0]?.describeMembers().every(({ isVoter }) => isVoter) === true, 10_000);
+  const leader = (): number => members.findIndex(({ core }) => core !== undefined);
+  timers.every(100, () => members[leader()]?.core?.timestamps.allocate().catch(() => {}));
+  const slow = (at: number, ms: number): void => {
+    disks[at]!.faults = { sync: () => timers.sleep(ms).then(() => undefined) };
+  };
+  expect(leader()).toBe(0);
+  return { leader, members, sick, slow, world };
+}
+
+const forEver = 1e9;
+
+test.each([forEver, 3_000, 800])('a leader whose syncs take %d ms hands over within 3 s', async (ms) => {
+  const { leader, members, slow, world } = await startMembers();
+  slow(0, ms);
+  await world.advance(3_000);
+  expect(leader()).toBeGreaterThan(0);
+  await answer(world, members[leader()]!.core!.timestamps.allocate());
+});
+
+test.each([forEver, 1_500, 400])('the leader stays when all syncs take %d ms', async (ms) => {
+  const { leader, slow, world } = await startMembers();
+  for (const at of [0, 1, 2]) slow(at, ms);
+  expect(await world.runUntil(() => leader() !== 0, 8_000)).toBe(false);
+});
+
+test('a member whose node is sick hands over, unless the others are no majority', async () => {
+  const { leader, sick, slow, world } = await startMembers();
+  sick.add(0);
+  await world.advance(500);
+  const heir = leader();
+  expect(heir).toBeGreaterThan(0);
+  slow(0, forEver);
+  await world.advance(2_000);
+  sick.add(heir);
+  expect(await world.runUntil(() => leader() !== heir, 3_000)).toBe(false);
+});
+
+test('the leader tells for how long a follower has stored nothing', async () => {
+  const { members, slow, world } = await startMembers();
+  slow(2, forEver);
+  await world.advance(3_000);
+  const behind = members[0]!.describeMembers().map(({ behindMs = 0 }) => behindMs > 2_000);
+  expect(behind).toEqual([false, false, true]);
+});
