@@ -2,6 +2,7 @@ import type { Mutant } from './mutant.ts';
 import { applyMutants } from './mutants/apply-mutants.ts';
 import { clientMutants } from './mutants/client-mutants.ts';
 import { collectionMutants } from './mutants/collection-mutants.ts';
+import { diskMutants } from './mutants/disk-mutants.ts';
 import { electionMutants } from './mutants/election-mutants.ts';
 import { fileMutants } from './mutants/file-mutants.ts';
 import { healingMutants } from './mutants/healing-mutants.ts';
@@ -42,6 +43,7 @@ export const mutants: readonly Mutant[] = [
   ...clientMutants,
   ...recoveryMutants,
   ...livenessMutants,
+  ...diskMutants,
 ];
 
 /** @throws {RangeError} when there is no mutant `id`. */

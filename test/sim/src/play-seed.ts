@@ -59,7 +59,8 @@ function addsTurnover(seed: number, profile: string): boolean {
 export function describeSeed(seed: number, profile: string): string {
   if (profile === turnoverProfile) return describeTurnover(seed);
   if (profile === lifeProfile) return `an operator's actions, beginning with "${firstActionOf(seed)}"`;
-  if (profile === livenessProfile) return 'faults of links and processors, which freeze beside a majority';
+  if (profile === livenessProfile)
+    return 'faults of links and processors, which freeze beside a majority; then sick disks';
   if (profile === schedulingProfile) return 'the scheduler over models of stores';
   if (profile === membersProfile) return 'the members of a replicated scheduler';
   if (profile === recoveryProfile) return setbackOf(seed).description;

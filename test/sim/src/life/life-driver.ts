@@ -26,6 +26,17 @@ export interface ClusterLook {
   readonly tolerates: number;
 }
 
+/** Which files of a node are on a disk that hangs or is slow. */
+export type SickFiles = 'all' | 'store' | 'member';
+
+/** A driver that can also slow disks down. */
+export interface SickeningDriver {
+  /** The place of the node whose member leads the scheduler. */
+  schedulerPlace(): number | undefined;
+  /** Lets each sync of some of a node's files take longer, until the returned function is called. */
+  slowDisk(place: number, files: SickFiles, ms: number): () => void;
+}
+
 /** What an operator can do to a cluster, simulated or real. A call that the cluster may refuse resolves with the reason, or `undefined`. */
 export interface LifeDriver {
   sleep(ms: number): Promise<void>;

@@ -3,7 +3,7 @@
 // Then the cluster is taken at its word: as many nodes are killed as it says that it tolerates, and it has to serve within ten seconds.
 import type { Random } from '@flotilla/runtime';
 import { ViolationError } from '../violation-error.ts';
-import { type ClusterLook, type LifeDriver, places, spaces } from './life-driver.ts';
+import { type ClusterLook, type LifeDriver, places, type SickeningDriver, type Space, spaces } from './life-driver.ts';
 import { WriteLedger } from './write-ledger.ts';
 
 /** What an operator does, or what happens to the operator. */
@@ -27,6 +27,8 @@ export type LifeAction = (typeof lifeActions)[number];
 const patienceMs = 240_000;
 /** The time in which a cluster has to serve again after a loss that it tolerates. */
 const servesWithinMs = 10_000;
+/** The time in which a node with a sick disk has to have handed over and to count no longer: 3 s, and the time until it next writes. */
+const sickWithinMs = 5_000;
 const lookEveryMs = 500;
 /** The figure of losses is watched closely, since it is most likely wrong in the moment when it rises. */
 const watchEveryMs = 50;
@@ -75,20 +77,13 @@ export class LifeModel {
   /** Does one action under writes, and checks the data. A hasty operator does not wait until the cluster has got over the action before. */
   async act(action: LifeAction = lifeActions[this.#random.integer(0, lifeActions.length)]!): Promise<void> {
     const isHasty = this.#random.fraction() < 0.4 && action !== 'wipe';
-    let isActing = true;
-    const writing = (async () => {
-      while (isActing) await Promise.all([this.#ledger.write(this.#writes), this.#driver.sleep(writeEveryMs)]);
-    })();
-    const acting = (async () => {
+    await this.#underWrites(async () => {
       if (!isHasty) await this.settle();
       this.#say(
         `${action}${isHasty ? ', in haste' : ''}, with nodes ${this.#nodes} and maxReplicas ${this.#maxReplicas}`,
       );
       await this.#perform(action, isHasty);
-    })().finally(() => {
-      isActing = false;
     });
-    await Promise.all([acting, writing]);
     await this.#check(`after "${action}"`, 1);
     await this.#loseTolerated(action === 'grow to five' ? 2 : this.#random.integer(0, this.#promisedLosses + 1));
   }
@@ -96,6 +91,46 @@ export class LifeModel {
   /** Waits until every region has all the replicas that it can have, the scheduler all its members, and the cluster says so. */
   async settle(): Promise<void> {
     await this.#until('the cluster does not come to rest', async () => this.#flawOf(await this.#driver.look()));
+  }
+
+  /**
+   * Lets a disk hang or be slow in a cluster at rest. Its node must cease to count, the cluster has to serve without it, and the node has to
+   * count again when its disk is well.
+   */
+  async sicken(disks: SickeningDriver): Promise<void> {
+    const promised = this.#promisedLosses;
+    // Where a node has no replica, or no member, its disk changes nothing.
+    if (promised === 0 || this.#nodes.length !== this.#maxReplicas || this.#nodes.length % 2 === 0) return;
+    const [any = 0] = this.#some(1);
+    const place = (this.#random.fraction() < 0.6 ? disks.schedulerPlace() : undefined) ?? any;
+    const files = (['all', 'store', 'member'] as const)[this.#random.integer(0, 3)]!;
+    const ms = this.#random.fraction() < 0.7 ? Number.POSITIVE_INFINITY : 3_000;
+    const when = `while the disk of node ${place} ${Number.isFinite(ms) ? 'is slow' : 'hangs'} (${files})`;
+    this.#say(when);
+    const heal = disks.slowDisk(place, files, ms);
+    const endMs = this.#driver.nowMs() + sickWithinMs;
+    const hasLeft = async (): Promise<string | undefined> => {
+      if ((await this.#driver.tolerates()) >= promised) return `the cluster says that it tolerates ${promised}`;
+      return disks.schedulerPlace() === place ? 'it leads the scheduler' : undefined;
+    };
+    const awaitLeave = () => this.#until(`the node is still relied on ${when}`, hasLeft, { endMs });
+    // A transaction makes the stores write, and for its timestamps the scheduler too.
+    await this.#underWrites(awaitLeave, 'transaction');
+    await this.#check(when, 1, endMs + servesWithinMs);
+    if (this.#driver.nowMs() > endMs + servesWithinMs) throw new ViolationError(`the client was served late ${when}`);
+    heal();
+    await this.settle();
+  }
+
+  async #underWrites(act: () => Promise<void>, space?: Space): Promise<void> {
+    let isActing = true;
+    const writing = (async () => {
+      while (isActing) await Promise.all([this.#ledger.write(this.#writes, space), this.#driver.sleep(writeEveryMs)]);
+    })();
+    const acting = act().finally(() => {
+      isActing = false;
+    });
+    await Promise.all([acting, writing]);
   }
 
   get #promisedLosses(): number {

@@ -25,6 +25,7 @@ export async function simulateLife(seed: number, driver = new SimulatedDriver(se
     model = await LifeModel.found(driver, cluster.world.random.fork('life'), (line) => trace.note(line));
     for (const action of actionsOf(seed)) await model.act(action);
     await model.settle();
+    await model.sicken(driver);
   };
   const message = await cluster.run(live(), lifeLimitMs).then(() => undefined, describeFailure);
   return {

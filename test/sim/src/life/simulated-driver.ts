@@ -4,12 +4,13 @@ import type { KeyRange } from '@flotilla/region';
 import type { SimulatedRuntime } from '@flotilla/runtime';
 import type { SchedulerCore } from '@flotilla/scheduler';
 import { isSchedulerError, judgeTolerance, type Tolerance } from '@flotilla/scheduler-client';
+import { slowDisks } from '@flotilla/test-harness';
 import { timestampOf } from '@flotilla/transaction';
 import { SchedulerConnection } from '../balancing/scheduler-connection.ts';
 import { DrawnCluster } from '../limits.ts';
 import { connectCoordination } from '../turnover/long-lived-client.ts';
 import { ViolationError } from '../violation-error.ts';
-import type { ClusterLook, LifeClient, LifeDriver } from './life-driver.ts';
+import type { ClusterLook, LifeClient, LifeDriver, SickeningDriver, SickFiles } from './life-driver.ts';
 import { ReplicatedScheduler } from './replicated-scheduler.ts';
 import { type NodeWorld, SimulatedNode } from './simulated-node.ts';
 import { gatherRemains, type SimulatedRemains, succeed } from './simulated-remains.ts';
@@ -32,7 +33,7 @@ const config: RaftStoreConfig = {
 const startLimitMs = 240_000;
 
 /** Real stores and real members of the scheduler in virtual time. Its calls settle while the cluster's world is run. */
-export class SimulatedDriver implements LifeDriver, NodeWorld {
+export class SimulatedDriver implements LifeDriver, SickeningDriver, NodeWorld {
   readonly cluster: DrawnCluster;
   readonly scheduler = new ReplicatedScheduler();
   readonly #nodes = new Map<number, SimulatedNode>();
@@ -112,6 +113,17 @@ export class SimulatedDriver implements LifeDriver, NodeWorld {
     if (!this.#moved.delete(place)) this.#moved.add(place);
   }
 
+  schedulerPlace(): number | undefined {
+    return [...this.#nodes].find(([, node]) => node.leadsScheduler)?.[0];
+  }
+
+  slowDisk(place: number, files: SickFiles, ms: number): () => void {
+    const { memberDisk, store } = this.#nodeOf(place);
+    const ofStore = [store.raftDisk, store.kvDisk];
+    const disks = { all: [...ofStore, memberDisk], store: ofStore, member: [memberDisk] };
+    return slowDisks(disks[files], { ms }, this.cluster.clock.timers);
+  }
+
   async look(): Promise<ClusterLook> {
     for (const { fatal, name } of this.cluster.nodes) {
       if (fatal !== undefined && fatal.code !== 'storeRemoved')
@@ -178,8 +190,9 @@ export class SimulatedDriver implements LifeDriver, NodeWorld {
   /** The product's figure, from what the leader and the running stores would answer now. */
   #judge(core: SchedulerCore): Tolerance {
     const stores = core.getAllStores().map(({ store }) => {
-      const regions = this.cluster.nodeOf(store.id)?.store?.status();
-      return { store, status: regions && flotillapb.StoreStatusResponse.create({ regions: [...regions] }) };
+      const running = this.cluster.nodeOf(store.id)?.store;
+      const told = running && { regions: [...running.status()], diskTrouble: running.diskTrouble?.() };
+      return { store, status: told && flotillapb.StoreStatusResponse.create(told) };
     });
     const members = this.scheduler.leader.describeMembers();
     return judgeTolerance({ stores, members, maxReplicas: core.control.settings.maxReplicas });

@@ -56,12 +56,17 @@ export class SimulatedNode {
   constructor(world: NodeWorld) {
     this.#world = world;
     this.store = world.cluster.createNode();
+    this.store.otherDiskWork = () => this.#run?.member?.diskWork;
     // Every start is a restart then.
     world.cluster.crash(this.store);
   }
 
   get isRunning(): boolean {
     return this.#run !== undefined;
+  }
+
+  get leadsScheduler(): boolean {
+    return this.#run?.member?.core !== undefined;
   }
 
   /** Resolves when the store serves, or with `false` if the node has learned that it was given up. */
@@ -173,6 +178,7 @@ export class SimulatedNode {
     run.member = await SchedulerMember.open({
       ...{ address, engine, invitation, runtime, name: nodeMemberName },
       metAt: (memberId) => survey.metAt(memberId),
+      isDiskSick: () => this.store.store?.diskTrouble?.()?.hasQuickerPeers === true,
       network: {
         send: async (to, clusterId, messages) => {
           await runtime.timers.sleep(hopMs);

@@ -1,5 +1,6 @@
 // The other profiles heal every fault before they ask for progress, which would hide a cluster that serves only when all is well. Here the
-// faults freeze as they are, and a majority has to serve beside them. The idea is that of TigerBeetle's liveness mode.
+// faults freeze as they are, and a majority has to serve beside them. The idea is that of TigerBeetle's liveness mode. Then those faults
+// end, and a disk hangs or is slow.
 
 import { createCoordinationMachine } from '@flotilla/coordination';
 import { defaultRaftStoreConfig } from '@flotilla/raftstore';
@@ -8,6 +9,7 @@ import { describeVerdict, isPassed, RaftMessageChecker, TestCluster, type TestNo
 import { EventTrace } from '../event-trace.ts';
 import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure, ViolationError } from '../violation-error.ts';
+import { tryDisks } from './disk-trial.ts';
 import { addressOf, Mesh, MeshHost } from './mesh.ts';
 import { overMesh } from './mesh-channels.ts';
 import { pauseMs, SteadyCallers } from './steady-callers.ts';
@@ -80,11 +82,17 @@ class LivenessSimulation {
     this.#freeze();
     await this.#awaitService(servedWithinMs, 'after the faults froze');
     await this.#awaitService(servedAgainWithinMs, 'again');
+    await this.#heal();
+    await tryDisks({
+      cluster,
+      trace: this.#trace,
+      random: this.#random,
+      awaitService: (limitMs, when) => this.#awaitService(limitMs, when),
+    });
     if (!isPassed(this.#messages.verdict())) throw new ViolationError(describeVerdict(this.#messages.verdict()));
     const failed = cluster.nodes.find(({ fatal }) => fatal !== undefined);
     if (failed !== undefined) throw new ViolationError(`${failed.name} stopped: ${failed.fatal?.message}`);
     await cluster.run(callers.close(), 600_000);
-    for (const timer of this.#slices.values()) timer.cancel();
     for (const { links } of hosts) links.close();
     await cluster.close();
   }
@@ -193,6 +201,25 @@ class LivenessSimulation {
     this.#trace.note(
       `the faults freeze; the client reaches ${hub}, of ${addresses.slice(0, (nodes.length + 1) / 2).join(', ')}`,
     );
+  }
+
+  /** Ends all faults, and waits until every replica has caught up. */
+  async #heal(): Promise<void> {
+    const cluster = this.#cluster;
+    for (const timer of this.#slices.values()) timer.cancel();
+    this.#mesh.heal();
+    for (const node of cluster.nodes) cluster.resume(node);
+    this.#trace.note('all faults end');
+    await this.#awaitService(servedWithinMs, 'after all faults');
+    const statuses = () => cluster.nodes.flatMap(({ store }) => store?.status() ?? []);
+    const commits = statuses().map(({ commitIndex, region }) => ({ commitIndex, regionId: region?.id }));
+    const hasCaughtUp = (): boolean =>
+      statuses().every(
+        ({ appliedIndex, leader, region }) =>
+          leader !== undefined &&
+          commits.every(({ commitIndex, regionId }) => regionId !== region?.id || commitIndex <= appliedIndex),
+      );
+    await cluster.poll('every replica catches up', hasCaughtUp, servedWithinMs, 100);
   }
 
   /** Waits until a call of every kind that began from now on has succeeded. */

@@ -42,6 +42,13 @@ export class Mesh {
     else this.#blocked.add(`${from}>${to}`);
   }
 
+  /** Ends every fault. */
+  heal(): void {
+    this.#blocked.clear();
+    this.stopped.clear();
+    this.slow.clear();
+  }
+
   isOpen(from: string, to: string): boolean {
     return !this.#blocked.has(`${from}>${to}`);
   }
