@@ -18,6 +18,10 @@ export interface ControlPlaneOptions {
   readonly etcdUrls: readonly string[];
   /** The lease of the controller manager and of the scheduler. Each exits when it cannot renew for two thirds of that time. */
   readonly leaseSeconds: number;
+  /** The controllers that run; those of deployments unless given. */
+  readonly controllers?: readonly string[];
+  /** Further flags of the API server. */
+  readonly apiServerFlags?: Readonly<Record<string, string>>;
 }
 
 /** Kubernetes' control plane on loopback, without a kubelet, and an administrator's calls to it. */
@@ -38,6 +42,11 @@ export class ControlPlane {
     await plane.#runApiServer();
     plane.#runControllers();
     return plane;
+  }
+
+  /** The file by which other programs reach the API server as an administrator. */
+  get kubeconfigPath(): string {
+    return this.#path('kubeconfig');
   }
 
   /** @throws {HopelessError} when a component has exited, as one does that has lost its lease. */
@@ -84,6 +93,7 @@ export class ControlPlane {
       'service-cluster-ip-range': '10.0.0.0/24',
       // Without a kubelet no node becomes ready, and no pod needs an account.
       'disable-admission-plugins': 'TaintNodesByCondition,ServiceAccount',
+      ...this.#options.apiServerFlags,
     });
     const isReady = async () => {
       this.checkAlive();
@@ -107,7 +117,7 @@ export class ControlPlane {
       'leader-elect-lease-duration': `${leaseSeconds}s`,
       'leader-elect-renew-deadline': `${Math.floor((2 * leaseSeconds) / 3)}s`,
     };
-    const controllers = 'deployment,replicaset,garbagecollector';
+    const controllers = this.#options.controllers?.join() ?? 'deployment,replicaset,garbagecollector';
     this.#run('kube-controller-manager', { ...common, controllers, 'flex-volume-plugin-dir': this.#path('volumes') });
     this.#run('kube-scheduler', common);
   }

@@ -10,6 +10,8 @@ export const notRun: Readonly<Record<string, string>> = {
   'npm test': 'It runs this test.',
   'FLOTILLA_OTHER_NODES=': 'It runs this test.',
   'cd packages/raft && npm test': 'It runs tests of the checkout.',
+  'kubectl create secret': 'It needs Kubernetes. The run soak:helm makes the same secret.',
+  'helm install': 'It needs Kubernetes. The run soak:helm installs the chart.',
   'npm run build': 'It changes the checkout. Every run of the tests begins with it.',
   'npm run format': 'It changes the checkout.',
   'npm run sim --': 'It builds the checkout and takes minutes. The simulation has tests of its own.',
@@ -291,4 +293,10 @@ const registry: Session = {
   ],
 };
 
-export const sessions: readonly Session[] = [oneNode, playground, certificates, etcd, kubernetes, registry];
+const helm: Session = {
+  name: "the Helm chart's certificates",
+  needs: [],
+  steps: [from('helm.md', 'flotilla --certs')],
+};
+
+export const sessions: readonly Session[] = [oneNode, playground, certificates, etcd, kubernetes, helm, registry];

@@ -1,0 +1,7 @@
+apiVersion: v2
+name: flotilla
+description: A Flotilla cluster as a StatefulSet
+type: application
+version: 0.5.0
+appVersion: 0.5.0
+kubeVersion: ">=1.26.0-0"

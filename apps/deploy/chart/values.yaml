@@ -1,0 +1,49 @@
+image:
+  # Required. Build the image from apps/deploy/Dockerfile, and push it to a registry of yours.
+  repository: ""
+  # The chart's appVersion unless given.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The number of nodes. Before you lower it, take the last node out with `flotilla store remove`.
+replicas: 3
+
+# Required unless `insecure` is true: a secret with ca.crt, node.crt and node.key.
+certificateSecret: ""
+# Runs without certificates. Whoever reaches a pod may then read and change everything.
+insecure: false
+
+storage:
+  size: 10Gi
+  # The cluster's default class unless given.
+  className: ""
+
+# Further labels of all nodes, such as `region: eu`. `host` is the name of the pod's Kubernetes node, and `zone` is the pod's label
+# topology.kubernetes.io/zone.
+nodeLabels: {}
+
+# Further options of the nodes, such as `FLOTILLA_LOG_LEVEL: debug`.
+env: {}
+
+# The longest time for which a pod that is to stop waits until the cluster can do without it. With 0 it does not wait.
+safeStopSeconds: 3600
+
+# What Kubernetes does with a pod that it cannot spread evenly: DoNotSchedule or ScheduleAnyway.
+spread:
+  hosts: DoNotSchedule
+  zones: ScheduleAnyway
+
+resources:
+  requests:
+    cpu: "1"
+    memory: 1Gi
+
+# Where the nodes listen. On IPv6 it is "[::]".
+listenHost: 0.0.0.0
+clusterDomain: cluster.local
+
+podLabels: {}
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
