@@ -15,6 +15,13 @@ export function keyRangeText(range: KeyRange): string {
   return transactional === undefined || transactional === 'txn all' ? text : `${text}, ${transactional}`;
 }
 
+/** One key of the cluster as its user wrote it, or as `NAME/key` in a collection. */
+export function clusterKeyText(key: Uint8Array): string {
+  const transactional = userKeyOf(key);
+  if (transactional !== undefined) return boundText(transactional, wholeKeyWidth);
+  return keyText(key[0] === rawKeyPrefix.charCodeAt(0) ? key.subarray(1) : key, wholeKeyWidth);
+}
+
 /** The scheduler's description of an operator, with the keys of a split as users wrote them: without the letter `r`, in text or in hex. */
 export function withUserKeys(description: string): string {
   return description.replace(/(?<=\bsplit at (?:\S+, )*)(?:r|(0x)72)(?=\S)/g, '$1');
@@ -32,14 +39,17 @@ function transactionalRangeText(range: KeyRange): string | undefined {
 }
 
 /** A transactional key, or `NAME/key` for one that lies in a collection. */
-function boundText(key: Uint8Array): string {
+function boundText(key: Uint8Array, width = boundWidth): string {
   const indexed = collectionOfIndexRange(key, key);
-  if (indexed !== undefined) return keyText(Buffer.from(`${indexed} (indexes)`));
+  if (indexed !== undefined) return keyText(Buffer.from(`${indexed} (indexes)`), width);
   const entry = splitEntryKey(key);
-  return keyText(entry === undefined ? key : Buffer.concat([Buffer.from(`${entry.name}/`), entry.key]));
+  return keyText(entry === undefined ? key : Buffer.concat([Buffer.from(`${entry.name}/`), entry.key]), width);
 }
 
 const transactionalKeys = new KeySpace(transactionalKeyPrefix);
+/** The columns of a region's bound in a table, and of a key in a sentence. */
+const boundWidth = 20;
+const wholeKeyWidth = 80;
 const noKey = new Uint8Array(0);
 
 /** Users' keys, as the cluster has them. */
@@ -50,9 +60,9 @@ function isCoordination({ startKey }: KeyRange): boolean {
   return Buffer.from(startKey).toString() === 'm';
 }
 
-function keyText(key: Uint8Array): string {
+function keyText(key: Uint8Array, width = boundWidth): string {
   const text = Buffer.from(escapeTsvField(key))
     .toString('utf8')
     .replace(/\p{Cc}/gu, '\u{fffd}');
-  return shortened(text, 20);
+  return shortened(text, width);
 }

@@ -32,6 +32,18 @@ test('a cluster with all it needs is well', () => {
   expect(judge(three, [regionOn(1, 2, 3)])).toEqual({ isWell: true, headline: 'The cluster is well', findings: [] });
 });
 
+test('a hot spot is a note without its key', () => {
+  const hotSpot = flotillapb.HotSpot.create({ regionId: 1, cores: 0.5, cause: 'why', key: Buffer.from('secret') });
+  const health = judge(three, [regionOn(1, 2, 3)], { hotSpots: new Map([[2, hotSpot]]) });
+  expect(health).toMatchObject({
+    isWell: true,
+    findings: [
+      { what: expect.stringMatching(/^Region 1 is a hot spot.* store 2/), command: 'flotilla region explain 1' },
+    ],
+  });
+  expect(JSON.stringify(health)).not.toContain('secret');
+});
+
 test('a single store is well, and told what would make it safe', () => {
   const { isWell, findings } = judge([storeGlance(1)], [regionOn(1)]);
   expect([isWell, findings.map(({ severity }) => severity)]).toEqual([true, ['note']]);

@@ -24,7 +24,7 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
   const view: RegionStorage['view'] = (context) => {
     const outcome = store.leaderView(headerOf(context, context.term));
     if (outcome.type === 'refused') return outcome;
-    const { appliedIndex, confirmAtOnce, get, keysWrittenSince, region, term } = outcome.view;
+    const { appliedIndex, confirmAtOnce, get, keysWrittenSince, meter, region, term } = outcome.view;
     const { id: regionId, startKey, endKey, regionEpoch } = region;
     const version = regionEpoch?.version ?? 0;
     const value: RegionView = {
@@ -37,6 +37,7 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
       confirmAtOnce,
       appliedIndex,
       keysWrittenSince,
+      meter,
     };
     return { type: 'done', value };
   };

@@ -1,4 +1,5 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
+import type { RequestKind } from '@flotilla/raftstore';
 import { assert, type Runtime } from '@flotilla/runtime';
 import { expiryOf } from '@flotilla/txn-format';
 import type { ClusterFeatures } from './cluster-features.ts';
@@ -14,6 +15,7 @@ import type { EntryEvent, RecordChanges } from './records/record-changes.ts';
 import { enterRegion, type NamedKeys } from './region-door.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
 import { RequestScope, type SharedState } from './request-scope.ts';
+import { spanOfRequest, spanOfScan } from './request-span.ts';
 import type { StoreHooks } from './store-hooks.ts';
 import { createShortcutHits, type ShortcutHits } from './transaction-figures.ts';
 
@@ -30,6 +32,8 @@ interface Change<Response> {
   readonly keys: readonly Uint8Array[];
   /** A further latch, for a record of the region itself. No request has that key, and it need not lie in the region. */
   readonly recordLatch?: Uint8Array;
+  /** Whether the step serves a group of requests, each of which has entered the region by itself. */
+  readonly isGroup?: boolean;
   /** Runs once the region has let the request in, before anything else. */
   readonly whenEntered?: () => void;
   /** Decides by the records as they are, and adds what is to change. Waits for nothing. */
@@ -127,9 +131,18 @@ export class RegionSteps {
     return expiresAtMs !== undefined && expiresAtMs <= this.nowMs();
   }
 
-  /** The first thing that each call does: see `region-door.ts`. `change` does it by itself. */
-  enter(request: { readonly context: kvrpcpb.Context | undefined }, named: NamedKeys): RegionOutcome<RegionView> {
-    return enterRegion(this.storage, contextOf(request), named);
+  /** The first thing that each call does: see `region-door.ts`. `change` does it by itself. The call counts for the region's load. */
+  enter(
+    request: { readonly context: kvrpcpb.Context | undefined },
+    named: NamedKeys,
+    kind: RequestKind = 'read',
+  ): RegionOutcome<RegionView> {
+    const entered = enterRegion(this.storage, contextOf(request), named);
+    const meter = entered.type === 'done' ? entered.value.meter : undefined;
+    const { keys, ranges } = named;
+    if (keys?.length) meter?.noteRequest(kind, keys, spanOfRequest);
+    if (ranges?.length) meter?.noteRequest('scan', ranges, spanOfScan);
+    return entered;
   }
 
   scopeOf(view: RegionView): RequestScope {
@@ -162,7 +175,7 @@ export class RegionSteps {
     const { computed, decide, isFinal, keys, needsSafePoint = false, recordLatch } = change;
     const context = contextOf(request);
     const refuse = (regionError: errorpb.Error) => create({ regionError } as Partial<Response>);
-    const entered = this.enter(request, change);
+    const entered = change.isGroup ? enterRegion(this.storage, context, change) : this.enter(request, change, 'write');
     if (entered.type === 'refused') return refuse(entered.error);
     change.whenEntered?.();
     const preparing = this.prepared(context, entered);

@@ -26,6 +26,7 @@ export interface RegionView extends RecordReader {
    * split. `undefined` if the logs do not tell within `maxBytes`.
    */
   readonly keysWrittenSince?: LeaderView['keysWrittenSince'];
+  readonly meter?: LeaderView['meter'];
 }
 
 /** Which pairs of a region a scan returns. */

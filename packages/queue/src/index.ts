@@ -1,3 +1,4 @@
+export { queueCollectionPrefix } from '@flotilla/txn-format';
 export { PermanentError } from './job-errors.ts';
 export { QueueActivity } from './queue-activity.ts';
 export type {
@@ -29,7 +30,6 @@ export type {
   WholeQueueFactory,
   WorkOptions,
 } from './queue-calls.ts';
-export { queueCollectionPrefix } from './queue-records.ts';
 export type { QueueDependencies, QueueOptions } from './queue-store.ts';
 export { type SurveyedQueue, surveyQueues } from './queue-survey.ts';
 export { StoredQueue } from './stored-queue.ts';

@@ -26,9 +26,6 @@ import type { JobError } from './queue-calls.ts';
 import { QueueClock } from './queue-clock.ts';
 import { limits } from './queue-limits.ts';
 
-/** Begins the name of each queue's collection. */
-export const queueCollectionPrefix = 'queue:';
-
 /** What goes with a job from `due/` to a lease and back. */
 export interface JobState {
   /** The size of the job's value. */

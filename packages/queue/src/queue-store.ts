@@ -14,12 +14,13 @@ import {
 } from '@flotilla/collection';
 import type { Runtime } from '@flotilla/runtime';
 import type { RetryPermit } from '@flotilla/txn-client';
+import { queueCollectionPrefix } from '@flotilla/txn-format';
 import type { QueueActivity } from './queue-activity.ts';
 import { QueueClock } from './queue-clock.ts';
 import { foldCounts } from './queue-counts.ts';
 import { type QueueCollections, QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
-import { prefixOf, queueCollectionPrefix } from './queue-records.ts';
+import { prefixOf } from './queue-records.ts';
 
 /** How the values of a queue's jobs are given and returned. The choice is the program's, and is not stored. */
 export type QueueOptions = Omit<WholeCollectionOptions, 'keys' | 'updateSchema'>;

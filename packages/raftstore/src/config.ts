@@ -53,6 +53,8 @@ export interface RaftStoreConfig {
   /** How often the leader of a region that hibernates tells the scheduler of it. */
   readonly idleRegionHeartbeatIntervalMs: number;
   readonly storeHeartbeatIntervalMs: number;
+  /** Multiplies the costs that heartbeats report, so that a few simulated calls can stand for many; 0 reports no load. */
+  readonly loadScale?: number;
   readonly snapshotGcIntervalMs: number;
   /** The files of a snapshot that has not been sent or installed for this long are collected, although the log still reaches back to it. */
   readonly sentSnapshotMaxAgeMs: number;
@@ -192,6 +194,7 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   hibernateAfterMs: 0,
   idleRegionHeartbeatIntervalMs: 60_000,
   storeHeartbeatIntervalMs: 10_000,
+  loadScale: 1,
   snapshotGcIntervalMs: 10_000,
   sentSnapshotMaxAgeMs: 15_000,
   snapshotTransferTimeoutMs: 600_000,
@@ -281,6 +284,7 @@ const mayBeZero: ReadonlySet<string> = new Set<keyof RaftStoreConfig>([
   'scrubBytesPerSecond',
   'hibernateAfterMs',
   'soleReadsPerBurst',
+  'loadScale',
 ]);
 
 function fieldViolation(name: string, value: unknown): string | undefined {

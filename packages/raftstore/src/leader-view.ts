@@ -1,6 +1,7 @@
 import { dataKey, type Engine, type StoredFamily } from '@flotilla/engine';
 import { type errorpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import { isInitialized, type RegionTree } from '@flotilla/region';
+import type { RequestMeter } from './load/replica-cost.ts';
 import { mergeUnderWay } from './merge/merge-plan.ts';
 import { checkCommand } from './peer/command-check.ts';
 import { serverIsBusy } from './region-error.ts';
@@ -21,6 +22,8 @@ export interface LeaderView {
   readonly appliedIndex?: number | undefined;
   /** See the function of this name in `written-keys.ts`. */
   readonly keysWrittenSince?: KeysWrittenSince | undefined;
+  /** Takes note of the requests that are served from views, so that the scheduler can balance them. */
+  readonly meter?: RequestMeter | undefined;
 }
 
 /** The view, or the region's reason for having none. */
@@ -38,6 +41,7 @@ export interface ViewedPeer {
   /** A merge of the region into its neighbour that is under way. */
   readonly merge: unknown;
   readonly leader: metapb.Peer | undefined;
+  readonly flow: { readonly cost: RequestMeter };
   /** Held once everything that earlier leaders committed is applied. */
   readonly leadership: { readonly term: number } | undefined;
 }
@@ -68,5 +72,6 @@ export function viewAsLeader(
     return { type: 'refused', error: serverIsBusy('the new leader has not applied everything yet') };
   }
   const get = (family: StoredFamily, key: Uint8Array) => kvEngine.getSync(dataKey(family, key));
-  return { type: 'leading', view: { region, term, get, confirmAtOnce, appliedIndex, keysWrittenSince } };
+  const meter = peer.flow.cost;
+  return { type: 'leading', view: { region, term, get, confirmAtOnce, appliedIndex, keysWrittenSince, meter } };
 }

@@ -2,6 +2,7 @@ import { raft_cmdpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { CommandResult } from './command-result.ts';
 import { checkMachineKeys } from './machine/machine-check.ts';
+import { noteCommand } from './peer/command-cost.ts';
 import { refusalAsLeader } from './peer/command-proposer.ts';
 import { parseCommand } from './peer/parse-command.ts';
 import type { Peer } from './peer/peer.ts';
@@ -38,6 +39,7 @@ export class SoleReplicaReads {
     try {
       const result = runRead({ request, operations }, peer);
       peer.idleness.noteUse();
+      noteCommand(peer, request, 'read', operations);
       metrics.soleReadDone();
       return result;
     } catch {

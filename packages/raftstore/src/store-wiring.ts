@@ -17,6 +17,7 @@ import { refusalOfSickFollower } from './disk/sick-disk.ts';
 import { BacklogGate } from './flow/backlog-gate.ts';
 import { FlowControl } from './flow/flow-control.ts';
 import { aliveMessage, StoreLiveness } from './hibernation/store-liveness.ts';
+import { LoadReporter } from './load/load-reporter.ts';
 import { RegionMachines } from './machine/region-machines.ts';
 import { StoreMetrics, type StoreMetricsSnapshot } from './metrics.ts';
 import { mayCompare } from './peer/consistency-check.ts';
@@ -96,6 +97,7 @@ export class StoreWiring {
   readonly #storeId: number;
   readonly #startTimeMs: number;
   readonly #liveness: StoreLiveness;
+  readonly #load: LoadReporter | undefined;
   readonly #pendingVotes = new PendingVotes();
 
   constructor(options: StoreWiringOptions) {
@@ -103,6 +105,8 @@ export class StoreWiring {
     this.#options = options;
     this.#storeId = ident.storeId;
     this.#startTimeMs = runtime.clock.wallMs();
+    const { loadScale = 1 } = config;
+    this.#load = loadScale === 0 ? undefined : new LoadReporter(runtime, loadScale);
     const capacity = config.mailboxCapacity + controlReserve;
     this.raftMailbox = createMailbox('raft', capacity, { reserved: controlReserve });
     this.storeMailbox = createMailbox('store', capacity, { reserved: controlReserve });
@@ -504,6 +508,8 @@ export class StoreWiring {
       capacity: room?.capacityBytes ?? 0,
       available: room?.availableBytes ?? 0,
       labels: this.#options.labels,
+      diskId: room?.diskId,
+      load: this.#load?.take(this.raftWorker.peers.values()),
       canMerge: true,
       storeId: this.#storeId,
       regionCount: this.raftWorker.peers.size,

@@ -13,6 +13,8 @@ export interface Runtime {
   readonly logger: Logger;
   /** Names this process to people, as `host:pid`. A simulated process has no such name. */
   readonly processName?: (() => string) | undefined;
+  /** The CPU time that all threads of this process have used, in microseconds. A simulated process has none. */
+  readonly cpuMicros?: (() => number) | undefined;
   /** With certificates, every connection of the cluster uses mutual TLS; without them, none is encrypted. */
   readonly certificates?: Certificates | undefined;
   /** With links, a connection goes through another node while the direct way is silent. Without them a scheduler's client makes its own. */

@@ -25,6 +25,10 @@ export function createSystemRuntime(options: SystemRuntimeOptions): Runtime {
     random: options.seed === undefined ? systemRandom() : createSeededRandom(options.seed),
     logger: options.logger,
     processName: () => `${hostname()}:${process.pid}`,
+    cpuMicros: () => {
+      const { system, user } = process.cpuUsage();
+      return system + user;
+    },
   };
 }
 

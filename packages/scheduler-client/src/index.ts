@@ -1,4 +1,5 @@
 // What a region is stands in `@flotilla/region`; programs may go on to import it from here.
+
 export {
   compareKeys,
   epochOf,
@@ -26,6 +27,7 @@ export {
 export { type BackoffBounds, backoffMs } from '@flotilla/runtime';
 export { describeDiskTrouble } from './disk-trouble.ts';
 export { describeDownLinks, type StoreLinks } from './down-links.ts';
+export { describeCores, describeHotSpot } from './hot-spot.ts';
 export { type InProcessScheduler, InProcessSchedulerClient } from './in-process-scheduler-client.ts';
 export { leaderHint } from './leader-hint.ts';
 export {

@@ -1,5 +1,6 @@
 export { type Ancestry, joinAncestries, noAncestry, timestampAfterLoss } from './ancestry.ts';
 export { spreadHot, type TrafficKind } from './balance/hot-region.ts';
+export { type LoadSummary, summarizeLoad } from './balance/hot-spots.ts';
 export type { RegionScatterer } from './balance/scatterer.ts';
 export type { Scheduler } from './balance/scheduler.ts';
 export {
@@ -81,6 +82,7 @@ export type {
   ClusterView,
   HeatView,
   Influence,
+  LoadView,
   OperatorKind,
   OperatorsUnderWay,
   RegionTraffic,

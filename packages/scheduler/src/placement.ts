@@ -9,6 +9,7 @@ import type { ScheduledOperator } from './operator/running-operator.ts';
 import type { PlacementSettings } from './settings/placement-settings.ts';
 import { globalNamespace, type NamespaceRange, type StoreAttributes } from './settings/store-attributes.ts';
 import type { StoreView } from './store-registry.ts';
+import { ClusterLoad } from './view/cluster-load.ts';
 import type { ClusterView, HeatView, StoreFigures } from './view/cluster-view.ts';
 import { HotRegions } from './view/hot-regions.ts';
 import { bytesPerMiB } from './view/region-size.ts';
@@ -58,12 +59,15 @@ export class Placement {
   readonly scatterer = new RegionScatterer();
   readonly regions: RegionTable;
   readonly heat: HotRegions;
+  readonly load: ClusterLoad;
   readonly pace: StorePace;
   readonly #options: PlacementOptions;
   readonly #startedAtMs: number;
   /** When regions were split last, monotonic. */
   readonly #splitAtMs = new Map<number, number>();
   #locations: StoreLocations | undefined;
+  /** Those of them that were split for their load. They may merge as soon as they are cold. */
+  readonly #splitForLoad = new Set<number>();
 
   constructor(options: PlacementOptions) {
     const { runtime, regions, settings, tryAllocateId, push } = options;
@@ -71,9 +75,16 @@ export class Placement {
     this.#startedAtMs = runtime.clock.monotonicMs();
     this.regions = regions;
     this.heat = new HotRegions(runtime.clock, () => settings().hotHits);
+    this.load = new ClusterLoad(runtime.clock, settings);
     this.pace = new StorePace(runtime.clock);
     this.operators = new OperatorController({
-      ...{ runtime, settings, tryAllocateId, onEnd: (operator) => options.onOperatorEnd?.(operator) },
+      runtime,
+      settings,
+      tryAllocateId,
+      onEnd: (operator) => {
+        if (operator.kind === 'hot-region') this.load.noteRelief();
+        options.onOperatorEnd?.(operator);
+      },
       regionById: (regionId) => regions.getById(regionId),
       isStoreDown: (storeId) => {
         const store = this.#figuresOf(storeId);
@@ -103,16 +114,34 @@ export class Placement {
       random: runtime.random,
       regions: this.regions,
       heat: stated?.heat?.(this.heat) ?? this.heat,
+      load: settings.balanceByLoad && this.#knowsLoad(all) ? this.load : undefined,
       namespaceOf: (region) => this.#namespaceOf(region),
       isSplitRecent: (regionId) => this.#isSplitRecent(regionId, settings),
       isHeld,
     };
   }
 
+  /** Takes note of a split that a leader has reported. */
+  followSplit(parts: readonly metapb.Region[]): void {
+    const [first] = parts;
+    // The region's heartbeat may have ended the operator already.
+    const operator = this.operators.latest(first?.id ?? 0)?.operator;
+    const step = operator?.kind === 'hot-region' ? operator.steps[0] : undefined;
+    const key = step?.type === 'splitRegion' ? step.keys[0] : undefined;
+    const isForLoad = key !== undefined && first !== undefined && compareKeys(key, first.endKey) === 0;
+    this.noteSplit(
+      parts.map(({ id }) => id),
+      isForLoad,
+    );
+    this.load.noteSplit(parts);
+  }
+
   /** Takes note that regions are the parts of a split, so that they do not merge again at once. */
-  noteSplit(regionIds: readonly number[]): void {
+  noteSplit(regionIds: readonly number[], isForLoad = false): void {
     const nowMs = this.#options.runtime.clock.monotonicMs();
     for (const regionId of regionIds) {
+      if (isForLoad) this.#splitForLoad.add(regionId);
+      else this.#splitForLoad.delete(regionId);
       // In order of time, so that what is long past can be dropped from the front.
       this.#splitAtMs.delete(regionId);
       this.#splitAtMs.set(regionId, nowMs);
@@ -121,8 +150,17 @@ export class Placement {
     const keptMs = Math.max(leastKeptMs, this.#options.settings().splitMergeIntervalSec * 1000);
     for (const [regionId, atMs] of this.#splitAtMs) {
       if (nowMs - atMs < keptMs) break;
+      this.#splitForLoad.delete(regionId);
       this.#splitAtMs.delete(regionId);
     }
+  }
+
+  /** Whether the stores that are heard of all report their load. */
+  #knowsLoad(stores: readonly StoreView[]): boolean {
+    const heard = stores.filter(({ liveness, stats, store }) => {
+      return liveness === 'up' && stats !== undefined && store.state !== metapb.StoreState.Tombstone;
+    });
+    return heard.length > 0 && heard.every(({ store }) => this.load.baseOf(store.id) !== undefined);
   }
 
   #standing(): StandingContext {
@@ -171,6 +209,7 @@ export class Placement {
       regionSizeMiB,
       capacityMiB: (stats?.capacity ?? 0) / bytesPerMiB,
       availableMiB: (stats?.available ?? 0) / bytesPerMiB,
+      diskId: stats?.diskId,
       spaceSwingMiB: spaceSwingBytes / bytesPerMiB,
       // A store that does not tell what its files take is believed to take what its regions hold.
       usedMiB: (stats?.usedSize ?? 0) === 0 ? regionSizeMiB : (stats?.usedSize ?? 0) / bytesPerMiB,
@@ -195,6 +234,7 @@ export class Placement {
   }
 
   #isSplitRecent(regionId: number, settings: PlacementSettings): boolean {
+    if (settings.balanceByLoad && this.#splitForLoad.has(regionId)) return false;
     const nowMs = this.#options.runtime.clock.monotonicMs();
     const sinceMs = nowMs - (this.#splitAtMs.get(regionId) ?? this.#startedAtMs);
     return sinceMs < settings.splitMergeIntervalSec * 1000;

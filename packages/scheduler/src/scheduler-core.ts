@@ -347,7 +347,9 @@ export class SchedulerCore {
 
   storeHeartbeat(stats: schedulerpb.StoreStats): void {
     this.#requireCluster();
-    this.#stores.heartbeat(stats);
+    // The samples of users' keys are not kept with the figures, which everybody who may monitor can list.
+    this.#stores.heartbeat({ ...stats, load: undefined });
+    this.placement.load.observe(stats.storeId, stats.load);
     this.placement.pace.observe(stats);
     const known = this.#stores.get(stats.storeId);
     if (known === undefined || updatedByHeartbeat(known.store, stats) === undefined) return;
@@ -435,7 +437,7 @@ export class SchedulerCore {
   reportSplit(parts: readonly metapb.Region[]): void {
     this.#requireCluster();
     checkSplitParts(parts);
-    this.placement.noteSplit(parts.map(({ id }) => id));
+    this.placement.followSplit(parts);
     const { displaced, taken } = this.#regions.reportSplit(parts);
     // The split may be the first news of a merge that came just before.
     for (const regionId of displaced) this.placement.operators.forgetRegion(regionId);

@@ -29,6 +29,7 @@ export {
   versionKeyOf,
   versionOf,
 } from './key-encoding.ts';
+export { queueCollectionPrefix } from './queue-name.ts';
 export {
   earlierOf,
   isShortlyBefore,

@@ -17,6 +17,7 @@ describe('real stores under the real scheduler', () => {
     }
     const wanted = ['merge mergeRegion', 'balance removePeer', 'balance transferLeader', 'replica removePeer'];
     expect([...work]).toEqual(expect.arrayContaining(wanted));
+    expect([...work]).toContainEqual(expect.stringMatching(/^hot-region /));
   });
 
   it('have one history for one seed', async () => {

@@ -13,6 +13,7 @@ import { runOverviewSuite } from './overview/suite.ts';
 import { runPausesSuite } from './pauses/suite.ts';
 import { runQueueSuite } from './queue/suite.ts';
 import { runRaftSuite } from './raft/suite.ts';
+import { runScaleSuite } from './scale/suite.ts';
 import { runSchedulerSuite } from './scheduler/suite.ts';
 import { runTransactionsSuite } from './transactions/suite.ts';
 
@@ -36,6 +37,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['pauses', runPausesSuite],
   ['queue', runQueueSuite],
   ['raft', runRaftSuite],
+  ['scale', runScaleSuite],
   ['transactions', runTransactionsSuite],
   ['scheduler', runSchedulerSuite],
 ]);

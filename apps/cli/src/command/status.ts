@@ -1,12 +1,19 @@
 import type { StoreReport } from '@flotilla/client';
 import { type flotillapb, type metapb, raft_serverpb } from '@flotilla/protocol';
-import { judgeTolerance, labelsOfStore, type RegionWithLeader, type ToleranceFacts } from '@flotilla/scheduler-client';
+import {
+  judgeTolerance,
+  labelsOfStore,
+  type RegionWithLeader,
+  type ToleranceFacts,
+  unlessUnimplemented,
+} from '@flotilla/scheduler-client';
 import { type Command, type CommandContext, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { groupBy } from '../group-by.ts';
 import { TextTable } from '../text-table.ts';
 import type { ClusterOverview } from './cluster-overview.ts';
 import { explainingLostMajority, LostMajorityError } from './lost-majority.ts';
+import { hotSpotsOf } from './status-hot-spots.ts';
 import { problemsOf } from './status-problems.ts';
 import { renderStatus } from './status-table.ts';
 import { renderVersion, versionStatusOf } from './status-version.ts';
@@ -25,9 +32,16 @@ export const status: Command<Record<string, never>> = async (context) => {
         await connection.regions(interrupt),
         facts.setLabels,
       );
-      return { overview, problems: problemsOf(overview, facts.maxReplicas ?? 0), tolerance: judgeTolerance(facts) };
+      const operators = await connection.operators(interrupt);
+      const hotSpots = hotSpotsOf(await unlessUnimplemented(operators.listStores(interrupt), []));
+      return {
+        hotSpots,
+        overview,
+        problems: problemsOf(overview, facts.maxReplicas ?? 0),
+        tolerance: judgeTolerance(facts),
+      };
     });
-  const { overview, problems, tolerance } = await explainingLostMajority(context, read).catch(
+  const { hotSpots, overview, problems, tolerance } = await explainingLostMajority(context, read).catch(
     async (error: unknown) => {
       if (error instanceof LostMajorityError) await reportMembers(context, error);
       throw error;
@@ -35,12 +49,14 @@ export const status: Command<Record<string, never>> = async (context) => {
   );
   const clusterVersion = versionStatusOf(overview.stores.map(({ report }) => report));
   if (options.json) {
-    const json = { ...jsonOf(overview), clusterVersion, ...toleranceJson(tolerance), problems };
+    const json = { ...jsonOf(overview), clusterVersion, ...toleranceJson(tolerance), problems, hotSpots };
     await terminal.write(`${JSON.stringify(json)}\n`);
   } else {
     for (const page of renderStatus(overview, terminal)) await terminal.write(page);
     await terminal.write(renderVersion(clusterVersion));
     await terminal.write(renderTolerance(tolerance, terminal));
+    for (const { message } of hotSpots)
+      await terminal.write(`${terminal.style('output', 'yellow', 'NOTE:')} ${message}\n`);
     for (const problem of problems)
       await terminal.write(`${terminal.style('output', ['red', 'bold'], 'WARNING:')} ${problem}\n`);
   }

@@ -55,6 +55,23 @@ test('shows what each store says of each peer', async () => {
   expect(lines).toContainEqual(row('', '', '12', '2', 'leader', '7', '12,344', '12,345', '6–12,346'));
 });
 
+test('names a hot spot with its key, and does not count it as a problem', async () => {
+  bench.cluster.reports = [answered(0, 0, 6), answered(1, 0, 6)];
+  const hotSpot = {
+    regionId: 10,
+    cores: 0.42,
+    cause: 'one key has it all',
+    advice: 'Cache it.',
+    key: Buffer.from('rtop'),
+  };
+  const operators = await bench.cluster.operators();
+  operators.listStores = async () => [flotillapb.StoreInfo.create({ store: stores[0], hotSpot })];
+  expect(await bench.run('status')).toBe(0);
+  expect(bench.terminal.output).toContain(
+    'NOTE: Region 10 is a hot spot: it takes 42 % of a core on store 1, and is not split, as one key has it all (at top). Cache it.\n',
+  );
+});
+
 test('leaves out a store that was removed', async () => {
   const store = { ...stores[0]!, id: 9, state: metapb.StoreState.Tombstone };
   bench.cluster.reports = [answered(0, 0, 6), answered(1, 0, 6), { type: 'silent', store, reason: 'removed' }];
@@ -76,6 +93,7 @@ test('shows a store that does not answer, and what the scheduler knows of its pe
       { storeId: 2, address: '127.0.0.1:7420' },
       { storeId: null, address: '' },
     ],
+    hotSpots: [],
     problems: [expect.stringMatching(/^1 region has no majority.*flotilla recover/)],
     stores: [
       { id: 1, address: '127.0.0.1:7410', labels: {}, answers: false, reason: 'not here', regions: 1, leaders: 1 },

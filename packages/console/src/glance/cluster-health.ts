@@ -2,6 +2,7 @@ import type { flotillapb } from '@flotilla/protocol';
 import {
   describeDiskTrouble,
   describeDownLinks,
+  describeHotSpot,
   describeLostMajority,
   type LostMajority,
 } from '@flotilla/scheduler-client';
@@ -29,6 +30,8 @@ export interface ClusterCondition {
   readonly downLinks?: ReadonlyMap<number, readonly flotillapb.DownLink[]> | undefined;
   /** The disks that hang or are slow, by store id. */
   readonly diskTroubles?: ReadonlyMap<number, flotillapb.DiskTrouble | undefined> | undefined;
+  /** The regions whose load the scheduler cannot spread, by the store that leads them. */
+  readonly hotSpots?: ReadonlyMap<number, flotillapb.HotSpot> | undefined;
   /** Unix time in milliseconds. */
   readonly nowMs: number;
 }
@@ -50,6 +53,7 @@ export function judgeHealth(condition: ClusterCondition): Health {
     ...linkFindings(condition),
     ...dataFindings(condition),
     ...replicaFindings(condition),
+    ...hotSpotFindings(condition),
     ...(weakening === undefined ? [] : [weakening]),
   ].sort((a, b) => order.indexOf(a.severity) - order.indexOf(b.severity));
   const wrong = findings.filter(({ severity }) => severity !== 'note');
@@ -127,6 +131,17 @@ function linkFindings({ downLinks, stores }: ClusterCondition): Finding[] {
     return { id, address, downLinks: state === 'silent' ? undefined : (downLinks?.get(id) ?? []) };
   });
   return describeDownLinks(reports).map((finding) => ({ severity: 'warning', ...finding }));
+}
+
+/** The key is left out, since this page is also for those who may not read it. */
+function hotSpotFindings({ hotSpots, schedulerRefusal }: ClusterCondition): Finding[] {
+  if (schedulerRefusal !== undefined) return [];
+  return [...(hotSpots ?? [])].map(([storeId, hotSpot]) => ({
+    severity: 'note',
+    what: describeHotSpot(storeId, hotSpot),
+    todo: `${hotSpot.advice} To see where the load lies:`,
+    command: `flotilla region explain ${hotSpot.regionId}`,
+  }));
 }
 
 function dataFindings({ inconsistentStores }: ClusterCondition): Finding[] {

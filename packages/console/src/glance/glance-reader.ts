@@ -68,6 +68,7 @@ export class GlanceReader {
       ),
       downLinks: new Map([...this.#memory.stores].map(([storeId, { downLinks = [] }]) => [storeId, downLinks])),
       diskTroubles: new Map([...this.#memory.stores].map(([storeId, { diskTrouble }]) => [storeId, diskTrouble])),
+      hotSpots: new Map(present.flatMap(({ hotSpot, store }) => (hotSpot ? [[store?.id ?? 0, hotSpot] as const] : []))),
       nowMs: atMs,
     });
     const { clusterId } = this.#access.cluster;

@@ -54,7 +54,7 @@ export class EntryWriter {
 
   write(request: kvrpcpb.WriteEntryRequest): Promise<Response> {
     // Each write enters by itself, since the refusal of a group would hit the writes of other callers too.
-    const entered = this.#steps.enter(request, { keys: [request.key] });
+    const entered = this.#steps.enter(request, { keys: [request.key] }, 'write');
     if (entered.type === 'refused') return Promise.resolve(create({ regionError: entered.error }));
     return request.isRepeated ? this.#repeat(request) : this.#begin(request);
   }
@@ -182,7 +182,7 @@ export class EntryWriter {
     };
     try {
       const keys = writes.map(({ key }) => key);
-      const step = { keys, addsData, decide, whenLatched, computed: () => 1n, needsSafePoint: true };
+      const step = { keys, addsData, decide, whenLatched, computed: () => 1n, needsSafePoint: true, isGroup: true };
       const { regionError } = await this.#steps.change(group, create, step);
       group.isClosed = true;
       const unstamped: Pending[] = [];

@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
-import { statfs } from 'node:fs/promises';
+import { readFile, stat, statfs } from 'node:fs/promises';
+import { hostname } from 'node:os';
 import { promisify } from 'node:util';
 
 /** How much room the disks of a store have. */
@@ -7,6 +8,8 @@ export interface DiskRoom {
   readonly capacityBytes: number;
   /** The bytes that this process may still write. */
   readonly availableBytes: number;
+  /** Equal for all directories on one file system, and for no others; unset where that is unknown. */
+  readonly diskId?: string | undefined;
 }
 
 /** Measures a store's disk space; rejects when it cannot be determined. */
@@ -32,6 +35,8 @@ export interface FileSystemProbe {
   figures(path: string): Promise<FileSystemFigures>;
   /** The file system's capacity in bytes, found by running a process; rejects where that is not possible. */
   capacityBytes(path: string): Promise<number>;
+  /** See `DiskRoom.diskId`. */
+  diskId?(path: string): Promise<string>;
 }
 
 /** The room of the file systems that some directories are on: of the fullest. */
@@ -40,6 +45,7 @@ export class NodeDiskSpace implements DiskSpace {
   readonly #probe: FileSystemProbe;
   /** The size of a block by path; it does not change while a disk is mounted. */
   readonly #blockBytes = new Map<string, number>();
+  readonly #diskIds = new Map<string, string | undefined>();
 
   constructor(paths: readonly string[], probe: FileSystemProbe = systemProbe) {
     this.#paths = paths;
@@ -55,7 +61,9 @@ export class NodeDiskSpace implements DiskSpace {
     const figures = await this.#probe.figures(path);
     const blockBytes = this.#blockBytes.get(path) ?? (await this.#findBlockBytes(path, figures));
     this.#blockBytes.set(path, blockBytes);
-    return { capacityBytes: figures.blocks * blockBytes, availableBytes: figures.bavail * blockBytes };
+    if (!this.#diskIds.has(path)) this.#diskIds.set(path, await this.#probe.diskId?.(path));
+    const diskId = this.#diskIds.get(path);
+    return { capacityBytes: figures.blocks * blockBytes, availableBytes: figures.bavail * blockBytes, diskId };
   }
 
   /**
@@ -82,6 +90,11 @@ const patienceMs = 5_000;
 
 const systemProbe: FileSystemProbe = {
   figures: (path) => statfs(path),
+  async diskId(path) {
+    // The containers of a machine have names of their own, but share the kernel, which numbers the devices. Source: random(4).
+    const kernel = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => hostname());
+    return `${kernel.trim()}/${(await stat(path)).dev}`;
+  },
   async capacityBytes(path) {
     // POSIX: one line of headings, then name, size, used, available, share and place, in KiB.
     const { stdout } = await promisify(execFile)('df', ['-P', '-k', '--', path], { timeout: patienceMs });

@@ -10,6 +10,7 @@ import type { Reply } from '../reply.ts';
 import { splitRequestsOf } from '../split/split-plan.ts';
 import { checkSplit } from '../split/split-preparation.ts';
 import { checkCommand, checkKeys } from './command-check.ts';
+import { noteCommand } from './command-cost.ts';
 import { transferLeader } from './leader-transfer.ts';
 import { checkRoom, proposalRefusal, trackProposal } from './log-proposal.ts';
 import { proposeMembership } from './membership-proposer.ts';
@@ -34,6 +35,7 @@ function takeCommand(peer: Replica, request: raft_cmdpb.RaftCmdRequest, reply: R
   const { kinds } = context.machines;
   const command = parseCommand(request, context.config);
   if (request.header?.replicaRead === true && !isLeader && command.type === 'read') {
+    noteCommand(peer, request, 'read', command.operations);
     return (
       checkReplicaRead(peer, request) ??
       checkMachineKeys(command.operations, region, kinds) ??
@@ -53,6 +55,7 @@ function takeCommand(peer: Replica, request: raft_cmdpb.RaftCmdRequest, reply: R
   if (peer.merge !== undefined) return mergeUnderWay();
   const machine = checkMachineKeys(command.operations, region, kinds);
   if (machine !== undefined) return machine;
+  noteCommand(peer, request, command.type, command.operations);
   if (command.type === 'read') return takeRead(peer, { request, operations: command.operations, reply });
   return checkDiskRoom(peer, request) ?? takeWrite(peer, request, reply);
 }

@@ -135,7 +135,7 @@ export class Peer implements AppliedReplica {
     this.node = options.node;
     this.logger = options.context.logger.child({ regionId: options.region.id, peerId: options.meta.id });
     this.outstanding = new OutstandingApply(options.context, options.region.id);
-    this.flow = new RegionFlow(options.context.runtime.clock.monotonicMs());
+    this.flow = new RegionFlow(options.context.runtime.clock.monotonicMs(), options.context.config.loadScale);
     const { config, runtime } = options.context;
     this.timetable = new Timetable(config, options.region.id);
     this.leaderWatch = new LeaderWatch(config);
@@ -230,6 +230,7 @@ export class Peer implements AppliedReplica {
         else handleCommand(this, message.request, message.reply);
         return;
       case 'raftMessage':
+        this.flow.cost.noteMessage((message.message.message?.entries.length ?? 0) > 0);
         if (!this.isDestroying) handleRaftMessage(this, message.message, message.members);
         return;
       case 'start':

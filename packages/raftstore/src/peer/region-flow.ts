@@ -1,7 +1,10 @@
 import { schedulerpb } from '@flotilla/protocol';
+import { ReplicaCost } from '../load/replica-cost.ts';
 
 /** Counts what a region's peer has written and read since its last report, so that the scheduler can tell busy regions from idle ones. */
 export class RegionFlow {
+  /** Reported with the store's heartbeats, which followers have too. */
+  readonly cost: ReplicaCost;
   #bytesWritten = 0;
   #keysWritten = 0;
   #bytesRead = 0;
@@ -9,18 +12,21 @@ export class RegionFlow {
   #sinceMs: number;
 
   /** Begins to count at `nowMs` of the monotonic clock. */
-  constructor(nowMs: number) {
+  constructor(nowMs: number, loadScale?: number) {
+    this.cost = new ReplicaCost(loadScale);
     this.#sinceMs = nowMs;
   }
 
   noteWritten(bytes: number, keys: number): void {
     this.#bytesWritten += bytes;
     this.#keysWritten += keys;
+    this.cost.noteApplied(bytes, keys);
   }
 
   noteRead(bytes: number, keys: number): void {
     this.#bytesRead += bytes;
     this.#keysRead += keys;
+    this.cost.notePassed(bytes, keys);
   }
 
   /** Returns the counts since the last call, and begins anew. */

@@ -46,3 +46,11 @@ test('agrees with df about the disk of this machine', async () => {
   const { capacityBytes } = await new NodeDiskSpace([tmpdir()]).measure();
   expect(Math.abs(capacityBytes - Number(capacityKib) * 1_024)).toBeLessThan(1_048_576);
 });
+
+test('two directories on one file system name the same disk', async () => {
+  const rooms = await Promise.all(
+    [import.meta.dirname, `${import.meta.dirname}/..`].map((path) => new NodeDiskSpace([path]).measure()),
+  );
+  expect(rooms[0]?.diskId).toEqual(expect.any(String));
+  expect(rooms[1]?.diskId).toBe(rooms[0]?.diskId);
+});

@@ -5,6 +5,7 @@ import type { RegionView } from '../view/region-view.ts';
 import { expectedScore, isWorthIt } from '../view/score.ts';
 import { barTo, may } from '../view/store-standing.ts';
 import type { Scheduler } from './scheduler.ts';
+import { guardLoad, type LoadGuard } from './store-loads.ts';
 
 /** A store and its score, including the influence of running operators. */
 interface Ranked {
@@ -30,18 +31,25 @@ export const balanceLeader: Scheduler = {
     const givers = ranked.filter(({ store }) => may('giveLeader', store, view)).sort((a, b) => b.score - a.score);
     const takers = ranked.filter(({ store }) => may('takeLeader', store, view)).sort((a, b) => a.score - b.score);
     tellOfBarred(ranked, view, notes);
+    const upsetsLoad = guardLoad(view);
     for (let rank = 0; rank < Math.max(givers.length, takers.length); rank += 1) {
       const [giver, taker] = [givers[rank], takers[rank]];
       const plan =
-        (giver === undefined ? undefined : giveFrom(giver, takers, view, notes)) ??
-        (taker === undefined ? undefined : takeInto(taker, givers, view, notes));
+        (giver === undefined ? undefined : giveFrom(giver, takers, view, upsetsLoad, notes)) ??
+        (taker === undefined ? undefined : takeInto(taker, givers, view, upsetsLoad, notes));
       if (plan !== undefined) return plan;
     }
     return undefined;
   },
 };
 
-function giveFrom({ store, score }: Ranked, takers: readonly Ranked[], view: ClusterView, notes: Notes) {
+function giveFrom(
+  { store, score }: Ranked,
+  takers: readonly Ranked[],
+  view: ClusterView,
+  upsetsLoad: LoadGuard,
+  notes: Notes,
+) {
   if (!takers.some((taker) => isWorthIt('leader', undefined, store, taker.store, view))) {
     notes(
       () =>
@@ -57,13 +65,20 @@ function giveFrom({ store, score }: Ranked, takers: readonly Ranked[], view: Clu
         heirs.some(({ storeId }) => storeId === taker.store.id) && isWorthIt('leader', region, store, taker.store, view)
       );
     });
-    if (target !== undefined) return plan(region, store, target.store);
+    const transfer = target && plan(region, store, target.store);
+    if (transfer !== undefined && !upsetsLoad(transfer)) return transfer;
   }
   notes(() => `store ${store.id} leads no region that a store with fewer leaders could take over`);
   return undefined;
 }
 
-function takeInto({ store, score }: Ranked, givers: readonly Ranked[], view: ClusterView, notes: Notes) {
+function takeInto(
+  { store, score }: Ranked,
+  givers: readonly Ranked[],
+  view: ClusterView,
+  upsetsLoad: LoadGuard,
+  notes: Notes,
+) {
   if (!givers.some((giver) => isWorthIt('leader', undefined, giver.store, store, view))) {
     notes(
       () =>
@@ -75,7 +90,8 @@ function takeInto({ store, score }: Ranked, givers: readonly Ranked[], view: Clu
     const giver = givers.find((each) => each.store.id === region.leader?.storeId)?.store;
     const heir = region.region.peers.find(({ storeId }) => storeId === store.id);
     if (giver === undefined || heir === undefined || !isFitFollower(region, heir) || !isMovable(region, view)) continue;
-    if (isWorthIt('leader', region, giver, store, view)) return plan(region, giver, store);
+    const transfer = isWorthIt('leader', region, giver, store, view) ? plan(region, giver, store) : undefined;
+    if (transfer !== undefined && !upsetsLoad(transfer)) return transfer;
   }
   notes(() => `store ${store.id} has no follower in a region that a clearly fuller store leads`);
   return undefined;
@@ -89,10 +105,10 @@ function plan(region: RegionView, from: StoreFigures, to: StoreFigures): Operato
     : planTransfer(region, heir, { source: 'balance-leader', reason, kind: 'balance' });
 }
 
-/** Whether balance may touch a region: healthy, not hot, at home in its namespace, and nothing under way. */
+/** Whether balance may touch a region: healthy, at home in its namespace, and nothing under way. */
 export function isMovable(region: RegionView, view: ClusterView): boolean {
   const { id, peers } = region.region;
-  if (!isHealthy(region) || view.operators.has(id) || view.heat.isHot(id)) return false;
+  if (!isHealthy(region) || view.operators.has(id)) return false;
   const namespace = view.namespaceOf(region.region);
   return peers.every(({ storeId }) => (view.stores.get(storeId)?.namespace ?? namespace) === namespace);
 }

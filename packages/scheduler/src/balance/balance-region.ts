@@ -3,9 +3,10 @@ import type { Notes } from '../checker/notes.ts';
 import { isHealthy, planMoves } from '../operator/operator-plan.ts';
 import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
-import { expectedScore, isolationScore, isWorthIt } from '../view/score.ts';
+import { expectedScore, isolationScore, isShortOfSpace, isWorthIt, sharesDisk } from '../view/score.ts';
 import { barTo, may } from '../view/store-standing.ts';
 import type { Scheduler } from './scheduler.ts';
+import { guardLoad, type LoadGuard } from './store-loads.ts';
 
 /** A way to choose a region of a store: the regions whose move disturbs least come first. */
 type Choice = (storeId: number, view: ClusterView) => Iterable<RegionView>;
@@ -25,8 +26,9 @@ export const balanceRegion: Scheduler = {
       return undefined;
     }
     const takers = byScore(view, 'takePeer');
+    const upsetsLoad = guardLoad(view);
     for (const store of byScore(view, 'givePeer').reverse()) {
-      const plan = giveFrom(store, takers, view, notes);
+      const plan = giveFrom(store, takers, view, upsetsLoad, notes);
       if (plan !== undefined) return plan;
     }
     for (const store of view.stores.values()) {
@@ -44,7 +46,13 @@ function byScore(view: ClusterView, duty: 'givePeer' | 'takePeer'): StoreFigures
   return ranked.sort((left, right) => left.score - right.score).map(({ store }) => store);
 }
 
-function giveFrom(source: StoreFigures, takers: readonly StoreFigures[], view: ClusterView, notes: Notes) {
+function giveFrom(
+  source: StoreFigures,
+  takers: readonly StoreFigures[],
+  view: ClusterView,
+  upsetsLoad: LoadGuard,
+  notes: Notes,
+) {
   const isAlone = (taker: StoreFigures) => taker.id !== source.id && taker.namespace === source.namespace;
   const targets = takers.filter((taker) => isAlone(taker) && isWorthIt('region', undefined, source, taker, view));
   if (targets.length === 0) {
@@ -56,7 +64,7 @@ function giveFrom(source: StoreFigures, takers: readonly StoreFigures[], view: C
   }
   for (const choose of choices) {
     for (const region of choose(source.id, view)) {
-      const plan = moveFrom(region, source, targets, view);
+      const plan = moveFrom(region, source, targets, view, upsetsLoad);
       if (plan !== undefined) return plan;
     }
   }
@@ -64,15 +72,24 @@ function giveFrom(source: StoreFigures, takers: readonly StoreFigures[], view: C
   return undefined;
 }
 
-function moveFrom(region: RegionView, source: StoreFigures, targets: readonly StoreFigures[], view: ClusterView) {
+function moveFrom(
+  region: RegionView,
+  source: StoreFigures,
+  targets: readonly StoreFigures[],
+  view: ClusterView,
+  upsetsLoad: LoadGuard,
+) {
   if (!isBalanced(region, view)) return undefined;
-  const target = targets.find((each) => {
-    return canReplace(source, each, region, view) && isWorthIt('region', region, source, each, view);
-  });
-  if (target === undefined) return undefined;
-  const reason = `store ${source.id} holds ${source.regionCount} regions, store ${target.id} ${target.regionCount}`;
-  const motive = { source: 'balance-region', reason, kind: 'balance' } as const;
-  return planMoves(region, [{ from: source.id, to: target.id }], motive, view);
+  for (const target of targets) {
+    if (!canReplace(source, target, region, view) || !isWorthIt('region', region, source, target, view)) continue;
+    const reason = `store ${source.id} holds ${source.regionCount} regions, store ${target.id} ${target.regionCount}`;
+    const motive = { source: 'balance-region', reason, kind: 'balance' } as const;
+    const plan = planMoves(region, [{ from: source.id, to: target.id }], motive, view);
+    // A disk that fills up is worse than an uneven load, and balance by load moves nothing back to it.
+    const isUrgent = view.load !== undefined && isShortOfSpace(source, view) && !sharesDisk(source, target);
+    if (plan === undefined || isUrgent || !upsetsLoad(plan)) return plan;
+  }
+  return undefined;
 }
 
 /** Whether a region is as it should be but for the load of its stores. */
@@ -80,7 +97,7 @@ function isBalanced(region: RegionView, view: ClusterView): boolean {
   const { id, peers } = region.region;
   if (peers.length !== view.settings.maxReplicas || region.leader === undefined || region.downPeers.length > 0)
     return false;
-  if (view.heat.isHot(id) || view.operators.has(id) || isJoint(region.region)) return false;
+  if (view.operators.has(id) || isJoint(region.region)) return false;
   const namespace = view.namespaceOf(region.region);
   return peers.every(({ storeId }) => (view.stores.get(storeId)?.namespace ?? namespace) === namespace);
 }

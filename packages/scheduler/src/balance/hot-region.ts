@@ -6,6 +6,7 @@ import type { RegionView } from '../view/region-view.ts';
 import { may } from '../view/store-standing.ts';
 import { canReplace } from './balance-region.ts';
 import type { Scheduler } from './scheduler.ts';
+import { spreadLoad } from './spread-load.ts';
 
 /** Bytes a second from which a minute of a region counts as heavy. */
 export const heavyTraffic = { read: 128 * 1024, write: 16 * 1024 } as const;
@@ -27,10 +28,11 @@ interface HotStore {
 /** A store keeps less than this part of the source's traffic after a change that is made for the traffic alone. */
 const clearlyLess = 0.9;
 
-/** Spreads hot regions over the stores, read ones and written ones in turn. */
+/** Evens out the stores' CPU time. Where that is not known, spreads the regions with most bytes, read ones and written ones in turn. */
 export const balanceHotRegions: Scheduler = {
   name: 'hot-region',
   run(view, notes) {
+    if (view.load !== undefined) return spreadLoad(view, view.load, notes);
     const first = view.random.integer(0, 2) === 0 ? 'read' : 'write';
     return spreadHot(first, view, notes) ?? spreadHot(first === 'read' ? 'write' : 'read', view, notes);
   },

@@ -43,6 +43,7 @@ function mergeObjection(region: RegionView, view: ClusterView): string | undefin
   if (isJoint(region.region) || peers.some(({ role }) => role !== Voter)) return 'has a member that is no full voter';
   if (peers.length !== view.settings.maxReplicas) return `has ${peers.length} replicas`;
   if (view.heat.isHot(id)) return 'is hot';
+  if (view.load?.isWarm(id) === true) return 'has had load in the last minutes';
   const unable = peers.find(({ storeId }) => view.stores.get(storeId)?.canMerge === false);
   return unable === undefined ? undefined : `has a replica on store ${unable.storeId}, which cannot merge regions yet`;
 }

@@ -1,7 +1,8 @@
 import { schedulerpb } from '@flotilla/protocol';
 import { describeStep, type OperatorRecord } from '@flotilla/scheduler-client';
 import { canReplace } from '../balance/balance-region.ts';
-import { keptNotes } from '../checker/notes.ts';
+import { spreadLoad } from '../balance/spread-load.ts';
+import { keptNotes, unread } from '../checker/notes.ts';
 import { checkRegion, type RegionCheckerName, regionCheckers } from '../checker/region-checkers.ts';
 import type { OperatorPlan } from '../operator/operator-plan.ts';
 import type { ScheduledOperator } from '../operator/running-operator.ts';
@@ -9,6 +10,7 @@ import type { ClusterView, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { expectedScore, isWorthIt } from '../view/score.ts';
 import { barTo } from '../view/store-standing.ts';
+import { explainLoad } from './load-explanation.ts';
 
 /** The verdict of one checker or scheduler. */
 export interface Consideration {
@@ -49,7 +51,13 @@ export function considerRegion(region: RegionView, view: ClusterView): Considera
     if (lines === undefined) return [];
     return [{ by, decision: plan?.source === by ? describePlan(plan) : undefined, notes: lines }];
   });
-  return [...checkers, considerLeader(region, view), considerMoves(region, view)];
+  return [...checkers, considerLeader(region, view), considerMoves(region, view), considerLoad(region, view)];
+}
+
+function considerLoad(region: RegionView, view: ClusterView): Consideration {
+  const plan = view.load === undefined ? undefined : spreadLoad(view, view.load, unread);
+  const decision = plan?.regionId === region.region.id ? describePlan(plan) : undefined;
+  return { by: 'hot-region', decision, notes: explainLoad(region, view) };
 }
 
 function considerLeader(region: RegionView, view: ClusterView): Consideration {

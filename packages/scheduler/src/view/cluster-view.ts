@@ -2,6 +2,7 @@ import type { metapb } from '@flotilla/protocol';
 import type { Random } from '@flotilla/runtime';
 import type { OperatorStep } from '@flotilla/scheduler-client';
 import type { PlacementSettings } from '../settings/placement-settings.ts';
+import type { LoadCut } from './load-cut.ts';
 import type { RegionTable } from './region-table.ts';
 
 /** A store as decisions see it. */
@@ -27,6 +28,8 @@ export interface StoreFigures {
   readonly availableMiB: number;
   /** How far `availableMiB` may be off by now, since other programs write to the disk too. */
   readonly spaceSwingMiB?: number;
+  /** Equal for stores that share a disk. */
+  readonly diskId?: string | undefined;
   /** The store's share of leaders relative to a store of weight 1. */
   readonly leaderWeight: number;
   readonly regionWeight: number;
@@ -77,6 +80,24 @@ export interface HeatView {
   hotRegions(): Iterable<number>;
 }
 
+/** The CPU time that stores and replicas have used lately, in cores. */
+export interface LoadView {
+  /** Whether some store has been busy for the load window. A shorter burst moves nothing. */
+  readonly isLasting: boolean;
+  /** Whether a region was moved or split for its load within the load window. */
+  readonly isInMotion: boolean;
+  /** The cores of a store that belong to none of the regions below; `undefined` until the store has reported. */
+  baseOf(storeId: number): number | undefined;
+  /** The regions with a noticeable load. */
+  regionIds(): Iterable<number>;
+  /** The cores that a replica uses on a store, or would use there, as leader or as follower. */
+  coresOf(regionId: number, storeId: number, isLeader: boolean): number;
+  /** Where a split would halve the region's load, or why nowhere; `undefined` while there are too few samples. */
+  cutOf(region: metapb.Region): LoadCut | undefined;
+  /** Whether the region has had too much load in the last minutes to merge. */
+  isWarm(regionId: number): boolean;
+}
+
 /**
  * Everything that a decision is made from. Checkers and schedulers read it and nothing else, so that a test, a replayed case and a
  * dry run can state a cluster of their own.
@@ -87,7 +108,10 @@ export interface ClusterView {
   /** By id, rising. */
   readonly stores: ReadonlyMap<number, StoreFigures>;
   readonly regions: RegionTable;
+  /** The traffic in bytes, by which hot regions are balanced where `load` is unset. */
   readonly heat: HeatView;
+  /** Unset if `balanceByLoad` is off, or a store reports no load, as those of earlier releases do. */
+  readonly load?: LoadView | undefined;
   readonly operators: OperatorsUnderWay;
   /** Whether an evict-leader or grant-leader scheduler exists for the store. */
   isPaused(storeId: number): boolean;

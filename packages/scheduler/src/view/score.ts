@@ -14,6 +14,9 @@ const fullScore = 2 ** 30;
 /** The difference in leaders that balance leaves alone unless the setting names one. */
 const leadersTolerated = 5;
 
+/** The free space that a move within one disk leaves at least, while the region lies there twice and has a snapshot. */
+const leastFreeMiB = 512;
+
 /** How loaded a store is with leaders, with `delta` more than it has. */
 export function leaderScore(store: StoreFigures, { settings }: Pick<ClusterView, 'settings'>, delta = 0): number {
   const leaders = settings.leaderSchedulePolicy === 'size' ? store.leaderSizeMiB : store.leaderCount;
@@ -95,7 +98,7 @@ export function expectedScore(load: Load, store: StoreFigures, view: ClusterView
 /**
  * Whether it is worth moving a region's leader, or a replica, from one store to another: the source has to stay the fuller one
  * after the move, by a tolerance on both sides. Free space counts only beyond its recent swings: the stores measure it at different
- * moments, and replicas would follow every file that another program writes.
+ * moments, and replicas would follow every file that another program writes. Between stores that share a disk only sizes count.
  */
 export function isWorthIt(
   load: Load,
@@ -106,12 +109,35 @@ export function isWorthIt(
 ): boolean {
   const tolerance = toleranceOf(load, region, view);
   const under = (store: StoreFigures) => Math.abs(influenceOf(load, view.operators.influenceOn(store.id), view));
+  if (load === 'region' && sharesDisk(source, target)) {
+    const sizeOf = (store: StoreFigures, delta: number): number =>
+      (store.regionSizeMiB + delta) / Math.max(leastWeight, store.regionWeight);
+    const isFuller = sizeOf(source, -under(source) - tolerance) > sizeOf(target, under(target) + tolerance);
+    return isFuller && (region === undefined || hasRoomFor(region, source, target, view));
+  }
   const swung = (store: StoreFigures, sign: 1 | -1): StoreFigures =>
     load === 'leader' ? store : { ...store, availableMiB: store.availableMiB + sign * (store.spaceSwingMiB ?? 0) };
   return (
     scoreOf(load, swung(source, 1), view, -under(source) - tolerance) >
     scoreOf(load, swung(target, -1), view, under(target) + tolerance)
   );
+}
+
+/** Whether two stores keep their data on the same file system, so that a move between them frees no space. */
+export function sharesDisk(left: StoreFigures, right: StoreFigures): boolean {
+  return left.diskId !== undefined && left.diskId === right.diskId;
+}
+
+/** Whether a store's disk is fuller than `lowSpaceRatio`, with `delta` MiB more than it has. */
+export function isShortOfSpace(store: StoreFigures, { settings }: Pick<ClusterView, 'settings'>, delta = 0): boolean {
+  return store.capacityMiB > 0 && store.availableMiB - delta <= (1 - settings.lowSpaceRatio) * store.capacityMiB;
+}
+
+/** Whether the target's disk allows a move that no repair needs. */
+export function hasRoomFor(region: RegionView, source: StoreFigures, target: StoreFigures, view: ClusterView): boolean {
+  const arrivingMiB = Math.max(0, view.operators.influenceOn(target.id).regionSizeMiB) + sizeInMiB(region);
+  if (!isShortOfSpace(target, view, arrivingMiB + (target.spaceSwingMiB ?? 0))) return true;
+  return sharesDisk(source, target) && target.availableMiB - 3 * arrivingMiB >= leastFreeMiB;
 }
 
 /** The difference that balance leaves alone, as the load is counted; without a region the least that it is for any. */
@@ -127,9 +153,19 @@ export function toleranceOf(
   }
   const size = Math.max(region === undefined ? 0 : sizeInMiB(region), regions.averageBytes / bytesPerMiB);
   if (tolerantSizeRatio > 0) return Math.floor(size * tolerantSizeRatio);
-  let mostRegions = 0;
-  for (const { regionCount } of stores.values()) mostRegions = Math.max(mostRegions, regionCount);
-  return Math.floor(size * Math.max(1, 0.005 * mostRegions));
+  return Math.floor(size * Math.max(1, 0.005 * mostRegionsOf(stores)));
+}
+
+/** Balance asks for every pair of stores, so the answer is kept with the view's stores, which never change. */
+const knownMostRegions = new WeakMap<ClusterView['stores'], number>();
+
+function mostRegionsOf(stores: ClusterView['stores']): number {
+  const known = knownMostRegions.get(stores);
+  if (known !== undefined) return known;
+  let most = 0;
+  for (const { regionCount } of stores.values()) most = Math.max(most, regionCount);
+  knownMostRegions.set(stores, most);
+  return most;
 }
 
 function scoreOf(load: Load, store: StoreFigures, view: ClusterView, delta: number): number {

@@ -4,12 +4,14 @@ import {
   barTo,
   type ClusterView,
   expectedScore,
+  type LoadSummary,
   type PeerSelector,
   type RegionOrder,
   type RegionView,
   type SchedulerCore,
   type SchedulingControl,
   type StoreView,
+  summarizeLoad,
 } from '@flotilla/scheduler';
 import { describeOperator, describeStep, type OperatorRecord, SchedulerError } from '@flotilla/scheduler-client';
 import { listRegions } from './region-listing.ts';
@@ -58,7 +60,10 @@ export function createOperatorService({ core, context }: OperatorServiceOptions)
       }),
       listStores: unary(Operators.listStores, async () => {
         const view = core.placement.view();
-        return { stores: core.getAllStores().map((store) => storeInfo(store, view, core.control)) };
+        const loads = summarizeLoad(view);
+        return {
+          stores: core.getAllStores().map((each) => storeInfo(each, view, core.control, loads.get(each.store.id))),
+        };
       }),
     },
   };
@@ -79,6 +84,7 @@ function storeInfo(
   { store, stats, liveness, silentMs }: StoreView,
   view: ClusterView,
   control: SchedulingControl,
+  load: LoadSummary | undefined,
 ): flotillapb.StoreInfo {
   const info = { store, stats, liveness, silentMs: Math.round(silentMs ?? 0) };
   const figures = view.stores.get(store.id);
@@ -87,6 +93,7 @@ function storeInfo(
   return flotillapb.StoreInfo.create({
     ...info,
     ...attributes,
+    ...load,
     regionCount: figures.regionCount,
     leaderCount: figures.leaderCount,
     regionBytes: Math.round(figures.regionSizeMiB * 2 ** 20),

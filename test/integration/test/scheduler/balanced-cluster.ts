@@ -29,14 +29,14 @@ export class BalancedCluster {
   }
 
   /** A new, empty store joins. */
-  async join(): Promise<RaftStore> {
+  async join(config = testRaftStoreConfig): Promise<RaftStore> {
     const name = `node${this.stores.length + 1}`;
     const runtime = this.world.createRuntime(name);
     const box: { store?: RaftStore } = {};
     const store = await this.settle(
       openRaftStore({
         runtime,
-        config: testRaftStoreConfig,
+        config,
         kvEngine: new MemoryEngine(new MemoryDisk()),
         raftEngine: new MemoryEngine(new MemoryDisk()),
         transport: this.#network.transportOf(() => box.store?.storeId ?? 0),

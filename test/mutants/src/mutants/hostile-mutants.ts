@@ -98,8 +98,8 @@ export const hostileMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'mvcc/region-steps',
-        find: 'this.enter(request, change)',
-        replace: 'this.enter(request, request.mutations ? {} : change)',
+        find: 'this.enter(request, change,',
+        replace: 'this.enter(request, request.mutations ? {} : change,',
       },
       { module: 'mvcc/request-scope', find: 'isKeyInRegion(records.clusterKey, this.#view)', replace: 'true' },
       {

@@ -27,14 +27,18 @@ const faultKinds: readonly Disturbance[] = [
 export interface BalancingPlan extends SimulationPlan {
   readonly schedulerConfig: Partial<SchedulerConfig>;
   readonly settings: Partial<PlacementSettings>;
+  /** Whether a crowd of readers keeps the stores busy, so that the scheduler balances by load. */
+  readonly hasCrowd: boolean;
 }
 
 /** Draws a plan whose regions split at about ten keys and merge at three. */
 export function drawBalancingPlan(seed: number): BalancingPlan {
   const random = createSeededRandom(seed).fork('balancing plan');
   const isDiskSlow = random.fraction() < 0.5;
+  const hasCrowd = seed % 3 === 2;
   return {
     seed,
+    hasCrowd,
     stores: random.integer(3, 6),
     clients: 2,
     txnClients: 0,
@@ -43,7 +47,8 @@ export function drawBalancingPlan(seed: number): BalancingPlan {
     meanPauseMs: 30_000,
     active: new Set(faultKinds.filter((kind) => kind === 'crashes' || random.fraction() < 0.4)),
     gapMs: random.integer(180_000, 540_000),
-    config: drawStoreConfig(random),
+    // The crowd's two reads a second then count as a fifth of a core.
+    config: { ...drawStoreConfig(random), loadScale: hasCrowd ? 1_500 : 1 },
     syncMs: isDiskSlow ? { min: 1, max: random.integer(100, 2_000) } : { min: 0.1, max: 4 },
     schedulerConfig: {
       idBatchSize: 50,
@@ -53,7 +58,12 @@ export function drawBalancingPlan(seed: number): BalancingPlan {
       peerOperatorTimeoutMs: 540_000,
       leaderOperatorTimeoutMs: 120_000,
     },
-    settings: { maxMergeRegionKeys: 3, splitMergeIntervalSec: random.integer(30, 180), tolerantSizeRatio: 1 },
+    settings: {
+      maxMergeRegionKeys: 3,
+      splitMergeIntervalSec: random.integer(30, 180),
+      tolerantSizeRatio: 1,
+      loadWindowSec: 120,
+    },
   };
 }
 

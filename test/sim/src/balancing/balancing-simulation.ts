@@ -23,6 +23,7 @@ import { describePlan } from '../plan.ts';
 import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure, ViolationError } from '../violation-error.ts';
 import type { BalancingPlan } from './balancing-plan.ts';
+import { readAsCrowd } from './crowd.ts';
 import { FleetFaults } from './fleet-faults.ts';
 import { PlacementWatch } from './placement-watch.ts';
 import { awaitRest, checkLeftovers, findFlaw } from './rest.ts';
@@ -168,7 +169,8 @@ class BalancingSimulation {
       { length: this.#plan.clients },
       (_, number) => new TideClient(number, context, this.#history),
     );
-    await Promise.all([calming, ...clients.map((client) => client.work())]);
+    const crowd = this.#plan.hasCrowd ? readAsCrowd(context) : undefined;
+    await Promise.all([calming, crowd, ...clients.map((client) => client.work())]);
   }
 
   /** Rejects at the first violation of an invariant that holds at any time. */

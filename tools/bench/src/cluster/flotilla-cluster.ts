@@ -1,10 +1,13 @@
 import type { Timers } from '@flotilla/runtime';
+import { createSystemRuntime, silentLogger } from 'flotilla/runtime';
+import { OperatorClient } from 'flotilla/scheduler-client';
+import { withCertificates } from 'flotilla/security';
 import { type Child, ownProcess } from './child.ts';
 import { freePorts } from './free-ports.ts';
 import type { NodeState } from './message.ts';
 import type { Workshop } from './workshop.ts';
 
-/** Three storage nodes with default settings, each a process that also runs a member of the scheduler. */
+/** Three storage nodes with default settings but for `balanceByLoad`, each a process that also runs a member of the scheduler. */
 export interface FlotillaCluster {
   /** The running processes; the first node has a new one after it was killed and restarted. */
   readonly processes: readonly Child[];
@@ -77,6 +80,7 @@ export async function startFlotilla(
     }
   };
   await settle();
+  await keepLoadInPlace(schedulerAddress, certs);
   for (let part = 1; part < regions; part += 1) {
     nodes[0]?.send({ type: 'split', position: Math.floor((part * keys) / regions) });
     await nodes[0]?.reply('split');
@@ -101,6 +105,18 @@ export async function startFlotilla(
       nodes[0] = await startNode(0);
     },
   };
+}
+
+/** These clusters measure one leader, as etcd has one. The suite `scale` measures what spreading the load brings. */
+async function keepLoadInPlace(address: string, certs: string | undefined): Promise<void> {
+  const place = certs === undefined ? undefined : { directory: certs, name: 'root' };
+  const runtime = await withCertificates(createSystemRuntime({ logger: silentLogger }), place);
+  const operators = await OperatorClient.connect({ endpoints: [address], runtime });
+  try {
+    await operators.changeSettings([{ key: 'balanceByLoad', value: 'false' }], false);
+  } finally {
+    await operators.close();
+  }
 }
 
 async function stateOf(node: Child): Promise<NodeState> {

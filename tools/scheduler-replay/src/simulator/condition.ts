@@ -1,3 +1,4 @@
+import { summarizeLoad } from '@flotilla/scheduler';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedRegion } from './simulated-region.ts';
 import type { Condition } from './simulation-file.ts';
@@ -11,8 +12,24 @@ export interface Judgement {
 type Figure = 'leaders' | 'peers' | 'leadersOfHot' | 'peersOfHot' | 'shareOfPeers';
 const figures: readonly Figure[] = ['leaders', 'peers', 'leadersOfHot', 'peersOfHot', 'shareOfPeers'];
 
+const clusterFigures: Record<NonNullable<Condition['figure']>, (cluster: SimulatedCluster) => number> = {
+  busiestStore(cluster) {
+    const cores = cluster.inService().map(({ id }) => cluster.load?.cores.get(id) ?? 0);
+    return (Math.max(...cores) * cores.length) / cores.reduce((sum, each) => sum + each, Number.MIN_VALUE);
+  },
+  regions: ({ regions }) => regions.size,
+  operators: ({ core }) => core.placement.operators.unended().length,
+  hotSpots: ({ core }) => [...summarizeLoad(core.placement.view()).values()].filter(({ hotSpot }) => hotSpot).length,
+};
+
 /** Judges a condition. `hot` are the regions that events read or write. */
 export function judge(condition: Condition, cluster: SimulatedCluster, hot: ReadonlySet<number>): Judgement {
+  const { fromTick = 0, untilTick = Number.POSITIVE_INFINITY } = condition;
+  if (cluster.tick < fromTick || cluster.tick > untilTick) return { holds: false, found: `tick ${cluster.tick}` };
+  if (condition.figure !== undefined) {
+    const found = clusterFigures[condition.figure](cluster);
+    return { holds: isWithin([found], condition), found };
+  }
   const regions = [...cluster.regions.values()];
   if (condition.quietForTicks !== undefined) {
     const quiet = cluster.tick - cluster.lastBusyTick;

@@ -4,6 +4,7 @@ import { compareKeys } from '@flotilla/region';
 import { type Random, type SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
 import { SchedulerCore } from '@flotilla/scheduler';
 import { keyAt, middleOf } from './key-fraction.ts';
+import { loadReportTicks, SimulatedLoad } from './simulated-load.ts';
 import { SimulatedRegion } from './simulated-region.ts';
 import type { Placement, SimulationFile } from './simulation-file.ts';
 
@@ -38,6 +39,7 @@ export class SimulatedCluster {
   readonly regions = new Map<number, SimulatedRegion>();
   readonly random: Random;
   readonly labels: (label: string, storeId: number) => string | undefined;
+  readonly load: SimulatedLoad | undefined;
   core!: SchedulerCore;
   tick = 0;
   /** Part of the regions' reports, and of the answers to them, that is lost. */
@@ -56,6 +58,7 @@ export class SimulatedCluster {
     this.#file = file;
     this.#world = new SimulatedWorld(seed);
     this.random = this.#world.random;
+    this.load = file.load && new SimulatedLoad(file.load, this.random.fork('load'));
     this.labels = (label, storeId) => {
       const values = file.labels?.[label];
       return Array.isArray(values)
@@ -148,9 +151,9 @@ export class SimulatedCluster {
       this.#elect(region);
       if (this.#isAlive(region.leader)) region.work();
       // It may have gone into its neighbour just now.
-      if (this.regions.has(region.region.id)) this.#split(region);
+      if (this.regions.has(region.region.id)) this.#splitIfLarge(region);
     }
-    if (this.tick % storeReportTicks === 0) this.#reportStores();
+    if (this.tick % (this.load === undefined ? storeReportTicks : loadReportTicks) === 0) this.#reportStores();
     for (const region of this.regions.values()) this.#report(region);
     await this.#world.advance(1000);
     for (const order of this.#orders.splice(0)) this.#obey(order);
@@ -185,11 +188,14 @@ export class SimulatedCluster {
     region.hasNews = true;
   }
 
-  #split(region: SimulatedRegion): void {
+  #splitIfLarge(region: SimulatedRegion): void {
     const { sizeMiB = Number.POSITIVE_INFINITY, keys = Number.POSITIVE_INFINITY } = this.#file.splitAt ?? {};
     if (region.isBusy || (region.bytes < sizeMiB * bytesPerMiB && region.keys < keys)) return;
+    this.#split(region, middleOf(region.region.startKey, region.region.endKey));
+  }
+
+  #split(region: SimulatedRegion, middle: Uint8Array): void {
     const { startKey, endKey, peers, regionEpoch } = region.region;
-    const middle = middleOf(startKey, endKey);
     const version = (regionEpoch?.version ?? 1) + 1;
     const id = this.#takeId();
     const right = metapb.Region.create({
@@ -266,7 +272,11 @@ export class SimulatedCluster {
   #obey(response: schedulerpb.RegionHeartbeatResponse): void {
     if (this.#isLost()) return;
     const region = this.regions.get(response.regionId);
-    region?.obey(response, (target) => this.#merge(region, target));
+    region?.obey(
+      response,
+      (target) => this.#merge(region, target),
+      (key) => this.#split(region, key),
+    );
   }
 
   #reportStores(): void {
@@ -274,16 +284,28 @@ export class SimulatedCluster {
     for (const { region, bytes } of this.regions.values()) {
       for (const { storeId } of region.peers) used.set(storeId, (used.get(storeId) ?? 0) + bytes);
     }
-    for (const id of this.stores.keys()) this.#reportStore(id, used.get(id) ?? 0);
+    const loads = this.load?.serve(this.regions.values(), [...this.stores.keys()], this.tick);
+    for (const id of this.stores.keys()) this.#reportStore(id, used.get(id) ?? 0, loads?.get(id));
   }
 
-  #reportStore(id: number, usedSize: number): void {
+  #reportStore(id: number, usedSize: number, load?: schedulerpb.StoreLoad): void {
     const store = this.stores.get(id);
     const state = this.core.getStore(id)?.store.state;
     if (store === undefined || store.diedAtTick !== undefined || state === metapb.StoreState.Tombstone) return;
-    const available = Math.max(0, freeBytes - usedSize - store.foreignBytes);
+    const { sharedDiskUse } = this.#file;
+    const diskId = sharedDiskUse === undefined ? undefined : 'shared';
+    const ownBytes = Math.max(0, freeBytes - usedSize - store.foreignBytes);
+    const available = sharedDiskUse === undefined ? ownBytes : Math.round((1 - sharedDiskUse) * capacityBytes);
     this.core.storeHeartbeat(
-      schedulerpb.StoreStats.create({ storeId: id, capacity: capacityBytes, available, usedSize, canMerge: true }),
+      schedulerpb.StoreStats.create({
+        storeId: id,
+        capacity: capacityBytes,
+        available,
+        usedSize,
+        canMerge: true,
+        diskId,
+        load,
+      }),
     );
   }
 }

@@ -42,9 +42,14 @@ export class SimulatedRegion {
     return this.#task !== undefined;
   }
 
-  /** Begins what the scheduler asks for, unless something is under way. `merge` takes this region into its neighbour. */
-  obey(response: schedulerpb.RegionHeartbeatResponse, merge: (target: metapb.Region) => void): void {
+  /** Begins what the scheduler asks for, unless something is under way. `merge` takes this region into its neighbour, and `split` parts it. */
+  obey(
+    response: schedulerpb.RegionHeartbeatResponse,
+    merge: (target: metapb.Region) => void,
+    split: (key: Uint8Array) => void,
+  ): void {
     const { changePeer, changePeerV2, transferLeader, mergeRegion, regionEpoch } = response;
+    const splitKey = response.splitRegion?.keys[0];
     const { version, confVer } = this.region.regionEpoch ?? { version: 0, confVer: 0 };
     if (this.#task !== undefined || regionEpoch?.version !== version || regionEpoch.confVer !== confVer) return;
     if (transferLeader?.peer !== undefined) {
@@ -61,6 +66,8 @@ export class SimulatedRegion {
           if (peer !== undefined) this.#changePeer(peer, changeType);
         }
       });
+    } else if (splitKey !== undefined) {
+      this.#begin(1, () => split(splitKey));
     } else if (changePeer?.peer !== undefined) {
       const { peer, changeType } = changePeer;
       const isNew = changeType !== RemoveNode && !this.stores.includes(peer.storeId);

@@ -31,6 +31,24 @@ export interface SimulationEvent {
   readonly bytes?: number;
 }
 
+/** Requests to some of the keys, which are named by fractions of all keys. */
+export interface LoadPart {
+  readonly keys: 'uniform' | 'zipfian' | 'one' | 'ascending' | 'together';
+  readonly from?: number;
+  readonly to?: number;
+  /** Its share of the load; all parts have the same unless given. */
+  readonly share?: number;
+}
+
+/** A steady load. */
+export interface StatedLoad {
+  /** What the requests take on their leaders. Each follower takes three tenths of that. */
+  readonly cores: number;
+  readonly parts: readonly LoadPart[];
+  readonly fromTick?: number;
+  readonly untilTick?: number;
+}
+
 /** A condition of a cluster: a figure of one store or of each, and what it may be. */
 export interface Condition {
   readonly leaders?: 'each' | { readonly store: number };
@@ -39,6 +57,11 @@ export interface Condition {
   readonly peersOfHot?: 'each' | { readonly store: number };
   readonly shareOfPeers?: 'each' | { readonly store: number };
   readonly peersInAll?: boolean;
+  /** The load of the busiest store as a multiple of the mean, the number of regions, of running operators, or of hot spots. */
+  readonly figure?: 'busiestStore' | 'regions' | 'operators' | 'hotSpots';
+  /** The condition does not hold outside these ticks. */
+  readonly fromTick?: number;
+  readonly untilTick?: number;
   readonly quietForTicks?: number;
   readonly distinctLabel?: string;
   readonly atLeast?: number;
@@ -61,6 +84,9 @@ export interface SimulationFile {
     readonly keys: number;
     readonly placement: Placement;
   };
+  /** All stores lie on one disk, which other files fill to this share. */
+  readonly sharedDiskUse?: number;
+  readonly load?: StatedLoad;
   readonly tables?: number;
   readonly splitAt?: { readonly sizeMiB?: number; readonly keys?: number };
   readonly events?: readonly SimulationEvent[];

@@ -1,0 +1,187 @@
+// Relieves the stores that are clearly busier than the others. For the busiest store the first of these that is possible is done:
+//
+//   1. a leader goes to a follower whose store stays within its limit
+//   2. a region is split whose leader no store could carry within its limit
+//   3. a replica goes to a store that stays within its limit
+//   4. a leader or a replica goes to a store that ends up above its limit, but less busy than the source was
+//   5. a region is split if a quarter of it could be moved
+//
+// A move always leaves its target clearly less busy than its source was, so no move is followed by its reverse. Splits come last because
+// each region has its own batches, and smaller batches make a call dearer.
+
+import { isJoint } from '@flotilla/region';
+import { describeCores } from '@flotilla/scheduler-client';
+import type { Notes } from '../checker/notes.ts';
+import {
+  couldLead,
+  isHealthy,
+  type Motive,
+  type OperatorPlan,
+  planMoves,
+  planOf,
+  planTransfer,
+} from '../operator/operator-plan.ts';
+import type { ClusterView, LoadView } from '../view/cluster-view.ts';
+import type { RegionView } from '../view/region-view.ts';
+import { hasRoomFor } from '../view/score.ts';
+import { may } from '../view/store-standing.ts';
+import { canReplace } from './balance-region.ts';
+import { type LoadedReplica, type LoadedStore, loadedStores } from './store-loads.ts';
+
+/** After a move the target has at most this share of what the source had. */
+const clearlyLess = 0.9;
+/** A move that relieves its source by less than this share of its mean replica is not worth its disturbance. */
+const leastRelief = 0.2;
+/** The heaviest replicas of a store that one run considers. */
+const mostConsidered = 32;
+/** A lighter leader is not split: as a share of its store's even load, and of `busyCores`. The latter is over twice that of a warm region. */
+const leastSplitShare = 0.25;
+
+/** What one run decides from. */
+interface Scene {
+  readonly view: ClusterView;
+  readonly load: LoadView;
+  readonly source: LoadedStore;
+  /** The other stores of its namespace, the least busy first. */
+  readonly targets: readonly LoadedStore[];
+}
+
+/** A possible move of a leader, or of a replica in its role. */
+interface Relief {
+  readonly replica: LoadedReplica;
+  readonly target: LoadedStore;
+  readonly movesData: boolean;
+  readonly isWithinLimit: boolean;
+  /** The higher strain of the two stores afterwards. */
+  readonly strain: number;
+}
+
+/** The next change that evens out the stores' CPU time. */
+export function spreadLoad(view: ClusterView, load: LoadView, notes: Notes): OperatorPlan | undefined {
+  const { busyCores, hotRegionScheduleLimit, loadWindowSec } = view.settings;
+  if (view.operators.count('hot-region') >= hotRegionScheduleLimit) {
+    notes(() => 'as many hot regions are on their way as hotRegionScheduleLimit allows');
+    return undefined;
+  }
+  if (!load.isLasting) {
+    notes(
+      () =>
+        `no store has used more than ${describeCores(busyCores)} for ${loadWindowSec} s (settings busyCores and loadWindowSec)`,
+    );
+    return undefined;
+  }
+  const stores = [...loadedStores(view, load).values()].sort((left, right) => strainOf(left) - strainOf(right));
+  const sources = stores.filter(({ isTooBusy }) => isTooBusy).reverse();
+  if (sources.length === 0) notes(() => 'no store is clearly busier than the others');
+  for (const source of sources) {
+    const targets = stores.filter((other) => other !== source && other.store.namespace === source.store.namespace);
+    const plan = relieve({ view, load, source, targets });
+    if (plan !== undefined) return plan;
+    notes(() => `${describeStoreLoad(source)}, but no move and no split would relieve it now`);
+  }
+  return undefined;
+}
+
+/** A store's load beside its even share, as a clause. */
+export function describeStoreLoad({ cores, evenCores, store }: LoadedStore): string {
+  return `store ${store.id} uses ${describeCores(cores)}, where ${describeCores(evenCores)} would be even`;
+}
+
+function relieve(scene: Scene): OperatorPlan | undefined {
+  const { source, view } = scene;
+  const replicas = source.replicas.filter(({ region }) => isAtRest(region, view)).slice(0, mostConsidered);
+  const reliefs = replicas
+    .flatMap((replica) => reliefsOf(replica, 1, scene))
+    .sort((left, right) => Number(left.movesData) - Number(right.movesData) || left.strain - right.strain);
+  const fitting = reliefs.find(({ isWithinLimit }) => isWithinLimit);
+  if (fitting?.movesData === false) return planRelief(fitting, scene);
+  const splittable = replicas.filter((replica) => isWorthSplitting(replica, scene));
+  const tooHeavy = splittable.filter(({ cores }) => cores > source.limitCores);
+  const relief = fitting ?? reliefs[0];
+  return (
+    planSplit(tooHeavy, scene) ?? (relief === undefined ? planSplit(splittable, scene) : planRelief(relief, scene))
+  );
+}
+
+function isAtRest(region: RegionView, view: ClusterView): boolean {
+  const { id } = region.region;
+  if (region.leader === undefined || !isHealthy(region) || isJoint(region.region)) return false;
+  return !view.operators.has(id) && !view.isHeld(id);
+}
+
+/** The best transfer and the best move of a replica, or of the share of it that splits would leave. */
+function reliefsOf(replica: LoadedReplica, share: number, { load, source, targets, view }: Scene): Relief[] {
+  const { cores, isLeader, region } = replica;
+  const { id, peers } = region.region;
+  const judge = (target: LoadedStore, movesData: boolean, taken: number, given: number): Relief | undefined => {
+    const after = strainOf(target, share * given);
+    if (taken < (leastRelief * source.cores) / source.replicas.length || after > clearlyLess * strainOf(source))
+      return undefined;
+    const isWithinLimit = target.cores + share * given <= target.limitCores;
+    return { replica, target, movesData, isWithinLimit, strain: Math.max(after, strainOf(source, -share * taken)) };
+  };
+  if (isLeader && !may('giveLeader', source.store, view)) return [];
+  const mayMove = peers.length === view.settings.maxReplicas && may('givePeer', source.store, view);
+  let transfer: Relief | undefined;
+  let move: Relief | undefined;
+  for (const target of targets) {
+    const { store } = target;
+    if (isLeader && store.leaderWeight === 0) continue;
+    const follower = peers.find(({ storeId }) => storeId === store.id);
+    if (follower !== undefined) {
+      if (!isLeader || transfer !== undefined || !couldLead(region, follower, view)) continue;
+      const taken = cores - load.coresOf(id, source.store.id, false);
+      transfer = judge(target, false, taken, cores - load.coresOf(id, store.id, false));
+    } else if (mayMove && move === undefined) {
+      const relief = judge(target, true, cores, cores);
+      if (relief !== undefined && mayTake(target, replica, source, view)) move = relief;
+    }
+  }
+  return [transfer, move].filter((relief) => relief !== undefined);
+}
+
+function mayTake({ store }: LoadedStore, { isLeader, region }: LoadedReplica, source: LoadedStore, view: ClusterView) {
+  if (store.regionWeight === 0 || !may('takePeer', store, view)) return false;
+  if (isLeader && !may('takeLeader', store, view)) return false;
+  return hasRoomFor(region, source.store, store, view) && canReplace(source.store, store, region, view);
+}
+
+function isWorthSplitting(replica: LoadedReplica, scene: Scene): boolean {
+  const { busyCores, splitByLoad } = scene.view.settings;
+  if (!splitByLoad || !replica.isLeader || replica.region.neverMerges === true) return false;
+  if (scene.source.cores <= scene.source.limitCores) return false;
+  if (replica.cores < leastSplitShare * Math.max(scene.source.evenCores, busyCores)) return false;
+  return reliefsOf(replica, 0.25, scene).length > 0;
+}
+
+function planRelief({ movesData, replica, target }: Relief, scene: Scene): OperatorPlan | undefined {
+  const { isLeader, region } = replica;
+  const to = target.store.id;
+  const motive = motiveOf(scene, `store ${to} uses ${describeCores(target.cores)}`);
+  if (movesData) {
+    return planMoves(region, [{ from: scene.source.store.id, to }], motive, scene.view, isLeader ? to : undefined);
+  }
+  const heir = region.region.peers.find(({ storeId }) => storeId === to);
+  return heir === undefined ? undefined : planTransfer(region, heir, motive);
+}
+
+/** Splits the first of some regions whose load has a cut. */
+function planSplit(replicas: readonly LoadedReplica[], scene: Scene): OperatorPlan | undefined {
+  for (const { cores, region } of replicas) {
+    const cut = scene.load.cutOf(region.region);
+    if (cut?.type !== 'cut') continue;
+    const step = { type: 'splitRegion', keys: [cut.key], version: region.region.regionEpoch?.version ?? 0 } as const;
+    const motive = motiveOf(scene, `with ${describeCores(cores)} this region is too heavy to even that out`);
+    return planOf(region, [step], [], motive);
+  }
+  return undefined;
+}
+
+function motiveOf({ source }: Scene, detail: string): Motive {
+  return { source: 'hot-region', reason: `${describeStoreLoad(source)}; ${detail}`, kind: 'hot-region' };
+}
+
+/** A store's load, with `added` cores more, as a multiple of its even share. */
+function strainOf({ cores, evenCores }: LoadedStore, added = 0): number {
+  return (cores + added) / Math.max(evenCores, Number.MIN_VALUE);
+}

@@ -1,0 +1,246 @@
+// The load of stores and replicas in cores, from the stores' heartbeats.
+//
+// A store reports its CPU time and the counted cost of its replicas. The CPU time is divided among the replicas in proportion to their costs.
+// So whatever the count misses goes with a region to its next store, and a region does not look lighter elsewhere, which would move it to and fro.
+// The rate of CPU time to cost is a median, which a compaction or a snapshot does not change.
+import type { metapb, schedulerpb } from '@flotilla/protocol';
+import type { Clock } from '@flotilla/runtime';
+import type { PlacementSettings } from '../settings/placement-settings.ts';
+import type { LoadView } from './cluster-view.ts';
+import { findCut, type LoadCut } from './load-cut.ts';
+
+/** The cores that a node uses without any request. */
+export const idleCores: number = 0.02;
+/** The bounds of the rate. CPU time beyond them is not the regions': it is that of a program with the node inside, for example. */
+const leastRate = 0.1;
+const mostRate = 5;
+/** A follower's load as a share of its leader's, until a follower has reported. */
+const followerShare = 0.3;
+/** A region is warm from this share of `busyCores` on, and stays so for this many load windows. */
+const warmShare = 0.1;
+const warmWindows = 15;
+/** Samples count for a cut once they cover this share of the load window, and are kept for twice as long. */
+const sampledShare = 0.25;
+
+interface StoreReport {
+  readonly atMs: number;
+  readonly rate: number;
+  /** The cores that no listed replica accounts for. */
+  readonly base: number;
+  readonly isBusy: boolean;
+}
+
+interface StoreLoad {
+  /** Those of the last load window. */
+  readonly reports: readonly StoreReport[];
+  readonly base: number;
+  /** Since when most reports have shown it busy. */
+  readonly busySinceMs: number | undefined;
+}
+
+interface ReplicaLoad {
+  readonly isLeader: boolean;
+  readonly cores: number;
+  /** The time that `cores` is the mean of; 0 for a guess. */
+  readonly coveredMs: number;
+  readonly expiresAtMs: number;
+}
+
+interface RegionLoad {
+  readonly version: number;
+  /** By store. */
+  readonly replicas: Map<number, ReplicaLoad>;
+  /** The last figure of a leader, which outlasts a change of leader. */
+  leaderCores: number | undefined;
+  readonly sampled: { readonly samples: readonly schedulerpb.KeySample[]; readonly intervalMs: number }[];
+  cut: LoadCut | undefined;
+}
+
+/** Remembers what the stores have reported of their load. Only regions with a noticeable load take memory. */
+export class ClusterLoad implements LoadView {
+  readonly #clock: Clock;
+  readonly #settings: () => PlacementSettings;
+  readonly #stores = new Map<number, StoreLoad>();
+  readonly #regions = new Map<number, RegionLoad>();
+  /** When regions were warm last, the earliest first. */
+  readonly #warmAtMs = new Map<number, number>();
+  #lastingUntilMs = Number.NEGATIVE_INFINITY;
+  #relievedAtMs = Number.NEGATIVE_INFINITY;
+  #sweptAtMs = 0;
+
+  constructor(clock: Clock, settings: () => PlacementSettings) {
+    this.#clock = clock;
+    this.#settings = settings;
+  }
+
+  observe(storeId: number, load: schedulerpb.StoreLoad | undefined): void {
+    if (load === undefined || load.intervalMs === 0) {
+      this.#stores.delete(storeId);
+      return;
+    }
+    const nowMs = this.#clock.monotonicMs();
+    const rate = this.#observeStore(storeId, load, nowMs);
+    for (const replica of load.replicas) {
+      this.#observeReplica(storeId, replica, (rate * replica.cost) / (1000 * load.intervalMs), load.intervalMs);
+    }
+    if (nowMs - this.#sweptAtMs >= this.#windowMs / 10) this.#sweep(nowMs);
+  }
+
+  /** Until the parts of a split have reported, each counts for an equal share. The first part is the region that was split. */
+  noteSplit(parts: readonly metapb.Region[]): void {
+    const version = parts[0]?.regionEpoch?.version ?? 0;
+    const whole = this.#regions.get(parts[0]?.id ?? 0);
+    if (whole === undefined || whole.version >= version) return;
+    for (const { id } of parts) {
+      const part = this.#begin(id, version);
+      part.leaderCores = whole.leaderCores === undefined ? undefined : whole.leaderCores / parts.length;
+      for (const [storeId, replica] of whole.replicas) {
+        part.replicas.set(storeId, { ...replica, cores: replica.cores / parts.length, coveredMs: 0 });
+      }
+      this.#noteWarm(id);
+    }
+  }
+
+  /** An operator that was planned for the load has ended. */
+  noteRelief(): void {
+    this.#relievedAtMs = this.#clock.monotonicMs();
+  }
+
+  get isInMotion(): boolean {
+    return this.#clock.monotonicMs() - this.#relievedAtMs < this.#windowMs;
+  }
+
+  get isLasting(): boolean {
+    return this.#clock.monotonicMs() <= this.#lastingUntilMs;
+  }
+
+  baseOf(storeId: number): number | undefined {
+    return this.#stores.get(storeId)?.base;
+  }
+
+  regionIds(): Iterable<number> {
+    return this.#regions.keys();
+  }
+
+  coresOf(regionId: number, storeId: number, isLeader: boolean): number {
+    const region = this.#regions.get(regionId);
+    if (region === undefined) return 0;
+    const own = region.replicas.get(storeId);
+    if (own?.isLeader === isLeader) return own.cores;
+    let followers = 0;
+    let sum = 0;
+    for (const replica of region.replicas.values()) {
+      if (replica.isLeader) continue;
+      followers += 1;
+      sum += replica.cores;
+    }
+    const follower = followers === 0 ? followerShare * (region.leaderCores ?? 0) : sum / followers;
+    return isLeader ? (region.leaderCores ?? follower) : follower;
+  }
+
+  cutOf(region: metapb.Region): LoadCut | undefined {
+    const known = this.#regions.get(region.id);
+    if (known === undefined || known.version !== region.regionEpoch?.version) return undefined;
+    if (known.sampled.length < 2 || coveredMsOf(known.sampled) < sampledShare * this.#windowMs) return undefined;
+    known.cut ??= findCut(
+      known.sampled.flatMap(({ samples }) => samples),
+      region,
+    );
+    return known.cut;
+  }
+
+  isWarm(regionId: number): boolean {
+    const atMs = this.#warmAtMs.get(regionId);
+    return atMs !== undefined && this.#clock.monotonicMs() - atMs < warmWindows * this.#windowMs;
+  }
+
+  get #windowMs(): number {
+    return this.#settings().loadWindowSec * 1000;
+  }
+
+  /** Returns the store's rate of CPU time to cost. */
+  #observeStore(storeId: number, load: schedulerpb.StoreLoad, nowMs: number): number {
+    const { busyCores } = this.#settings();
+    const micros = 1000 * load.intervalMs;
+    const counted = load.cost / micros;
+    const used = load.cpuMicros === undefined ? counted : load.cpuMicros / micros;
+    const rate = load.cpuMicros === undefined ? 1 : clamp((used - idleCores) / Math.max(counted, 1e-9));
+    const base = Math.max(0, used - (rate * (load.cost - load.unlistedCost)) / micros);
+    const isBusy = used > busyCores && rate * counted > busyCores / 2;
+    const before = this.#stores.get(storeId);
+    const kept = before?.reports.filter(({ atMs }) => nowMs - atMs < this.#windowMs) ?? [];
+    const reports = [...kept, { atMs: nowMs, rate, base, isBusy }];
+    const isMostlyBusy = 2 * reports.filter((report) => report.isBusy).length > reports.length;
+    const busySinceMs = isMostlyBusy ? (before?.busySinceMs ?? nowMs) : undefined;
+    this.#stores.set(storeId, { reports, base: medianOf(reports.map((report) => report.base)), busySinceMs });
+    // It takes half of the window until most reports show a new load.
+    if (isBusy && busySinceMs !== undefined && nowMs - busySinceMs >= this.#windowMs / 2) {
+      this.#lastingUntilMs = nowMs + Math.max(this.#windowMs, 2 * load.intervalMs);
+    }
+    // The rate of a report without work says nothing, and neither does that of a much lighter load, whose batches are smaller.
+    const alike = reports.filter((report) => report.isBusy === isBusy);
+    return Math.min(medianOf(alike.map((report) => report.rate)), 1.5 * rate);
+  }
+
+  #observeReplica(storeId: number, reported: schedulerpb.ReplicaLoad, cores: number, intervalMs: number): void {
+    const { isLeader, regionId, samples, version } = reported;
+    const known = this.#regions.get(regionId);
+    if (known !== undefined && known.version > version) return;
+    const region = known?.version === version ? known : this.#begin(regionId, version);
+    const before = region.replicas.get(storeId);
+    const earlierMs = before?.isLeader === isLeader ? Math.min(before.coveredMs, this.#windowMs) : 0;
+    const coveredMs = earlierMs + intervalMs;
+    const mean = ((before?.cores ?? 0) * earlierMs + cores * intervalMs) / coveredMs;
+    const expiresAtMs = this.#clock.monotonicMs() + Math.max(this.#windowMs / 2, 3.5 * intervalMs);
+    region.replicas.set(storeId, { isLeader, cores: mean, coveredMs, expiresAtMs });
+    if (!isLeader) return;
+    region.leaderCores = mean;
+    if (mean >= warmShare * this.#settings().busyCores) this.#noteWarm(regionId);
+    region.cut = undefined;
+    region.sampled.push({ samples, intervalMs });
+    const keptMs = 2 * sampledShare * this.#windowMs;
+    while (region.sampled.length > 2 && coveredMsOf(region.sampled.slice(1)) >= keptMs) region.sampled.shift();
+  }
+
+  #begin(regionId: number, version: number): RegionLoad {
+    const region: RegionLoad = { version, replicas: new Map(), leaderCores: undefined, sampled: [], cut: undefined };
+    this.#regions.set(regionId, region);
+    return region;
+  }
+
+  #noteWarm(regionId: number): void {
+    this.#warmAtMs.delete(regionId);
+    this.#warmAtMs.set(regionId, this.#clock.monotonicMs());
+  }
+
+  /** A replica that its store no longer lists has moved, or has too little load. */
+  #sweep(nowMs: number): void {
+    this.#sweptAtMs = nowMs;
+    for (const [regionId, region] of this.#regions) {
+      let hasLeader = false;
+      for (const [storeId, { expiresAtMs, isLeader }] of region.replicas) {
+        if (expiresAtMs < nowMs) region.replicas.delete(storeId);
+        else hasLeader ||= isLeader;
+      }
+      if (region.replicas.size === 0) this.#regions.delete(regionId);
+      else if (!hasLeader && region.sampled.length > 0) region.sampled.length = 0;
+    }
+    for (const regionId of this.#warmAtMs.keys()) {
+      if (this.isWarm(regionId)) break;
+      this.#warmAtMs.delete(regionId);
+    }
+  }
+}
+
+function coveredMsOf(sampled: RegionLoad['sampled']): number {
+  return sampled.reduce((sum, { intervalMs }) => sum + intervalMs, 0);
+}
+
+function clamp(rate: number): number {
+  return Math.min(mostRate, Math.max(leastRate, rate));
+}
+
+/** Of two middle values the lower one. */
+function medianOf(values: number[]): number {
+  return values.sort((left, right) => left - right)[(values.length - 1) >> 1] ?? 0;
+}

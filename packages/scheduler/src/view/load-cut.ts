@@ -1,0 +1,97 @@
+// Where a split halves a region's load, judged by a sample of its requests.
+//
+// A cut at a key has the requests before the key on its left, and those from the key on at its right. A request with keys on both sides is
+// parted, and counts half for each. A cut is of use only if
+//   - each side has a fair share of the load, which fails for one hot key;
+//   - each side had a share throughout the sampled time, which fails for ascending keys;
+//   - few parted requests have keys that come up again and again. Such transactions contend, and two phases would make each hold its locks longer.
+import type { schedulerpb } from '@flotilla/protocol';
+import { compareKeys, isStrictlyWithin, type KeyRange, keyText, mayBeBound } from '@flotilla/region';
+
+/** Why no split spreads a region's load. */
+export type CutObstacle = 'oneKey' | 'movingKeys' | 'keysUsedTogether';
+
+/** The key at which to split, or the obstacle with the key in the middle of the load. */
+export type LoadCut =
+  | { readonly type: 'cut'; readonly key: Uint8Array; readonly leftShare: number }
+  | { readonly type: CutObstacle; readonly key: Uint8Array };
+
+/** Fewer samples tell too little. */
+const leastSamples = 48;
+/** The least share of each side, in the whole sample and in each of its periods. */
+const leastShare = 0.2;
+const leastShareOfPeriod = 0.08;
+const periods = 3;
+/** The contended requests that a cut may part, as a share of its lighter side. */
+const mostContended = 0.25;
+
+/** One end of a sampled request. */
+interface End {
+  readonly key: Uint8Array;
+  /** Half of the request's cost. */
+  readonly cost: number;
+  readonly period: number;
+  /** 1 where a request with several keys begins, -1 where it ends. */
+  readonly opens: -1 | 0 | 1;
+  readonly isContended: boolean;
+}
+
+/** Finds the best cut by samples in the order of time; `undefined` if they are too few. */
+export function findCut(samples: readonly schedulerpb.KeySample[], range: KeyRange): LoadCut | undefined {
+  if (samples.length < leastSamples) return undefined;
+  const ends = endsOf(samples).sort((left, right) => compareKeys(left.key, right.key));
+  const totals = Array.from({ length: periods }, () => 0);
+  for (const { cost, period } of ends) totals[period] = (totals[period] ?? 0) + cost;
+  const total = totals.reduce((sum, cost) => sum + cost);
+  const lefts = totals.map(() => 0);
+  let left = 0;
+  let parted = 0;
+  let contended = 0;
+  let middle = (ends[0] as End).key;
+  let obstacle: CutObstacle = 'oneKey';
+  let best: { readonly cut: LoadCut; readonly score: number } | undefined;
+  for (const [at, { cost, isContended, key, opens, period }] of ends.entries()) {
+    const lighter = Math.min(left, total - left);
+    const isNewKey = at > 0 && compareKeys((ends[at - 1] as End).key, key) < 0;
+    if (isNewKey && lighter >= leastShare * total && isStrictlyWithin(key, range) && mayBeBound(key)) {
+      const score = lighter - parted / 4;
+      if (contended > mostContended * lighter) obstacle = 'keysUsedTogether';
+      else if (!isLasting(lefts, totals)) obstacle = obstacle === 'oneKey' ? 'movingKeys' : obstacle;
+      else if (best === undefined || score > best.score) {
+        best = { cut: { type: 'cut', key, leftShare: left / total }, score };
+      }
+    }
+    if (2 * left <= total) middle = key;
+    left += cost;
+    lefts[period] = (lefts[period] ?? 0) + cost;
+    parted += 2 * cost * opens;
+    if (isContended) contended += 2 * cost * opens;
+  }
+  return best?.cut ?? { type: obstacle, key: middle };
+}
+
+function isLasting(lefts: readonly number[], totals: readonly number[]): boolean {
+  return totals.every((total, period) => {
+    const left = lefts[period] ?? 0;
+    return Math.min(left, total - left) >= leastShareOfPeriod * total;
+  });
+}
+
+function endsOf(samples: readonly schedulerpb.KeySample[]): End[] {
+  const uses = new Map<string, number>();
+  for (const { firstKey, lastKey } of samples) {
+    if (lastKey.length === 0) continue;
+    for (const name of [keyText(firstKey), keyText(lastKey)]) uses.set(name, (uses.get(name) ?? 0) + 1);
+  }
+  const recurs = (key: Uint8Array): boolean => (uses.get(keyText(key)) ?? 0) > 1;
+  return samples.flatMap(({ cost: whole, firstKey, lastKey }, at): End[] => {
+    const period = Math.floor((at * periods) / samples.length);
+    const cost = whole / 2;
+    const isSpan = lastKey.length > 0;
+    const isContended = isSpan && (recurs(firstKey) || recurs(lastKey));
+    return [
+      { key: firstKey, cost, period, opens: isSpan ? 1 : 0, isContended },
+      { key: isSpan ? lastKey : firstKey, cost, period, opens: isSpan ? -1 : 0, isContended },
+    ];
+  });
+}

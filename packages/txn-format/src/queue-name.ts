@@ -1,0 +1,2 @@
+/** Begins the name of each queue's collection. */
+export const queueCollectionPrefix = 'queue:';
