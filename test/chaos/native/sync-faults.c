@@ -1,20 +1,16 @@
 /*
  * Makes synced writes slow or failing, for a process that has this library preloaded: fsync, fdatasync, and writes to files that were
- * opened so that each write is durable when it returns. What to do is in a file of four 32-bit words that SYNC_FAULTS names, mapped and
- * shared with whoever controls it:
- *   0  whether syncs fail with EIO    1  milliseconds before each    2  how many have failed    3  how many there were
+ * opened so that each write is durable when it returns. What to do is in a file that sync-delay.h describes.
  */
 #define _GNU_SOURCE
+#include "sync-delay.h"
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <time.h>
 #include <unistd.h>
-
-enum { FAILS, DELAY_MS, FAILED, CALLED, WORDS };
 
 static volatile int32_t *control;
 
@@ -32,9 +28,7 @@ __attribute__((constructor)) static void map_control(void) {
 static int disturb(void) {
   if (control == NULL) return 0;
   __sync_fetch_and_add(&control[CALLED], 1);
-  int32_t delay_ms = control[DELAY_MS];
-  struct timespec delay = {delay_ms / 1000, (delay_ms % 1000) * 1000000L};
-  while (delay_ms > 0 && nanosleep(&delay, &delay) != 0 && errno == EINTR) continue;
+  await_delay(&control[DELAY_MS]);
   if (!control[FAILS]) return 0;
   __sync_fetch_and_add(&control[FAILED], 1);
   errno = EIO;

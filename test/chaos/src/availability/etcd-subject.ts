@@ -14,7 +14,7 @@ export function hasEtcd(): boolean {
 
 /** Starts etcd as a control, with pre-vote, which Flotilla has too, and a client that puts. */
 export function startEtcd(site: Site & { readonly network: Network }): Subject {
-  const { directory, network } = site;
+  const { directory, disks, network } = site;
   const nodes = Array.from({ length: site.nodes }, (_, node) => node);
   const urlOf = (node: number, port: number): string => `http://${network.addressOf(node)}:${port}`;
   const members = nodes.map((node) => `etcd-${node + 1}=${urlOf(node, peerPort)}`).join();
@@ -25,11 +25,15 @@ export function startEtcd(site: Site & { readonly network: Network }): Subject {
       ...['--listen-client-urls', urlOf(node, clientPort), '--advertise-client-urls', urlOf(node, clientPort)],
       ...['--listen-peer-urls', urlOf(node, peerPort), '--initial-advertise-peer-urls', urlOf(node, peerPort)],
     ];
-    const options = { launcher: network.launcherOf(node), logPath: join(directory, `${name}.log`) };
+    const launcher = [...network.launcherOf(node), ...(disks === undefined ? [] : [disks.launcher])];
+    const options = { launcher, logPath: join(directory, `${name}.log`) };
     return new ProcessUnderTest(name, args, {
       ...options,
       command: 'etcd',
-      environment: { PATH: process.env['PATH'] ?? '' },
+      environment: {
+        PATH: process.env['PATH'] ?? '',
+        SYNC_FAULTS: disks?.syncs[node]?.environment['SYNC_FAULTS'] ?? '',
+      },
     });
   });
   const addresses = nodes.map((node) => `${network.addressOf(node)}:${clientPort}`).join();

@@ -45,7 +45,7 @@ export async function startFlotilla(site: Site, setup: FlotillaSetup, world: Run
     placementOf: (member) => ({
       host: hostOfNode(member === 'scheduler' ? 0 : member),
       launcher: network?.launcherOf(member),
-      environment: packageEnvironment,
+      environment: { ...packageEnvironment, ...(member !== 'scheduler' && site.disks?.syncs[member]?.environment) },
     }),
   });
   const processes = cluster.plans.map((_, node) => cluster.spawn(node));

@@ -1,5 +1,6 @@
 import type { Timers } from '@flotilla/runtime';
 import type { Network, NetworkMember } from '../world/network.ts';
+import type { NodeDisks } from './node-disks.ts';
 import type { Subject } from './subject.ts';
 
 /** What a fault acts on. `nodes` has the leader first. */
@@ -8,6 +9,7 @@ export interface Scene {
   readonly leader: number;
   readonly others: readonly number[];
   readonly network: Network;
+  readonly disks: NodeDisks | undefined;
   readonly subject: Subject;
   readonly timers: Timers;
 }
@@ -21,10 +23,12 @@ export interface PartitionFault {
   readonly regionsAt?: number;
   /** Whether the leader is cut off from the majority, so that a caller in its process cannot be served. */
   readonly losesLeader?: boolean;
+  readonly needsDisks?: boolean;
   make(scene: Scene): Heal;
 }
 
 const flapMs = 2_500;
+const slowSyncMs = 3_000;
 
 /** The faults of `npm run chaos -- partitions`, by name. */
 export const partitionFaults: Readonly<Record<string, PartitionFault>> = {
@@ -87,7 +91,30 @@ export const partitionFaults: Readonly<Record<string, PartitionFault>> = {
     },
   },
   loss: { what: "a tenth of the leader's packets is lost", make: ({ leader, network }) => network.lose(leader, 10) },
+  'hung-disk': {
+    what: "the leader's syncs do not end",
+    needsDisks: true,
+    make: ({ disks, leader }) => delaySyncs(disks, leader, Number.POSITIVE_INFINITY),
+  },
+  'slow-disk': {
+    what: `each of the leader's syncs takes ${slowSyncMs} ms`,
+    needsDisks: true,
+    make: ({ disks, leader }) => delaySyncs(disks, leader, slowSyncMs),
+  },
+  'hung-other': {
+    what: "the syncs of the scheduler's leader do not end, and another node leads the regions",
+    regionsAt: 1,
+    needsDisks: true,
+    make: ({ disks, leader }) => delaySyncs(disks, leader, Number.POSITIVE_INFINITY),
+  },
 };
+
+function delaySyncs(disks: NodeDisks | undefined, node: number, delayMs: number): Heal {
+  const syncs = disks?.syncs[node];
+  if (syncs === undefined) throw new Error('the syncs of this site cannot be delayed');
+  syncs.setDelay(delayMs);
+  return () => syncs.setDelay(0);
+}
 
 function isolate({ leader, network, others }: Scene): Heal {
   return between(network, [leader], [...others, 'clients']);

@@ -4,8 +4,9 @@ import { Network } from '../world/network.ts';
 import { type CallKind, callKinds, longestGapMs, readRecords } from './call-record.ts';
 import { hasEtcd, startEtcd } from './etcd-subject.ts';
 import { startFlotilla } from './flotilla-subject.ts';
+import { createNodeDisks, type NodeDisks } from './node-disks.ts';
 import type { PartitionsOptions } from './options.ts';
-import { type PartitionFault, partitionFaults } from './partition-fault.ts';
+import { type PartitionFault, partitionFaults, type Scene } from './partition-fault.ts';
 import { awaitService, type Subject, violationsOf } from './subject.ts';
 import { withVerdict } from './verdict.ts';
 
@@ -24,15 +25,15 @@ export function runPartitions(
 ): Promise<boolean> {
   return withVerdict(say, options.summaryPath, async (directory, judge) => {
     runCommand('ip', 'link', 'set', 'lo', 'up');
-    const site = { directory, network: Network.create(options.nodes), nodes: options.nodes };
+    const needsDisks = (name: string): boolean => partitionFaults[name]?.needsDisks === true;
+    const disks = options.faults.some(needsDisks) ? tryNodeDisks(directory, options.nodes, say) : undefined;
+    const faults = options.faults.filter((name) => disks !== undefined || !needsDisks(name));
+    const site = { directory, disks, network: Network.create(options.nodes), nodes: options.nodes };
     const play = async (subject: Subject, hear: (name: string, gaps: Gaps) => void): Promise<void> => {
-      for (const [at, name] of options.faults.entries()) {
+      for (const [at, name] of faults.entries()) {
         if (at > 0 && subject.kinds.length > 1) await runtime.timers.sleep(calmMs);
         try {
-          hear(
-            name,
-            await measure(subject, partitionFaults[name] as PartitionFault, site.network, options.holdMs, runtime),
-          );
+          hear(name, await measure(subject, partitionFaults[name] as PartitionFault, site, options.holdMs, runtime));
         } catch (error) {
           if (!(error instanceof SystemCommandError)) throw error;
           say(`skipped: ${name}, which this machine cannot make: ${error.message}`);
@@ -61,17 +62,27 @@ export function runPartitions(
   });
 }
 
+function tryNodeDisks(directory: string, nodes: number, say: (line: string) => void): NodeDisks | undefined {
+  try {
+    return createNodeDisks(directory, nodes);
+  } catch (error) {
+    if (!(error instanceof SystemCommandError)) throw error;
+    say(`skipped: the faults of disks, which this machine cannot make: ${error.message}`);
+    return undefined;
+  }
+}
+
 async function measure(
   subject: Subject,
   fault: PartitionFault,
-  network: Network,
+  { disks, network }: Pick<Scene, 'disks' | 'network'>,
   holdMs: number,
   { timers }: Runtime,
 ): Promise<Gaps> {
   const nodes = await subject.arrange(fault.regionsAt ?? 0);
   const [leader = 0, ...others] = nodes;
   await awaitService(subject, recoveryLimitMs);
-  const heal = fault.make({ leader, network, nodes, others, subject, timers });
+  const heal = fault.make({ disks, leader, network, nodes, others, subject, timers });
   const fromMs = Date.now();
   await timers.sleep(holdMs);
   const toMs = Date.now();

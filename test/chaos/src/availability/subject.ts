@@ -4,6 +4,7 @@ import { ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import { packageEnvironment } from '../package-under-test.ts';
 import type { Network } from '../world/network.ts';
 import { type CallKind, readRecords, successesOf } from './call-record.ts';
+import type { NodeDisks } from './node-disks.ts';
 
 /** A process that makes calls, and prints their records. */
 export interface Caller {
@@ -33,6 +34,8 @@ export interface Site {
   /** Without a network, everything runs on loopback. */
   readonly network: Network | undefined;
   readonly nodes: number;
+  /** Without them, the nodes' syncs are left alone. */
+  readonly disks?: NodeDisks | undefined;
 }
 
 /** The program of the callers. */

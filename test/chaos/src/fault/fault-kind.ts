@@ -31,6 +31,7 @@ export const faultKinds = {
   'cut-partial': facts('network', [2_000, 30_000], 'some nodes do not reach some others, in one direction each'),
   'fill-disk': facts('disk', [2_000, 8_000], "a node's disk is full"),
   'slow-syncs': facts('syncs', [2_000, 15_000], "a node's syncs take long"),
+  'hang-syncs': facts('syncs', [2_000, 10_000], "a node's syncs do not end"),
   'fail-syncs': facts('syncs', [2_000, 10_000], "a node's syncs fail"),
 } as const satisfies Readonly<Record<string, FaultKindFacts>>;
 

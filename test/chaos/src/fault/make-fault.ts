@@ -4,7 +4,7 @@ import type { PlannedFault } from './fault-plan.ts';
 import { cutNode, cutOneWay, cutPartial } from './network-fault.ts';
 import { killAll, killMember, pauseMember, restartNode } from './process-fault.ts';
 import { churnRegions } from './region-order.ts';
-import { failSyncs, fillDisk, slowSyncs } from './storage-fault.ts';
+import { failSyncs, fillDisk, hangSyncs, slowSyncs } from './storage-fault.ts';
 
 /** Makes a fault, holds it, and ends it. `isAlone` says that no other fault is on meanwhile. */
 export async function makeFault(context: FaultContext, fault: PlannedFault, isAlone: boolean): Promise<EndedFault> {
@@ -39,6 +39,8 @@ export async function makeFault(context: FaultContext, fault: PlannedFault, isAl
       return fillDisk(context, node, holdMs);
     case 'slow-syncs':
       return slowSyncs(context, node, holdMs, draw);
+    case 'hang-syncs':
+      return hangSyncs(context, node, holdMs);
     case 'fail-syncs':
       return failSyncs(context, node, holdMs, isAlone);
     default:

@@ -51,6 +51,16 @@ export async function slowSyncs(
   return { detail: `${name}, ${delayMs} ms each, for ${seconds(holdMs)}`, settle: () => {} };
 }
 
+/** Holds every sync of a node until the fault ends. */
+export async function hangSyncs(context: FaultContext, node: number, holdMs: number): Promise<EndedFault> {
+  const syncs = syncsOf(context, node);
+  syncs.setDelay(Number.POSITIVE_INFINITY);
+  await hold(context, holdMs);
+  syncs.setDelay(0);
+  const { name } = context.members.cluster.planOf(node);
+  return { detail: `${name} for ${seconds(holdMs)}`, settle: () => {} };
+}
+
 /** Lets every sync of a node fail: after the first one it has to stop, for it cannot know what is on the disk. */
 export async function failSyncs(
   context: FaultContext,

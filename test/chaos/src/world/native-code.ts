@@ -10,6 +10,16 @@ import { runCommand } from './command.ts';
 export function compileNative(name: string, kind: 'program' | 'library', directory: string): string {
   const source = fileURLToPath(new URL(`../../native/${name}.c`, import.meta.url));
   const result = join(directory, kind === 'library' ? `${name}.so` : name);
-  runCommand('gcc', '-O2', '-Wall', ...(kind === 'library' ? ['-shared', '-fPIC'] : []), '-o', result, source, '-ldl');
+  runCommand(
+    'gcc',
+    '-O2',
+    '-Wall',
+    '-pthread',
+    ...(kind === 'library' ? ['-shared', '-fPIC'] : []),
+    '-o',
+    result,
+    source,
+    '-ldl',
+  );
   return result;
 }

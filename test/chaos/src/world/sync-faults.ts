@@ -5,7 +5,7 @@ import { compileNative } from './native-code.ts';
 const wordBytes = 4;
 const word = { fails: 0, delayMs: 1, failed: 2, called: 3 } as const;
 
-/** Controls the delays and failures of one process's syncs. Its library is in `native/sync-faults.c`, where the words are described. */
+/** Controls the delays and failures of one process's syncs. Its library is `native/sync-faults.c`, and `native/sync-delay.h` describes the words. */
 export class SyncFaults {
   /** The environment variables that the process needs. */
   readonly environment: Readonly<Record<string, string>>;
@@ -32,9 +32,9 @@ export class SyncFaults {
     this.#write(word.fails, isFailing ? 1 : 0);
   }
 
-  /** Makes every sync take longer from now on; 0 for no longer. */
+  /** Makes every sync take longer from now on: 0 for no longer, and infinite for a disk that hangs until the next call. */
   setDelay(delayMs: number): void {
-    this.#write(word.delayMs, delayMs);
+    this.#write(word.delayMs, Number.isFinite(delayMs) ? delayMs : -1);
   }
 
   #read(position: number): number {
