@@ -173,6 +173,8 @@ export const testStorageNodeConfig: StorageNodeConfig = Object.freeze({
   logGcIntervalMs: 100,
   regionHeartbeatIntervalMs: 100,
   storeHeartbeatIntervalMs: 200,
+  // The disk of a machine that runs many tests stalls for seconds.
+  diskStallMs: 10_000,
   shutdownTimeoutMs: 2_000,
 });
 
