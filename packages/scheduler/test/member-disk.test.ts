@@ -52,6 +52,15 @@ test.each([forEver, 1_500, 400])('the leader stays when all syncs take %d ms', a
   expect(await world.runUntil(() => leader() !== 0, 8_000)).toBe(false);
 });
 
+test('the leader stays when the other disks begin to hang just after its own', async () => {
+  const { leader, members, slow, world } = await startMembers();
+  slow(0, forEver);
+  await world.runUntil(() => Number.isFinite(members[0]?.diskWork?.oldest), 1_000);
+  await world.advance(50);
+  for (const at of [1, 2]) slow(at, forEver);
+  expect(await world.runUntil(() => leader() !== 0, 4_000)).toBe(false);
+});
+
 test('a member whose node is sick hands over, unless the others are no majority', async () => {
   const { leader, sick, slow, world } = await startMembers();
   sick.add(0);

@@ -68,6 +68,11 @@ export class MemberPace {
     return stallMs > 0 && this.#wait.ms >= stallMs;
   }
 
+  /** Whether a row of slow operations has begun with the last tick. */
+  get hasJustSlowed(): boolean {
+    return this.#slow.atMs === this.#nowMs && this.#slow.totalMs === this.#options.tickMs;
+  }
+
   /** For how long a follower has lacked a committed entry. */
   behindMsOf(memberId: number): number {
     return this.#followers.get(memberId)?.committed.ms ?? 0;

@@ -245,6 +245,8 @@ export class MemberRaft {
     const leading = this.#node.isLeader && !this.#isSoleVoter ? this.#node.status() : undefined;
     this.#pace.tick(leading);
     this.#node.setReluctant(isSick || this.#pace.isStalled);
+    // The followers' last acknowledgements may be from before their disks slowed down too. An empty entry has them show their pace.
+    if (leading !== undefined && this.#pace.hasJustSlowed) this.#step((node) => node.propose(new Uint8Array(0)));
     this.#ticksUntilHandOver = leading === undefined ? 0 : Math.max(0, this.#ticksUntilHandOver - 1);
     if (leading === undefined || this.#ticksUntilHandOver > 0) return;
     const heirs = this.#pace.heirs(leading, isSick).sort((left, right) => left - right);
