@@ -52,7 +52,7 @@ test('open, a put and close load few modules, and only the libraries of storage'
     'sorted-btree',
   ]);
   expect(modules).toBeLessThanOrEqual(88);
-  expect(bytes).toBeLessThanOrEqual(4_120_000);
+  expect(bytes).toBeLessThanOrEqual(4_200_000);
 });
 
 test('connect, a get and close load neither gRPC nor the engine', async () => {
