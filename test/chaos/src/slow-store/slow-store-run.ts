@@ -18,6 +18,9 @@ const nodeOptions = [
   '65536',
   '--split-check-interval-ms',
   '1000',
+  // With a long --sync-ms the slow node would hand over by itself, and the run is about the scheduler.
+  '--disk-stall-ms',
+  '0',
 ];
 const load = { keys: 3_000, valueBytes: 1_024, rate: 200 };
 const windowMs = 5_000;
