@@ -15,6 +15,8 @@ export interface DiskPaceOptions {
 const memoryMs = 2_500;
 /** A single quick probe may be a good moment of a slow disk. */
 const leastProbes = 2;
+/** Without so many probes, only a wait of this length is told. A shorter one may be the beginning of a hang, and would pass for quick. */
+const tellingMs = 1_000;
 
 interface Sample {
   readonly ms: number;
@@ -28,8 +30,8 @@ export class DiskPace {
   readonly #waits: readonly DiskWait[];
   #samples: Sample[] = [];
   #waitMs = 0;
-  /** The longest wait since the probe under way began; `undefined` without one. */
-  #probeWaitMs: number | undefined;
+  /** The probe under way, with the longest wait since it began. */
+  #probe: { readonly beganMs: number; waitMs: number } | undefined;
   #probedWaitMs: number | undefined;
 
   constructor(options: DiskPaceOptions) {
@@ -55,8 +57,9 @@ export class DiskPace {
   /** The most that the disk has taken lately, which other stores compare themselves with; `undefined` while too little is known. */
   get mostMs(): number | undefined {
     const probes = this.#samples.filter(({ isProbe }) => isProbe).length;
-    const isKnown = probes >= leastProbes || this.#waitMs > 0;
-    return isKnown ? Math.ceil(Math.max(0, ...this.#samples.map(({ ms }) => ms))) : undefined;
+    const probingMs = this.#probe === undefined ? 0 : this.#options.runtime.clock.monotonicMs() - this.#probe.beganMs;
+    const mostMs = Math.ceil(Math.max(probingMs, ...this.#samples.map(({ ms }) => ms)));
+    return probes >= leastProbes || mostMs >= tellingMs ? mostMs : undefined;
   }
 
   tick(): void {
@@ -66,7 +69,7 @@ export class DiskPace {
       wait.tick(databases[position]?.());
       this.#waitMs = Math.max(this.#waitMs, wait.ms);
     }
-    if (this.#probeWaitMs !== undefined) this.#probeWaitMs = Math.max(this.#probeWaitMs, this.#waitMs);
+    if (this.#probe !== undefined) this.#probe.waitMs = Math.max(this.#probe.waitMs, this.#waitMs);
     if (this.#samples.length > 0) {
       for (const sample of this.#samples) sample.ageMs += tickMs;
       this.#samples = this.#samples.filter(({ ageMs }) => ageMs <= memoryMs);
@@ -80,13 +83,13 @@ export class DiskPace {
 
   /** Tries the disk, unless a probe is still under way. */
   async probe(): Promise<void> {
-    if (this.#probeWaitMs !== undefined) return;
+    if (this.#probe !== undefined) return;
     const { clock } = this.#options.runtime;
-    const beganMs = clock.monotonicMs();
-    this.#probeWaitMs = 0;
+    const probe = { beganMs: clock.monotonicMs(), waitMs: 0 };
+    this.#probe = probe;
     const isTried = await this.#options.probe();
-    this.#probedWaitMs = this.#probeWaitMs;
-    this.#probeWaitMs = undefined;
-    if (isTried) this.#samples.push({ ms: clock.monotonicMs() - beganMs, isProbe: true, ageMs: 0 });
+    this.#probedWaitMs = probe.waitMs;
+    this.#probe = undefined;
+    if (isTried) this.#samples.push({ ms: clock.monotonicMs() - probe.beganMs, isProbe: true, ageMs: 0 });
   }
 }

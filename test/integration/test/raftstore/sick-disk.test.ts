@@ -144,6 +144,24 @@ it.each([1, 3])('where all of %d disks hang, the leader stays, and the hang is r
   expect(troubleOf(leader)).toBeUndefined();
 });
 
+it('a neighbour whose disk has only begun to hang does not pass for quick', async () => {
+  const { cluster, follower, leader, put, slow } = await start();
+  slow(leader);
+  void put();
+  await cluster.sleep(50);
+  for (const node of cluster.nodes) if (node !== leader) slow(node);
+  // Only the follower's first answer arrives, as from a process that is starved afterwards.
+  let answers = 0;
+  cluster.network.filter = ({ extra }, from) => {
+    if (from !== follower.storeId || extra?.disk?.paceMs === undefined) return true;
+    answers += 1;
+    return answers === 1;
+  };
+  await cluster.sleep(3_000);
+  expect(answers).toBeGreaterThan(1);
+  expect(leader.store?.metrics().diskSicknesses).toBe(0);
+});
+
 it('a disk that relapses has to be well for longer each time', async () => {
   const { cluster, follower, put, slow, untilSick } = await start();
   const absencesMs: number[] = [];
