@@ -49,6 +49,8 @@ export class EntryStep {
   readonly #scope: RequestScope;
   readonly #facts: StepFacts;
   readonly #written = new Map<string, { readonly records: KeyRecords; readonly entry: StoredEntry | undefined }>();
+  /** The keys at which a repetition was given up. Invariant: the step changes nothing else of such a key. */
+  readonly #givenUp = new Set<string>();
   #presentBytes = 0;
 
   constructor(scope: RequestScope, facts: StepFacts) {
@@ -58,10 +60,11 @@ export class EntryStep {
 
   /**
    * `stamp` is a timestamp that was fetched while the key was latched. Without one the commit is computed from the write's start;
-   * the result is `undefined` if the key has a commit that late already.
+   * the result is `undefined` if the key has a commit that late already, or if the write has to wait for a later step.
    */
   decide(write: EntryWrite, stamp: bigint | undefined): kvrpcpb.WriteEntryResponse | undefined {
     const { changes } = this.#scope;
+    if (this.#givenUp.has(write.name)) return undefined;
     const earlier = this.#written.get(write.name);
     const records = earlier?.records ?? this.#scope.records(write.key, write.name);
     const known = this.#knownOutcomeOf(write);
@@ -74,10 +77,12 @@ export class EntryStep {
       ? { answer: { regionError } }
       : write.rule(read, this.#facts.nowMs);
     if (effect === undefined) {
+      if (write.isRepeated && earlier !== undefined) return undefined;
       if (answer?.present !== undefined && this.#presentBytes > maxPresentBytes)
         return create({ regionError: tooManyValues });
       this.#presentBytes += answer?.present?.value.length ?? 0;
       // The first copy of the request may still arrive, and must not be applied after this answer.
+      if (write.isRepeated) this.#givenUp.add(write.name);
       if (write.isRepeated) records.undo(changes, write.start);
       else if (write.start === 0n && earlier === undefined) this.#dropStaleMark(records);
       return create(answer);

@@ -19,6 +19,8 @@ interface Pending extends EntryWrite {
 interface Group {
   readonly context: kvrpcpb.Context;
   readonly addsData: boolean;
+  /** Whether the writes are repetitions. Those never share a step with first copies, since a step does not find its own commits. */
+  readonly isRepeated: boolean;
   readonly writes: Pending[];
   bytes: number;
   /** Whether the group has its latches, and takes no more writes. */
@@ -80,8 +82,8 @@ export class EntryWriter {
       const isIncrement = op === kvrpcpb.EntryOp.IncrementEntry;
       const rule = ruleOf(request);
       const write = { key, name: keyText(key), start, isRepeated, isIncrement, rule, bytes, resolve, reject };
-      // A repetition goes alone, so that it cannot share a step with its first copy.
-      if (isRepeated) void this.#run({ ...groupOf(contextOf(request), addsData), writes: [write] }, true);
+      // After a change of leader, all open writes to a hot key are repeated. With a step for each, the later ones would time out and be repeated too.
+      if (isRepeated) this.#enqueue(groupOf(contextOf(request), addsData, true), [write]);
       else this.#gather(contextOf(request), addsData, write);
     });
   }
@@ -139,13 +141,13 @@ export class EntryWriter {
   }
 
   /** Each write joins the group that waits for its key. The others make one new group, as a step for each key would cost far more. */
-  #enqueue({ addsData, context }: Group, writes: readonly Pending[]): void {
+  #enqueue({ addsData, context, isRepeated }: Group, writes: readonly Pending[]): void {
     if (writes.length === 0) return;
     const groupName = groupNameOf(context, addsData);
-    const fresh = groupOf(context, addsData);
+    const fresh = groupOf(context, addsData, isRepeated);
     const queueNames: string[] = [];
     for (const write of writes) {
-      const queueName = `${groupName} ${write.name}`;
+      const queueName = `${groupName} ${isRepeated} ${write.name}`;
       let queued = this.#queues.get(queueName);
       if (queued === undefined || queued.isClosed || !hasRoom(queued, write, this.#steps)) {
         queued = fresh;
@@ -199,7 +201,7 @@ export class EntryWriter {
     }
   }
 
-  /** `undefined` stands for a write that needs a timestamp of the scheduler. */
+  /** `undefined` stands for a write that needs a timestamp of the scheduler, or a later step. */
   #decide(writes: readonly Pending[], stamps: readonly bigint[], scope: RequestScope, view: RegionView) {
     const { knowledge } = this.#steps;
     const memory = knowledge.memory(view);
@@ -232,8 +234,8 @@ export class EntryWriter {
   }
 }
 
-function groupOf(context: kvrpcpb.Context, addsData: boolean): Group {
-  return { context, addsData, writes: [], bytes: 0, isClosed: false };
+function groupOf(context: kvrpcpb.Context, addsData: boolean, isRepeated = false): Group {
+  return { context, addsData, isRepeated, writes: [], bytes: 0, isClosed: false };
 }
 
 function groupNameOf({ peer, regionEpoch, regionId }: kvrpcpb.Context, addsData: boolean): string {
