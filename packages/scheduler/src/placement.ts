@@ -121,6 +121,12 @@ export class Placement {
     };
   }
 
+  /** Takes in the load and the latencies of a store's heartbeat. */
+  observeStore(stats: schedulerpb.StoreStats): void {
+    this.load.observe(stats.storeId, stats.load);
+    this.pace.observe(stats, this.#options.settings().balanceByLoad && this.load.isLasting);
+  }
+
   /** Takes note of a split that a leader has reported. */
   followSplit(parts: readonly metapb.Region[]): void {
     const [first] = parts;

@@ -349,8 +349,7 @@ export class SchedulerCore {
     this.#requireCluster();
     // The samples of users' keys are not kept with the figures, which everybody who may monitor can list.
     this.#stores.heartbeat({ ...stats, load: undefined });
-    this.placement.load.observe(stats.storeId, stats.load);
-    this.placement.pace.observe(stats);
+    this.placement.observeStore(stats);
     const known = this.#stores.get(stats.storeId);
     if (known === undefined || updatedByHeartbeat(known.store, stats) === undefined) return;
     // In turn with registrations, and durable before any store acts on it. After a failure the next heartbeat tries again.

@@ -32,7 +32,9 @@ export function performanceLeader(): Scheduler {
         const region = view.regions.getById(regionId);
         const peer = region?.region.peers.find((each) => each.storeId === storeId);
         const hasReturned = region === undefined || peer === undefined || region.leader?.storeId === storeId;
-        if (hasReturned) origins.delete(regionId);
+        // The leader of a busy region belongs where the load is even, which may be elsewhere by now.
+        const isBusy = view.load?.isLasting === true && view.load.isWarm(regionId);
+        if (hasReturned || isBusy) origins.delete(regionId);
         else if (!view.operators.has(regionId) && couldLead(region, peer, view)) {
           origins.delete(regionId);
           const reason = `store ${storeId} is as fast as the others again`;

@@ -89,18 +89,35 @@ export function describeStoreLoad({ cores, evenCores, store }: LoadedStore): str
 
 function relieve(scene: Scene): OperatorPlan | undefined {
   const { source, view } = scene;
-  const replicas = source.replicas.filter(({ region }) => isAtRest(region, view)).slice(0, mostConsidered);
+  const considered = source.replicas.slice(0, mostConsidered);
+  const ready = considered.filter((replica) => isReady(replica, scene));
+  // What becomes of the heaviest replica decides whether another one has to move.
+  if (ready[0] !== considered[0]) return undefined;
+  const replicas = ready.filter(({ region }) => isAtRest(region, view));
   const reliefs = replicas
     .flatMap((replica) => reliefsOf(replica, 1, scene))
     .sort((left, right) => Number(left.movesData) - Number(right.movesData) || left.strain - right.strain);
   const fitting = reliefs.find(({ isWithinLimit }) => isWithinLimit);
   if (fitting?.movesData === false) return planRelief(fitting, scene);
   const splittable = replicas.filter((replica) => isWorthSplitting(replica, scene));
-  const tooHeavy = splittable.filter(({ cores }) => cores > source.limitCores);
-  const relief = fitting ?? reliefs[0];
-  return (
-    planSplit(tooHeavy, scene) ?? (relief === undefined ? planSplit(splittable, scene) : planRelief(relief, scene))
+  const split = planSplit(
+    splittable.filter(({ cores }) => cores > source.limitCores),
+    scene,
   );
+  if (split !== undefined) return split;
+  const relief = fitting ?? reliefs[0];
+  if (relief !== undefined) return planRelief(relief, scene);
+  // A replica that cannot be moved yet may make a split needless.
+  const isWaiting =
+    ready.length < considered.length || ready.some(({ region }) => view.operators.has(region.region.id));
+  return isWaiting ? undefined : planSplit(splittable, scene);
+}
+
+/** Whether enough is known of a replica. A region that has to be split anyway waits for its samples, since its parts are less to copy. */
+function isReady({ isLeader, region: { leader, region } }: LoadedReplica, { load, source, view }: Scene): boolean {
+  if (!load.isSettled(region.id, source.store.id, isLeader)) return false;
+  const isTooHeavy = load.coresOf(region.id, leader?.storeId ?? 0, true) > source.limitCores;
+  return !(isTooHeavy && view.settings.splitByLoad && load.isSampling(region));
 }
 
 function isAtRest(region: RegionView, view: ClusterView): boolean {
@@ -149,7 +166,7 @@ function mayTake({ store }: LoadedStore, { isLeader, region }: LoadedReplica, so
 function isWorthSplitting(replica: LoadedReplica, scene: Scene): boolean {
   const { busyCores, splitByLoad } = scene.view.settings;
   if (!splitByLoad || !replica.isLeader || replica.region.neverMerges === true) return false;
-  if (scene.source.cores <= scene.source.limitCores) return false;
+  if (!scene.source.isFarAbove) return false;
   if (replica.cores < leastSplitShare * Math.max(scene.source.evenCores, busyCores)) return false;
   return reliefsOf(replica, 0.25, scene).length > 0;
 }

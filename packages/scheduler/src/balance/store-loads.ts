@@ -7,13 +7,13 @@ import type { ClusterView, LoadView, StoreFigures } from '../view/cluster-view.t
 import type { RegionView } from '../view/region-view.ts';
 
 /** A store's limit, as a multiple of its even share of what the stores use beyond idling. */
-const limitShare = 1.33;
+const limitShare = 1.27;
 /**
  * Regions begin to move when a store is this far above its limit, and go on until all are that far below. The gap is wider than the noise
  * of the measurement, which would otherwise start them again.
  */
 const startShare = 1.08;
-const stopShare = 0.92;
+const stopShare = 0.95;
 /** Balance by size and by count fills a store up to this share of its limit only, so that balance by load has nothing to undo. */
 const roomyShare = 0.85;
 /** No store weighs less, whatever it is set to. */
@@ -29,6 +29,8 @@ export interface LoadedStore {
   readonly limitCores: number;
   /** Whether it is clearly busier than the others, and so is relieved. */
   readonly isTooBusy: boolean;
+  /** Whether it is so far above its limit that regions begin to move for it. Nothing less is worth a split. */
+  readonly isFarAbove: boolean;
   /** Its replicas with a noticeable load, the heaviest first. */
   readonly replicas: readonly LoadedReplica[];
 }
@@ -70,8 +72,9 @@ export function loadedStores(view: ClusterView, load: LoadView): ReadonlyMap<num
     const fairCores = evenCores + (limitShare - 1) * Math.max(0, evenCores - idleCores);
     const limitCores = Math.max(view.settings.busyCores, fairCores);
     const isTooBusy = cores > Math.max(view.settings.busyCores, (load.isInMotion ? stopShare : startShare) * fairCores);
+    const isFarAbove = cores > Math.max(view.settings.busyCores, startShare * fairCores);
     replicas.sort((left, right) => right.cores - left.cores);
-    loaded.set(store.id, { store, cores, evenCores, limitCores, isTooBusy, replicas });
+    loaded.set(store.id, { store, cores, evenCores, limitCores, isTooBusy, isFarAbove, replicas });
   }
   return loaded;
 }
@@ -90,7 +93,8 @@ export function guardLoad(view: ClusterView): LoadGuard {
   return ({ regionId, steps }) => {
     const region = view.regions.getById(regionId);
     if (region === undefined) return false;
-    if (load.isLasting && load.isWarm(regionId)) return true;
+    // While regions move for their load, the counts of the stores are not final.
+    if (load.isInMotion || (load.isLasting && load.isWarm(regionId))) return true;
     const before = replicasAfter([], region, load);
     for (const [storeId, { cores }] of replicasAfter(steps, region, load)) {
       const added = cores - (before.get(storeId)?.cores ?? 0);

@@ -16,9 +16,15 @@ const leastRate = 0.1;
 const mostRate = 5;
 /** A follower's load as a share of its leader's, until a follower has reported. */
 const followerShare = 0.3;
+/** A replica's load is the mean over some load windows while it is steady, and over fewer once a report differs from it by this share. */
+const changedShare = 0.25;
+const steadyWindows = 4;
+const changedWindows = 0.5;
 /** A region is warm from this share of `busyCores` on, and stays so for this many load windows. */
 const warmShare = 0.1;
 const warmWindows = 15;
+/** A replica is settled after this share of the load window. The parts of a split are as old as the whole. */
+const settledShare = 0.75;
 /** Samples count for a cut once they cover this share of the load window, and are kept for twice as long. */
 const sampledShare = 0.25;
 
@@ -43,6 +49,8 @@ interface ReplicaLoad {
   readonly cores: number;
   /** The time that `cores` is the mean of; 0 for a guess. */
   readonly coveredMs: number;
+  /** Since when it has reported in this role. */
+  readonly sinceMs: number;
   readonly expiresAtMs: number;
 }
 
@@ -138,10 +146,21 @@ export class ClusterLoad implements LoadView {
     return isLeader ? (region.leaderCores ?? follower) : follower;
   }
 
+  isSettled(regionId: number, storeId: number, isLeader: boolean): boolean {
+    const replica = this.#regions.get(regionId)?.replicas.get(storeId);
+    if (replica?.isLeader !== isLeader) return false;
+    return this.#clock.monotonicMs() - replica.sinceMs >= settledShare * this.#windowMs;
+  }
+
+  isSampling({ id, regionEpoch }: metapb.Region): boolean {
+    const known = this.#regions.get(id);
+    if (known === undefined || known.version !== regionEpoch?.version) return true;
+    return known.sampled.length < 2 || coveredMsOf(known.sampled) < sampledShare * this.#windowMs;
+  }
+
   cutOf(region: metapb.Region): LoadCut | undefined {
     const known = this.#regions.get(region.id);
-    if (known === undefined || known.version !== region.regionEpoch?.version) return undefined;
-    if (known.sampled.length < 2 || coveredMsOf(known.sampled) < sampledShare * this.#windowMs) return undefined;
+    if (known === undefined || this.isSampling(region)) return undefined;
     known.cut ??= findCut(
       known.sampled.flatMap(({ samples }) => samples),
       region,
@@ -188,11 +207,15 @@ export class ClusterLoad implements LoadView {
     if (known !== undefined && known.version > version) return;
     const region = known?.version === version ? known : this.#begin(regionId, version);
     const before = region.replicas.get(storeId);
-    const earlierMs = before?.isLeader === isLeader ? Math.min(before.coveredMs, this.#windowMs) : 0;
+    const hasChanged = before !== undefined && Math.abs(cores - before.cores) > changedShare * before.cores;
+    const memoryMs = this.#windowMs * (hasChanged ? changedWindows : steadyWindows);
+    const earlierMs = before?.isLeader === isLeader ? Math.min(before.coveredMs, memoryMs) : 0;
     const coveredMs = earlierMs + intervalMs;
     const mean = ((before?.cores ?? 0) * earlierMs + cores * intervalMs) / coveredMs;
-    const expiresAtMs = this.#clock.monotonicMs() + Math.max(this.#windowMs / 2, 3.5 * intervalMs);
-    region.replicas.set(storeId, { isLeader, cores: mean, coveredMs, expiresAtMs });
+    const nowMs = this.#clock.monotonicMs();
+    const sinceMs = before?.isLeader === isLeader ? before.sinceMs : nowMs - intervalMs;
+    const expiresAtMs = nowMs + Math.max(this.#windowMs / 2, 3.5 * intervalMs);
+    region.replicas.set(storeId, { isLeader, cores: mean, coveredMs, sinceMs, expiresAtMs });
     if (!isLeader) return;
     region.leaderCores = mean;
     if (mean >= warmShare * this.#settings().busyCores) this.#noteWarm(regionId);

@@ -92,6 +92,10 @@ export interface LoadView {
   regionIds(): Iterable<number>;
   /** The cores that a replica uses on a store, or would use there, as leader or as follower. */
   coresOf(regionId: number, storeId: number, isLeader: boolean): number;
+  /** Whether a replica has had its role on a store for long enough to be judged. Its first seconds are dearer than the later ones. */
+  isSettled(regionId: number, storeId: number, isLeader: boolean): boolean;
+  /** Whether the region has had its range for too short a time to tell where its load halves. */
+  isSampling(region: metapb.Region): boolean;
   /** Where a split would halve the region's load, or why nowhere; `undefined` while there are too few samples. */
   cutOf(region: metapb.Region): LoadCut | undefined;
   /** Whether the region has had too much load in the last minutes to merge. */

@@ -43,8 +43,8 @@ export class StorePace {
     this.#clock = clock;
   }
 
-  /** Takes in the latencies of a store's heartbeat. */
-  observe({ storeId, opLatencies }: schedulerpb.StoreStats): void {
+  /** Takes in the latencies of a store's heartbeat. While `isLoadBalanced`, a busy store is relieved by its load, and is judged warily here. */
+  observe({ storeId, opLatencies }: schedulerpb.StoreStats, isLoadBalanced = false): void {
     if (opLatencies.length === 0) return;
     const pace = this.#stores.get(storeId) ?? {
       means: new Map(),
@@ -59,7 +59,7 @@ export class StorePace {
     // A store without commands reports no time in the mailbox, and its last figure says nothing about the present.
     if (!opLatencies.some(({ key }) => key === 'propose')) pace.means.delete('propose');
     pace.reports += 1;
-    const isWary = pace.reportedAtMs < this.#waryUntilMs;
+    const isWary = isLoadBalanced || pace.reportedAtMs < this.#waryUntilMs;
     const judged = isWary ? ['sync'] : stages;
     const ratio = Math.max(...judged.map((stage) => this.#ratioOf(storeId, pace, stage)));
     const speaksAgainst = pace.isSlow ? ratio <= fastRatio : ratio >= slowRatio;

@@ -171,6 +171,8 @@ class BalancingSimulation {
     );
     const crowd = this.#plan.hasCrowd ? readAsCrowd(context) : undefined;
     await Promise.all([calming, crowd, ...clients.map((client) => client.work())]);
+    // At the crowd's scale the messages of a merge would count as load, and put off the next merge each time.
+    if (crowd !== undefined) await this.#scheduler.core.control.changeSettings({ busyCores: 1000 });
   }
 
   /** Rejects at the first violation of an invariant that holds at any time. */
