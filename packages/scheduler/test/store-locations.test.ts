@@ -5,7 +5,8 @@ import { describeStep } from '@flotilla/scheduler-client';
 import { expect, test } from 'vitest';
 import { checkMerge } from '../src/checker/merge-checker.ts';
 import { checkReplicas } from '../src/checker/replica-checker.ts';
-import { planMoves } from '../src/operator/operator-plan.ts';
+import { planMoves, withPeerIds } from '../src/operator/operator-plan.ts';
+import { requestFor } from '../src/operator/running-operator.ts';
 import type { SchedulerCore } from '../src/scheduler-core.ts';
 import { answer, openCore, peer, type RegionShape, region, report, store } from './fixtures.ts';
 
@@ -114,6 +115,16 @@ test('within a host the vote passes in one change, and a leader hands over first
     'remove peer 101 on store 1',
     'hand leadership to peer 0 on store 4',
   ]);
+});
+
+test('the vote does not pass to a learner that has fallen behind', async () => {
+  const { core } = await clusterOf(...onHosts('abca'));
+  const { steps = [] } = planMoves(regionOn([2, 1, 3]), [{ from: 1, to: 4 }], motive, core.placement.view()) ?? {};
+  const exchange = withPeerIds(steps, () => 104)[1]!;
+  const context = { isStoreDown: () => false, mayLead: () => true };
+  const reported = { ...regionOn([2, 1, 3]), leader: peer(102, 2) };
+  expect(requestFor(exchange, reported, context).changePeerV2?.changes[0]?.peer?.id).toBe(104);
+  expect(requestFor(exchange, { ...reported, pendingPeers: [peer(104, 4)] }, context)).toEqual({});
 });
 
 test('before a merge, each replica moves within its host', async () => {

@@ -13,7 +13,8 @@ const hosts = [1, 2, 3];
 const ports = [7410, 7420, 7430];
 const network = `127.${randomInt(100, 250)}.${randomInt(250)}`;
 const addresses = hosts.map((host) => `${network}.${host}:7410`).join();
-const patience = { timeout: 180_000, interval: 1_000 };
+const patience = { timeout: 180_000, interval: 4_000 };
+const anyHost = 'hosts: any 1 of 3 can be lost';
 
 /** The arguments that the systemd template gives an instance. */
 function argumentsOf(port: number, variables: Readonly<Record<string, string>>): string[] {
@@ -45,12 +46,8 @@ async function flotilla(...args: string[]): Promise<string> {
   return output.toString();
 }
 
-/** The metrics of a node that say how many nodes, hosts and zones can be lost. */
-async function figuresAt(host: number): Promise<string> {
-  const text = await (await fetch(`http://${network}.${host}:17420/metrics`)).text();
-  const figureOf = (kind: string) =>
-    new RegExp(`^flotilla_cluster_tolerated_${kind}losses (\\d+)`, 'm').exec(text)?.[1];
-  return ['', 'host_', 'zone_'].map(figureOf).join();
+function untilStatusSays(line: string): Promise<void> {
+  return expect.poll(() => flotilla('status'), patience).toContain(line);
 }
 
 // Only Linux has further addresses on loopback.
@@ -61,13 +58,16 @@ test.runIf(process.platform === 'linux')(
     const directory = await mkdtemp(join(tmpdir(), 'flotilla-hosts-'));
     const nodes = new Map(hosts.map((host) => [host, startHost(host, directory)]));
     const kill = (host: number) => Promise.all(nodes.get(host)!.map((node) => node.stop('SIGKILL')));
-    onTestFinished(async () => {
+    onTestFinished(async ({ task }) => {
       await Promise.all(hosts.map(kill));
-      await rm(directory, { recursive: true, force: true });
+      if (task.result?.state === 'fail') process.stderr.write(`the nodes' logs are in ${directory}\n`);
+      else await rm(directory, { recursive: true, force: true });
     });
-    await expect.poll(() => figuresAt(1), patience).toBe('1,1,0');
-    const db = await (await importPackage()).connect(addresses);
+    await untilStatusSays(anyHost);
+    const db = await (await importPackage()).connect(addresses, { timeoutMs: 60_000 });
     onTestFinished(() => db.close());
+    // Balance is to go by the sizes of regions, however full this machine's disk is.
+    await flotilla('scheduler', 'set', 'highSpaceRatio=1', 'lowSpaceRatio=1');
     const { id } = JSON.parse(await flotilla('region', 'show', '--key', '1', '--json'));
     await flotilla('region', 'split', String(id), ...'123456789', '--wait');
     const writer = new SteadyWriter(db);
@@ -79,17 +79,17 @@ test.runIf(process.platform === 'linux')(
     await expect.poll(storesWithRegions, patience).toBeGreaterThanOrEqual(6);
 
     for (const host of hosts) {
-      const other = (host % hosts.length) + 1;
-      await expect.poll(() => flotilla('status'), patience).toContain('hosts: any 1 of 3 can be lost\n');
+      await untilStatusSays(anyHost);
       await flotilla('store', 'safe-to-stop', ...ports.map((port) => `${network}.${host}:${port}`), '--wait');
       await kill(host);
       const before = writer.count;
       await expect.poll(() => writer.count, patience).toBeGreaterThan(before + 20);
-      expect(await figuresAt(other)).toBe('0,0,0');
+      await untilStatusSays('hosts: none of 3 can be lost');
       nodes.set(host, startHost(host, directory));
     }
-    await expect.poll(() => figuresAt(1), patience).toBe('1,1,0');
+    await untilStatusSays(anyHost);
     expect(await writer.finish()).toEqual([]);
-    expect(writer.failures).toEqual([]);
+    // A put that was on its way to a node when that was killed has an unknown outcome. No other may fail.
+    expect(writer.failures.filter((message) => !message.includes('may or may not have been applied'))).toEqual([]);
   },
 );

@@ -100,9 +100,7 @@ export function requestOf(step: OperatorStep, report: RegionReport): StepRequest
       return heir === undefined ? {} : { transferLeader: { peer: heir } };
     }
     case 'changePeers':
-      if (isJoint(report.region)) return { changePeerV2: { changes: [] } };
-      if (promotedBy(step.changes).some((peer) => isPending(peer, report))) return {};
-      return { changePeerV2: { changes: step.changes } };
+      return { changePeerV2: { changes: isJoint(report.region) ? [] : step.changes } };
     case 'splitRegion':
       return { splitRegion: { keys: step.keys } };
     case 'mergeRegion':

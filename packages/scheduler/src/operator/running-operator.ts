@@ -1,9 +1,10 @@
 import { metapb } from '@flotilla/protocol';
-import { epochOf } from '@flotilla/region';
+import { epochOf, isJoint } from '@flotilla/region';
 import {
   judgeStep,
   type OperatorRecord,
   type OperatorStep,
+  promotedBy,
   type RegionOperator,
   type RegionReport,
   requestOf,
@@ -12,7 +13,7 @@ import {
 } from '@flotilla/scheduler-client';
 import type { OperatorKind } from '../view/cluster-view.ts';
 import type { Changes } from './influence-ledger.ts';
-import type { Priority } from './operator-plan.ts';
+import { hasPeer, type Priority } from './operator-plan.ts';
 
 /** An operator with the attributes by which the controller admits and limits it. */
 export interface ScheduledOperator extends RegionOperator {
@@ -87,6 +88,10 @@ export function isOvertaken({ steps, epoch }: ScheduledOperator, { region }: Reg
 
 /** The request for the leader. If the step leaves the successor open, a peer that may lead is chosen. */
 export function requestFor(step: OperatorStep, report: RegionReport, context: StepContext): StepRequest {
+  if (step.type === 'changePeers' && !isJoint(report.region)) {
+    // A voter that lags counts for a quorum that it cannot help to reach.
+    if (promotedBy(step.changes).some((peer) => hasPeer(report.pendingPeers, peer))) return {};
+  }
   if (step.type !== 'evictLeader') return requestOf(step, report);
   const willing = report.region.peers.filter(({ storeId }) => context.mayLead(storeId));
   const request = requestOf(step, { ...report, region: { ...report.region, peers: willing } });
