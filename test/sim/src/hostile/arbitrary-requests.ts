@@ -1,4 +1,4 @@
-import type { Codec, FieldDescription, kvrpcpb } from '@flotilla/protocol';
+import { type Codec, type FieldDescription, kvrpcpb } from '@flotilla/protocol';
 import {
   collectionPrefix,
   entriesPrefix,
@@ -73,10 +73,31 @@ export class ArbitraryRequests {
     return { key: Buffer.from(snapshotHoldPrefix + `${this.#random.integer(0, 1_000)}`.padStart(8)), value };
   }
 
+  /**
+   * The fields of a prewrite and of the resolution of its lock, under an honest transaction's start and with that transaction's key as the
+   * primary key. Drawn one by one, so many fields hardly ever agree.
+   */
+  falsePrimary({ key: primaryLock, start: startVersion }: Sighting) {
+    const mutations = [kvrpcpb.Mutation.create({ key: this.#own, value: Uint8Array.of(0) })];
+    return {
+      prewrite: { mutations, primaryLock, startVersion, lockTtl: 1 },
+      resolution: { keys: [this.#own], startVersion },
+    };
+  }
+
+  /** The fields of a lock that is valid, but asks for the large value very many times. */
+  greedyLock() {
+    const primaryLock = this.#ownKey(largeKey);
+    const keys = this.#manyLargeKeys();
+    return { keys, primaryLock, startVersion: this.#now, forUpdateTs: this.#now, lockTtl: 1, returnValues: true };
+  }
+
+  #manyLargeKeys(): Uint8Array[] {
+    return Array<Uint8Array>(repetitions).fill(this.#ownKey(largeKey));
+  }
+
   #listOf(field: FieldDescription): unknown[] {
-    if (field.name === 'keys' && this.#random.fraction() < 0.04) {
-      return Array<Uint8Array>(repetitions).fill(this.#ownKey(largeKey));
-    }
+    if (field.name === 'keys' && this.#random.fraction() < 0.04) return this.#manyLargeKeys();
     const isMostlyEmpty = field.isBigint === true || field.name === 'secondaries';
     const length = oneOf(this.#random, isMostlyEmpty ? [0, 0, 0, 1, 2] : [0, 1, 1, 1, 1, 1, 2, 3]);
     return Array.from({ length }, () => this.#valueOf(field));

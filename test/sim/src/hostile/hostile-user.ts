@@ -64,7 +64,11 @@ export class HostileUser {
     const forgesFromMs = this.#cluster.world.nowMs + random.fraction() * 1.2 * plan.busyMs;
     while (!isOver()) {
       if (this.#cluster.world.nowMs >= forgesFromMs) await this.#forge(this.#records.draw(await this.#now()));
-      this.#requests.beginTheme(await this.#now(), overhear(random));
+      const seen = overhear(random);
+      this.#requests.beginTheme(await this.#now(), seen);
+      if (seen !== undefined && random.fraction() < 0.1) await this.#nameFalsePrimary(seen);
+      if (random.fraction() < 0.03)
+        await this.#send(Transactions.kvPessimisticLock as unknown as Method, this.#requests.greedyLock());
       if (random.fraction() < 0.05) this.#askForManyTimestamps();
       if (random.fraction() < 0.05) await this.#send(TinyKv.rawPut as unknown as Method, this.#requests.hold());
       for (let sent = 0; sent < requestsPerTheme; sent += 1) {
@@ -84,6 +88,12 @@ export class HostileUser {
     const mutations = [kvrpcpb.Mutation.create({ key, value: Uint8Array.of(0) })];
     const fields = { mutations, primaryLock: key, startVersion: await this.#now(), lockTtl: 10_000_000 };
     await this.#client.send(clusterKeyOf(key), TinyKv.kvPrewrite, fields, 500);
+  }
+
+  async #nameFalsePrimary(seen: Sighting): Promise<void> {
+    const { prewrite, resolution } = this.#requests.falsePrimary(seen);
+    await this.#send(TinyKv.kvPrewrite as unknown as Method, prewrite);
+    await this.#send(TinyKv.kvResolveLock as unknown as Method, resolution);
   }
 
   #askForManyTimestamps(): void {
