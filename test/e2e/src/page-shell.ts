@@ -15,6 +15,8 @@ export interface Typed {
 export type PageShell = (command: string) => Promise<Typed>;
 
 const endMark = /<exit code (\d+)>\n$/;
+/** A command warns of a node that is still starting only if it runs long enough to notice, so no page can show the line. */
+const slowNodeWarning = /^warn: an address (answers neither|does not answer) directly.*\n/gm;
 
 /**
  * A bash in an empty directory of the installed project, with the installed commands in its path. `scripts` are further commands by
@@ -46,7 +48,10 @@ export async function openShell(scripts: Readonly<Record<string, string>> = {}):
     output = '';
     shell.stdin.write(`{ ${command}\n} </dev/null 2>&1; echo "<exit code $?>"\n`);
     await waitUntil(`the end of: ${command}`, () => endMark.test(output), 180_000);
-    return { output: output.replace(endMark, '').trim(), code: Number(endMark.exec(output)?.[1]) };
+    return {
+      output: output.replace(endMark, '').replace(slowNodeWarning, '').trim(),
+      code: Number(endMark.exec(output)?.[1]),
+    };
   };
 }
 

@@ -125,8 +125,12 @@ const playground: Session = {
     next('tour.md', 'npx flotilla region list'),
     next('tour.md', 'npx flotilla scheduler members'),
     isWell,
-    next('tour.md', 'npx flotilla region split', { prints: /split at h, p/ }),
-    next('tour.md', 'npx flotilla region transfer-leader', { fill: { '11': storeAt('127.0.0.1:7420') } }),
+    // The ids of the first regions depend on the order of the first splits.
+    { own: 'region=$(flotilla region show --key h --json | pick it.id)' },
+    next('tour.md', 'npx flotilla region split', { fill: { ' 6 ': ' $region ' }, prints: /split at h, p/ }),
+    next('tour.md', 'npx flotilla region transfer-leader', {
+      fill: { '6 11': `$region ${storeAt('127.0.0.1:7420')}` },
+    }),
     next('tour.md', 'npx flotilla region hash', { prints: /5 of 5 regions have equal replicas/ }),
     { own: 'stop; unset FLOTILLA_SCHEDULER' },
     from('tour.md', 'npx flotilla-node', { serves: ready }),
