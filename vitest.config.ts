@@ -7,8 +7,8 @@ const failureReporter = fileURLToPath(new URL('tools/dev/src/failure-reporter.mj
 const platformSkips = fileURLToPath(new URL('tools/dev/src/platform-skips.mjs', import.meta.url));
 const propertySeed = fileURLToPath(new URL('tools/dev/src/property-seed.mjs', import.meta.url));
 
-/** The target `test-built`, which `npm test` runs after the build, sets this. */
-const isBuilt = process.env['FLOTILLA_IS_BUILT'] === '1';
+/** `npm test` has several runs at a time, and gives each a folder. */
+const reports = process.env['FLOTILLA_TEST_REPORTS'] ?? '.reports';
 
 /** Where the compiler writes a project's modules; `undefined` for a project that is not compiled. */
 function outputFolderOf(project: string): string | undefined {
@@ -27,7 +27,7 @@ const builtModules: Plugin = {
     const [, path, module] = /^(\..*?)\/src\/(.*)\.ts$/.exec(specifier) ?? [];
     if (importer === undefined || path === undefined) return undefined;
     const project = resolve(dirname(importer), path);
-    if (project === resolve(this.environment.config.root) && !isBuilt) return undefined;
+    if (project === resolve(this.environment.config.root)) return undefined;
     const folder = outputFolderOf(project);
     return folder === undefined ? undefined : join(folder, `${module}.js`);
   },
@@ -35,22 +35,27 @@ const builtModules: Plugin = {
 
 /**
  * One configuration for every package, used from the package's folder: `vitest run --config ../../vitest.config.ts --root .`.
- * Started like that, a package's tests run its sources, and Node loads other workspace packages from their `dist`. Under `npm test` Node
- * loads the package itself from its `dist` too. That is faster, because vitest transforms each source, and turns each use of an imported
- * name into a call of a getter.
+ * Started like that, a package's tests run its sources, and Node loads other workspace packages from their `dist`. `npm test` runs
+ * groups of packages from the root of the checkout, where Node loads every package from its `dist`. That is faster, because vitest
+ * transforms each source, and turns each use of an imported name into a call of a getter.
  */
 export default defineConfig({
   plugins: [builtModules],
   test: {
     server: { deps: { external: [/\/dist\//] } },
-    include: ['test/**/*.test.ts'],
+    include: ['test/**/*.test.ts', '{apps,packages,tools}/*/test/**/*.test.ts'],
     exclude: [
+      '**/node_modules/**',
       ...(process.env['FLOTILLA_THOROUGH'] === '0' ? ['**/*.long.test.ts'] : []),
       ...(process.env['FLOTILLA_SOAK'] === '0' ? ['**/*.soak.test.ts'] : []),
     ],
     setupFiles: process.platform === 'linux' ? [propertySeed] : [propertySeed, platformSkips],
-    reporters: ['default', ['json', { outputFile: '.reports/vitest.json' }], failureReporter],
-    // The files of a package share the modules that one process has loaded: loading them for each file costs more than most tests.
+    reporters: [
+      'default',
+      ['json', { outputFile: join(reports, 'vitest.json') }],
+      [failureReporter, { folder: reports }],
+    ],
+    // The files of a run share the modules that one process has loaded: loading them for each file costs more than most tests.
     isolate: false,
     // The limit only ends tests that hang. A test takes several times as long as usual on a busy machine.
     testTimeout: 240_000,

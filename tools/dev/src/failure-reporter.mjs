@@ -1,7 +1,7 @@
 // A reporter of vitest that keeps a short text for each failure, which `npm test` repeats at its end. The JSON report has too little for
 // that: it lacks differences, causes, the message of a timeout, and errors outside tests.
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
 
@@ -37,8 +37,19 @@ function* failuresOf(module) {
     for (const error of test.result().errors) yield describe(`${file}: ${test.fullName}`, error);
 }
 
+/** The file that was running when an error was thrown outside the tests. */
+function fileOf({ VITEST_TEST_PATH: path }) {
+  return path === undefined ? undefined : relative(root, path);
+}
+
 export default class FailureReporter {
+  #folder;
   #project;
+
+  /** `folder` takes the report, and is relative to the root of the run. */
+  constructor({ folder }) {
+    this.#folder = folder;
+  }
 
   onInit({ config }) {
     this.#project = config.root;
@@ -48,10 +59,11 @@ export default class FailureReporter {
     const failures = [
       ...modules.flatMap((module) => [...failuresOf(module)]),
       ...unhandledErrors.map((error) =>
-        describe(`${relative(root, this.#project)}: an error outside the tests`, error),
+        describe(`${fileOf(error) ?? relative(root, this.#project)}: an error outside the tests`, error),
       ),
     ];
-    mkdirSync(join(this.#project, '.reports'), { recursive: true });
-    writeFileSync(join(this.#project, '.reports', 'failures.json'), JSON.stringify(failures));
+    const folder = resolve(this.#project, this.#folder);
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(join(folder, 'failures.json'), JSON.stringify(failures));
   }
 }

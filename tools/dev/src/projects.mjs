@@ -13,10 +13,3 @@ export function projectsWith(target) {
       return scripts?.[target] === undefined ? [] : [{ name, directory }];
     });
 }
-
-/** Whether a project has a test file that plain `npm test` runs. */
-export function hasQuickTests({ directory }) {
-  return readdirSync(join(directory, 'test'), { recursive: true }).some((file) =>
-    /(?<!\.long|\.soak)\.test\.ts$/.test(file),
-  );
-}

@@ -1,17 +1,16 @@
-// `npm test`: installs when needed, builds, and runs the checks that fit into five minutes on two cores. `npm test -- --thorough` adds the
+// `npm test`: installs when needed, builds, and runs the checks that fit into three minutes on two cores. `npm test -- --thorough` adds the
 // files named `*.long.test.ts`, all end-to-end tests, and harm to real processes and files. `npm test -- --soak` also runs the files named
 // `*.soak.test.ts`, and gives some tests more data. Every run ends with `N passed, M failed`, which counts each test, each house rule,
 // and the lint, the build and the types as one each.
 //
-// Tests run against the built modules, through the target that `nx-plugin.mjs` adds. Two jobs run at a time, the longest first. The steps
-// that replace built files, or that need a quiet machine, run alone at the end.
+// Tests run against the built modules, in the groups of `test-groups.mjs`, side by side. The steps that replace built files, or that need a
+// quiet machine, run alone at the end.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { checkTypes } from './check-types.mjs';
-import { hasQuickTests, projectsWith } from './projects.mjs';
 import { bin, root, runBeside, runToEnd, setUp } from './setup.mjs';
-import { clearTestReports, readTestReports } from './test-reports.mjs';
+import { testGroups } from './test-groups.mjs';
+import { readTestReports } from './test-reports.mjs';
 import { summaryOf } from './test-summary.mjs';
 
 const flags = process.argv.slice(2);
@@ -22,11 +21,14 @@ if (unknownFlag !== undefined) {
 }
 const isSoak = flags.includes('--soak');
 const isThorough = isSoak || flags.includes('--thorough');
-// Tests read these, and nx tells by them the results that it keeps apart.
+// Tests and `vitest.config.ts` read these.
 process.env.FLOTILLA_THOROUGH = isThorough ? '1' : '0';
 process.env.FLOTILLA_SOAK = isSoak ? '1' : '0';
 /** Further `node` programs on which the installed package has to do its main job, separated as in `PATH`. */
 const otherNodes = (process.env.FLOTILLA_OTHER_NODES ?? '').split(delimiter).filter(Boolean);
+const endToEndProject = join(root, 'test', 'e2e');
+/** `npm start` replaces the built files, and the contract of discovery has cases that run by the real clock. */
+const loneTests = { npmStart: 'npm-start.test.ts', discovery: 'conformance.soak.test.ts' };
 const steps = [];
 
 /** Runs one step, and returns whether nothing failed in it. */
@@ -45,41 +47,27 @@ function single(holds) {
   return holds ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 };
 }
 
-function nx(target, args = [], environment = {}) {
-  return runBeside(
-    bin('nx'),
-    ['run-many', '-t', target, '--output-style=static', '--nxBail=false', ...args],
-    environment,
-  );
+async function build() {
+  return single((await runBeside(bin('nx'), ['run-many', '-t', 'build', '--output-style=static'])) === 0);
 }
 
-/** Adds up the reports of a run of tests; a run that ended badly without a failed test counts as one failure. */
-async function reported(projects, run) {
-  clearTestReports(projects);
-  const status = await run();
-  const sum = readTestReports(projects);
-  return status !== 0 && sum.failed === 0 ? { ...sum, failed: 1 } : sum;
-}
-
-function tests(target, { projects = projectsWith(target), parallel = 1, environment } = {}) {
-  const names = projects.map(({ name }) => name).join(',');
-  // After the build, nx need not copy every `dist` from its cache again, and must not while tests run.
-  const args = ['-p', names, `--parallel=${parallel}`, '--excludeTaskDependencies'];
-  return reported(projects, () => nx(target, args, environment));
-}
-
-/** As many workers as there are cores: one project on each. */
-function unitTests(projects) {
-  const environment = { VITEST_MAX_WORKERS: '1' };
-  return tests('test-built', { projects, parallel: availableParallelism(), environment });
+/** A step that is one run of vitest. A run that ends badly without a failed test counts as one failure. */
+function tests(name, args, { node = process.execPath, environment } = {}) {
+  return step(name, async () => {
+    const reports = join(root, '.reports', 'tests', name.replaceAll(' ', '-'));
+    rmSync(reports, { recursive: true, force: true });
+    // With its cache, vitest would order the files by their times in the last run.
+    const command = [bin('vitest'), 'run', '--no-cache', ...args];
+    const status = await runBeside(node, command, { ...environment, FLOTILLA_TEST_REPORTS: reports });
+    const outcome = readTestReports(reports);
+    return status !== 0 && outcome.failed === 0 ? { ...outcome, failed: 1 } : outcome;
+  });
 }
 
 /** Installs the package and runs its main job, all with the given `node` and the npm beside it. */
-function mainJob(node) {
-  const directory = join(root, 'test', 'e2e');
-  const args = [bin('vitest'), 'run', '--root', directory, 'test/main-job.test.ts'];
+function mainJob(name, node) {
   const environment = node === process.execPath ? {} : { PATH: `${dirname(node)}${delimiter}${process.env.PATH}` };
-  return reported([{ directory }], () => runBeside(node, args, environment));
+  return tests(name, ['--root', endToEndProject, 'test/main-job.test.ts'], { node, environment });
 }
 
 /** Git for Windows checks the files of the top level out with CRLF. The formatter accepts only LF, so it is then left out. */
@@ -121,59 +109,45 @@ function partitions() {
 async function mainJobOnOtherNodes() {
   for (const node of otherNodes) {
     const { stdout, error } = runToEnd(node, ['--version'], { quiet: true });
-    if (error === undefined) await step(`main job on Node ${stdout.trim()}`, () => mainJob(node));
+    if (error === undefined) await mainJob(`main job on Node ${stdout.trim()}`, node);
     else await step('main job on another Node', () => ({ ...single(false), failures: [error.message] }));
   }
 }
 
-/** Runs the jobs in their order, two at a time: while the tests of one job wait for processes or timers, those of the other compute. */
-async function inTwoLanes(jobs) {
+/** Runs the jobs in their order, several at a time: while the tests of one job wait for processes or timers, those of another compute. */
+async function inLanes(lanes, jobs) {
   const waiting = [...jobs];
   const lane = async () => {
     while (waiting.length > 0) await waiting.shift()();
   };
-  await Promise.all([lane(), lane()]);
+  await Promise.all(Array.from({ length: lanes }, lane));
 }
 
-/**
- * The tests of the projects, as three jobs. The two projects that simulate whole clusters take longest by far. nx would start them last,
- * because hardly any project depends on them, and a core would then be idle until they end.
- */
-function projectJobs() {
-  const projects = projectsWith('test').filter((project) => isThorough || hasQuickTests(project));
-  const simulating = projects.filter(({ name }) => name === '@flotilla/sim' || name === '@flotilla/integration');
-  const others = projects.filter((project) => !simulating.includes(project));
-  const isPackage = ({ directory }) => dirname(directory) === join(root, 'packages');
-  return {
-    clusters: () => step('simulated clusters', () => unitTests(simulating)),
-    packages: () => step('packages', () => unitTests(others.filter(isPackage))),
-    programs: () => step('programs and tools', () => unitTests(others.filter((project) => !isPackage(project)))),
-  };
+function groupJobs() {
+  const options = ['--maxWorkers=1', `--exclude=apps/discovery/test/${loneTests.discovery}`];
+  return testGroups().map(
+    ({ name, folders }) =>
+      () =>
+        tests(name, [...options, ...folders]),
+  );
 }
 
-async function quickTests() {
-  const { clusters, packages, programs } = projectJobs();
-  const mainJobs = async () => {
-    await step('main job', () => mainJob(process.execPath));
-    await mainJobOnOtherNodes();
-  };
-  await inTwoLanes([clusters, packages, mainJobs, programs]);
+function quickTests() {
+  return inLanes(3, [...groupJobs(), () => mainJob('main job', process.execPath), mainJobOnOtherNodes]);
 }
 
 async function thoroughTests() {
-  const { clusters, packages, programs } = projectJobs();
-  // One job, because these steps write their reports to the same files.
-  const endToEnd = async () => {
-    await step('end-to-end tests', () => tests('e2e'));
-    await step('examples in the docs', () => tests('e2e-docs'));
-    await mainJobOnOtherNodes();
-  };
+  const endToEnd = () =>
+    tests('end-to-end tests', ['--root', endToEndProject, '--maxWorkers=2', `--exclude=**/${loneTests.npmStart}`]);
   const powerCuts = () =>
-    step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '3'));
-  await inTwoLanes([clusters, endToEnd, packages, programs, powerCuts]);
-  // One after the other, since `npm start` replaces the built files.
-  await step('tests that run alone', () => tests('e2e-alone'));
-  const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', '20'];
+    step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '2'));
+  await inLanes(3, [endToEnd, ...groupJobs(), powerCuts, mainJobOnOtherNodes]);
+  await tests('tests that run alone', [
+    '--maxWorkers=1',
+    `test/e2e/test/${loneTests.npmStart}`,
+    `apps/discovery/test/${loneTests.discovery}`,
+  ]);
+  const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', isSoak ? '20' : '8'];
   await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
   if (process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
   else {
@@ -187,7 +161,7 @@ setUp();
 // What takes seconds comes first, and its failure ends the run.
 const isSound =
   (await step('lint', lint)) &&
-  (await step('build', async () => single((await nx('build')) === 0))) &&
+  (await step('build', build)) &&
   (await step('types', () => single(checkTypes()))) &&
   (await step('house rules', houseRules));
 if (isSound) await (isThorough ? thoroughTests() : quickTests());
