@@ -82,4 +82,4 @@ test('a node with the scheduler inside starts its workers on threads when they h
   await node.close();
   expect(threads.filter(({ threadId }) => threadId !== -1)).toEqual([]);
   expect(logger.messages('error')).toEqual([]);
-}, 120_000);
+});

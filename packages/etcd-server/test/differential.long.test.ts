@@ -30,5 +30,5 @@ describe.skipIf(!isEtcdInstalled())('a node beside a real etcd, both asked by th
       (_, sequence) => 5_000 + sequence,
     );
     await compareRandomly(theirs, ours, seeds);
-  }, 180_000);
+  });
 });

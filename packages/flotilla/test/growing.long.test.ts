@@ -58,7 +58,7 @@ test('a node takes over the directory of an earlier open(), and open() has it ba
   expect(await readdir(directory)).not.toContain('COORDINATION');
 });
 
-test('a database grows from one process to three nodes, and outlasts the first', { timeout: 120_000 }, async () => {
+test('a database grows from one process to three nodes, and outlasts the first', async () => {
   const directory = await temporaryDirectory();
   const checkStage = stageCheck();
   const alone = closedAfterTest(await open(directory));
@@ -105,7 +105,7 @@ test('an open() that is given up says for whom it waited, and leaves its directo
   await db.ready();
 });
 
-test('three founders are ready once they outlast a loss, and then stay so', { timeout: 180_000 }, async () => {
+test('three founders are ready once they outlast a loss, and then stay so', async () => {
   const join = [await freeAddress(), await freeAddress(), await freeAddress()].sort();
   const pages = [await freeAddress(), await freeAddress(), await freeAddress()];
   const directories = await Promise.all(join.map(temporaryDirectory));

@@ -35,4 +35,4 @@ test('an interrupted series ends its processes, removes its files and gives the 
   expect(() => process.kill(laneId, 0)).toThrow('ESRCH');
   expect(await output).toMatch(/\n\d+ passed, 0 failed\n$/);
   expect(readdirSync(directory)).toEqual([]);
-}, 120_000);
+});

@@ -15,6 +15,12 @@ export type ReleaseNumber = keyof typeof commits;
 /** The releases, oldest first. */
 export const releaseNumbers = Object.keys(commits) as readonly ReleaseNumber[];
 
+/**
+ * The releases that this run of the tests compares with. A release takes a minute or two to build, and the latest was itself compared with
+ * the others, so `npm test -- --thorough` takes only that one.
+ */
+export const testedReleases = process.env['FLOTILLA_SOAK'] === '0' ? releaseNumbers.slice(-1) : releaseNumbers;
+
 /** A released commit, checked out and built. */
 export interface Release {
   readonly root: string;

@@ -102,4 +102,4 @@ test('ends quietly when whoever reads the output has had enough', async () => {
   scan.closeOutput();
   const { code, errors } = await scan.ended;
   expect({ code, errors }).toEqual({ code: 0, errors: '' });
-}, 60_000);
+});

@@ -32,4 +32,4 @@ test('a lock of a cluster is held by a process whose main thread stands still, a
   const next = locks.acquire('k');
   await lock.release();
   expect((await next).fencingToken).toBeGreaterThan(lock.fencingToken);
-}, 120_000);
+});

@@ -65,7 +65,7 @@ test('runs a cluster, starts a killed node again, and leaves nothing behind', as
   expect(code).toBe(0);
   expect(errors).toContain('everything has stopped; the data stays');
   expect(others.filter((pid) => isRunning(pid!))).toEqual([]);
-}, 120_000);
+});
 
 /** Cuts a node off, pauses and kills it from the console of another, and brings it back each time. */
 async function harmByConsole(): Promise<void> {
@@ -109,4 +109,4 @@ test('does not start where another one runs, or on a directory whose cluster has
   expect(moved.code).toBe(64);
   expect(moved.errors).toContain(`start it with --base-port ${base}, or`);
   expect(childrenOf(playground).every(isRunning)).toBe(true);
-}, 120_000);
+});

@@ -17,7 +17,7 @@ test('does what the README says', async () => {
   const { old, next, runs } = await loseLeader(programs);
   expect(next).not.toBe(old);
   expect(runs).toBe(true);
-}, 120_000);
+});
 
 test('a paused node answers nothing and goes on afterwards; one that cannot start is named with what it said', async () => {
   const cluster = await ProcessCluster.start({ programs, nodes: 1 });
@@ -31,4 +31,4 @@ test('a paused node answers nothing and goes on afterwards; one that cannot star
   const second = await ProcessCluster.create({ programs, nodes: 1, nodeOptions: ['--tick-interval-ms', 'soon'] });
   onTestFinished(() => second.close());
   await expect(second.startAll()).rejects.toThrow('--tick-interval-ms is "soon": expected a number');
-}, 120_000);
+});

@@ -18,6 +18,7 @@ import {
   type ReleaseNumber,
   releasedFields,
   releaseNumbers,
+  testedReleases,
 } from '../../compat/src/index.ts';
 import { installedPackage } from '../src/installed-package.ts';
 
@@ -45,7 +46,7 @@ function expectNone(complaints: readonly string[]): void {
   if (complaints.length > 0) expect.fail(`see test/compat/README.md:\n${complaints.join('\n')}`);
 }
 
-describe.each(releaseNumbers)('what was written against %s', { timeout: 600_000 }, (number) => {
+describe.each(testedReleases)('what was written against %s', { timeout: 600_000 }, (number) => {
   test('finds every export, and types that it fits', async (context) => {
     const before = typesOf((await releaseOf(number, context)).packages);
     const now = typesOf(current);
@@ -69,9 +70,15 @@ describe.each(releaseNumbers)('what was written against %s', { timeout: 600_000 
   });
 });
 
-test('the code generator knows the fields that each message had in its first release', async (context) => {
-  const releases: Release[] = [];
-  for (const number of releaseNumbers) releases.push(await releaseOf(number, context));
-  const fields = await releasedFields(releases);
-  await expect(fields).toMatchFileSnapshot(join(checkoutRoot, 'packages', 'protocol', 'proto', 'released-fields.txt'));
-}, 600_000);
+test.runIf(testedReleases === releaseNumbers)(
+  'the code generator knows the fields that each message had in its first release',
+  async (context) => {
+    const releases: Release[] = [];
+    for (const number of releaseNumbers) releases.push(await releaseOf(number, context));
+    const fields = await releasedFields(releases);
+    await expect(fields).toMatchFileSnapshot(
+      join(checkoutRoot, 'packages', 'protocol', 'proto', 'released-fields.txt'),
+    );
+  },
+  600_000,
+);

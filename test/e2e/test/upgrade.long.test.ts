@@ -3,14 +3,10 @@ import { join } from 'node:path';
 import { type Coordinator, create } from '@flotilla/coordination';
 import { ProcessCluster, type ProcessEnd, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import { afterEach, expect, test } from 'vitest';
-import { buildRelease, commandsOf, releaseNumbers } from '../../compat/src/index.ts';
+import { buildRelease, commandsOf, releaseNumbers, testedReleases } from '../../compat/src/index.ts';
 import { programs } from '../src/programs.ts';
 
-// A cluster of each release is upgraded one node at a time, under load, and its scheduler last. The releases between the first and the
-// latest are upgraded only with `--soak`.
-const releases = releaseNumbers.filter(
-  (_, place) => process.env['FLOTILLA_SOAK'] !== '0' || place === 0 || place === releaseNumbers.length - 1,
-);
+// A cluster of each release is upgraded one node at a time, under load, and its scheduler last.
 
 const minute = 60_000;
 const recordsPerLoad = 1_000;
@@ -121,7 +117,7 @@ async function leadSchedulerAt(cluster: ProcessCluster, node: number): Promise<v
   }
 }
 
-test.for(releases)(
+test.for(testedReleases)(
   'nothing acknowledged is lost while a cluster of %s is upgraded node by node',
   { timeout: 10 * minute },
   async (number, context) => {
@@ -202,10 +198,12 @@ test.for(releases)(
   },
 );
 
-test.for([
+const waysBack = [
   ['0.3', { version: 3, format: 4 }],
   ['0.4', { version: 4, format: 5 }],
-] as const)(
+] as const;
+
+test.for(waysBack.filter(([number]) => testedReleases.includes(number)))(
   'the first upgraded node of a cluster of %s goes back with all data',
   { timeout: 10 * minute },
   async ([number, { format, version }], context) => {

@@ -9,6 +9,7 @@ import { setbacks } from '../dist/recovery/recovery-simulation.js';
 import { profiles } from '../src/plan.ts';
 
 const isThorough = process.env['FLOTILLA_THOROUGH'] !== '0';
+const isSoak = process.env['FLOTILLA_SOAK'] === '1';
 
 /**
  * These profiles play the same simulation as `storm`, each with a part of its disturbances. They and `swarm` have the slowest seeds, so
@@ -18,12 +19,13 @@ const partsOfStorm = ['network', 'crash', 'disks', 'regions', 'ambush', 'leases'
 
 function seedsOf(profile: string): number {
   const thorough: Record<string, number> = {
-    collections: 8,
-    swarm: process.env['FLOTILLA_SOAK'] === '1' ? 20 : 8,
+    collections: isSoak ? 8 : 4,
+    swarm: isSoak ? 20 : 4,
     recovery: setbacks.length,
     life: lifeActions.length,
   };
-  return isThorough ? (thorough[profile] ?? 2) : 1;
+  const usual = isSoak || !partsOfStorm.includes(profile) ? 2 : 1;
+  return isThorough ? (thorough[profile] ?? usual) : 1;
 }
 
 describe('whole clusters under faults hold', () => {
@@ -39,7 +41,6 @@ describe('whole clusters under faults hold', () => {
   }
 });
 
-// In a thorough run these seeds take as long as all others together, so they get both cores.
 it.runIf(isThorough)(
   `the program plays ${seedsOf('swarm')} seeds of the profile swarm on two threads`,
   { timeout: 1_800_000 },

@@ -39,4 +39,4 @@ test('a member without a leader is alive but not ready, says so in its status an
   await Promise.all([cluster.restart(1), cluster.restart(2)]);
   await until(async () => (await ask('/readyz')).ok);
   expect(await metric('leader_changes_seen_total')).toBeGreaterThan(leaders);
-}, 120_000);
+});

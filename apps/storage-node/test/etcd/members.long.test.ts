@@ -86,4 +86,4 @@ test("etcd's runbooks replace a dead member by way of a learner, and remove the 
   await call(c, 'cluster/member/list');
   await b.close();
   expect((await call(c, 'cluster/member/list')).members).toMatchObject([{ name: 'b' }, { name: 'c', ID }]);
-}, 120_000);
+});

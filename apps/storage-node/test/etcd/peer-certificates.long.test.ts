@@ -99,7 +99,7 @@ describe.skipIf(!hasOpenssl)("members with kubeadm's flags and certificates", ()
     await using operator = await OperatorClient.connect({ endpoints, runtime: { ...runtime, certificates } });
     expect(await operator.listStores()).toHaveLength(3);
     await expect(dial(endpoints[0] ?? '', 'cp2', { maxVersion: 'TLSv1.2' })).rejects.toThrow('protocol version');
-  }, 120_000);
+  });
 
   test("only a member's certificate, shown from an address that it names, makes a node", async () => {
     const node = await start('cp1');

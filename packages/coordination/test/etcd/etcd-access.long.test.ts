@@ -50,7 +50,7 @@ describe.skipIf(!isEtcdInstalled())('an etcd with users', () => {
     await expect(guest.range({ key: utf8('a') })).rejects.toMatchObject({ code: 'permissionDenied' });
     await expect(guest.watch({ key: utf8('a') }).next()).rejects.toMatchObject({ code: 'permissionDenied' });
     expect((await guest.watch({ key: utf8('guest/a') }).next()).value).toMatchObject({ type: 'progress' });
-  }, 60_000);
+  });
 
   test('refuses a wrong password and nobody, and no error tells the password', async () => {
     const { endpoint } = await startGuarded();
@@ -61,7 +61,7 @@ describe.skipIf(!isEtcdInstalled())('an etcd with users', () => {
     await expect(wrong.watch({ key: utf8('guest/a') }).next()).rejects.toMatchObject({ code: 'unauthenticated' });
     const nobody = open({ endpoints: [endpoint] });
     await expect(nobody.put({ key: utf8('a'), value: utf8('1') })).rejects.toMatchObject({ code: 'unauthenticated' });
-  }, 60_000);
+  });
 
   test('gets a new token when the server has forgotten the old one, for calls and for watches', async () => {
     const etcd = await startGuarded();
@@ -76,13 +76,13 @@ describe.skipIf(!isEtcdInstalled())('an etcd with users', () => {
     await etcd.healthy();
     const again = await guest.put({ key: utf8('guest/a'), value: utf8('2') });
     expect((await watch.next()).value).toMatchObject({ type: 'events', revision: again.revision });
-  }, 60_000);
+  });
 
   test('is served where it asks for no password', async () => {
     const etcd = await startEtcd();
     onTestFinished(() => etcd.stop());
     await open({ endpoints: [etcd.endpoint], username: 'guest', password: 'guest-secret' }).ping();
-  }, 60_000);
+  });
 });
 
 describe.skipIf(!isEtcdInstalled() || !hasOpenssl)('an etcd behind TLS', () => {
@@ -110,5 +110,5 @@ describe.skipIf(!isEtcdInstalled() || !hasOpenssl)('an etcd behind TLS', () => {
         code: expect.stringMatching('unavailable|timeout'),
       });
     }
-  }, 60_000);
+  });
 });

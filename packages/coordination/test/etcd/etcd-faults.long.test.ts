@@ -171,7 +171,7 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, behind a network that fai
     });
     proxy.mode = 'open';
     expect(await pending).toEqual(['1']);
-  }, 45_000);
+  });
 
   test('a connection on which nothing comes any more is given up, however short the calls are', async () => {
     const backend = open({ endpoints: [proxy.endpoint], dialTimeoutMs: 500 });
@@ -323,7 +323,7 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, over members that die', (
     expect(text((await read).kvs[0]?.value)).toBe('1');
     await backend.put({ key: utf8('a'), value: utf8('3') });
     expect(await valuesOf(watch, 1)).toEqual(['3']);
-  }, 60_000);
+  });
 
   test('a paused etcd: writes have unknown outcomes and take effect once at most', async () => {
     const etcd = await startEtcd();
@@ -339,7 +339,7 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, over members that die', (
     await backend.put({ key: utf8('b'), value: utf8('1') }, { timeoutMs: 20_000 });
     const { kvs } = await backend.range({ key: utf8('a') });
     expect(kvs.map((kv) => kv.version)).toEqual(kvs.length === 0 ? [] : [1n]);
-  }, 60_000);
+  });
 
   test('three members of which one after the other is killed or paused: what was acknowledged stays, watches see it once', async () => {
     const members = await startEtcdCluster(3);
@@ -382,5 +382,5 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, over members that die', (
     expect(new Set(seen).size).toBe(seen.length);
     expect(seen.filter((value) => !doubtful.includes(value))).toEqual(acknowledged);
     expect(acknowledged.length).toBeGreaterThan(40);
-  }, 120_000);
+  });
 });

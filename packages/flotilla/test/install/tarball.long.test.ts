@@ -66,7 +66,12 @@ test.for([
   await check(project);
 });
 
-test('does the main job', async (context) => {
-  if (obstacle !== undefined) return context.skip(obstacle);
-  await doMainJob(project);
-}, 300_000);
+// `npm run test:install` does the same job with the package from the repository.
+test.skipIf(process.env['FLOTILLA_SOAK'] === '0')(
+  'does the main job',
+  async (context) => {
+    if (obstacle !== undefined) return context.skip(obstacle);
+    await doMainJob(project);
+  },
+  300_000,
+);

@@ -108,7 +108,7 @@ describe('a follower whose compactions lag behind', () => {
   });
 });
 
-it('a store that is written to faster than LevelDB compacts never fills level 0', { timeout: 120_000 }, async () => {
+it('a store that is written to faster than LevelDB compacts never fills level 0', async () => {
   const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
   const directory = await mkdtemp(join(tmpdir(), 'flotilla-flow-'));
   const kvEngine = await openClassicLevelEngine({ path: join(directory, 'kv'), writeBufferBytes: mib });

@@ -77,12 +77,12 @@ describe('a receiver that crashes', () => {
   it('at any step of taking in a snapshot has all of it after its next start', async () => {
     const seen = await crashAtEveryStep((_leader, laggard) => laggard);
     expect([...seen].sort()).toEqual([...receiving, ...writing]);
-  }, 120_000);
+  });
 });
 
 describe('a sender that crashes', () => {
   it('at any step of making and sending a snapshot makes it again, or another leader does', async () => {
     const seen = await crashAtEveryStep((leader) => leader);
     for (const step of [...receiving, 'file write']) expect(seen).toContain(step);
-  }, 120_000);
+  });
 });

@@ -33,4 +33,4 @@ test('replicas are made up, a fourth store gets its share, a removed one ends em
   await cluster.pass(60_000);
   expect(core.listOperators()).toHaveLength(before);
   await cluster.close();
-}, 120_000);
+});

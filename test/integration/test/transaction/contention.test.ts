@@ -23,7 +23,7 @@ test('clients that count with the same keys all get their turn, and no count is 
   expect(counts.map((one) => Buffer.from(one ?? []).toString())).toEqual(['16', '16', '16']);
   // After four conflicts a transaction locks its keys before it reads.
   expect(Math.max(...runs)).toBeLessThanOrEqual(10);
-}, 180_000);
+});
 
 test('the callers of one client take turns, however long their queue is', async () => {
   await using cluster = await TestCluster.start(3);

@@ -5,7 +5,7 @@ import { Workshop } from '../../src/cluster/workshop.ts';
 const workshops: Workshop[] = [];
 afterEach(() => Promise.all(workshops.splice(0).map((workshop) => workshop.clear())));
 
-it('speaks the messages of the load generators, where Go can build it', { timeout: 120_000 }, async (context) => {
+it('speaks the messages of the load generators, where Go can build it', async (context) => {
   const workshop = new Workshop();
   workshops.push(workshop);
   const command = await buildEtcdGenerator(workshop);

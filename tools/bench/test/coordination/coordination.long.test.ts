@@ -39,4 +39,4 @@ it('every load runs on every system that is there', async ({ annotate }) => {
   expect(operations('watch')).toEqual(systems.map(() => sizes.watchers * sizes.updates));
   expect(operations('register')).toEqual(systems.map(() => sizes.instances));
   expect(operations('put').every((count) => count > 0)).toBe(true);
-}, 60_000);
+});

@@ -10,5 +10,5 @@ describe('the locks, with holders paused past their ttl and killed', () => {
     const { complaints, counts } = await runLockSoak({ ...short, store: 'cluster', kind: 'flotilla' });
     expect(complaints.join('\n')).toBe('');
     expect((counts['pauses'] ?? 0) + (counts['kills'] ?? 0)).toBeGreaterThan(0);
-  }, 180_000);
+  });
 });
