@@ -21,6 +21,7 @@ import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { ReadView, Transaction, TransactionBody } from '@flotilla/txn-client';
 import {
   type BeginOptions,
+  CallWindow,
   codecOf,
   collectVersions,
   type DataCodec,
@@ -100,6 +101,9 @@ export function createTransactionClient<Encoding extends TransactionEncoding = '
   return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
+/** So many end well within the default time on a slow machine, and still fill a link between zones. */
+const defaultMaxIndexedWrites = 512;
+
 class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, WholeQueueCalls {
   readonly collection = ((name: string, options?: WholeCollectionOptions) => {
     return new RoutedCollection(new CollectionShape(name, options), this.#entries);
@@ -125,6 +129,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       feeds: new ChangeFeeds(transactions.deps, transactions.channels),
       transact: (body, options) => transactions.run(body, options),
       transactAside: (body, options) => transactions.run(body, options, asideQueue),
+      indexedWrites: new CallWindow(runtime, transactions.deps.config.maxIndexedWrites ?? defaultMaxIndexedWrites),
       snapshotReader: (options) => transactions.snapshot(options),
       indexes,
     };

@@ -1,4 +1,4 @@
-import type { ClientDependencies, ClientTransaction, PairReader } from '@flotilla/txn-client';
+import type { CallWindow, ClientDependencies, ClientTransaction, PairReader } from '@flotilla/txn-client';
 import type { CollectionCallOptions as Options } from '../call-options.ts';
 import type { IndexKeeper } from './index-keeper.ts';
 
@@ -10,6 +10,8 @@ export interface IndexDependencies extends ClientDependencies {
   ) => Promise<Result>;
   /** As `transact`, but retries wait in a queue of their own, since the caller may hold a permit of the client's queue. */
   readonly transactAside: IndexDependencies['transact'];
+  /** Admits the single writes to indexed collections. */
+  readonly indexedWrites: CallWindow;
   /** A reader of a new snapshot, whose versions are kept while it is used. */
   readonly snapshotReader: (options: Options) => Promise<PairReader>;
   readonly indexes: IndexKeeper;

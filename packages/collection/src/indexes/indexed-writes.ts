@@ -16,10 +16,11 @@ const clearedPerTransaction = 256;
 
 /** As `writeEntry`, for a collection with or without indexes. */
 export function writeAnyEntry(deps: IndexDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
-  if (deps.indexes.covers(write.key)) return writeInTransaction(deps, write, time);
+  const transact = () => deps.indexedWrites.run(time, () => writeInTransaction(deps, write, time));
+  if (deps.indexes.covers(write.key)) return transact();
   return writeEntry(deps, write, time).catch(async (error: unknown) => {
     if (!(await deps.indexes.learnFrom(error, time))) throw error;
-    return writeInTransaction(deps, write, time);
+    return transact();
   });
 }
 
