@@ -1,5 +1,5 @@
 import type { flotillapb } from '@flotilla/protocol';
-import { copyBytes, runBounded, withOwnBytes } from '@flotilla/runtime';
+import { copyBytes, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
 import type { Items } from './batch-cutter.ts';
 import type { CallOptions } from './call-deadline.ts';
 import { InvalidArgumentError } from './client-error.ts';
@@ -149,6 +149,8 @@ class RoutingRawClient implements WholeRawClient {
 
   /** Not a generator, which would look at the bounds only when its first page is asked for. */
   scanPages(range?: ScanRange, options: ScanOptions = {}): AsyncGenerator<Pair[]> {
+    const flaw = rangeFlawOf(range);
+    if (flaw !== undefined) throw new InvalidArgumentError(`scan: ${flaw}`);
     checkOptionsOf.scanRange(range);
     checkOptionsOf.scan(options);
     const { start, end, limit, reverse } = range ?? {};

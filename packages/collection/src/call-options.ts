@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { KnownOptions } from '@flotilla/runtime';
+import { type KnownOptions, rangeFlawOf } from '@flotilla/runtime';
 import { TransactionError } from '@flotilla/txn-client';
 
 /** Options accepted by every call of a collection. */
@@ -46,6 +46,13 @@ export function checkOptions(call: string, options: unknown, known: object): voi
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
     throw invalid(`timeoutMs: must be a number above 0, got ${shown(timeoutMs)}`);
   }
+}
+
+/** As `checkOptions`, for the bounds of a range. What would select everything by mistake is refused too. */
+export function checkRange(call: string, range: unknown, known: object): void {
+  const flaw = rangeFlawOf(range);
+  if (flaw !== undefined) throw invalid(`${call}: ${flaw}`);
+  checkOptions(call, range, known);
 }
 
 /** A time to live in whole milliseconds. @throws {TransactionError} with code `invalidArgument`. */

@@ -1,5 +1,5 @@
 import type { BytePair, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
-import { checkOptions, invalid, shown } from './call-options.ts';
+import { checkOptions, checkRange, invalid, shown } from './call-options.ts';
 import { writeKeepingExpiry } from './entries/collection-batch.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
 import type { Entry } from './entries/entry.ts';
@@ -53,7 +53,7 @@ export class CollectionView<Value, Key = string> {
 
   /** Counts the keys of a range by reading them, with a transaction's own writes. */
   async count(range: KeyRange<Bound<Key>> = {}): Promise<number> {
-    checkOptions('count', range, boundOptions);
+    checkRange('count', range, boundOptions);
     const stored = { ...this.#shape.storedRange(range), keysOnly: true };
     let count = 0;
     for await (const _ of (await this.#reader()).scanPairs(stored)) count += 1;
@@ -80,7 +80,7 @@ export class CollectionView<Value, Key = string> {
   ): AsyncGenerator<Item> {
     const reader = this.#reader;
     return preparedNow(() => {
-      checkOptions(call, range, scanOptions);
+      checkRange(call, range, scanOptions);
       const limit = checkedLimit(range);
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
       return (async function* () {

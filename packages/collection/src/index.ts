@@ -1,4 +1,12 @@
-export { type CollectionCallOptions, callOptions, checkOptions, invalid, maxSpanMs, shown } from './call-options.ts';
+export {
+  type CollectionCallOptions,
+  callOptions,
+  checkOptions,
+  checkRange,
+  invalid,
+  maxSpanMs,
+  shown,
+} from './call-options.ts';
 export type {
   Collection,
   CollectionFactory,

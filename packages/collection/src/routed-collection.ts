@@ -8,6 +8,7 @@ import {
   callOptions,
   checkedTtl,
   checkOptions,
+  checkRange,
   invalid,
   type CollectionCallOptions as Options,
   shown,
@@ -173,7 +174,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     options?: WatchOptions,
   ): AsyncIterableIterator<Change<Value, Key>> {
     try {
-      checkOptions('watch', range, known.watched);
+      checkRange('watch', range, known.watched);
       checkOptions('watch', options, known.watch);
       const { after, end, key, prefix, start } = range as KeyRange<Bound<Key>> & { readonly key?: Key };
       if (typeof after === 'string' && looksLikeVersion(after)) {
@@ -312,7 +313,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   ): AsyncGenerator<Item> {
     const deps = this.#deps;
     return preparedNow(() => {
-      checkOptions(call, range, known.scan);
+      checkRange(call, range, known.scan);
       checkOptions(call, options, callOptions);
       const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options, limit: checkedLimit(range) };
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
@@ -325,7 +326,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     range: Options & KeyRange<Bound<Key>> = {},
     options: Options | undefined,
   ): Promise<number> {
-    checkOptions(call, range, known.count);
+    checkRange(call, range, known.count);
     checkOptions(call, options, callOptions);
     const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const stored = this.#shape.storedRange(range);

@@ -8,7 +8,7 @@ import type {
   ServiceRegistry,
 } from '@flotilla/coordination';
 import { prefixEnd } from '@flotilla/region';
-import { optionCheck, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
+import { optionCheck, rangeFlawOf, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
 import type {
   BeginOptions,
   CollectionCallOptions,
@@ -328,6 +328,8 @@ export class Database implements AsyncDisposable {
 }
 
 function byteRangeOf(range: ScanRange<TextOrBytes>): Omit<ScanRange<Uint8Array>, 'prefix'> {
+  const flaw = rangeFlawOf(range);
+  if (flaw !== undefined) throw new TypeError(`scan: ${flaw}`);
   checkRange(range);
   const { prefix, limit, reverse } = range;
   if (prefix !== undefined && (range.start !== undefined || range.end !== undefined)) {

@@ -278,3 +278,50 @@ test('a unique index follows a model through transactions on fields that its key
     expect(await users.checkIndex('email')).toMatchObject({ missing: 0, stray: 0 });
   }
 });
+
+class OwnerId {
+  readonly #id = 'red';
+
+  toString(): string {
+    return this.#id;
+  }
+}
+
+test.for([
+  ['a promise, which has to be awaited', Promise.resolve('red')],
+  ['an instance of URL', new URL('https://example.org/red')],
+  ['an instance of OwnerId', new OwnerId()],
+  ['an instance of Set', new Set(['red'])],
+] as const)('%s is no range, and selects nothing', async ([kind, mistake]) => {
+  const users = await crew(`mistaken-${mistake.constructor.name}`);
+  const range = mistake as never;
+  const before = await users.count();
+  const calls = [
+    () => keysOf(users.by('email').scan(range)),
+    () => users.by('email').count(range),
+    () => keysOf(users.scan(range)),
+    () => users.keys(range).next(),
+    () => users.count(range),
+    () => users.clear(range),
+    () => users.watch(range).next(),
+    () => db.transaction((tx) => keysOf(tx.in(users).scan(range))),
+    () => db.transaction((tx) => keysOf(tx.scan(range))),
+    () => keysOf(db.scan(range)),
+    () => db.queue('mistaken').failed(range),
+  ];
+  for (const call of calls)
+    await expect(call(), String(call)).rejects.toThrow(`a range such as { prefix }, got ${kind}`);
+  expect(await users.count()).toBe(before);
+});
+
+test('a field in an array cannot widen a lookup, and an instance with a bound is a range', async () => {
+  const users = await crew('narrow');
+  for (const field of [{}, [], null, undefined, { prefix: '' }])
+    await expect(users.by('email').count([field as never])).rejects.toMatchObject({ code: 'invalidArgument' });
+  class From {
+    get prefix(): string {
+      return 'ada';
+    }
+  }
+  expect(await keysOf(users.by('email').scan(new From()))).toEqual(['ada']);
+});

@@ -1,4 +1,11 @@
-import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '@flotilla/collection';
+import {
+  type CollectionCallOptions,
+  callOptions,
+  checkOptions,
+  checkRange,
+  invalid,
+  shown,
+} from '@flotilla/collection';
 import { checkedId } from './checked-job.ts';
 import { bundleOf } from './held-bundles.ts';
 import { type DueJob, type DueRecord, jobsIn } from './job-bundles.ts';
@@ -68,7 +75,7 @@ export class JobReader<Value> {
   }
 
   async failed(range?: FailedRange): Promise<WholeFailedJob<Value>[]> {
-    checkOptions('failed', range, failedOptions);
+    checkRange('failed', range, failedOptions);
     const { after, limit = limits.defaultListedJobs, signal, timeoutMs } = range ?? {};
     const afterId = after === undefined ? '' : checkedId(after);
     const read = async (edit: QueueEdit) => this.#describe(edit, await failedJobs(edit, afterId, limit));
@@ -81,7 +88,7 @@ export class JobReader<Value> {
   }
 
   async *#pages(range: JobRange | undefined): AsyncGenerator<ListedJob<Value>> {
-    checkRange(range);
+    checkJobRange(range);
     let after = range?.after;
     for (let left = range?.limit ?? Number.POSITIVE_INFINITY; left > 0; left -= limits.listPageJobs) {
       const page = await this.#page({ ...range, after, limit: Math.min(left, limits.listPageJobs) });
@@ -92,7 +99,7 @@ export class JobReader<Value> {
   }
 
   async #page(range: JobRange | undefined): Promise<ListedJob<Value>[]> {
-    checkRange(range);
+    checkJobRange(range);
     const { after = 'waiting:', limit = limits.defaultListedJobs, signal, state, timeoutMs } = range ?? {};
     const first = stateNames.findIndex((name) => after.startsWith(`${name}:`));
     const states = stateNames.slice(first).filter((name) => state === undefined || name === state);
@@ -131,8 +138,8 @@ export class JobReader<Value> {
   }
 }
 
-function checkRange(range: JobRange | undefined): void {
-  checkOptions('list', range, listOptions);
+function checkJobRange(range: JobRange | undefined): void {
+  checkRange('list', range, listOptions);
   const { after, limit = 0, state } = range ?? {};
   if (state !== undefined && !stateNames.includes(state)) {
     throw invalid(`state: must be one of ${stateNames.join(', ')}, got ${shown(state)}`);

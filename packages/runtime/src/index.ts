@@ -35,6 +35,7 @@ export { namesIfThere, readIfThere } from './optional-files.ts';
 export { copyBytes, copyToBuffer, withOwnBytes } from './own-bytes.ts';
 export { createPinoLogger, type LogDestination, type PinoLoggerOptions } from './pino-logger.ts';
 export type { Random } from './random.ts';
+export { rangeFlawOf } from './range-flaw.ts';
 export { runBounded } from './run-bounded.ts';
 export type { Runtime } from './runtime.ts';
 export { createSeededRandom } from './seeded-random.ts';

@@ -1,5 +1,5 @@
 import { compareKeys, isReservedKey, isReservedRange, prefixEnd } from '@flotilla/region';
-import { optionCheck, runBounded, withOwnBytes } from '@flotilla/runtime';
+import { optionCheck, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
@@ -191,6 +191,8 @@ function* visibleWrites(writes: WriteBuffer | undefined, range: ByteRange): Gene
 
 /** The options of a scan as they are when it is called. Its generator reads them only when the first pair is asked for. */
 export function ownScanOptions(options: ScanOptions | undefined): ScanOptions {
+  const flaw = rangeFlawOf(options);
+  if (flaw !== undefined) throw new TransactionError('invalidArgument', `scan: ${flaw}`);
   checkOptionsOf.scan(options);
   const { end, limit, prefix, reverse, start } = options ?? {};
   return withOwnBytes({ end, limit, prefix, reverse, start });

@@ -1,8 +1,9 @@
 import { compareKeys, indexCatalogKey, successorOf } from '@flotilla/region';
+import { rangeFlawOf } from '@flotilla/runtime';
 import type { BytePair, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, expiryOf } from '@flotilla/txn-format';
-import { type CollectionCallOptions, checkOptions, invalid, shown } from '../call-options.ts';
+import { type CollectionCallOptions, checkOptions, checkRange, invalid, shown } from '../call-options.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
 import type { Index, IndexRange, IndexScan, IndexValue } from './index-calls.ts';
@@ -130,8 +131,11 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   scan(
     ...args: [given?: IndexValue | (IndexScan<Key> & Options), options?: Options]
   ): AsyncGenerator<Entry<Value, Key>> {
-    // A copy, because the generator reads its arguments only at its first step.
-    return this.#scan(isRange(args[0]) ? [{ ...args[0] }, args[1]] : args);
+    const [given, options] = args;
+    if (!isRange(given) || rangeFlawOf(given) !== undefined) return this.#scan(args);
+    // A copy, because the generator reads its arguments only at its first step. A spread alone would lose the getters of a class.
+    const { after, end, limit, prefix, reverse, start } = given as IndexScan<Key>;
+    return this.#scan([{ ...given, after, end, limit, prefix, reverse, start }, options]);
   }
 
   async *#scan(args: readonly [given?: unknown, options?: Options | undefined]): AsyncGenerator<Entry<Value, Key>> {
@@ -184,7 +188,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     const bounds: IndexScan<Key> & CollectionCallOptions = isRange(given)
       ? given
       : { prefix: fieldsIn(given) as IndexValue };
-    checkOptions(call, bounds, { ...known, ...this.#source.options });
+    checkRange(call, bounds, { ...known, ...this.#source.options });
     checkOptions(call, options, this.#source.options);
     const limit = checkedLimit(bounds);
     const limits = { signal: bounds.signal, timeoutMs: bounds.timeoutMs, ...options };
