@@ -30,7 +30,7 @@ export class ServiceSteps {
     const count = Number(step['take']);
     const found = await outcomeOf(async () => {
       for (let time = 0; time < Number(step['times'] ?? 1); time += 1) {
-        const last = await this.#cluster.core.timestamps.allocate(count);
+        const last = await this.#cluster.resultOf(this.#cluster.core.timestamps.allocate(count));
         this.#checkTimestamp(last, count, step['logicalBits'] as number | undefined);
       }
     });

@@ -80,6 +80,21 @@ export class StatedCluster {
     this.core.placement.regions.replace(viewOf(region));
   }
 
+  /** Waits for a call that may sleep, as the oracle does after a crash or a full millisecond. The wall clock stands still meanwhile. */
+  async resultOf<Result>(call: Promise<Result>): Promise<Result> {
+    let hasEnded = false;
+    const end = (): void => {
+      hasEnded = true;
+    };
+    call.then(end, end);
+    await this.world.advance(0);
+    while (!hasEnded) {
+      this.runtime.clock.jumpWall(-1);
+      await this.world.advance(1);
+    }
+    return call;
+  }
+
   /** Ends the scheduler and starts it again on the same disk; `crash` ends it without a farewell. */
   async restart(crash = false): Promise<void> {
     if (!crash) await this.core.close();
