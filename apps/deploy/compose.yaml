@@ -8,7 +8,10 @@ x-node: &node
   restart: on-failure
   # With the same list on every node, a node that has lost its volume joins again, and founds no second cluster.
   # The containers share a machine, although each has a host name of its own.
-  environment: { FLOTILLA_CERTS: /certs, FLOTILLA_JOIN: "node-1:7410,node-2:7410,node-3:7410", FLOTILLA_LABEL: host=compose }
+  environment:
+    FLOTILLA_CERTS: /certs
+    FLOTILLA_JOIN: "node-1:7410,node-2:7410,node-3:7410"
+    FLOTILLA_LABEL: host=compose
   depends_on:
     certificates: { condition: service_completed_successfully }
   # A node hands on what it leads before it ends.
