@@ -6,7 +6,7 @@ import { isForLeadersOf } from './balance/scheduler-definition.ts';
 import { Coordinator } from './coordinator/coordinator.ts';
 import { OperatorController, type PushedRequest } from './operator/operator-controller.ts';
 import type { ScheduledOperator } from './operator/running-operator.ts';
-import type { PlacementSettings } from './settings/placement-settings.ts';
+import { loadSettingsOf, type PlacementSettings } from './settings/placement-settings.ts';
 import { globalNamespace, type NamespaceRange, type StoreAttributes } from './settings/store-attributes.ts';
 import type { StoreView } from './store-registry.ts';
 import { ClusterLoad } from './view/cluster-load.ts';
@@ -114,7 +114,7 @@ export class Placement {
       random: runtime.random,
       regions: this.regions,
       heat: stated?.heat?.(this.heat) ?? this.heat,
-      load: settings.balanceByLoad && this.#knowsLoad(all) ? this.load : undefined,
+      load: loadSettingsOf(settings).balanceByLoad && this.#knowsLoad(all) ? this.load : undefined,
       namespaceOf: (region) => this.#namespaceOf(region),
       isSplitRecent: (regionId) => this.#isSplitRecent(regionId, settings),
       isHeld,
@@ -124,7 +124,7 @@ export class Placement {
   /** Takes in the load and the latencies of a store's heartbeat. */
   observeStore(stats: schedulerpb.StoreStats): void {
     this.load.observe(stats.storeId, stats.load);
-    this.pace.observe(stats, this.#options.settings().balanceByLoad && this.load.isLasting);
+    this.pace.observe(stats, loadSettingsOf(this.#options.settings()).balanceByLoad && this.load.isLasting);
   }
 
   /** Takes note of a split that a leader has reported. */
@@ -240,7 +240,7 @@ export class Placement {
   }
 
   #isSplitRecent(regionId: number, settings: PlacementSettings): boolean {
-    if (settings.balanceByLoad && this.#splitForLoad.has(regionId)) return false;
+    if (loadSettingsOf(settings).balanceByLoad && this.#splitForLoad.has(regionId)) return false;
     const nowMs = this.#options.runtime.clock.monotonicMs();
     const sinceMs = nowMs - (this.#splitAtMs.get(regionId) ?? this.#startedAtMs);
     return sinceMs < settings.splitMergeIntervalSec * 1000;

@@ -1,4 +1,5 @@
 import type { flotillapb } from '@flotilla/protocol';
+import { loadSettingsOf } from '../settings/placement-settings.ts';
 import type { ClusterView, LoadView } from '../view/cluster-view.ts';
 import type { CutObstacle } from '../view/load-cut.ts';
 import type { RegionView } from '../view/region-view.ts';
@@ -62,12 +63,12 @@ export function splitObstacleOf(
   if (cut === undefined) return undefined;
   if (cut.type !== 'cut') return { ...obstacles[cut.type], key: cut.key };
   if (isAlone) return { ...obstacles.oneStore, key: noKey };
-  return view.settings.splitByLoad ? undefined : { ...obstacles.switchedOff, key: noKey };
+  return loadSettingsOf(view.settings).splitByLoad ? undefined : { ...obstacles.switchedOff, key: noKey };
 }
 
 function hotSpotOf(store: LoadedStore, isAlone: boolean, view: ClusterView, load: LoadView) {
   const [heaviest] = store.replicas;
-  const limitCores = isAlone ? view.settings.busyCores : store.limitCores;
+  const limitCores = isAlone ? loadSettingsOf(view.settings).busyCores : store.limitCores;
   if (!load.isLasting || store.cores <= limitCores || heaviest?.isLeader !== true) return undefined;
   if (heaviest.cores < dominantShare * store.cores) return undefined;
   const obstacle = splitObstacleOf(heaviest.region, isAlone, view, load);

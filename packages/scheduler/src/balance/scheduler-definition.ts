@@ -20,7 +20,7 @@ export interface SchedulerDefinition {
 export const schedulerTypes = {
   'balance-leader': 'stores lead equally many regions',
   'balance-region': 'stores hold equally much',
-  'hot-region': 'busy regions are spread over the stores, and split where that helps',
+  'hot-region': 'regions with much traffic are spread over the stores',
   'reject-leader': 'stores with a label of rejectLeader lead nothing',
   'performance-leader': 'stores that are clearly slower than the others lead nothing',
   'evict-leader': 'one store leads nothing, for maintenance',

@@ -21,6 +21,7 @@ import {
   planOf,
   planTransfer,
 } from '../operator/operator-plan.ts';
+import { loadSettingsOf } from '../settings/placement-settings.ts';
 import type { ClusterView, LoadView } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { hasRoomFor } from '../view/score.ts';
@@ -58,7 +59,8 @@ interface Relief {
 
 /** The next change that evens out the stores' CPU time. */
 export function spreadLoad(view: ClusterView, load: LoadView, notes: Notes): OperatorPlan | undefined {
-  const { busyCores, hotRegionScheduleLimit, loadWindowSec } = view.settings;
+  const { hotRegionScheduleLimit } = view.settings;
+  const { busyCores, loadWindowSec } = loadSettingsOf(view.settings);
   if (view.operators.count('hot-region') >= hotRegionScheduleLimit) {
     notes(() => 'as many hot regions are on their way as hotRegionScheduleLimit allows');
     return undefined;
@@ -117,7 +119,7 @@ function relieve(scene: Scene): OperatorPlan | undefined {
 function isReady({ isLeader, region: { leader, region } }: LoadedReplica, { load, source, view }: Scene): boolean {
   if (!load.isSettled(region.id, source.store.id, isLeader)) return false;
   const isTooHeavy = load.coresOf(region.id, leader?.storeId ?? 0, true) > source.limitCores;
-  return !(isTooHeavy && view.settings.splitByLoad && load.isSampling(region));
+  return !(isTooHeavy && loadSettingsOf(view.settings).splitByLoad && load.isSampling(region));
 }
 
 function isAtRest(region: RegionView, view: ClusterView): boolean {
@@ -164,7 +166,7 @@ function mayTake({ store }: LoadedStore, { isLeader, region }: LoadedReplica, so
 }
 
 function isWorthSplitting(replica: LoadedReplica, scene: Scene): boolean {
-  const { busyCores, splitByLoad } = scene.view.settings;
+  const { busyCores, splitByLoad } = loadSettingsOf(scene.view.settings);
   if (!splitByLoad || !replica.isLeader || replica.region.neverMerges === true) return false;
   if (!scene.source.isFarAbove) return false;
   if (replica.cores < leastSplitShare * Math.max(scene.source.evenCores, busyCores)) return false;

@@ -2,6 +2,7 @@ import { metapb } from '@flotilla/protocol';
 import type { OperatorStep } from '@flotilla/scheduler-client';
 import { placesAfter } from '../operator/influence-ledger.ts';
 import type { OperatorPlan } from '../operator/operator-plan.ts';
+import { loadSettingsOf } from '../settings/placement-settings.ts';
 import { idleCores } from '../view/cluster-load.ts';
 import type { ClusterView, LoadView, StoreFigures } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
@@ -65,14 +66,15 @@ export function loadedStores(view: ClusterView, load: LoadView): ReadonlyMap<num
     const sum = namespaces.get(store.namespace) ?? { cores: 0, weight: 0 };
     namespaces.set(store.namespace, { cores: sum.cores + cores, weight: sum.weight + weightOf(store) });
   }
+  const { busyCores } = loadSettingsOf(view.settings);
   const loaded = new Map<number, LoadedStore>();
   for (const { cores, replicas, store } of sums.values()) {
     const all = namespaces.get(store.namespace) ?? { cores, weight: weightOf(store) };
     const evenCores = (all.cores * weightOf(store)) / all.weight;
     const fairCores = evenCores + (limitShare - 1) * Math.max(0, evenCores - idleCores);
-    const limitCores = Math.max(view.settings.busyCores, fairCores);
-    const isTooBusy = cores > Math.max(view.settings.busyCores, (load.isInMotion ? stopShare : startShare) * fairCores);
-    const isFarAbove = cores > Math.max(view.settings.busyCores, startShare * fairCores);
+    const limitCores = Math.max(busyCores, fairCores);
+    const isTooBusy = cores > Math.max(busyCores, (load.isInMotion ? stopShare : startShare) * fairCores);
+    const isFarAbove = cores > Math.max(busyCores, startShare * fairCores);
     replicas.sort((left, right) => right.cores - left.cores);
     loaded.set(store.id, { store, cores, evenCores, limitCores, isTooBusy, isFarAbove, replicas });
   }

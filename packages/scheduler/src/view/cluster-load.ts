@@ -5,7 +5,7 @@
 // The rate of CPU time to cost is a median, which a compaction or a snapshot does not change.
 import type { metapb, schedulerpb } from '@flotilla/protocol';
 import type { Clock } from '@flotilla/runtime';
-import type { PlacementSettings } from '../settings/placement-settings.ts';
+import { loadSettingsOf, type PlacementSettings } from '../settings/placement-settings.ts';
 import type { LoadView } from './cluster-view.ts';
 import { findCut, type LoadCut } from './load-cut.ts';
 
@@ -174,12 +174,12 @@ export class ClusterLoad implements LoadView {
   }
 
   get #windowMs(): number {
-    return this.#settings().loadWindowSec * 1000;
+    return loadSettingsOf(this.#settings()).loadWindowSec * 1000;
   }
 
   /** Returns the store's rate of CPU time to cost. */
   #observeStore(storeId: number, load: schedulerpb.StoreLoad, nowMs: number): number {
-    const { busyCores } = this.#settings();
+    const { busyCores } = loadSettingsOf(this.#settings());
     const micros = 1000 * load.intervalMs;
     const counted = load.cost / micros;
     const used = load.cpuMicros === undefined ? counted : load.cpuMicros / micros;
@@ -218,7 +218,7 @@ export class ClusterLoad implements LoadView {
     region.replicas.set(storeId, { isLeader, cores: mean, coveredMs, sinceMs, expiresAtMs });
     if (!isLeader) return;
     region.leaderCores = mean;
-    if (mean >= warmShare * this.#settings().busyCores) this.#noteWarm(regionId);
+    if (mean >= warmShare * loadSettingsOf(this.#settings()).busyCores) this.#noteWarm(regionId);
     region.cut = undefined;
     region.sampled.push({ samples, intervalMs });
     const keptMs = 2 * sampledShare * this.#windowMs;

@@ -12,6 +12,7 @@ export const notRun: Readonly<Record<string, string>> = {
   'cd packages/raft && npm test': 'It runs tests of the checkout.',
   'kubectl create secret': 'It needs Kubernetes. The run soak:helm makes the same secret.',
   'helm install': 'It needs Kubernetes. The run soak:helm installs the chart.',
+  'npx nx affected': 'It runs tests of the checkout.',
   'npm run build': 'It changes the checkout. Every run of the tests begins with it.',
   'npm run format': 'It changes the checkout.',
   'npm run sim --': 'It builds the checkout and takes minutes. The simulation has tests of its own.',
