@@ -99,13 +99,14 @@ export class ClusterLoad implements LoadView {
     const version = parts[0]?.regionEpoch?.version ?? 0;
     const whole = this.#regions.get(parts[0]?.id ?? 0);
     if (whole === undefined || whole.version >= version) return;
+    const wasWarm = this.isWarm(parts[0]?.id ?? 0);
     for (const { id } of parts) {
       const part = this.#begin(id, version);
       part.leaderCores = whole.leaderCores === undefined ? undefined : whole.leaderCores / parts.length;
       for (const [storeId, replica] of whole.replicas) {
         part.replicas.set(storeId, { ...replica, cores: replica.cores / parts.length, coveredMs: 0 });
       }
-      this.#noteWarm(id);
+      if (wasWarm) this.#noteWarm(id);
     }
   }
 
