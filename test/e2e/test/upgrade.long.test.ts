@@ -198,12 +198,10 @@ test.for(testedReleases)(
   },
 );
 
-const waysBack = [
+test.skipIf(process.env['FLOTILLA_SOAK'] === '0').for([
   ['0.3', { version: 3, format: 4 }],
   ['0.4', { version: 4, format: 5 }],
-] as const;
-
-test.for(waysBack.filter(([number]) => testedReleases.includes(number)))(
+] as const)(
   'the first upgraded node of a cluster of %s goes back with all data',
   { timeout: 10 * minute },
   async ([number, { format, version }], context) => {

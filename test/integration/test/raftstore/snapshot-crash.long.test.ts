@@ -8,6 +8,10 @@ const crashes: readonly ((count: number) => CrashOptions)[] = [
   (count) => (count % 2 === 0 ? { keepsFileNames: true } : { keepsPageCache: true }),
 ];
 
+/** Each step takes a cluster of its own, so `npm test -- --thorough` crashes at every seventh, and the soak at all. */
+const stride = process.env['FLOTILLA_SOAK'] === '0' ? 7 : 1;
+const timeout = 900_000;
+
 interface PowerCut {
   /** What the node's disks did before, each step by its name. */
   readonly steps: string[];
@@ -40,9 +44,9 @@ function filesOf(cluster: TestCluster): string[] {
 /** Crashes one node at every step of a laggard's catching up, each step in a cluster of its own; the steps there were. */
 async function crashAtEveryStep(chosen: (leader: TestNode, laggard: TestNode) => TestNode): Promise<Set<string>> {
   const seen = new Set<string>();
-  for (const crashAfter of crashes) {
+  for (const [kind, crashAfter] of crashes.entries()) {
     let isComplete = false;
-    for (let count = 0; !isComplete; count += 1) {
+    for (let count = (3 * kind) % stride; !isComplete; count += stride) {
       const { cluster, laggard } = await withLaggard();
       const node = chosen(await cluster.awaitLeader(), laggard);
       const crash = crashAfter(count);
@@ -73,14 +77,14 @@ async function crashAtEveryStep(chosen: (leader: TestNode, laggard: TestNode) =>
 const receiving = ['file create', 'file read', 'file remove', 'file rename', 'file syncDirectory', 'file syncFile'];
 const writing = ['file write', 'kv sync', 'kv write', 'raft sync', 'raft write'];
 
-describe('a receiver that crashes', () => {
+describe('a receiver that crashes', { timeout }, () => {
   it('at any step of taking in a snapshot has all of it after its next start', async () => {
     const seen = await crashAtEveryStep((_leader, laggard) => laggard);
     expect([...seen].sort()).toEqual([...receiving, ...writing]);
   });
 });
 
-describe('a sender that crashes', () => {
+describe('a sender that crashes', { timeout }, () => {
   it('at any step of making and sending a snapshot makes it again, or another leader does', async () => {
     const seen = await crashAtEveryStep((leader) => leader);
     for (const step of [...receiving, 'file write']) expect(seen).toContain(step);

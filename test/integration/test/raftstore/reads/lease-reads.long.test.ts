@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { runCourse } from './course.ts';
 
-const seeds = Number(process.env['FLOTILLA_SEEDS'] ?? 8);
+const seeds = Number(process.env['FLOTILLA_SEEDS'] ?? (process.env['FLOTILLA_SOAK'] === '0' ? 3 : 8));
 
 describe('lease reads under partitions, pauses, restarts, transfers and clocks that drift', () => {
   for (let seed = 1; seed <= seeds; seed += 1) {
@@ -19,7 +19,7 @@ describe('lease reads under partitions, pauses, restarts, transfers and clocks t
 
   it('are found out where a lease outlasts the election timeout of the others', async () => {
     const outcomes: string[] = [];
-    for (let seed = 1; seed <= seeds && !outcomes.includes('violated'); seed += 1) {
+    for (let seed = 1; seed <= Math.max(seeds, 8) && !outcomes.includes('violated'); seed += 1) {
       outcomes.push((await runCourse({ seed, first: { electionTicks: 40 } })).outcome);
     }
     expect(outcomes).toContain('violated');
