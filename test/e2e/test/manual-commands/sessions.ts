@@ -147,6 +147,8 @@ const certificates: Session = {
     next('security.md', 'flotilla-node', { serves: ready }),
     next('security.md', 'flotilla --certs ./certs status'),
     next('security.md', 'export'),
+    { own: 'mkdir node-only && cp certs/ca.crt certs/node.* node-only' },
+    next('security.md', 'flotilla --certs DIR --user node', { fill: { DIR: './node-only' } }),
     from('security.md', 'flotilla cert'),
     from('security.md', 'openssl', {
       fill: { openssl: 'cd certs && openssl', 'root.p12': 'root.p12 -passout pass: && cd ..' },
