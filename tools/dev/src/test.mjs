@@ -1,4 +1,4 @@
-// `npm test`: installs when needed, builds, and runs the checks that fit into three minutes on two cores. `npm test -- --thorough` adds the
+// `npm test`: installs when needed, builds, and runs the checks that fit into four minutes on two cores. `npm test -- --thorough` adds the
 // files named `*.long.test.ts`, all end-to-end tests, and harm to real processes and files. `npm test -- --soak` also runs the files named
 // `*.soak.test.ts`, and gives some tests more data. Every run ends with `N passed, M failed`, which counts each test, each house rule,
 // and the lint, the build and the types as one each.
@@ -140,7 +140,7 @@ async function thoroughTests() {
   const endToEnd = () =>
     tests('end-to-end tests', ['--root', endToEndProject, '--maxWorkers=2', `--exclude=**/${loneTests.npmStart}`]);
   const powerCuts = () =>
-    step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '2'));
+    step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '3'));
   await inLanes(3, [endToEnd, ...groupJobs(), powerCuts, mainJobOnOtherNodes]);
   await tests('tests that run alone', [
     '--maxWorkers=1',

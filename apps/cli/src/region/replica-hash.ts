@@ -68,20 +68,21 @@ async function beginCheck(
   signal: AbortSignal,
 ): Promise<Begun> {
   const storeIds = [...(leader === undefined ? [] : [leader.storeId]), ...peers.map((peer) => peer.storeId)];
-  let reason = 'no leader is known';
+  // The first store is the leader as far as the scheduler knows. The others would only say that they do not lead.
+  let reason: string | undefined;
   for (const storeId of new Set(storeIds)) {
     const report = await connection.regionHash(storeId, { regionId, compute: true }, signal);
     if (report.type === 'silent') {
-      reason = `store ${storeId} does not answer: ${report.reason}`;
+      reason ??= `store ${storeId} does not answer: ${report.reason}`;
       continue;
     }
     const [hash] = report.response.hashes;
     if (report.response.regionError === undefined && hash !== undefined && hash.hash.length > 0) {
       return { type: 'computed', hash };
     }
-    reason = `store ${storeId}: ${report.response.regionError?.message ?? 'the hash could not be computed'}`;
+    reason ??= `store ${storeId}: ${report.response.regionError?.message ?? 'the hash could not be computed'}`;
   }
-  return { type: 'refused', reason };
+  return { type: 'refused', reason: reason ?? 'no leader is known' };
 }
 
 async function collect(
