@@ -5,7 +5,7 @@ import { CommandCluster } from '../src/command-cluster.ts';
 import { checkpointPast } from '../src/load-checkpoint.ts';
 import { toNdjson, toScanOutput, wordRecords } from '../src/word-records.ts';
 
-const recordCount = 60_000;
+const recordCount = process.env['FLOTILLA_SOAK'] === '1' ? 120_000 : 60_000;
 /** Shares of the records after which the leader is killed. */
 const killsAt = [0.1, 0.3, 0.5];
 /** Few records at once, so that the load lasts much longer than a node takes to be killed, missed and started again. */
