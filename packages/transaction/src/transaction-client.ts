@@ -101,7 +101,7 @@ export function createTransactionClient<Encoding extends TransactionEncoding = '
   return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
-/** So many end well within the default time on a slow machine, and still fill a link between zones. */
+/** This many writes end well within the default timeout on a slow machine. */
 const defaultMaxIndexedWrites = 512;
 
 class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, WholeQueueCalls {

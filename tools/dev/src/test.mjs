@@ -1,5 +1,5 @@
 // `npm test`: installs when needed, builds, and runs the checks that fit into four minutes on two cores. `npm test -- --thorough` adds the
-// files named `*.long.test.ts`, all end-to-end tests, and harm to real processes and files. `npm test -- --soak` also runs the files named
+// files named `*.long.test.ts`, the end-to-end tests, and harm to real processes and files. `npm test -- --soak` also runs the files named
 // `*.soak.test.ts`, and gives some tests more data. Every run ends with `N passed, M failed`, which counts each test, each house rule,
 // and the lint, the build and the types as one each.
 //
