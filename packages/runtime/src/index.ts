@@ -48,6 +48,7 @@ export { sleepOn } from './sleep.ts';
 export { createSystemRuntime, type SystemRuntimeOptions } from './system-runtime.ts';
 export { createSystemTimers } from './system-timers.ts';
 export { ThreadClock } from './thread-clock.ts';
+export { formatDuration, parseDuration, parseTime } from './time-text.ts';
 export { keepProcessAlive, nextTurn, type TimerHandle, type Timers } from './timers.ts';
 export { TransientMap } from './transient-map.ts';
 export { utf8BytesOf, utf8TextOf } from './utf8-text.ts';
