@@ -39,6 +39,8 @@ const begun = /\S/;
 const stop: OwnStep = { own: 'stop' };
 const storeAt = (address: string) =>
   `$(flotilla status --json | pick 'it.stores.find((store) => store.address === "${address}").id')`;
+const followerOf = (region: string) =>
+  `$(flotilla region show ${region} --json | pick 'it.peers.find((peer) => peer.id !== it.leader.id).storeId')`;
 const isWell: OwnStep = { own: 'flotilla status --json | pick it.problems.length', prints: /^0$/, isRepeated: true };
 
 function from(page: string, start = '', typing: Omit<PageStep, 'page' | 'start'> = {}): PageStep {
@@ -125,12 +127,15 @@ const playground: Session = {
     }),
     next('tour.md', 'npx flotilla region list'),
     next('tour.md', 'npx flotilla scheduler members'),
+    // The store that is to lead below must not lead by then.
+    { own: 'flotilla scheduler pause balance-leader' },
     isWell,
     // The ids of the first regions depend on the order of the first splits.
     { own: 'region=$(flotilla region show --key h --json | pick it.id)' },
     next('tour.md', 'npx flotilla region split', { fill: { ' 6 ': ' $region ' }, prints: /split at h, p/ }),
     next('tour.md', 'npx flotilla region transfer-leader', {
-      fill: { '6 11': `$region ${storeAt('127.0.0.1:7420')}` },
+      fill: { '6 11': `$region ${followerOf('$region')}` },
+      prints: /hand leadership/,
     }),
     next('tour.md', 'npx flotilla region hash', { prints: /5 of 5 regions have equal replicas/ }),
     { own: 'stop; unset FLOTILLA_SCHEDULER' },
