@@ -98,14 +98,15 @@ test('operators are listed and ended', async () => {
   expect(await bench.run('operator', 'cancel', '32')).toBe(73);
 });
 
-test('labels can be written as for a node, with commas between them', async () => {
-  expect(await bench.run('store', 'set', '2', '--label', 'zone=north,host=db1', 'note=a,b')).toBe(0);
-  const labels = [
-    { key: 'zone', value: 'north' },
-    { key: 'host', value: 'db1' },
-    { key: 'note', value: 'a,b' },
-  ];
-  expect(operators().changes).toMatchObject([{ labels }]);
+test('a comma belongs to the value of a label, with a warning where it looks like a second label', async () => {
+  expect(await bench.run('store', 'set', '2', '--label', 'note=a,b')).toBe(0);
+  expect(bench.terminal.errors).toBe('');
+  expect(await bench.run('store', 'set', '2', '--label', 'note=a,b=c')).toBe(0);
+  expect(bench.terminal.errors).toContain('write --label zone=north host=db1');
+  expect(operators().changes).toMatchObject([
+    { labels: [{ key: 'note', value: 'a,b' }] },
+    { labels: [{ key: 'note', value: 'a,b=c' }] },
+  ]);
 });
 
 test('a store gets labels and weights', async () => {
