@@ -1,5 +1,6 @@
 export { clearingRule, expiryRule, type Rule, type Ruling, ruleOf, type StoredEntry } from './entry-rules.ts';
 export { contentOf, entryValue, expiryOf, numberIn, stamped, storedValue, withContent } from './entry-value.ts';
+export { conditionOf, fieldOfCondition } from './indexes/field-condition.ts';
 export {
   type Backfill,
   type BuildFailure,
@@ -15,7 +16,19 @@ export {
   mismatchField,
   type SchemaChange,
   type StoredIndex,
-} from './index-catalog.ts';
+} from './indexes/index-catalog.ts';
+export { decodedContent, type IndexPart, isIndexPart, type RowField, valueAt } from './indexes/index-field.ts';
+export { type FieldCondition, type FieldKind, type IndexKind, plainField } from './indexes/index-kind.ts';
+export {
+  type IndexedEntry,
+  IndexRows,
+  indexedEntry,
+  maxRowsPerEntry,
+  type Row,
+  rowsPrefixOf,
+  type StoredPair,
+} from './indexes/index-rows.ts';
+export { type RowRange, RowSelection } from './indexes/row-selection.ts';
 export {
   clusterKeyOf,
   encodeKey,
@@ -30,6 +43,7 @@ export {
   versionOf,
 } from './key-encoding.ts';
 export { queueCollectionPrefix } from './queue-name.ts';
+export { dateOfSeconds, decodeStructured, isStructured, structuredMark } from './structured-content.ts';
 export {
   earlierOf,
   isShortlyBefore,
@@ -42,3 +56,4 @@ export {
   writeTimestamp,
 } from './timestamp.ts';
 export type { TransactionFate } from './transaction-fate.ts';
+export { fitsTuple, type TuplePart, tuplePartsOf, tuplePartText } from './tuple-part.ts';

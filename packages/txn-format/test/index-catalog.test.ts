@@ -10,7 +10,7 @@ import {
   encodeCatalog,
   encodeSchemaChange,
   type IndexCatalog,
-} from '../src/index-catalog.ts';
+} from '../src/indexes/index-catalog.ts';
 
 const index = { id: '7', name: 'email', on: ['email'], unique: true, isReady: false, keys: 'text' } as const;
 const catalog: IndexCatalog = { generation: '7', indexes: [index], dropped: ['3'], failures: [] };

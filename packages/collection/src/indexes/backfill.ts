@@ -1,9 +1,17 @@
 // One step of writing a new index's rows for the entries that were there before it. Writers keep the index's rows meanwhile.
 import { type BufferedWrite, TransactionError } from '@flotilla/txn-client';
-import { type Backfill, type BuildFailure, catalogLimits, type StoredIndex } from '@flotilla/txn-format';
+import {
+  type Backfill,
+  type BuildFailure,
+  catalogLimits,
+  type IndexRows,
+  indexedEntry,
+  type Row,
+  type StoredIndex,
+} from '@flotilla/txn-format';
 import type { ConfinedTransaction } from './confined-collection.ts';
 import { DuplicateError } from './duplicate-error.ts';
-import { type IndexRows, indexedEntry, type Row } from './index-row.ts';
+import { checkRows } from './index-row.ts';
 import { rowWrites } from './row-writes.ts';
 
 /** What a step of a backfill has found. `next` is `undefined` behind the last entry. */
@@ -13,6 +21,8 @@ export type BackfillStep =
 
 /** A step ends with the entry that reaches this size, because its rows may keep their entries in memory. */
 const maxStepBytes = 8 * 1024 * 1024;
+/** A step also ends with the entry that brings its rows to this multiple of its limit of entries. */
+const rowsPerEntry = 4;
 
 /** Works out the rows of up to `limit` entries behind `from`. */
 export async function backfillStep(
@@ -25,7 +35,10 @@ export async function backfillStep(
     const { next, wanted } = await readRows(tx, rows, from, limit);
     // An entry whose fields keep changing has its row from its writer, and would keep the backfill in conflict.
     const stored = tx.attempt === 1 ? [] : await tx.readPairs(wanted.map(({ key }) => key));
-    const changes = wanted.map((after, at) => ({ after, before: stored[at] && { ...after, value: stored[at].value } }));
+    const changes = wanted.map((row, at) => {
+      const value = stored[at]?.value;
+      return { before: value === undefined ? [] : [{ ...row, value }], after: [row] };
+    });
     return { type: 'rows', writes: await rowWrites(rows, changes, (keys) => tx.readPairs(keys)), next };
   } catch (error) {
     return { type: 'failure', failure: failureOf(rows.index, error) };
@@ -42,14 +55,12 @@ async function readRows(
   let read = 0;
   let bytes = 0;
   for await (const pair of tx.scanEntries(from?.after, limit)) {
-    const row = rows.rowOf(indexedEntry(pair));
-    if (row !== undefined) {
-      rows.checkSize(row);
-      wanted.push(row);
-    }
+    const own = rows.rowsOf(indexedEntry(pair));
+    checkRows(rows, own);
+    wanted.push(...own);
     read += 1;
-    bytes += pair.value.length;
-    if (read < limit && bytes < maxStepBytes) continue;
+    bytes += own.reduce((sum, { key }) => sum + key.length, pair.value.length);
+    if (read < limit && wanted.length < rowsPerEntry * limit && bytes < maxStepBytes) continue;
     const entries = (from?.entries ?? 0) + read;
     return { wanted, next: { indexId: rows.index.id, after: tx.cursorAt(pair.key), entries } };
   }

@@ -27,12 +27,12 @@ import {
   encodeCatalog,
   encodeSchemaChange,
   type IndexCatalog,
+  rowsPrefixOf,
   type SchemaChange,
 } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import { keyBehind, visitEntries } from '../entries/entry-ranges.ts';
 import { withinTime } from '../entries/timed-call.ts';
-import { rowsPrefixOf } from './index-row.ts';
 
 /** What a `ConfinedCollection` keeps to itself. */
 export interface ConfinedDependencies extends ClientDependencies {

@@ -1,7 +1,8 @@
 import { collectionPrefix } from '@flotilla/region';
 import { TransactionError } from '@flotilla/txn-client';
+import type { IndexRows } from '@flotilla/txn-format';
 import { shown } from '../call-options.ts';
-import type { IndexRows } from './index-row.ts';
+import { shapeOf } from './index-row.ts';
 
 /** Two entries would have the same fields in a unique index. The code is `duplicate`, and nothing was written. */
 export class DuplicateError extends TransactionError {
@@ -14,7 +15,8 @@ export class DuplicateError extends TransactionError {
 
   /** For Flotilla's own use. `fields` are the fields as text. */
   constructor(rows: IndexRows, storedKeys: readonly [Uint8Array, Uint8Array], fields: string) {
-    const { collection, index, shape } = rows;
+    const { collection, index } = rows;
+    const shape = shapeOf(rows);
     const bytesOf = (stored: Uint8Array) => Buffer.from(stored.subarray(collectionPrefix(collection).length));
     const keyOf = (stored: Uint8Array): unknown => {
       try {

@@ -10,10 +10,9 @@ import type {
   OwnWrites,
 } from '@flotilla/txn-client';
 import { type BytePair, maxReadsUnderWay, SnapshotReader, TransactionError } from '@flotilla/txn-client';
-import { decodeCatalog, type IndexCatalog, stamped } from '@flotilla/txn-format';
+import { decodeCatalog, type IndexCatalog, IndexRows, indexedEntry, stamped } from '@flotilla/txn-format';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { freshReader } from '../entries/timed-call.ts';
-import { IndexRows, indexedEntry } from './index-row.ts';
 import { type ReadPairs, type RowChange, rowWrites } from './row-writes.ts';
 
 /** The indexes of a collection as a client has last read them. */
@@ -114,14 +113,14 @@ export class IndexKeeper implements IndexUpkeep {
     const readFormer = async ({ key }: BufferedWrite, at: number): Promise<void> => {
       const pair = await reader.getPair(key, time.renewed());
       const entry = pair && indexedEntry(pair);
-      formerRows[at] = indexes.map((rows) => rows.rowOf(entry));
+      formerRows[at] = indexes.map((rows) => rows.rowsOf(entry));
     };
     const [entries] = await Promise.all([this.#withExpiries(own, time), runBounded(own, maxReadsUnderWay, readFormer)]);
     const changes = indexes.map((): RowChange[] => []);
     for (const [at, { key, value }] of entries.entries()) {
       const entry = value && indexedEntry({ key, value });
       for (const [place, rows] of indexes.entries()) {
-        changes[place]?.push({ before: formerRows[at]?.[place], after: rows.rowOf(entry) });
+        changes[place]?.push({ before: formerRows[at]?.[place] ?? [], after: rows.rowsOf(entry) });
       }
     }
     const read = readerOver(entries, reader, time);

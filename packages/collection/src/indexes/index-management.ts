@@ -1,7 +1,7 @@
 // Creating, listing and dropping the indexes of a collection.
 
 import { requireFeature, TransactionError } from '@flotilla/txn-client';
-import { catalogLimits, type IndexCatalog, type SchemaChange, type StoredIndex } from '@flotilla/txn-format';
+import { catalogLimits, type IndexCatalog, IndexRows, type SchemaChange, type StoredIndex } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { visitEntries } from '../entries/entry-ranges.ts';
@@ -11,7 +11,6 @@ import { ConfinedCollection, type SchemaState } from './confined-collection.ts';
 import { DuplicateError } from './duplicate-error.ts';
 import type { IndexInfo, IndexOptions, IndexProgress, IndexWorkOptions } from './index-calls.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
-import { IndexRows } from './index-row.ts';
 import { SchemaChangeRunner, without } from './schema-change.ts';
 
 type Shape = CollectionShape<unknown, unknown>;

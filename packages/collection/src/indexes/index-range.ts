@@ -1,10 +1,11 @@
 import { types } from 'node:util';
 import { compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import type { PairReader } from '@flotilla/txn-client';
+import type { IndexRows } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import type { IndexRange } from './index-calls.ts';
-import { type IndexRows, variantOf } from './index-row.ts';
+import { checkedFields } from './index-row.ts';
 
 /** No part of a row's key begins with this byte, so it ends the rows that go on with further parts. */
 const behindParts = Uint8Array.of(0xff);
@@ -36,9 +37,10 @@ export async function rowRange<Key>(
   const { name, on, unique } = rows.index;
   const keyOf = (field: string, bound: unknown, mayHaveKey: boolean): Uint8Array => {
     const parts = fieldsIn(bound);
-    if (parts.length <= on.length) return rows.keyOf(field, parts);
+    if (parts.length <= on.length) return rows.keyOf(checkedFields(rows, field, parts));
     if (mayHaveKey && parts.length === on.length + 1) {
-      return rows.keyOf(field, parts.slice(0, -1), shape.storedKey(parts.at(-1) as Key, `${field}: the last part`));
+      const fields = checkedFields(rows, field, parts.slice(0, -1));
+      return rows.keyOf(fields, shape.storedKey(parts.at(-1) as Key, `${field}: the last part`));
     }
     throw invalid(`${field}: index ${shown(name)} has only the fields ${shown(on)}, got ${shown(bound)}`);
   };
@@ -46,16 +48,19 @@ export async function rowRange<Key>(
   const placeOf = async (field: string, bound: unknown): Promise<Uint8Array> => {
     const key = keyOf(field, bound, true);
     const parts = fieldsIn(bound).slice(0, on.length);
-    const [, spare] = parts.length < on.length ? [] : rows.placesOf({ key, variant: variantOf(parts) });
+    const [, spare] = parts.length < on.length ? [] : rows.placesOf({ key, variant: rows.variantOf(parts) });
     return spare !== undefined && (await reader.readPairs([spare]))[0] !== undefined ? spare : key;
   };
   const lows = [rows.prefix];
   const highs = [prefixEnd(rows.prefix)];
-  if (prefix !== undefined) {
+  if (typeof prefix === 'string') {
+    const first = rows.keyOfBeginning(prefix);
+    lows.push(first);
+    highs.push(prefixEnd(first));
+  } else if (prefix !== undefined) {
     const first = keyOf(prefixField, prefix, false);
     lows.push(first);
-    // Without the byte that ends a string, the key is the beginning of all longer strings.
-    highs.push(typeof prefix === 'string' ? prefixEnd(first.subarray(0, -1)) : Buffer.concat([first, behindParts]));
+    highs.push(Buffer.concat([first, behindParts]));
   }
   if (start !== undefined) lows.push(await placeOf('start', start));
   if (after !== undefined) {

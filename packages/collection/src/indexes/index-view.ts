@@ -1,15 +1,15 @@
-import { compareKeys, indexCatalogKey, successorOf } from '@flotilla/region';
+import { compareKeys, indexCatalogKey, prefixEnd, successorOf } from '@flotilla/region';
 import { rangeFlawOf } from '@flotilla/runtime';
 import type { BytePair, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
-import { decodeCatalog, expiryOf } from '@flotilla/txn-format';
+import { decodeCatalog, IndexRows, RowSelection } from '@flotilla/txn-format';
 import { type CollectionCallOptions, checkOptions, checkRange, invalid, shown } from '../call-options.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
 import type { Index, IndexRange, IndexScan, IndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
 import { fieldsIn, isRange, rowRange } from './index-range.ts';
-import { IndexRows, variantOf } from './index-row.ts';
+import { checkedFields } from './index-row.ts';
 import { ownRowsOf } from './own-rows.ts';
 
 /** Where the lookups of an index read. */
@@ -46,19 +46,16 @@ export async function readyIndex(reader: PairReader, collection: string, name: s
   throw invalid(`collection ${shown(collection)} has no index ${shown(name)}${others}`);
 }
 
-/** The entries of rows, with `undefined` for a row that its entry no longer accounts for, or whose entry has another variant of the first `fields`. */
-export async function entriesOfRows(
+/** The entries that rows give, in the order of the rows. */
+async function entriesOfRows(
   reader: PairReader,
   rows: IndexRows,
   found: readonly FoundRow[],
-  fields: readonly unknown[] = [],
-): Promise<(BytePair | undefined)[]> {
-  const variant = variantOf(fields);
-  const pairs = found.length === 0 ? [] : await reader.readPairs(found.map(({ value }) => rows.entryKeyOf(value)));
-  return pairs.map((pair, at) => {
-    const row = rows.rowAt((found[at] as FoundRow).key, pair);
-    return row !== undefined && variantOf(row.parts.slice(0, fields.length)) === variant ? pair : undefined;
-  });
+  selection: RowSelection,
+): Promise<BytePair[]> {
+  const open = found.filter((row) => !selection.isRepeat(row));
+  const pairs = open.length === 0 ? [] : await reader.readPairs(open.map(({ value }) => rows.entryKeyOf(value)));
+  return pairs.filter((pair, at): pair is BytePair => selection.gives(open[at] as FoundRow, pair));
 }
 
 /** The stored pairs of a range, in pages of `first` pairs and then of more, up to `most`. */
@@ -76,10 +73,11 @@ export async function* pagesOf(reader: PairReader, range: StoredRange, first: nu
 
 /** The entry that has all fields of a unique index. */
 async function uniqueEntry(reader: PairReader, rows: IndexRows, call: string, fields: readonly unknown[]) {
-  const key = rows.keyOf(call, fields);
-  const stored = rows.fits({ key }) ? await reader.readPairs(rows.placesOf({ key, variant: variantOf(fields) })) : [];
-  const found = stored.filter((row) => row !== undefined);
-  return (await entriesOfRows(reader, rows, found, fields)).find((pair) => pair !== undefined);
+  const key = rows.keyOf(checkedFields(rows, call, fields));
+  const places = rows.fits({ key }) ? rows.placesOf({ key, variant: rows.variantOf(fields) }) : [];
+  const found = places.length === 0 ? [] : (await reader.readPairs(places)).filter((row) => row !== undefined);
+  const selection = new RowSelection(rows, { start: key, end: prefixEnd(key), isReverse: false }, fields);
+  return (await entriesOfRows(reader, rows, found, selection)).at(0);
 }
 
 /** The first argument of a call. A field that is `undefined` by mistake must not select everybody's entries. */
@@ -115,14 +113,14 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
 
   async count(...args: [given?: IndexValue | (IndexRange<Key> & Options), options?: Options]): Promise<number> {
     const { fields, range, reader, rows } = await this.#open('count', givenIn('count', args), boundOptions, args[1]);
-    const hasVariants = variantOf(fields) !== '';
+    const selection = new RowSelection(rows, range, fields);
     let count = 0;
     for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
-      const doubtful = page.filter(({ value }) => hasVariants || expiryOf(value) !== undefined);
-      count += page.length;
+      const doubtful = page.filter((row) => !selection.isCertain(row));
+      count += page.length - doubtful.length;
       for (let from = 0; from < doubtful.length; from += maxPageRows) {
-        const entries = await entriesOfRows(reader, rows, doubtful.slice(from, from + maxPageRows), fields);
-        count -= entries.filter((pair) => pair === undefined).length;
+        const entries = await entriesOfRows(reader, rows, doubtful.slice(from, from + maxPageRows), selection);
+        count += entries.length;
       }
     }
     return count;
@@ -161,7 +159,8 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     checkOptions(call, options, this.#source.options);
     const reader = await this.#source.reader({ ...options });
     // A hit needs no look at the catalog: the rows of a dropped index are gone before `dropIndex` resolves, and before a namesake is built.
-    const hit = known?.index.on.length === fields.length ? await uniqueEntry(reader, known, call, fields) : undefined;
+    const isLikeKnown = known?.kinds.length === fields.length && known.canHold(fields);
+    const hit = isLikeKnown ? await uniqueEntry(reader, known, call, fields) : undefined;
     if (hit !== undefined) return hit;
     const rows = await readyIndex(reader, this.#shape.name, this.#name);
     const range = await rowRange(
@@ -218,9 +217,9 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     let left = limit;
     if (left === 0) return;
     const first = Number.isFinite(limit) ? Math.min(limit, maxPageRows) : firstPageRows;
+    const selection = new RowSelection(rows, range, fields);
     for await (const page of this.#rowPages(reader, rows, range, first, maxPageRows)) {
-      for (const pair of await entriesOfRows(reader, rows, page, fields)) {
-        if (pair === undefined) continue;
+      for (const pair of await entriesOfRows(reader, rows, page, selection)) {
         yield pair;
         left -= 1;
         if (left === 0) return;

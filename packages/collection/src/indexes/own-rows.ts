@@ -1,12 +1,12 @@
 // A transaction's own writes get their rows only at the commit. Its lookups find them here, where each write is decoded once for an index.
 import { collectionPrefix, compareKeys, createKeyTextMap, type KeyTextMap, keyText } from '@flotilla/region';
 import type { WriteBuffer } from '@flotilla/txn-client';
+import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
 import type { StoredRange } from '../entries/collection-shape.ts';
-import { type IndexRows, indexedEntry, type Row } from './index-row.ts';
 
 /** A transaction's writes to a collection at one moment, as one of its indexes sees them. */
 export interface OwnRows {
-  /** Whether the transaction has written the entry with this stored key, so that the entry's stored row no longer counts. */
+  /** Whether the transaction has written the entry with this stored key, so that the entry's stored rows no longer count. */
   hasWritten(entryKey: Uint8Array): boolean;
   /** The rows of a range, in its order. */
   within(range: StoredRange): Iterator<Row, undefined>;
@@ -15,8 +15,8 @@ export interface OwnRows {
 interface Table {
   /** The length of the journal up to which the table is complete. */
   length: number;
-  /** By the `keyText` of each written entry, the place of its row. */
-  readonly places: KeyTextMap<string | undefined>;
+  /** By the `keyText` of each written entry, the places of its rows. */
+  readonly places: KeyTextMap<readonly string[]>;
   /** A place is the row's key. In a unique index the entry's key follows, since two entries may share a row until the commit refuses that. */
   readonly rows: KeyTextMap<Row>;
 }
@@ -46,12 +46,14 @@ function updatedTable(writes: WriteBuffer, index: IndexRows): Table {
   for (const name of new Set(writes.journal.slice(table.length))) {
     const write = name.startsWith(prefix) ? writes.byKey.get(name) : undefined;
     if (write === undefined) continue;
-    const former = table.places.get(name);
-    if (former !== undefined) table.rows.delete(former);
-    const row = index.rowOf(write.value && indexedEntry({ key: write.key, value: write.value }));
-    const place = row && keyText(row.key) + (index.index.unique ? `\0${name}` : '');
-    table.places.set(name, place);
-    if (row !== undefined && place !== undefined) table.rows.set(place, row);
+    for (const former of table.places.get(name) ?? []) table.rows.delete(former);
+    const places: string[] = [];
+    for (const row of index.rowsOf(write.value && indexedEntry({ key: write.key, value: write.value }))) {
+      const place = keyText(row.key) + (index.index.unique ? `\0${name}` : '');
+      places.push(place);
+      table.rows.set(place, row);
+    }
+    table.places.set(name, places);
   }
   table.length = writes.journal.length;
   return table;

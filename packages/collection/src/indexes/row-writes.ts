@@ -2,23 +2,24 @@
 // write that row, so one of them meets a write conflict. That goes for two writers of one unique value, and for a writer and a build.
 import { compareKeys, keyText } from '@flotilla/region';
 import type { BufferedWrite, BytePair } from '@flotilla/txn-client';
+import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
 import { shown } from '../call-options.ts';
 import { DuplicateError } from './duplicate-error.ts';
-import type { IndexRows, Row } from './index-row.ts';
+import { checkRows } from './index-row.ts';
 
 /** Reads stored keys. */
 export type ReadPairs = (keys: readonly Uint8Array[]) => Promise<readonly (BytePair | undefined)[]>;
 
-/** The row of one entry before and after a transaction. */
+/** The rows of one entry before and after a transaction. */
 export interface RowChange {
-  readonly before: Row | undefined;
-  readonly after: Row | undefined;
+  readonly before: readonly Row[];
+  readonly after: readonly Row[];
 }
 
 /**
  * The writes of rows for changes of different entries. `read` sees the transaction's snapshot with its own writes of entries.
  *
- * @throws {TransactionError} with code `duplicate`, or `invalidArgument` for a row that is too long.
+ * @throws {TransactionError} with code `duplicate`, or `invalidArgument` for an entry whose rows break a limit.
  */
 export async function rowWrites(
   rows: IndexRows,
@@ -28,16 +29,25 @@ export async function rowWrites(
   const removed: Row[] = [];
   const added: Row[] = [];
   for (const { after, before } of changes) {
-    const isSameKey =
-      before !== undefined && before.variant === after?.variant && compareKeys(before.key, after.key) === 0;
-    if (isSameKey && compareKeys(before.value, after.value) === 0) continue;
-    if (after !== undefined) rows.checkSize(after);
-    if (after !== undefined) added.push(after);
+    const former = new Map(before.map((row) => [nameOf(row), row]));
+    const addedBefore = added.length;
+    for (const row of after) {
+      const name = nameOf(row);
+      const kept = former.get(name);
+      former.delete(name);
+      if (kept === undefined || compareKeys(kept.value, row.value) !== 0) added.push(row);
+    }
+    if (added.length > addedBefore) checkRows(rows, after);
     // An entry from before the index may have a row that is too long to exist. The build fails on it, unless it has changed by then.
-    if (before !== undefined && !isSameKey && rows.fits(before)) removed.push(before);
+    for (const row of former.values()) if (rows.fits(row)) removed.push(row);
   }
   if (rows.index.unique) return uniqueWrites(rows, removed, added, read);
   return [...removed.map(({ key }) => ({ key, value: undefined })), ...added];
+}
+
+/** Differs between rows with different fields. */
+function nameOf({ key, variant }: Row): string {
+  return keyText(key) + variant;
 }
 
 async function uniqueWrites(
@@ -64,8 +74,12 @@ async function uniqueWrites(
       return value === undefined ? [] : [{ place, owner: rows.entryKeyOf(value) }];
     }),
   );
-  const owners = contested.length === 0 ? [] : await read(contested.map(({ owner }) => owner));
-  const holders = new Map(contested.map(({ place }, at) => [keyText(place), rows.rowAt(place, owners[at])]));
+  const ownerKeys = new Map(contested.map(({ owner }) => [keyText(owner), owner]));
+  const owners = contested.length === 0 ? [] : await read([...ownerKeys.values()]);
+  const owned = new Map(owners.flatMap((pair) => (pair ? [[keyText(pair.key), rows.rowsOf(indexedEntry(pair))]] : [])));
+  const holders = new Map(
+    contested.map(({ owner, place }) => [keyText(place), rows.rowAt(place, owned.get(keyText(owner)) ?? [])]),
+  );
 
   // Every place is written, for the sake of the conflict. Another entry's row is written as it is; during a build even a removal may meet one.
   const writes = new Map<string, BufferedWrite>();

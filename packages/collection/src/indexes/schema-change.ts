@@ -6,7 +6,7 @@
 //   3. Backfill a new index, some entries at a time. The last step marks the index ready.
 import type { Runtime } from '@flotilla/runtime';
 import type { BufferedWrite } from '@flotilla/txn-client';
-import { catalogLimits, type IndexCatalog, type SchemaChange, type StoredIndex } from '@flotilla/txn-format';
+import { catalogLimits, type IndexCatalog, IndexRows, type SchemaChange, type StoredIndex } from '@flotilla/txn-format';
 import { backfillStep } from './backfill.ts';
 import {
   type ConfinedCollection,
@@ -14,7 +14,6 @@ import {
   ReadBudgetError,
   type SchemaState,
 } from './confined-collection.ts';
-import { IndexRows } from './index-row.ts';
 
 /** What a step changes. */
 interface Outcome {

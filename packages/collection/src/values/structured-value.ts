@@ -1,11 +1,8 @@
-// A structured value is CBOR (RFC 8949) behind the tag 55799, "self-described CBOR". The tag's three bytes begin no UTF-8 text, so
-// that tools can tell such a value from JSON. The other tags are registered ones:
-//
-//   1 Date    2, 3 bigint    64–86 typed arrays    258 Set    259 Map    21066 RegExp    (a Buffer is a byte string without a tag)
+// Which values the format of `txn-format/src/structured-content.ts` keeps, and how they are written.
 import { inspect, types } from 'node:util';
-import { copyToBuffer } from '@flotilla/runtime';
-import { type DecodeOptions, type EncodeOptions, Token, Tokenizer, Type } from 'cborg';
-import { decode, encode, TAG_DATE_EPOCH, uint8ArrayEncoder } from 'cborg/extended';
+import { dateOfSeconds, decodeStructured, isStructured, structuredMark } from '@flotilla/txn-format';
+import { type EncodeOptions, Token, Type } from 'cborg';
+import { encode, uint8ArrayEncoder } from 'cborg/extended';
 import {
   encodeExactly,
   instanceText,
@@ -15,7 +12,6 @@ import {
   type ValueFormat,
 } from './value-flaw.ts';
 
-const mark = Uint8Array.of(0xd9, 0xd9, 0xf7);
 const typedArrays = /^((Big)?(Int|Uint)(8|16|32|64)|Uint8Clamped|Float(32|64))Array$/;
 const halfSurrogate = /\p{Surrogate}/u;
 
@@ -31,7 +27,7 @@ const structured: ValueFormat = {
     if (isPlainObject(value) || isPlainArray(value)) return undefined;
     if (!isKeptInstance(value)) return instanceText(value);
     if (types.isDate(value)) {
-      const isExact = Object.is(dateOf(value.getTime() / 1000).getTime(), value.getTime());
+      const isExact = Object.is(dateOfSeconds(value.getTime() / 1000).getTime(), value.getTime());
       return isExact ? undefined : 'the milliseconds of a date this far from 1970';
     }
     if (!types.isRegExp(value)) return undefined;
@@ -52,11 +48,6 @@ function isKeptInstance(value: object): boolean {
   return typedArrays.test(value[Symbol.toStringTag]) && isOfBuiltIn(value, value[Symbol.toStringTag]);
 }
 
-/** The library cuts the product off, which makes some dates a millisecond early. */
-function dateOf(seconds: number): Date {
-  return new Date(Math.round(seconds * 1000));
-}
-
 const encoding: EncodeOptions = {
   typeEncoders: {
     Uint8Array: (bytes: Uint8Array) =>
@@ -64,36 +55,9 @@ const encoding: EncodeOptions = {
   },
 };
 
-const decoding: DecodeOptions = {
-  allowBigInt: true,
-  allowUndefined: true,
-  allowNaN: true,
-  allowInfinity: true,
-  tags: { [TAG_DATE_EPOCH]: (seconds) => dateOf(seconds() as number) },
-};
-
-/** Gives byte strings as Buffers of their own. */
-class BufferTokenizer extends Tokenizer {
-  override next(): Token {
-    const token = super.next();
-    return token.type === Type.bytes ? new Token(Type.bytes, copyToBuffer(token.value), token.encodedLength) : token;
-  }
-}
-
 /** @throws {TransactionError} with code `invalidArgument` and the path of the first part that would not come back as it is. */
 export function encodeStructured(value: unknown): Uint8Array {
-  return Buffer.concat([mark, encodeExactly(value, structured, (whole) => encode(whole, encoding))]);
-}
-
-/** Whether the content of a stored value begins as a structured value does. */
-export function isStructured(content: Uint8Array): boolean {
-  return content[0] === mark[0] && content[1] === mark[1] && content[2] === mark[2];
-}
-
-/** The value in content for which `isStructured` holds. @throws {Error} for malformed CBOR. */
-export function decodeStructured(content: Uint8Array): unknown {
-  const cbor = content.subarray(mark.length);
-  return decode(cbor, { ...decoding, tokenizer: new BufferTokenizer(cbor, decoding) });
+  return Buffer.concat([structuredMark, encodeExactly(value, structured, (whole) => encode(whole, encoding))]);
 }
 
 /** A structured value as Node prints it, on one line unless a width is given; `undefined` for any other content. */

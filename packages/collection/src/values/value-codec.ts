@@ -1,9 +1,10 @@
 import { types } from 'node:util';
 import { copyToBuffer, utf8TextOf } from '@flotilla/runtime';
 import { TransactionError, toBytes } from '@flotilla/txn-client';
+import { decodeStructured, isStructured } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import { exactJson } from './exact-json.ts';
-import { decodeStructured, encodeStructured, isStructured } from './structured-value.ts';
+import { encodeStructured } from './structured-value.ts';
 import { isSchema, type ValueSchema } from './value-schema.ts';
 
 /** Turns values into what is stored, and back. Both functions are synchronous. */

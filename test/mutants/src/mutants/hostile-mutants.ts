@@ -80,7 +80,7 @@ export const hostileMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'txn-format/index-catalog',
+        module: 'txn-format/indexes/index-catalog',
         find: 'prefix) !== 0)\n        return undefined;',
         replace: 'prefix) !== 0) return { indexId: id, after: Object.assign(key, { isWhole: true }), entries };',
       },

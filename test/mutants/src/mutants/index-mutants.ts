@@ -44,7 +44,7 @@ export const indexMutants: readonly Mutant[] = [
     id: 'old-row-kept',
     description: 'a writer leaves the row of the former fields behind',
     profile,
-    edits: [{ module: 'collection/indexes/row-writes', find: 'removed.push(before)', replace: 'void 0' }],
+    edits: [{ module: 'collection/indexes/row-writes', find: 'removed.push(row)', replace: 'void 0' }],
   },
   {
     id: 'unique-row-stolen',

@@ -5,8 +5,9 @@
 // Anybody who may write the collection can store anything under these keys, and nodes read them. So each field has a rule.
 import type { errorpb } from '@flotilla/protocol';
 import { collectionPrefix, compareKeys, indexJobKey, indexJobsPrefix } from '@flotilla/region';
-import { contentOf, expiryOf, storedValue } from './entry-value.ts';
-import { also, count, flag, list, oneOf, optional, orElse, pair, record, text } from './record-rules.ts';
+import { contentOf, expiryOf, storedValue } from '../entry-value.ts';
+import { also, count, flag, list, oneOf, optional, orElse, pair, record, text } from '../record-rules.ts';
+import type { IndexKind } from './index-kind.ts';
 
 /** An index as it is stored. */
 export interface StoredIndex {
@@ -19,6 +20,8 @@ export interface StoredIndex {
   readonly isReady: boolean;
   /** The kind of keys with which the collection was opened, by which messages show them. */
   readonly keys: 'text' | 'bytes' | 'tuple';
+  /** Absent for an index of plain paths. */
+  readonly kind?: IndexKind | undefined;
 }
 
 /** Why a build has ended without its index, for a caller who has waited while another did the work. */
@@ -106,6 +109,7 @@ const indexRule = record<StoredIndex>({
   unique: flag,
   isReady: flag,
   keys: oneOf('text', 'bytes', 'tuple'),
+  kind: oneOf(undefined),
 });
 
 const failureRule = record<BuildFailure>({

@@ -1,0 +1,226 @@
+// An index has a row for each entry whose value has all of the index's fields, and with `each` one for each element. A row is stored
+// like an entry:
+//
+//   key     the collection's prefix for rows, the index's id (8 bytes), the fields, and unless unique, 00 and the entry's key
+//   value   the entry's key
+//
+// The row of an entry that expires outlives it by `rowGraceMs`, since another leader with another clock may hold the row. So only a
+// row without an expiry proves that its entry exists.
+//
+// An index with a `kind` has index rows 3. Any other has index rows 2, which differ in one thing. JSON can hold half of a surrogate
+// pair, and rows 2 write it as U+FFFD. So different fields can have the same key, and only their `variant` tells them apart. Where
+// another variant has the key in a unique index, a row lies at its spare key: the key, 00, and the variant in UTF-16LE. Spare keys are
+// all that rows 2 add to the rows 1 of release 0.4, which therefore need no migration.
+import { collectionPrefix, compareKeys, indexRowsPrefix, keyText } from '@flotilla/region';
+import { contentOf, expiryOf, storedValue } from '../entry-value.ts';
+import { testOf } from './field-condition.ts';
+import type { StoredIndex } from './index-catalog.ts';
+import {
+  beginningText,
+  decodedContent,
+  elementsAt,
+  type FieldPath,
+  fieldText,
+  isIndexPart,
+  meetsElements,
+  type RowField,
+  valueAt,
+} from './index-field.ts';
+import { type FieldKind, plainField } from './index-kind.ts';
+
+/** A stored key with its stored value: an entry, or a row. */
+export interface StoredPair {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/** A row of an entry. */
+export interface Row extends StoredPair {
+  /** The fields as the entry has them. */
+  readonly parts: readonly RowField[];
+  /** What `variantOf` gives for the parts. */
+  readonly variant: string;
+}
+
+/** An entry as the indexes see it. Its value is decoded once for all of them. */
+export interface IndexedEntry {
+  /** As it is stored. */
+  readonly key: Uint8Array;
+  readonly value: unknown;
+  readonly expiresAtMs: number | undefined;
+}
+
+/** The most rows of one entry in one index. */
+export const maxRowsPerEntry = 1_000;
+
+const rowGraceMs = 30_000;
+/** The limit of a transactional key. */
+const maxRowKeyBytes = 8 * 1024;
+const separator = Uint8Array.of(0);
+const writtenAlike = /[\p{Surrogate}\ufffd]/gu;
+
+/** Decodes a stored entry. */
+export function indexedEntry({ key, value }: StoredPair): IndexedEntry {
+  return { key, value: decodedContent(contentOf(value)), expiresAtMs: expiryOf(value) };
+}
+
+/** The prefix of the rows of an index. */
+export function rowsPrefixOf(collection: string, id: string): Uint8Array {
+  const idBytes = Buffer.allocUnsafe(8);
+  idBytes.writeBigUInt64BE(BigInt(id));
+  return Buffer.concat([indexRowsPrefix(collection), idBytes]);
+}
+
+/** Turns the entries of a collection into the rows of one index, and back. Clients and stores compute the same rows with it. */
+export class IndexRows {
+  readonly collection: string;
+  readonly index: StoredIndex;
+  readonly prefix: Uint8Array;
+  /** One for each path of the index. */
+  readonly kinds: readonly FieldKind[];
+  /** The position of the field with `each`, or -1. */
+  readonly eachAt: number;
+  readonly #prefixText: string;
+  readonly #entriesPrefix: Uint8Array;
+  readonly #paths: readonly FieldPath[];
+  readonly #conditions: readonly ((value: unknown) => boolean)[];
+
+  constructor(collection: string, index: StoredIndex) {
+    this.collection = collection;
+    this.index = index;
+    this.prefix = rowsPrefixOf(collection, index.id);
+    this.kinds = index.kind?.fields ?? index.on.map(() => plainField);
+    this.eachAt = this.kinds.findIndex(({ each }) => each);
+    this.#prefixText = keyText(this.prefix);
+    this.#entriesPrefix = collectionPrefix(collection);
+    this.#paths = index.on.map((path) => path.split('.'));
+    this.#conditions = index.kind?.where.map(testOf) ?? [];
+  }
+
+  /**
+   * An entry's rows, which have different keys and the same value. The list ends early with the first row that breaks a limit, and
+   * `flawOf` then tells why. No row of such an entry is ever stored: writers refuse the entry, and a build fails on it.
+   */
+  rowsOf(entry: IndexedEntry | undefined): Row[] {
+    if (entry === undefined || !this.#conditions.every((holds) => holds(entry.value))) return [];
+    const parts: RowField[] = [];
+    for (const [at, path] of this.#paths.entries()) {
+      const part = at === this.eachAt ? null : this.#fieldOf(valueAt(entry.value, path), at);
+      if (part === undefined) return [];
+      parts.push(part);
+    }
+    const ownKey = entry.key.subarray(this.#entriesPrefix.length);
+    const { expiresAtMs } = entry;
+    const value = storedValue(ownKey, expiresAtMs === undefined ? undefined : expiresAtMs + rowGraceMs);
+    if (this.eachAt >= 0) return this.#elementRows(entry, parts, value);
+    return [{ key: this.keyOf(parts, entry.key), value, parts, variant: this.variantOf(parts) }];
+  }
+
+  /** Why the rows of one entry cannot be stored, as the rest of a sentence that names the entry. */
+  flawOf(rows: readonly Row[]): string | undefined {
+    const last = rows.at(-1);
+    if (last === undefined || (rows.length <= maxRowsPerEntry && this.fits(last))) return undefined;
+    const place = `in index '${JSON.stringify(this.index.name).slice(1, -1)}'`;
+    if (this.fits(last))
+      return `its field has more than ${maxRowsPerEntry} distinct elements, which is the limit ${place}`;
+    return `its fields and key take ${last.key.length} bytes ${place}, the limit is ${maxRowKeyBytes}`;
+  }
+
+  /** The positions of the fields without `each` at which an entry has an array or a Set. Such a field gives no row. */
+  arrayFieldsOf({ value }: IndexedEntry): number[] {
+    if (!this.#conditions.every((holds) => holds(value))) return [];
+    return this.#paths.flatMap((path, at) => (at !== this.eachAt && meetsElements(value, path) ? [at] : []));
+  }
+
+  /** Whether these can be the first fields of a row. */
+  canHold(parts: readonly unknown[]): parts is readonly RowField[] {
+    return this.misfitIn(parts) < 0;
+  }
+
+  /** The position of the first of these fields that no row can have, or -1. */
+  misfitIn(parts: readonly unknown[]): number {
+    return parts.findIndex((part, at) => part === undefined || this.#fieldOf(part, at) === undefined);
+  }
+
+  /** The characters of these fields that a row's key has as U+FFFD. Nearly always there are none. */
+  variantOf(parts: readonly unknown[]): string {
+    if (this.index.kind !== undefined) return '';
+    let variant = '';
+    for (const part of parts) if (typeof part === 'string') variant += part.match(writtenAlike)?.join('') ?? '';
+    return variant;
+  }
+
+  /** The keys at which a row may be stored: its own, and then its spare key if it has one. It is stored at one of them. */
+  placesOf({ key, variant }: Pick<Row, 'key' | 'variant'>): Uint8Array[] {
+    if (variant === '' || !this.index.unique) return [key];
+    const spare = Buffer.concat([key, separator, Buffer.from(variant, 'utf16le')]);
+    return this.fits({ key: spare }) ? [key, spare] : [key];
+  }
+
+  /** The row among those of an entry that may be stored at this key. */
+  rowAt(place: Uint8Array, rows: readonly Row[]): Row | undefined {
+    return rows.find((row) => this.placesOf(row).some((key) => compareKeys(key, place) === 0));
+  }
+
+  /** The beginning of the keys of the rows with these first fields. With all fields and the stored key of an entry, the whole key. */
+  keyOf(parts: readonly RowField[], entryKey?: Uint8Array): Uint8Array {
+    const ending = entryKey === undefined ? '' : this.#endingOf(entryKey);
+    return Buffer.from(this.#prefixText + this.#textOf(parts, 0) + ending, 'latin1');
+  }
+
+  /** The beginning of the keys of the rows whose first field is a string that begins with `beginning`. */
+  keyOfBeginning(beginning: string): Uint8Array {
+    const text = beginningText(this.#written(beginning), this.kinds[0] as FieldKind);
+    return Buffer.from(this.#prefixText + text, 'latin1');
+  }
+
+  /** The stored key of the entry that a row's value names. */
+  entryKeyOf(rowValue: Uint8Array): Uint8Array {
+    return Buffer.concat([this.#entriesPrefix, contentOf(rowValue)]);
+  }
+
+  fits({ key }: Pick<Row, 'key'>): boolean {
+    return key.length <= maxRowKeyBytes;
+  }
+
+  /** `parts` has the other fields. */
+  #elementRows(entry: IndexedEntry, parts: readonly RowField[], value: Uint8Array): Row[] {
+    const { eachAt } = this;
+    const before = this.#prefixText + this.#textOf(parts.slice(0, eachAt), 0);
+    const behind = this.#textOf(parts.slice(eachAt + 1), eachAt + 1) + this.#endingOf(entry.key);
+    const rows = new Map<string, Row>();
+    for (const element of elementsAt(entry.value, this.#paths[eachAt] as FieldPath)) {
+      const part = this.#fieldOf(element, eachAt);
+      if (part === undefined) continue;
+      const text = this.#textOf([part], eachAt);
+      if (rows.has(text)) continue;
+      const key = Buffer.from(before + text + behind, 'latin1');
+      rows.set(text, { key, value, parts: parts.with(eachAt, part), variant: '' });
+      if (rows.size > maxRowsPerEntry || !this.fits({ key })) break;
+    }
+    return [...rows.values()];
+  }
+
+  /** `undefined` for what gives no row. */
+  #fieldOf(found: unknown, at: number): RowField | undefined {
+    if (found === undefined || found === null) return this.kinds[at]?.nulls === true ? null : undefined;
+    return isIndexPart(found) ? found : undefined;
+  }
+
+  /** `first` is the position of the first of these fields. */
+  #textOf(parts: readonly RowField[], first: number): string {
+    let text = '';
+    for (const [at, part] of parts.entries()) {
+      text += fieldText(typeof part === 'string' ? this.#written(part) : part, this.kinds[first + at] as FieldKind);
+    }
+    return text;
+  }
+
+  #written(text: string): string {
+    return this.index.kind === undefined ? text.replace(writtenAlike, '\u{fffd}') : text;
+  }
+
+  #endingOf(entryKey: Uint8Array): string {
+    return this.index.unique ? '' : `\0${keyText(entryKey).slice(this.#entriesPrefix.length)}`;
+  }
+}

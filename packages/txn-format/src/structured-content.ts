@@ -1,0 +1,42 @@
+// A structured value is CBOR (RFC 8949) behind the tag 55799, "self-described CBOR". The tag's three bytes begin no UTF-8 text, so
+// that tools can tell such a value from JSON. The other tags are registered ones:
+//
+//   1 Date    2, 3 bigint    64–86 typed arrays    258 Set    259 Map    21066 RegExp    (a Buffer is a byte string without a tag)
+import { copyToBuffer } from '@flotilla/runtime';
+import { type DecodeOptions, Token, Tokenizer, Type } from 'cborg';
+import { decode, TAG_DATE_EPOCH } from 'cborg/extended';
+
+/** The first bytes of a structured value. */
+export const structuredMark: Uint8Array = Uint8Array.of(0xd9, 0xd9, 0xf7);
+
+const decoding: DecodeOptions = {
+  allowBigInt: true,
+  allowUndefined: true,
+  allowNaN: true,
+  allowInfinity: true,
+  tags: { [TAG_DATE_EPOCH]: (seconds) => dateOfSeconds(seconds() as number) },
+};
+
+/** Gives byte strings as Buffers of their own. */
+class BufferTokenizer extends Tokenizer {
+  override next(): Token {
+    const token = super.next();
+    return token.type === Type.bytes ? new Token(Type.bytes, copyToBuffer(token.value), token.encodedLength) : token;
+  }
+}
+
+/** The Date that a structured value holds as these seconds. The library cuts the product off, which makes some dates a millisecond early. */
+export function dateOfSeconds(seconds: number): Date {
+  return new Date(Math.round(seconds * 1000));
+}
+
+/** Whether the content of a stored value begins as a structured value does. */
+export function isStructured(content: Uint8Array): boolean {
+  return content[0] === structuredMark[0] && content[1] === structuredMark[1] && content[2] === structuredMark[2];
+}
+
+/** The value in content for which `isStructured` holds. @throws {Error} for malformed CBOR. */
+export function decodeStructured(content: Uint8Array): unknown {
+  const cbor = content.subarray(structuredMark.length);
+  return decode(cbor, { ...decoding, tokenizer: new BufferTokenizer(cbor, decoding) });
+}

@@ -1,0 +1,108 @@
+// The bytes of a tuple sort as the tuple does, part by part. Each part begins with its type, so that bytes come before strings, and
+// those before numbers, bigints and booleans:
+//
+//   1 bytes, 2 string   the content with 00 written as 00 ff, and then 00
+//   3 number            the big-endian double with its sign bit flipped, or with all bits flipped if it is negative
+//   4 bigint below 0    255 less the length, and the magnitude with all bits flipped
+//   5 other bigint      the length, and the magnitude
+//   6 false, 7 true
+//
+// A string is UTF-8. Only the rows of an index can have half of a surrogate pair, which takes three bytes as a character would (WTF-8).
+import { keyText } from '@flotilla/region';
+
+/** One part of a tuple. */
+export type TuplePart = string | number | bigint | boolean | Uint8Array;
+
+const tag = { bytes: 1, string: 2, number: 3, negative: 4, bigint: 5, false: 6, true: 7 } as const;
+const bigintLimit = 256n ** 255n;
+const needsEncoding = /[^ -~]/;
+const halfSurrogate = /(\p{Surrogate})/u;
+const double = Buffer.alloc(8);
+
+/** Whether a tuple can hold a bigint, which may have up to 255 bytes. */
+export function fitsTuple(part: bigint): boolean {
+  return -bigintLimit < part && part < bigintLimit;
+}
+
+/** The `keyText` of a part's bytes. The part is not NaN, and a bigint fits. */
+export function tuplePartText(part: TuplePart): string {
+  switch (typeof part) {
+    case 'string':
+      return tagged(tag.string, `${needsEncoding.test(part) ? escaped(bytesOfString(part)) : part}\0`);
+    case 'boolean':
+      return tagged(part ? tag.true : tag.false, '');
+    case 'number':
+      double.writeDoubleBE(part === 0 ? 0 : part);
+      if (part >= 0) double[0] = (double[0] as number) | 0x80;
+      return tagged(tag.number, keyText(part < 0 ? flipped(double) : double));
+    case 'bigint': {
+      const hex = (part < 0n ? -part : part).toString(16);
+      const magnitude = Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
+      const counted = Uint8Array.of(magnitude.length, ...magnitude);
+      return part < 0n ? tagged(tag.negative, keyText(flipped(counted))) : tagged(tag.bigint, keyText(counted));
+    }
+    default:
+      return tagged(tag.bytes, `${escaped(part)}\0`);
+  }
+}
+
+/** The parts of a tuple; `undefined` for other bytes. */
+export function tuplePartsOf(key: Uint8Array): TuplePart[] | undefined {
+  const bytes = Buffer.from(key);
+  const parts: TuplePart[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const found = decodePart(bytes, at + 1, bytes[at] as number);
+    if (found === undefined || found.end > bytes.length) return undefined;
+    parts.push(found.part);
+    at = found.end;
+  }
+  return parts;
+}
+
+/** A copy with all bits flipped. */
+export function flipped(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafe(bytes.length);
+  for (let at = 0; at < bytes.length; at += 1) copy[at] = (bytes[at] as number) ^ 0xff;
+  return copy;
+}
+
+function tagged(type: number, content: string): string {
+  return String.fromCharCode(type) + content;
+}
+
+function escaped(content: Uint8Array): string {
+  return keyText(content).replaceAll('\0', '\0\xff');
+}
+
+function bytesOfString(text: string): Uint8Array {
+  if (!halfSurrogate.test(text)) return Buffer.from(text);
+  const pieces = text.split(halfSurrogate).map((piece, at) => {
+    if (at % 2 === 0) return Buffer.from(piece);
+    const half = piece.charCodeAt(0);
+    return Uint8Array.of(0xe0 | (half >> 12), 0x80 | ((half >> 6) & 0x3f), 0x80 | (half & 0x3f));
+  });
+  return Buffer.concat(pieces);
+}
+
+function decodePart(bytes: Buffer, from: number, type: number): { part: TuplePart; end: number } | undefined {
+  if (type === tag.false || type === tag.true) return { part: type === tag.true, end: from };
+  if (type === tag.bytes || type === tag.string) {
+    let end = bytes.indexOf(0, from);
+    while (end >= 0 && bytes[end + 1] === 0xff) end = bytes.indexOf(0, end + 2);
+    if (end < 0) return undefined;
+    const content = Buffer.from(bytes.toString('latin1', from, end).replaceAll('\0\xff', '\0'), 'latin1');
+    return { part: type === tag.string ? content.toString() : content, end: end + 1 };
+  }
+  if (type === tag.number && from + 8 <= bytes.length) {
+    const bits = bytes.subarray(from, from + 8);
+    if ((bits[0] as number) < 0x80) return { part: flipped(bits).readDoubleBE(), end: from + 8 };
+    bits[0] = (bits[0] as number) & 0x7f;
+    return { part: bits.readDoubleBE(), end: from + 8 };
+  }
+  if (type !== tag.negative && type !== tag.bigint) return undefined;
+  const isNegative = type === tag.negative;
+  const end = from + 1 + ((bytes[from] ?? 0) ^ (isNegative ? 0xff : 0));
+  const magnitude = bytes.subarray(from + 1, end);
+  const size = BigInt(`0x0${(isNegative ? flipped(magnitude) : magnitude).toString('hex')}`);
+  return { part: isNegative ? -size : size, end };
+}
