@@ -50,9 +50,17 @@ export function checkOptions(call: string, options: unknown, known: object): voi
 
 /** As `checkOptions`, for the bounds of a range. What would select everything by mistake is refused too. */
 export function checkRange(call: string, range: unknown, known: object): void {
-  const flaw = rangeFlawOf(range);
+  const flaw = rangeFlawOf(range, known);
   if (flaw !== undefined) throw invalid(`${call}: ${flaw}`);
   checkOptions(call, range, known);
+}
+
+/** A plain copy of a range with the names in `known`. A spread alone would lose the getters of a class. */
+export function copyOfRange(range: object, known: object): object {
+  const given = range as Readonly<Record<string, unknown>>;
+  const copy = { ...given };
+  for (const name in known) if (name in given && typeof given[name] !== 'function') copy[name] = given[name];
+  return copy;
 }
 
 /** A time to live in whole milliseconds. @throws {TransactionError} with code `invalidArgument`. */

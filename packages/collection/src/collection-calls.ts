@@ -2,12 +2,15 @@ import type { CollectionCallOptions } from './call-options.ts';
 import type { BatchWrite, Condition } from './entries/batch-write.ts';
 import type { Entry } from './entries/entry.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
+import type { AddOptions } from './entries/new-key.ts';
+import type { Page, PageOptions } from './entries/pager.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
 import type { IndexCalls } from './indexes/index-calls.ts';
+import type { RewriteOptions, RewriteResult } from './rewrite.ts';
 import type { TupleKey } from './values/tuple-key.ts';
 import type { ValueCodec } from './values/value-codec.ts';
 import type { TypedSchema, ValueSchema } from './values/value-schema.ts';
-import type { Change, WatchOptions } from './watch/watch-calls.ts';
+import type { Change, ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';
 
 type Options<More = object> = More & CollectionCallOptions;
 
@@ -77,13 +80,52 @@ export interface PartialTupleCalls<Value, Key> {
   ): AsyncIterableIterator<Change<Value, Key>>;
 }
 
+type WatchedRange<Key> = (KeyRange<Bound<Key>> | { readonly key: Key }) & WatchOptions;
+
+/** The `watch` whose changes have the values that they replaced. */
+export interface PreviousWatch<Value, Key> {
+  watch(
+    range: WatchedRange<Key> | undefined,
+    options: WatchOptions & { readonly previous: true },
+  ): AsyncIterableIterator<ChangeWithPrevious<Value, Key>>;
+  watch(
+    range: WatchedRange<Key> & { readonly previous: true },
+    options?: WatchOptions,
+  ): AsyncIterableIterator<ChangeWithPrevious<Value, Key>>;
+}
+
+/** The `page` of a collection. */
+export interface PageCall<Value, Key> {
+  /** Some entries of a range in one snapshot, with the cursor that leads to the next ones. */
+  page(range?: Options<KeyRange<Bound<Key>> & PageOptions<Value, Key>>, options?: Options): Promise<Page<Value, Key>>;
+}
+
+/** The writes whose caller names no key. */
+export interface KeylessWrites<Value, Key, Input> {
+  /** Stores a value, exactly once, under a new key that sorts by time: a UUIDv7. Resolves with the key. */
+  add(value: Input, options?: Options<AddOptions>): Promise<Key>;
+  /**
+   * Replaces every value by what `change` returns, as `update` does, in small transactions beside other writers. `undefined` leaves an entry as it is.
+   * The database keeps under `name` how far the rewrite has come, so each entry is changed once, however often the call is made or interrupted.
+   * `Old` is the type of the values as they are stored now.
+   */
+  rewrite<Old = Value>(
+    name: string,
+    change: (value: Old, key: Key) => Value | Input | undefined | Promise<Value | Input | undefined>,
+    options?: RewriteOptions,
+  ): Promise<RewriteResult>;
+}
+
 /**
  * A collection with the calls of indexes, as `db.collection` gives it. The order of the parts matters: `tx.in` infers the type of the keys
  * from the last `scan`.
  */
-export type IndexedCollection<Value = unknown, Key = string, Input = Value> = PartialTupleCalls<Value, Key> &
+export type IndexedCollection<Value = unknown, Key = string, Input = Value> = PreviousWatch<Value, Key> &
+  PartialTupleCalls<Value, Key> &
   Collection<Value, Key, Input> &
   InputUpdate<Value, Key, Input> &
+  PageCall<Value, Key> &
+  KeylessWrites<Value, Key, Input> &
   IndexCalls<Value, Key>;
 
 interface KeyTypes {

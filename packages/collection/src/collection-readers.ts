@@ -1,10 +1,12 @@
 // Snapshots and transactions with `in`. Those of `@flotilla/txn-client` know only stored keys.
 
+import type { Runtime } from '@flotilla/runtime';
 import type { FenceHolder } from '@flotilla/txn-client';
 import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
 import type { Collection } from './collection-calls.ts';
 import { CollectionView, TransactionCollection } from './collection-view.ts';
 import { type Home, shapeOf } from './entries/collection-home.ts';
+import { writeFencesOf } from './entries/write-fence.ts';
 import { PendingUpdates } from './pending-updates.ts';
 
 /** A snapshot of the transactional keys and of all collections. */
@@ -47,6 +49,7 @@ export class WholeSnapshot<Data> extends ViewReader<Data> implements Snapshot<Da
 export class WholeTransaction<Data> extends ClientTransaction<Data> implements CollectionCalls {
   readonly #home: Home;
   readonly #time: () => CallTime;
+  readonly #runtime: Runtime;
   #updates: PendingUpdates | undefined;
   #numbers = 0;
 
@@ -54,6 +57,8 @@ export class WholeTransaction<Data> extends ClientTransaction<Data> implements C
     super(begin, options, codec, deps);
     this.#home = home;
     this.#time = () => new CallTime(deps, options);
+    this.#runtime = deps.runtime;
+    for (const fence of writeFencesOf(deps)) this.addFence(fence);
   }
 
   in<Calls>(target: Joinable<Calls>): Calls;
@@ -63,7 +68,12 @@ export class WholeTransaction<Data> extends ClientTransaction<Data> implements C
     if (joinable?.[joinTransaction] !== undefined) return joinable[joinTransaction](this);
     const collection = target as Collection<Value, Key, Input>;
     const updates = () => (this.#updates ??= new PendingUpdates(this.#time));
-    return new TransactionCollection(shapeOf<Value, Key>(collection, this.#home), this.entries(), updates);
+    return new TransactionCollection(
+      shapeOf<Value, Key>(collection, this.#home),
+      this.entries(),
+      updates,
+      this.#runtime,
+    );
   }
 
   /** Counts from 0. With the start timestamp, the number names something that this transaction makes. */

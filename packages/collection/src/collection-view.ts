@@ -1,3 +1,4 @@
+import type { Runtime } from '@flotilla/runtime';
 import type { BytePair, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
 import { checkOptions, checkRange, invalid, shown } from './call-options.ts';
 import { writeKeepingExpiry } from './entries/collection-batch.ts';
@@ -5,6 +6,8 @@ import { boundOptions, type CollectionShape, checkedLimit } from './entries/coll
 import type { Entry } from './entries/entry.ts';
 import { checkStep, type EntryChange, incrementing, updating } from './entries/entry-change.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
+import { type AddOptions, addOptions, newKey } from './entries/new-key.ts';
+import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
 import { type ExpiryOptions, expiryOfWrite, expiryOptions } from './entries/write-expiry.ts';
 import type { Index } from './indexes/index-calls.ts';
 import { IndexView } from './indexes/index-view.ts';
@@ -51,6 +54,16 @@ export class CollectionView<Value, Key = string> {
     return this.#walk('keys', range, ({ key }) => this.#shape.keyOf(key));
   }
 
+  /** Some entries of a range, with the cursor that leads to the next ones. */
+  async page(range: KeyRange<Bound<Key>> & PageOptions<Value, Key> = {}): Promise<Page<Value, Key>> {
+    checkRange('page', range, { ...scanOptions, ...pageOptions });
+    const shape = this.#shape;
+    const pager = new Pager(range);
+    const rest = pager.rest(shape.prefix, shape.storedRange(range, range.reverse));
+    const pairs = (await this.#reader()).scanPairs(rest, pager.scanLimit);
+    return pager.read(shape.prefix, pairs, (pair) => shape.entryOf(pair));
+  }
+
   /** Counts the keys of a range by reading them, with a transaction's own writes. */
   async count(range: KeyRange<Bound<Key>> = {}): Promise<number> {
     checkRange('count', range, boundOptions);
@@ -95,13 +108,20 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   readonly #shape: CollectionShape<Value, Key>;
   readonly #writer: EntryAccess;
   readonly #updates: () => PendingUpdates;
+  readonly #runtime: Runtime;
 
   /** For `tx.in`. */
-  constructor(shape: CollectionShape<Value, Key>, writer: EntryAccess, updates: () => PendingUpdates) {
+  constructor(
+    shape: CollectionShape<Value, Key>,
+    writer: EntryAccess,
+    updates: () => PendingUpdates,
+    runtime: Runtime,
+  ) {
     super(shape, writer.reader);
     this.#shape = shape;
     this.#writer = writer;
     this.#updates = updates;
+    this.#runtime = runtime;
   }
 
   /** Reads a key and keeps others from writing it until the transaction ends. */
@@ -120,6 +140,14 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     const stored = this.#shape.storedValue(value, expiry);
     if (expiry.keeps) writeKeepingExpiry(this.#writer, storedKey, stored);
     else this.#writer.write(storedKey, stored);
+  }
+
+  /** Writes a value under a new key when the transaction commits, and returns that key at once. Each run of the transaction makes another key. */
+  add(value: Input, options?: AddOptions): Key {
+    checkOptions('add', options, addOptions);
+    const key = newKey(this.#shape, this.#runtime);
+    this.put(key, value, options);
+    return key;
   }
 
   /** Replaces a value by what `change` returns, and deletes the key for `undefined`. The expiry stays, unless an option says otherwise. */

@@ -30,8 +30,11 @@ export { ConditionError } from './entries/condition-error.ts';
 export type { Entry } from './entries/entry.ts';
 export { listCollections, listIndexedCollections } from './entries/entry-ranges.ts';
 export type { EntryRange, KeyRange } from './entries/key-range.ts';
+export type { AddOptions } from './entries/new-key.ts';
+export type { Page, PageOptions } from './entries/pager.ts';
 export { parseVersion, versionBehind } from './entries/version.ts';
 export type { ExpiryOptions } from './entries/write-expiry.ts';
+export { isBehindFence } from './entries/write-fence.ts';
 export { ConfinedCollection, type ConfinedDependencies } from './indexes/confined-collection.ts';
 export { DuplicateError } from './indexes/duplicate-error.ts';
 export { fieldOfText, textOfField } from './indexes/field-text.ts';
@@ -50,10 +53,20 @@ export type {
 export { IndexKeeper } from './indexes/index-keeper.ts';
 export { indexFieldsOf } from './indexes/index-row.ts';
 export { SchemaChangeRunner } from './indexes/schema-change.ts';
+export { migrate } from './migration/migration.ts';
+export type {
+  MigrateOptions,
+  MigrationCalls,
+  MigrationContext,
+  MigrationProgress,
+  MigrationResult,
+  MigrationSteps,
+} from './migration/migration-calls.ts';
+export type { RewriteOptions, RewriteResult } from './rewrite.ts';
 export { RoutedCollection } from './routed-collection.ts';
 export { structuredText } from './values/structured-value.ts';
 export { decodeTuple, encodeTuple, type TupleKey } from './values/tuple-key.ts';
 export { bytesOfText, type ValueCodec } from './values/value-codec.ts';
 export type { InputOf, OutputOf, ValueSchema } from './values/value-schema.ts';
 export { ChangeFeeds } from './watch/change-feed.ts';
-export type { Change, WatchOptions } from './watch/watch-calls.ts';
+export type { Change, ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';

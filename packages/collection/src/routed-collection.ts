@@ -26,6 +26,8 @@ import { type EntryWrite, readEntry, type WrittenEntry } from './entries/entry-c
 import { checkStep, type EntryChange, incrementing, keepingExpiry, updating } from './entries/entry-change.ts';
 import { scanEntries, visitEntries } from './entries/entry-ranges.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
+import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
+import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
 import { freshReader, withinTime } from './entries/timed-call.ts';
 import { formatVersion, looksLikeVersion, parseVersion } from './entries/version.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
@@ -35,8 +37,9 @@ import { checkIndex } from './indexes/index-check.ts';
 import { createIndex, dropIndex, listIndexes } from './indexes/index-management.ts';
 import { IndexView } from './indexes/index-view.ts';
 import { clearAnyEntries, writeAnyEntry } from './indexes/indexed-writes.ts';
+import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewrite.ts';
 import { CollectionWatch } from './watch/collection-watch.ts';
-import type { Change, WatchOptions } from './watch/watch-calls.ts';
+import type { ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';
 
 /** A write with the value that it has stored; `undefined` for a deletion. */
 type ChangedEntry = WrittenEntry & { readonly value: Uint8Array | undefined };
@@ -44,12 +47,14 @@ type ChangedEntry = WrittenEntry & { readonly value: Uint8Array | undefined };
 const { EntryOp } = kvrpcpb;
 const known = {
   put: { ...callOptions, ...expiryOptions, ifVersion: true },
+  add: { ...callOptions, ...addOptions },
   delete: { ...callOptions, ifVersion: true },
   change: { ...callOptions, ...expiryOptions },
   scan: { ...callOptions, ...scanOptions },
+  page: { ...callOptions, ...scanOptions, ...pageOptions },
   count: { ...callOptions, ...boundOptions },
-  watch: { ...callOptions, after: true, initial: true },
-  watched: { ...callOptions, ...boundOptions, key: true, initial: true },
+  watch: { ...callOptions, after: true, initial: true, previous: true },
+  watched: { ...callOptions, ...boundOptions, key: true, initial: true, previous: true },
 };
 
 /** A collection whose calls go to the regions of their keys. */
@@ -104,6 +109,17 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       ? this.#putKeepingExpiry(write, options)
       : this.#write(write, options));
     return formatVersion(answer.commitTs, startTs);
+  }
+
+  async add(value: Value, options?: Options & AddOptions): Promise<Key> {
+    checkOptions('add', options, known.add);
+    const key = newKey(this.#shape, this.#deps.runtime);
+    try {
+      await this.put(key, value, options);
+    } catch (error) {
+      throw failureOfAdd(error, key as string | Uint8Array);
+    }
+    return key;
   }
 
   async delete(key: Key, options?: Options & Condition): Promise<void> {
@@ -161,6 +177,17 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     return this.#walk('keys', range, options, ({ key }) => this.#shape.keyOf(key));
   }
 
+  async page(
+    range: Options & KeyRange<Bound<Key>> & PageOptions<Value, Key> = {},
+    options?: Options,
+  ): Promise<Page<Value, Key>> {
+    checkRange('page', range, known.page);
+    const shape = this.#shape;
+    const pager = new Pager(range);
+    const pairs = this.#walk('page', range, options, (pair) => pair, pager);
+    return pager.read(shape.prefix, pairs, (pair) => shape.entryOf(pair));
+  }
+
   count(range?: Options & KeyRange<Bound<Key>>, options?: Options): Promise<number> {
     return this.#visit('count', range, options);
   }
@@ -169,10 +196,18 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     return this.#visit('clear', range, options);
   }
 
+  rewrite<Old>(
+    name: string,
+    change: (value: Old, key: Key) => unknown,
+    options?: RewriteOptions,
+  ): Promise<RewriteResult> {
+    return rewriteEntries(this.#deps, this.#shape, name, change as (value: unknown, key: Key) => unknown, options);
+  }
+
   watch(
     range: (KeyRange<Bound<Key>> | { readonly key: Key }) & WatchOptions = {},
     options?: WatchOptions,
-  ): AsyncIterableIterator<Change<Value, Key>> {
+  ): AsyncIterableIterator<ChangeWithPrevious<Value, Key>> {
     try {
       checkRange('watch', range, known.watched);
       checkOptions('watch', options, known.watch);
@@ -189,9 +224,10 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       const stored = one
         ? { start: one, end: successorOf(one), isReverse: false }
         : this.#shape.storedRange({ after, end, prefix, start });
-      const { initial, signal, timeoutMs } = range;
+      const { initial, previous, signal, timeoutMs } = range;
       return new CollectionWatch(this.#deps, this.#deps.feeds, this.#shape, stored, {
         initial,
+        previous,
         signal,
         timeoutMs,
         ...options,
@@ -306,18 +342,21 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   }
 
   #walk<Item>(
-    call: 'scan' | 'keys',
+    call: 'scan' | 'keys' | 'page',
     range: Options & EntryRange<Bound<Key>> = {},
     options: Options | undefined,
     itemOf: (pair: BytePair) => Item,
+    pager?: Pager<Value, Key>,
   ): AsyncGenerator<Item> {
     const deps = this.#deps;
     return preparedNow(() => {
-      checkRange(call, range, known.scan);
+      if (pager === undefined) checkRange(call, range, known.scan);
       checkOptions(call, options, callOptions);
       const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options, limit: checkedLimit(range) };
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
-      return scanEntries(deps, undefined, stored, limits, itemOf);
+      if (pager === undefined) return scanEntries(deps, undefined, stored, limits, itemOf);
+      const rest = pager.rest(this.#shape.prefix, stored);
+      return scanEntries(deps, undefined, rest, { ...limits, limit: pager.scanLimit }, itemOf);
     });
   }
 

@@ -14,6 +14,9 @@ import type {
   CollectionCallOptions,
   DataOf,
   IndexingClient,
+  MigrateOptions,
+  MigrationResult,
+  MigrationSteps,
   Snapshot,
   SnapshotOptions,
   Transaction,
@@ -219,6 +222,16 @@ export class Database implements AsyncDisposable {
   /** The names of the queues that have ever had a job, in ascending order. */
   queues(options?: CollectionCallOptions): Promise<string[]> {
     return this.#transact().queues(options);
+  }
+
+  /**
+   * Runs the steps that the data have not been through, each once and in order, however many processes call this at once. The others
+   * wait. A step that fails or is killed runs again in the next call.
+   *
+   * @throws {TransactionError} with code `outdated` if the data have a later step than all of these; or what a step has thrown.
+   */
+  migrate(steps: MigrationSteps, options?: MigrateOptions): Promise<MigrationResult> {
+    return this.#transact().migrate(steps, options);
   }
 
   /** Locks that exclude each other across processes. */

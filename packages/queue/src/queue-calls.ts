@@ -206,6 +206,12 @@ export interface Queue<Value = unknown, Input = Value> {
   remove(id: string, options?: CollectionCallOptions): Promise<boolean>;
 }
 
+/** What `drained` waits for. Without `timeoutMs` it waits for as long as that takes. */
+export interface DrainOptions extends CollectionCallOptions {
+  /** Does not wait for the jobs that are not due yet, among which are those that pause before another attempt. */
+  readonly ignoreDelayed?: boolean | undefined;
+}
+
 /** A queue with all its calls, as a database gives it. */
 export interface WholeQueue<Value = unknown, Input = Value> extends Queue<Value, Input> {
   work(handler: (job: RunningJob<Value>) => unknown, options?: WorkOptions<Value>): QueueWorker;
@@ -214,6 +220,10 @@ export interface WholeQueue<Value = unknown, Input = Value> extends Queue<Value,
   survey(options?: CollectionCallOptions): Promise<QueueSurvey>;
   /** The job with this id; `undefined` if the queue neither has nor remembers it. */
   get(id: string, options?: CollectionCallOptions): Promise<JobInfo<Value> | undefined>;
+  /** Waits until a job is done or has failed for good, and resolves with what `get` gives then. Without `timeoutMs` it waits for as long as that takes. */
+  ended(id: string, options?: CollectionCallOptions): Promise<JobInfo<Value> | undefined>;
+  /** Waits until the queue has no waiting, delayed or active job. */
+  drained(options?: DrainOptions): Promise<void>;
   /** Failed jobs come in the order of their ids, and the others in the order in which they are due. */
   list(range?: JobRange): JobList<Value>;
   /** Stores a schedule, or changes the one of this name. The queue's workers add a job with `value` for each occurrence. */

@@ -2,6 +2,7 @@ import {
   callOptions,
   checkOptions,
   invalid,
+  isBehindFence,
   joinTransaction,
   type CollectionCallOptions as Options,
   shown,
@@ -14,9 +15,11 @@ import { checkedTimes } from './cron-times.ts';
 import { JobAdditions } from './job-additions.ts';
 import { findJobs, removeJob } from './job-finder.ts';
 import { JobReader } from './job-reader.ts';
+import { awaitDrained, awaitEnd } from './job-waits.ts';
 import { LeasingWorker } from './leasing-worker.ts';
 import type { QueueActivity } from './queue-activity.ts';
 import type {
+  DrainOptions,
   FailedRange,
   JobInfo,
   JobList,
@@ -70,7 +73,8 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
     const { signal, timeoutMs } = options ?? {};
     // A value that its schema refuses, and a job that may be rejected, must not fail the jobs that would share their transaction.
     const { length } = job.content instanceof Promise ? await job.content : job.content;
-    if (signal === undefined && timeoutMs === undefined && job.ifExists !== 'reject')
+    // A fence holds for a whole transaction too.
+    if (signal === undefined && timeoutMs === undefined && job.ifExists !== 'reject' && !isBehindFence())
       return this.#batcher.add(job, length);
     return (await this.#addAll([job], { signal, timeoutMs }))[0] as string;
   }
@@ -113,6 +117,14 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
 
   get(id: string, options?: Options): Promise<JobInfo<Value> | undefined> {
     return this.#reader.get(id, options);
+  }
+
+  ended(id: string, options?: Options): Promise<JobInfo<Value> | undefined> {
+    return awaitEnd(this, this.#store, id, options);
+  }
+
+  drained(options?: DrainOptions): Promise<void> {
+    return awaitDrained(this, this.#store, options);
   }
 
   list(range?: JobRange): JobList<Value> {

@@ -3,6 +3,7 @@
 //   an entry              RESERVED 'c' name 0xff key       the name is UTF-8, which has no byte 0xff
 //   its indexes' catalog  RESERVED 'c' name 0xfe           just before the entries, so mostly in the same region
 //   a row of an index     RESERVED 'd' name 0xff …
+//   a rewrite's progress  RESERVED 'd' name 0xff 0 rewrite  among the rows, under the id 0 (8 bytes) that no index has
 //   a schema change       RESERVED 'd' 0xff name
 //   a lock's fence        RESERVED 'f' name
 //
@@ -73,6 +74,11 @@ export function indexRowsPrefix(name: string): Uint8Array {
 /** The key of the record that exists while an index of the collection is being built or removed. */
 export function indexJobKey(name: string): Uint8Array {
   return Buffer.concat([indexJobsPrefix, Buffer.from(name)]);
+}
+
+/** The key of the record that tells how far a rewrite of a collection has come. Like the rows, it belongs to those who have the whole collection. */
+export function rewriteKey(name: string, rewrite: string): Uint8Array {
+  return Buffer.concat([indexRowsPrefix(name), new Uint8Array(8), Buffer.from(rewrite)]);
 }
 
 /** The collection to whose indexes all keys of a range belong; `undefined` for any other range. */

@@ -14,6 +14,7 @@ export {
   lockNameOfFence,
   reservedEnd,
   reservedStart,
+  rewriteKey,
   splitEntryKey,
 } from './collection-key.ts';
 export {

@@ -52,4 +52,5 @@ export { formatDuration, parseDuration, parseTime } from './time-text.ts';
 export { keepProcessAlive, nextTurn, type TimerHandle, type Timers } from './timers.ts';
 export { TransientMap } from './transient-map.ts';
 export { utf8BytesOf, utf8TextOf } from './utf8-text.ts';
+export { nextUuid, uuidText } from './uuid.ts';
 export { type FileWrite, FileWriteError, isStandardOutput, isStream, writeWholeFile } from './whole-file.ts';

@@ -11,6 +11,8 @@ export interface Runtime {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
+  /** Fills bytes that no other process draws or can guess, whereas `random` has a seed of 32 bits. A process with a given seed has none. */
+  readonly fillSecurely?: ((bytes: Uint8Array) => void) | undefined;
   /** Names this process to people, as `host:pid`. A simulated process has no such name. */
   readonly processName?: (() => string) | undefined;
   /** The CPU time that all threads of this process have used, in microseconds. A simulated process has none. */

@@ -1,4 +1,4 @@
-import { randomInt } from 'node:crypto';
+import { randomFillSync, randomInt } from 'node:crypto';
 import { hostname } from 'node:os';
 import { systemClock } from './clock.ts';
 import type { Logger } from './logger.ts';
@@ -23,6 +23,7 @@ export function createSystemRuntime(options: SystemRuntimeOptions): Runtime {
     clock: systemClock,
     timers: createSystemTimers({ unref: options.unref ?? false, source: realTimers }),
     random: options.seed === undefined ? systemRandom() : createSeededRandom(options.seed),
+    fillSecurely: options.seed === undefined ? (bytes) => randomFillSync(bytes) : undefined,
     logger: options.logger,
     processName: () => `${hostname()}:${process.pid}`,
     cpuMicros: () => {

@@ -2,6 +2,10 @@ import type {
   CollectionCallOptions,
   CollectionDependencies,
   CollectionFactory,
+  MigrateOptions,
+  MigrationCalls,
+  MigrationResult,
+  MigrationSteps,
   WholeCollectionFactory,
 } from '@flotilla/collection';
 import {
@@ -11,6 +15,7 @@ import {
   IndexKeeper,
   listCollections,
   listIndexedCollections,
+  migrate,
   RoutedCollection,
   type Snapshot,
   type WholeCollectionOptions,
@@ -79,7 +84,7 @@ export interface WholeTransactionClient<Data> extends TransactionClient<Data> {
 }
 
 /** What `createTransactionClient` makes: a client whose collections have indexes and take codecs, and whose transactions reach queues. */
-export interface IndexingClient<Data> extends WholeTransactionClient<Data> {
+export interface IndexingClient<Data> extends WholeTransactionClient<Data>, MigrationCalls {
   transaction<Result>(
     body: (tx: TransactionBody<Data> & WholeCollectionCalls) => Promise<Result>,
     options?: TransactionOptions,
@@ -153,6 +158,10 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
 
   collections(options?: CollectionCallOptions): Promise<string[]> {
     return listCollections(this.#entries, options);
+  }
+
+  migrate(steps: MigrationSteps, options?: MigrateOptions): Promise<MigrationResult> {
+    return migrate(this.#entries, steps, options);
   }
 
   indexedCollections(options?: CollectionCallOptions): Promise<string[]> {

@@ -7,27 +7,28 @@ export type FenceHolder = { readonly fencingToken: bigint } & (
   | { readonly election: string }
 );
 
-/** The claim of a transaction to act for the holder of a lock. */
+/** The claim of a transaction to act for the holder of something. A key says who holds it, and the commit checks that the key is unchanged. */
 export interface Fence {
-  readonly name: string;
   readonly key: Uint8Array;
-  readonly token: bigint;
+  /**
+   * The value to which the transaction has to raise the key; `undefined` if the key names the holder already.
+   *
+   * @throws {TransactionError} with code `fenced` if the key names a later holder.
+   */
+  raise(stored: Uint8Array | undefined): Uint8Array | undefined;
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for what is neither a lock nor a leadership. */
 export function fenceOf(holder: FenceHolder): Fence {
   const { election, fencingToken: token, key } = (holder ?? {}) as Record<string, unknown>;
   const name = election ?? key;
-  if (typeof name === 'string' && typeof token === 'bigint' && token >= 0n) return { name, key: fenceKey(name), token };
+  if (typeof name === 'string' && typeof token === 'bigint' && token >= 0n) {
+    return { key: fenceKey(name), raise: (stored) => raisedToken(name, token, stored) };
+  }
   throw new TransactionError('invalidArgument', 'fence: expected a lock or a leadership; was an await forgotten?');
 }
 
-/**
- * The value to which a transaction has to raise the fence; `undefined` if the fence has the holder's token already.
- *
- * @throws {TransactionError} with code `fenced` if a later holder has raised it.
- */
-export function raisedFence({ name, token }: Fence, stored: Uint8Array | undefined): Uint8Array | undefined {
+function raisedToken(name: string, token: bigint, stored: Uint8Array | undefined): Uint8Array | undefined {
   const highest = stored?.length === 8 ? Buffer.from(stored).readBigUInt64BE() : -1n;
   if (highest === token) return undefined;
   if (highest > token) {

@@ -18,7 +18,7 @@ export {
   type TransactionEncoding,
   toBytes,
 } from './data-codec.ts';
-export type { FenceHolder } from './fences.ts';
+export type { Fence, FenceHolder } from './fences.ts';
 export { HeartBeats } from './heart-beats.ts';
 export { historyStart } from './history-start.ts';
 export { byTransaction, LockResolver } from './lock-resolver.ts';

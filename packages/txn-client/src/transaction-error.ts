@@ -23,8 +23,9 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `closed`: the client was closed.
  * - `rejected`: a store refused for a reason that retrying does not change, such as a missing permission.
  * - `damaged`: a key lies in a damaged part of a file, and no other replica has it.
- * - `fenced`: a later holder of the lock has committed a fenced transaction.
+ * - `fenced`: a later holder of the lock has committed a fenced transaction, or another process has taken a step of `migrate` over.
  * - `duplicate`: two entries would have the same fields in a unique index, or a queue already has a job's id.
+ * - `outdated`: the data have been through a step of `migrate` that is later than all of the program's.
  * - `unsupported`: the cluster has nodes of a version without collections, or without indexes.
  */
 export type TransactionErrorCode =
@@ -43,6 +44,7 @@ export type TransactionErrorCode =
   | 'damaged'
   | 'fenced'
   | 'duplicate'
+  | 'outdated'
   | 'unsupported';
 
 /** What a Standard Schema has found wrong with a value. */

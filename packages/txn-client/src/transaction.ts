@@ -5,7 +5,7 @@ import { CallTime } from './call-time.ts';
 import type { ClientDependencies, KeptSchemaVersions } from './client-dependencies.ts';
 import { Committer } from './committer.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
-import { type Fence, type FenceHolder, fenceOf, raisedFence } from './fences.ts';
+import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
 import { HeldLocks } from './held-locks.ts';
 import { lockAhead } from './lock-ahead.ts';
 import { yieldTo } from './lock-wait.ts';
@@ -167,7 +167,12 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   fence(holder: FenceHolder): void {
     this.#use();
     this.#refuseFixed();
-    this.#fences.push(fenceOf(holder));
+    this.addFence(fenceOf(holder));
+  }
+
+  /** As `fence`, for a layer above. It does not count as a call of the transaction. */
+  addFence(fence: Fence): void {
+    this.#fences.push(fence);
   }
 
   async getForUpdate(data: DataInput, options: LockOptions = {}): Promise<Data | undefined> {
@@ -371,7 +376,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       for (const fence of this.#locks.isOpen ? this.#fences : []) {
         // Without writes nothing is checked at the commit, so the fence is read as it is now.
         const version = this.#writes.size === 0 ? await time.timestamp(this.#deps.timestamps) : this.#version;
-        const raised = raisedFence(fence, await new SnapshotReader(version, this.#deps).get(fence.key, time));
+        const raised = fence.raise(await new SnapshotReader(version, this.#deps).get(fence.key, time));
         if (raised !== undefined) this.#writes.set(fence.key, raised);
         // The holder's transactions only read the fence, so that they do not conflict with each other.
         else this.#checked = (this.#checked ?? new ReadSet()).addKey(fence.key);

@@ -104,6 +104,11 @@ export class CollectionShape<Value, Key> {
       (schema ?? updateSchema) === undefined && typeof values === 'string' && values !== 'structured';
   }
 
+  /** What all stored keys of the collection begin with. */
+  get prefix(): Uint8Array {
+    return this.#prefix;
+  }
+
   storedKey(key: Bound<Key>, field = 'key'): Uint8Array {
     const bytes = this.#keys.encode(field, key);
     if (bytes.length > maxKeyBytes) throw invalid(`${field}: ${bytes.length} bytes, the limit is ${maxKeyBytes}`);

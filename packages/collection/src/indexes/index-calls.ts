@@ -1,5 +1,6 @@
 import type { CollectionCallOptions } from '../call-options.ts';
 import type { Entry } from '../entries/entry.ts';
+import type { Page, PageOptions } from '../entries/pager.ts';
 
 /** What a field has to be for its entry to be in an index. */
 export type IndexPart = string | number | bigint | boolean | Uint8Array | Date;
@@ -77,6 +78,8 @@ export type IndexBound<Key> = IndexValue | readonly [...IndexPart[], Key];
 
 /** The entries of an index that lie within all given bounds. */
 export interface IndexRange<Key = string> {
+  /** The whole first fields. Unlike `prefix`, this is safe for what comes from a request: `undefined`, `{}` and `[]` are refused. */
+  readonly equals?: IndexValue;
   /** The first fields. An array matches whole fields, and a string by itself the beginning of the first field. */
   readonly prefix?: IndexValue | undefined;
   /** The lowest fields, included. */
@@ -103,6 +106,8 @@ export interface Index<Value = unknown, Key = string, Options = CollectionCallOp
   count(range?: IndexValue | (IndexRange<Key> & Options), options?: Options): Promise<number>;
   /** The entries that have these first fields, or lie in a range, in the order of the index. */
   scan(range?: IndexValue | (IndexScan<Key> & Options), options?: Options): AsyncGenerator<Entry<Value, Key>>;
+  /** Some entries of a range in the order of the index, with the cursor that leads to the next ones. */
+  page(range?: IndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options): Promise<Page<Value, Key>>;
 }
 
 /** What a collection does with indexes. */

@@ -22,6 +22,21 @@ export function fieldsIn(argument: unknown): readonly unknown[] {
 }
 
 /**
+ * The bounds of a lookup, in which `equals` has become a prefix of whole fields.
+ *
+ * @throws {TransactionError} with code `invalidArgument` for an `equals` that would select every entry.
+ */
+export function withoutEquals<Key>(range: IndexRange<Key>): IndexRange<Key> {
+  if (!Object.hasOwn(range, 'equals')) return range;
+  const { after, end, equals, prefix, start } = range;
+  if (prefix !== undefined) throw invalid('equals: cannot be combined with prefix');
+  const fields = fieldsIn(equals);
+  if (equals === undefined || fields.length === 0)
+    throw invalid(`equals: expected a field or an array of fields, got ${shown(equals)}`);
+  return { after, end, prefix: fields as IndexRange['prefix'], start };
+}
+
+/**
  * The rows that lie within all bounds. `prefixField` names the prefix in errors.
  *
  * @throws {TransactionError} with code `invalidArgument`.

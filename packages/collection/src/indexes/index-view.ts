@@ -3,12 +3,13 @@ import { rangeFlawOf } from '@flotilla/runtime';
 import type { BytePair, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, IndexRows, RowSelection } from '@flotilla/txn-format';
-import { type CollectionCallOptions, checkOptions, checkRange, invalid, shown } from '../call-options.ts';
+import { type CollectionCallOptions, checkOptions, checkRange, copyOfRange, invalid, shown } from '../call-options.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
+import { type Page, type PageOptions, Pager, type PlacedPair, pageOptions } from '../entries/pager.ts';
 import type { Index, IndexRange, IndexScan, IndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
-import { fieldsIn, isRange, rowRange } from './index-range.ts';
+import { fieldsIn, isRange, rowRange, withoutEquals } from './index-range.ts';
 import { checkedFields } from './index-row.ts';
 import { ownRowsOf } from './own-rows.ts';
 
@@ -27,6 +28,9 @@ type FoundRow = Pick<BytePair, 'key' | 'value'>;
 /** The entries of a page are in memory together. */
 const [firstPageRows, maxPageRows] = [32, 256];
 const countedPerPage = 1_024;
+
+const countOptions = { ...boundOptions, equals: true };
+const scanOptions = { ...countOptions, limit: true, reverse: true };
 
 /**
  * The index of that name in a snapshot.
@@ -52,10 +56,12 @@ async function entriesOfRows(
   rows: IndexRows,
   found: readonly FoundRow[],
   selection: RowSelection,
-): Promise<BytePair[]> {
+): Promise<PlacedPair[]> {
   const open = found.filter((row) => !selection.isRepeat(row));
   const pairs = open.length === 0 ? [] : await reader.readPairs(open.map(({ value }) => rows.entryKeyOf(value)));
-  return pairs.filter((pair, at): pair is BytePair => selection.gives(open[at] as FoundRow, pair));
+  return open.flatMap((row, at) =>
+    selection.gives(row, pairs[at]) ? [{ rowKey: row.key, ...(pairs[at] as BytePair) }] : [],
+  );
 }
 
 /** The stored pairs of a range, in pages of `first` pairs and then of more, up to `most`. */
@@ -112,7 +118,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   }
 
   async count(...args: [given?: IndexValue | (IndexRange<Key> & Options), options?: Options]): Promise<number> {
-    const { fields, range, reader, rows } = await this.#open('count', givenIn('count', args), boundOptions, args[1]);
+    const { fields, range, reader, rows } = await this.#open('count', givenIn('count', args), countOptions, args[1]);
     const selection = new RowSelection(rows, range, fields);
     let count = 0;
     for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
@@ -130,18 +136,28 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     ...args: [given?: IndexValue | (IndexScan<Key> & Options), options?: Options]
   ): AsyncGenerator<Entry<Value, Key>> {
     const [given, options] = args;
-    if (!isRange(given) || rangeFlawOf(given) !== undefined) return this.#scan(args);
-    // A copy, because the generator reads its arguments only at its first step. A spread alone would lose the getters of a class.
-    const { after, end, limit, prefix, reverse, start } = given as IndexScan<Key>;
-    return this.#scan([{ ...given, after, end, limit, prefix, reverse, start }, options]);
+    const known = { ...scanOptions, ...this.#source.options };
+    if (!isRange(given) || rangeFlawOf(given, known) !== undefined) return this.#scan(args);
+    // A copy, because the generator reads its arguments only at its first step.
+    return this.#scan([copyOfRange(given, known), options]);
+  }
+
+  async page(
+    ...args: [given?: IndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options]
+  ): Promise<Page<Value, Key>> {
+    const given = givenIn('page', args);
+    const pager = new Pager<Value, Key>(isRange(given) ? given : {});
+    const known = { ...scanOptions, ...pageOptions };
+    const { fields, range, reader, rows } = await this.#open('page', given, known, args[1]);
+    const pairs = this.#entries(reader, rows, range, fields, pager.scanLimit, pager.rest(rows.prefix, range));
+    return pager.read(rows.prefix, pairs, (pair) => this.#shape.entryOf(pair));
   }
 
   async *#scan(args: readonly [given?: unknown, options?: Options | undefined]): AsyncGenerator<Entry<Value, Key>> {
-    const known = { ...boundOptions, limit: true, reverse: true };
     const { fields, limit, range, reader, rows, signal } = await this.#open(
       'scan',
       givenIn('scan', args),
-      known,
+      scanOptions,
       args[1],
     );
     for await (const pair of this.#entries(reader, rows, range, fields, limit)) {
@@ -184,10 +200,12 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   }
 
   async #open(call: string, given: unknown, known: object, options: Options | undefined) {
+    const names = { ...known, ...this.#source.options };
+    if (isRange(given)) checkRange(call, given, names);
     const bounds: IndexScan<Key> & CollectionCallOptions = isRange(given)
-      ? given
+      ? copyOfRange(given, names)
       : { prefix: fieldsIn(given) as IndexValue };
-    checkRange(call, bounds, { ...known, ...this.#source.options });
+    const asked = withoutEquals(bounds);
     checkOptions(call, options, this.#source.options);
     const limit = checkedLimit(bounds);
     const limits = { signal: bounds.signal, timeoutMs: bounds.timeoutMs, ...options };
@@ -198,27 +216,29 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
       reader,
       rows,
       shape,
-      bounds,
+      asked,
       bounds.reverse === true,
-      isRange(given) ? 'prefix' : call,
+      isRange(given) ? (asked === bounds ? 'prefix' : 'equals') : call,
     );
     // A string by itself is the beginning of a field, and any other prefix has whole fields.
-    const fields = bounds.prefix === undefined || typeof bounds.prefix === 'string' ? [] : fieldsIn(bounds.prefix);
+    const fields = asked.prefix === undefined || typeof asked.prefix === 'string' ? [] : fieldsIn(asked.prefix);
     return { fields, limit, range, reader, rows, signal: limits.signal };
   }
 
+  /** The entries of a range, as far as their rows lie in `rest`. */
   async *#entries(
     reader: PairReader,
     rows: IndexRows,
     range: StoredRange,
     fields: readonly unknown[],
     limit: number,
-  ): AsyncGenerator<BytePair> {
+    rest: StoredRange = range,
+  ): AsyncGenerator<PlacedPair> {
     let left = limit;
     if (left === 0) return;
     const first = Number.isFinite(limit) ? Math.min(limit, maxPageRows) : firstPageRows;
     const selection = new RowSelection(rows, range, fields);
-    for await (const page of this.#rowPages(reader, rows, range, first, maxPageRows)) {
+    for await (const page of this.#rowPages(reader, rows, rest, first, maxPageRows)) {
       for (const pair of await entriesOfRows(reader, rows, page, selection)) {
         yield pair;
         left -= 1;

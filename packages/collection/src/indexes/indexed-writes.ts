@@ -1,4 +1,5 @@
 // The writes that a leader decides by itself in other collections. With indexes they are transactions, which get their rows at the commit.
+// Behind a fence they are transactions too, since only a commit checks one.
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import type { BytePair, CallTime } from '@flotilla/txn-client';
@@ -10,6 +11,7 @@ import { type EntryWrite, type WrittenEntry, writeEntry } from '../entries/entry
 import { visitEntries } from '../entries/entry-ranges.ts';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { withinTime } from '../entries/timed-call.ts';
+import { writeFencesOf } from '../entries/write-fence.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 
 const clearedPerTransaction = 256;
@@ -17,7 +19,7 @@ const clearedPerTransaction = 256;
 /** As `writeEntry`, for a collection with or without indexes. */
 export function writeAnyEntry(deps: IndexDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
   const transact = () => deps.indexedWrites.run(time, () => writeInTransaction(deps, write, time));
-  if (deps.indexes.covers(write.key)) return transact();
+  if (deps.indexes.covers(write.key) || writeFencesOf(deps).length > 0) return transact();
   return writeEntry(deps, write, time).catch(async (error: unknown) => {
     if (!(await deps.indexes.learnFrom(error, time))) throw error;
     return transact();
@@ -30,7 +32,7 @@ export async function clearAnyEntries(
   range: StoredRange,
   options: CollectionCallOptions,
 ): Promise<number> {
-  if (!deps.indexes.covers(range.start)) {
+  if (!deps.indexes.covers(range.start) && writeFencesOf(deps).length === 0) {
     try {
       return await visitEntries(deps, range, true, options);
     } catch (error) {

@@ -3,8 +3,7 @@ import { keyText } from '@flotilla/region';
 import type { ClientDependencies } from '@flotilla/txn-client';
 import { SnapshotReader, TransactionError } from '@flotilla/txn-client';
 import { physicalOf } from '@flotilla/txn-format';
-import type { StoredRange } from '../entries/collection-shape.ts';
-import { type ChangeBatch, ChangeRound } from './change-round.ts';
+import { type ChangeBatch, ChangeRound, type WatchedRange } from './change-round.ts';
 import { FeedStreams } from './feed-stream.ts';
 import { PushedRange } from './pushed-range.ts';
 
@@ -23,13 +22,13 @@ interface UnderWay {
 export class ChangeFeed {
   watchers = 0;
   readonly #deps: ClientDependencies;
-  readonly #range: StoredRange;
+  readonly #range: WatchedRange;
   readonly #pushed: PushedRange;
   readonly #closing = new AbortController();
   readonly #underWay = new Set<UnderWay>();
   #kept: ChangeBatch[] = [];
 
-  constructor(deps: ClientDependencies, range: StoredRange, streams: FeedStreams) {
+  constructor(deps: ClientDependencies, range: WatchedRange, streams: FeedStreams) {
     this.#deps = deps;
     this.#range = range;
     this.#pushed = new PushedRange(deps, range, streams, (batch) => this.#keep(batch));
@@ -120,8 +119,8 @@ export class ChangeFeeds {
   }
 
   /** The feed of a range, and the function by which the watcher leaves it. */
-  join(range: StoredRange): { readonly feed: ChangeFeed; readonly leave: () => void } {
-    const name = `${range.start.length} ${keyText(range.start)}${keyText(range.end)}`;
+  join(range: WatchedRange): { readonly feed: ChangeFeed; readonly leave: () => void } {
+    const name = `${range.withPrevious} ${range.start.length} ${keyText(range.start)}${keyText(range.end)}`;
     const feed = this.#feeds.get(name) ?? new ChangeFeed(this.#deps, range, this.#streams);
     this.#feeds.set(name, feed);
     feed.watchers += 1;

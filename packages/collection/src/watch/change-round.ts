@@ -7,6 +7,11 @@ import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import type { StoredRange } from '../entries/collection-shape.ts';
 import { keyBehind } from '../entries/entry-ranges.ts';
 
+/** The keys that are watched, and what the leaders tell of their changes. */
+export interface WatchedRange extends StoredRange {
+  readonly withPrevious: boolean;
+}
+
 /** A change, with what all its watchers can share. The first watcher that needs a part computes it. */
 export interface FetchedChange {
   readonly change: kvrpcpb.EntryChange;
@@ -44,7 +49,7 @@ const regionsAtOnce = 16;
  */
 export class ChangeRound {
   readonly #deps: ClientDependencies;
-  readonly #range: StoredRange;
+  readonly #range: WatchedRange;
   readonly #after: bigint;
   readonly #reader: SnapshotReader;
   readonly #signal: AbortSignal;
@@ -56,7 +61,7 @@ export class ChangeRound {
   /** The round reaches up to the reader's version. */
   constructor(
     deps: ClientDependencies,
-    range: StoredRange,
+    range: WatchedRange,
     after: bigint,
     reader: SnapshotReader,
     signal: AbortSignal,
@@ -95,6 +100,7 @@ export class ChangeRound {
           upTo: isResumed ? this.#upTo : this.#reader.version,
           firstAfter,
           passLocks,
+          withPrevious: this.#range.withPrevious,
         });
       };
       const routed: Uint8Array = from;
@@ -169,8 +175,8 @@ export function boundsOf({ from, to }: Span, range: StoredRange): kvrpcpb.ReadRa
 }
 
 /** The memory that a change takes in a client. */
-export function sizeOf({ key, value }: kvrpcpb.EntryChange): number {
-  return changeBytes + key.length + value.length;
+export function sizeOf({ key, previous, value }: kvrpcpb.EntryChange): number {
+  return changeBytes + key.length + value.length + (previous?.length ?? 0);
 }
 
 function byVersion(left: kvrpcpb.EntryChange, right: kvrpcpb.EntryChange): number {

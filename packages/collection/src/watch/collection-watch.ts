@@ -17,23 +17,24 @@ import { formatVersion, parseVersion, type Timestamps, versionBehind } from '../
 import type { ChangeFeed, ChangeFeeds } from './change-feed.ts';
 import type { FetchedChange } from './change-round.ts';
 import { FlattenedPages } from './flattened-pages.ts';
-import type { Change, WatchOptions } from './watch-calls.ts';
+import type { Change, ChangeWithPrevious as Reported, WatchOptions } from './watch-calls.ts';
 
 const { EntryChangeKind: Kind } = kvrpcpb;
 /** A reader that waits for nothing else would keep the event loop from turning for a whole batch. */
 const changesPerTurn = 1_024;
 
-type Pages<Value, Key> = AsyncGenerator<Iterable<Change<Value, Key>>>;
+type Pages<Value, Key> = AsyncGenerator<Iterable<Reported<Value, Key>>>;
 
 /** One watch. It takes a batch of changes from its range's feed whenever its reader has read the last one. */
-export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change<Value, Key>> {
+export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Reported<Value, Key>> {
   readonly #deps: ClientDependencies;
   readonly #shape: CollectionShape<Value, Key>;
   readonly #range: StoredRange;
+  readonly #withPrevious: boolean;
   readonly #timeoutMs: number | undefined;
   readonly #ending = new AbortController();
   readonly #feed: ChangeFeed;
-  readonly #changes: FlattenedPages<Change<Value, Key>>;
+  readonly #changes: FlattenedPages<Reported<Value, Key>>;
 
   /** @throws {TransactionError} with code `invalidArgument` or `closed`. */
   constructor(
@@ -43,8 +44,9 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     range: StoredRange,
     options: WatchOptions,
   ) {
-    const { after, initial = false, signal, timeoutMs } = options;
+    const { after, initial = false, previous = false, signal, timeoutMs } = options;
     if (typeof initial !== 'boolean') throw invalid(`initial: must be true or false, got ${shown(initial)}`);
+    if (typeof previous !== 'boolean') throw invalid(`previous: must be true or false, got ${shown(previous)}`);
     if (initial && after !== undefined)
       throw invalid('initial: cannot be combined with after; a watch either begins or resumes');
     if (deps.isClosed()) throw new TransactionError('closed', 'the client is closed');
@@ -52,8 +54,9 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     this.#deps = deps;
     this.#shape = shape;
     this.#range = range;
+    this.#withPrevious = previous;
     this.#timeoutMs = timeoutMs;
-    const { feed, leave } = feeds.join(range);
+    const { feed, leave } = feeds.join({ ...range, withPrevious: previous });
     this.#feed = feed;
     const end = (): void => this.#ending.abort();
     const unlisten = [signal, feeds.closed].map((other) => other && joinAbort(other, end));
@@ -74,12 +77,12 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     return this;
   }
 
-  next(): Promise<IteratorResult<Change<Value, Key>>> {
+  next(): Promise<IteratorResult<Reported<Value, Key>>> {
     return this.#changes.next();
   }
 
   /** Ends the watch, also while `next` waits. */
-  return(): Promise<IteratorResult<Change<Value, Key>>> {
+  return(): Promise<IteratorResult<Reported<Value, Key>>> {
     this.#ending.abort();
     return Promise.resolve({ done: true, value: undefined });
   }
@@ -156,7 +159,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     }
   }
 
-  *#putsOf(pairs: readonly BytePair[], noteUse: () => void): Generator<Change<Value, Key>> {
+  *#putsOf(pairs: readonly BytePair[], noteUse: () => void): Generator<Reported<Value, Key>> {
     for (const pair of pairs) {
       const { key, value, version } = this.#shape.entryOf(pair);
       noteUse();
@@ -164,21 +167,30 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     }
   }
 
-  *#changesOf(changes: readonly FetchedChange[], first: number, end: number): Generator<Change<Value, Key>> {
+  *#changesOf(changes: readonly FetchedChange[], first: number, end: number): Generator<Reported<Value, Key>> {
     for (let at = first; at < end; at += 1) yield this.#changeOf(changes[at] as FetchedChange);
   }
 
-  #changeOf(fetched: FetchedChange): Change<Value, Key> {
+  #changeOf(fetched: FetchedChange): Reported<Value, Key> {
     const shape = this.#shape;
     const { change } = fetched;
     fetched.version ??= formatVersion(change.commitTs, change.startTs);
     const { version } = fetched;
+    if (this.#withPrevious && change.previous === undefined && change.wasAbsent !== true) {
+      const text = `previous: the node that has ${shape.describe(change.key)} is of a release before 0.5, and tells no previous values; upgrade all nodes`;
+      throw new TransactionError('unsupported', text);
+    }
     try {
       if (shape.hasTextKeys) fetched.textKey ??= shape.keyOf(change.key) as string;
       const key = shape.hasTextKeys ? (fetched.textKey as Key) : shape.keyOf(change.key);
-      if (change.kind !== Kind.PUT) return { type: change.kind === Kind.EXPIRE ? 'expire' : 'delete', key, version };
-      fetched.content ??= contentOf(change.value);
-      return { type: 'put', key, value: shape.decodeContent(change.key, fetched.content), version };
+      let plain: Change<Value, Key>;
+      if (change.kind === Kind.PUT) {
+        fetched.content ??= contentOf(change.value);
+        plain = { type: 'put', key, value: shape.decodeContent(change.key, fetched.content), version };
+      } else plain = { type: change.kind === Kind.EXPIRE ? 'expire' : 'delete', key, version };
+      const previous = change.previous && shape.decode(change.key, change.previous);
+      // The types of `watch` promise `previous` only to those who have asked for it.
+      return (change.previous === undefined ? plain : { ...plain, previous }) as Reported<Value, Key>;
     } catch (error) {
       // The change stays in the history, so a resumed watch meets it again even after the key has been rewritten.
       throw invalid(`${(error as Error).message}, or skip this change's transaction with after: '${version}'`);

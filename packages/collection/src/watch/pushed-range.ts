@@ -4,9 +4,8 @@ import type { TimerHandle } from '@flotilla/runtime';
 import type { ClientDependencies } from '@flotilla/txn-client';
 import { CallTime, TransactionError } from '@flotilla/txn-client';
 import { clusterKeyOf, earlierOf, laterOf } from '@flotilla/txn-format';
-import type { StoredRange } from '../entries/collection-shape.ts';
 import { keyBehind } from '../entries/entry-ranges.ts';
-import { batchOf, boundsOf, type ChangeBatch, sizeOf } from './change-round.ts';
+import { batchOf, boundsOf, type ChangeBatch, sizeOf, type WatchedRange } from './change-round.ts';
 import type { FeedStreams, Subscriber, Subscription } from './feed-stream.ts';
 
 /** The keys of the range that lie in one region, as far as the client knows. */
@@ -51,7 +50,7 @@ const unknownRegion = 0;
  */
 export class PushedRange implements Subscriber {
   readonly #deps: ClientDependencies;
-  readonly #range: StoredRange;
+  readonly #range: WatchedRange;
   readonly #streams: FeedStreams;
   readonly #keep: (batch: ChangeBatch) => void;
   /** Empty while the range is not followed. */
@@ -70,7 +69,7 @@ export class PushedRange implements Subscriber {
   readonly #waiting = new Map<AbortSignal, Waiter>();
 
   /** `keep` is given each batch that is cut. */
-  constructor(deps: ClientDependencies, range: StoredRange, streams: FeedStreams, keep: (batch: ChangeBatch) => void) {
+  constructor(deps: ClientDependencies, range: WatchedRange, streams: FeedStreams, keep: (batch: ChangeBatch) => void) {
     this.#deps = deps;
     this.#range = range;
     this.#streams = streams;
@@ -253,7 +252,7 @@ export class PushedRange implements Subscriber {
         ...boundsOf(span, this.#range),
         after: this.#upToOf(span),
         waitMs: span.isPolled ? maxWaitMs : 0,
-        subscription: { feed: stream.name, id, regionId, logIndex },
+        subscription: { feed: stream.name, id, regionId, logIndex, withPrevious: this.#range.withPrevious },
       });
     };
     this.miss(await time.waitFor("the scheduler's safe point", historyStart));

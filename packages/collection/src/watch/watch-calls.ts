@@ -7,12 +7,41 @@ export type Change<Value, Key = string> =
   | { readonly type: 'delete' | 'expire'; readonly key: Key; readonly version: string }
   | { readonly type: 'current' | 'reset'; readonly version: string };
 
+/**
+ * What a watch with `previous` gives. A put has no `previous` if its key was absent, or if it is one of the present entries. Every kind has
+ * every member, so that a loop can take a change apart.
+ */
+export type ChangeWithPrevious<Value, Key = string> =
+  | {
+      readonly type: 'put';
+      readonly key: Key;
+      readonly value: Value;
+      readonly previous?: Value | undefined;
+      readonly version: string;
+    }
+  | {
+      readonly type: 'delete' | 'expire';
+      readonly key: Key;
+      readonly value?: undefined;
+      readonly previous: Value;
+      readonly version: string;
+    }
+  | {
+      readonly type: 'current' | 'reset';
+      readonly key?: undefined;
+      readonly value?: undefined;
+      readonly previous?: undefined;
+      readonly version: string;
+    };
+
 /** Where a watch begins; unless given, at the call. */
 export interface WatchOptions {
   /** Resumes behind this version. */
   readonly after?: string | undefined;
   /** First gives the present entries as puts, in the order of their keys. */
   readonly initial?: boolean | undefined;
+  /** Gives each change the value that it has replaced. */
+  readonly previous?: boolean | undefined;
   /** Ends the iteration, without an error. */
   readonly signal?: AbortSignal | undefined;
   /** How long the cluster may be unavailable before the watch fails. Unless given, the watch keeps trying. */

@@ -116,6 +116,16 @@ export class KeyRecords {
     return undefined;
   }
 
+  /** The put or delete that a record follows. Garbage collection keeps such a put for as long as the record lies after the safe point. */
+  dataBefore({ previous }: Write): Write | undefined {
+    for (let at = previous; at > 0n; ) {
+      const write = this.writeAt(at);
+      if (write === undefined || isData(write.kind)) return write;
+      at = write.lastData ?? write.previous;
+    }
+    return undefined;
+  }
+
   /** The records that are no rollbacks with a commit after `after`, newest first. Each costs a read. */
   versionsAfter(after: bigint): Iterable<Version> {
     return this.#writes(after);

@@ -15,6 +15,8 @@ import { remembers } from './watched-region.ts';
 export interface Beginning {
   readonly range: NameRange;
   readonly after: bigint;
+  /** Whether its changes have the values that they replaced. */
+  readonly withPrevious: boolean;
   /** The commits after `after` lie behind this entry of a region's log; the region's id is 0 if no entry is known. */
   readonly logPosition: { readonly regionId: number; readonly index: number };
 }
@@ -47,7 +49,7 @@ export class Backlogs {
 
   /** Gives all missed changes to `take`, which returns whether it has room. Returns false if the watch has to read them itself. */
   find(beginning: Beginning, take: (change: kvrpcpb.EntryChange) => boolean): boolean {
-    const { after } = beginning;
+    const { after, withPrevious } = beginning;
     const limit = this.#spent + this.#steps.limits.backlogRecords;
     this.#spent += 1;
     try {
@@ -59,7 +61,7 @@ export class Backlogs {
         if (!holdsKey(this.#view, key)) continue;
         const records = this.#scope.records(key, name);
         for (const { at, write } of records.versionsAfter(after)) {
-          const change = changeOf(records, at, write);
+          const change = changeOf(records, at, write, withPrevious);
           if (++this.#spent > limit || (change !== undefined && !take(change))) return false;
         }
       }

@@ -9,11 +9,20 @@ export function changeOf(
   records: KeyRecords,
   commitTs: bigint,
   write: Write | undefined,
+  withPrevious: boolean,
 ): kvrpcpb.EntryChange | undefined {
   if (write === undefined || !isData(write.kind)) return undefined;
   const kind = write.kind === 'put' ? Kind.PUT : write.isExpiry === true ? Kind.EXPIRE : Kind.DELETE;
   const value = write.kind === 'put' ? records.valueOf(write) : noBytes;
-  return { kind, key: records.key, value, commitTs, startTs: write.start };
+  const change = { kind, key: records.key, value, commitTs, startTs: write.start };
+  if (!withPrevious) return change;
+  const replaced = records.dataBefore(write);
+  return replaced?.kind === 'put' ? { ...change, previous: records.valueOf(replaced) } : { ...change, wasAbsent: true };
+}
+
+/** The size of a change's key and values. */
+export function bytesOf({ key, previous, value }: kvrpcpb.EntryChange): number {
+  return key.length + value.length + (previous?.length ?? 0);
 }
 
 /** One answer to a request for changes, which are added by key and then by commit. */
@@ -30,7 +39,7 @@ export class ChangePage {
   /** Returns whether the page is full. */
   add(change: kvrpcpb.EntryChange): boolean {
     this.#changes.push(change);
-    this.#room -= change.key.length + change.value.length;
+    this.#room -= bytesOf(change);
     return this.#room <= 0;
   }
 

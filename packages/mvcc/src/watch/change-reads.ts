@@ -176,7 +176,7 @@ function changesFrom(
     if (previous !== undefined && byKeyAndCommit(previous, change) === 0) continue;
     const key = Buffer.from(change.name, 'latin1');
     const records = scope.records(key, change.name);
-    const stored = changeOf(records, change.commit, records.writeAt(change.commit));
+    const stored = changeOf(records, change.commit, records.writeAt(change.commit), request.withPrevious === true);
     if (stored !== undefined && page.add(stored)) return page.answer(key, change.commit);
   }
   return earliest.to < range.to ? page.answer(Buffer.from(earliest.to, 'latin1')) : page.answer();

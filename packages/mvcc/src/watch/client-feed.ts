@@ -1,6 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { laterOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
+import { bytesOf } from './change-page.ts';
 
 /** A user who may read only what was granted. */
 export interface FeedUser {
@@ -55,7 +56,7 @@ export class ClientFeed {
     const last = this.#changes.at(-1);
     if (last?.change === change) last.ids.push(id);
     else this.#changes.push({ change, ids: [id] });
-    this.#count(last?.change === change ? 8 : itemBytes + change.key.length + change.value.length);
+    this.#count(last?.change === change ? 8 : itemBytes + bytesOf(change));
     return true;
   }
 

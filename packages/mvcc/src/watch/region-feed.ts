@@ -269,19 +269,33 @@ export class RegionFeed {
 
   /** The clients of the commits get the watermarks up to that of `round`. */
   #pushCommits(scope: RequestScope, round: number): void {
+    for (const recent of this.#commits.splice(0)) {
+      const subscriptions = this.#ranges.at(recent.name);
+      for (const withPrevious of [false, true]) {
+        const alike = subscriptions.filter((subscription) => subscription.withPrevious === withPrevious);
+        if (alike.length > 0) this.#pushCommit(scope, round, recent, alike, withPrevious);
+      }
+    }
+  }
+
+  /** The subscriptions share one change. */
+  #pushCommit(
+    scope: RequestScope,
+    round: number,
+    { commit, name }: RecentChange,
+    subscriptions: readonly Subscription[],
+    withPrevious: boolean,
+  ): void {
     const { hits } = this.#steps;
-    for (const { commit, name } of this.#commits.splice(0)) {
-      const subscriptions = this.#ranges.at(name);
-      const isWanted = commit > scope.safePoint && subscriptions.some(({ client }) => client.hasRoom);
-      const change = isWanted ? readChange(scope, name, commit) : 'unread';
-      if (change === undefined) continue;
-      for (const { client, id } of subscriptions) {
-        this.#concern(client, commit, round);
-        if (change !== 'unread' && client.addChange(id, change)) hits.fedChanges += 1;
-        else {
-          hits.feedGaps += 1;
-          client.addNotice(id, this.source, commit);
-        }
+    const isWanted = commit > scope.safePoint && subscriptions.some(({ client }) => client.hasRoom);
+    const change = isWanted ? readChange(scope, name, commit, withPrevious) : 'unread';
+    if (change === undefined) return;
+    for (const { client, id } of subscriptions) {
+      this.#concern(client, commit, round);
+      if (change !== 'unread' && client.addChange(id, change)) hits.fedChanges += 1;
+      else {
+        hits.feedGaps += 1;
+        client.addNotice(id, this.source, commit);
       }
     }
   }
@@ -359,10 +373,15 @@ export class RegionFeed {
 }
 
 /** `undefined` for a write that took no effect. A damaged record stays `unread`, and the watch's own read reports the damage. */
-function readChange(scope: RequestScope, name: string, commit: bigint): kvrpcpb.EntryChange | 'unread' | undefined {
+function readChange(
+  scope: RequestScope,
+  name: string,
+  commit: bigint,
+  withPrevious: boolean,
+): kvrpcpb.EntryChange | 'unread' | undefined {
   try {
     const records = scope.records(Buffer.from(name, 'latin1'), name);
-    return changeOf(records, commit, records.writeAt(commit));
+    return changeOf(records, commit, records.writeAt(commit), withPrevious);
   } catch (error) {
     if (error instanceof DamageError) return 'unread';
     throw error;

@@ -46,7 +46,7 @@ export class StoreFeeds {
     const view = this.#steps.enter(request, { ranges: [request] });
     if (view.type === 'refused') return Promise.resolve(create({ regionError: view.error }));
     const client = this.#clientOf(nameOf(wish.feed, user?.name));
-    const { id, logIndex: index, regionId } = wish;
+    const { id, logIndex: index, regionId, withPrevious = false } = wish;
     if (!client.hasRoom || client.subscriptions.has(id)) return undefined;
     const region = this.#regionOf(view.value, contextOf(request));
     return new Promise((resolve) => {
@@ -60,7 +60,7 @@ export class StoreFeeds {
       const begin = (): void => resolve(create({ isSubscribed: true }));
       const range = rangeOf(request);
       const logPosition = { regionId, index };
-      const subscription: Subscription = { id, client, range, after, logPosition, begin, end };
+      const subscription: Subscription = { id, client, range, after, withPrevious, logPosition, begin, end };
       const stopChecking = user?.whileAllowed(() => end());
       this.#budget.subscriptions += bytes;
       client.subscriptions.set(id, end);

@@ -269,7 +269,7 @@ export const transactionFields = {
   /** Other watchers share what the leader finds up to `upTo`, so that must not be "the latest". */
   readChanges: message<kvrpcpb.ReadChangesRequest>({
     ...{ context, ...entryRange, passLocks },
-    ...{ after: compared, firstAfter: compared, upTo: timestamp },
+    ...{ after: compared, firstAfter: compared, upTo: timestamp, withPrevious: flag },
   }),
 
   awaitChange: message<kvrpcpb.AwaitChangeRequest>({
@@ -278,7 +278,7 @@ export const transactionFields = {
     // A wrong place in the log misleads only its own subscription.
     subscription: message<kvrpcpb.FeedSubscription, unknown>({
       ...{ feed: feedName, id: compared },
-      ...{ regionId: compared, logIndex: boundedByHandler },
+      ...{ regionId: compared, logIndex: boundedByHandler, withPrevious: flag },
     }),
   }),
 

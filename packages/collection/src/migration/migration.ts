@@ -1,0 +1,241 @@
+// Processes agree on steps through two keys of one collection, so that they need neither coordination nor rights beyond that collection.
+//
+//   state       the steps that are done, and the lease of the one that runs. Every write has the condition that the key is unchanged.
+//   heartbeat   written now and then by the process that runs a step
+//
+// A waiter takes a step over when it has seen both keys unchanged for the time of the lease, by its own monotonic clock. That only decides when.
+// Safety comes from the state: it fences all writes of the step, so a process that was paused can neither write nor record anything afterwards.
+import { joinAbort, nextUuid, uuidText } from '@flotilla/runtime';
+import { type Fence, TransactionError } from '@flotilla/txn-client';
+import { maxCollectionNameLength } from '@flotilla/txn-format';
+import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';
+import type { CollectionDependencies } from '../collection-dependencies.ts';
+import { CollectionShape } from '../entries/collection-shape.ts';
+import { withWriteFence, writeFencesOf } from '../entries/write-fence.ts';
+import { RoutedCollection } from '../routed-collection.ts';
+import type { MigrateOptions, MigrationResult, MigrationSteps } from './migration-calls.ts';
+import { isStepNumber, type Lease, type MigrationState, nextStep, stateOf } from './migration-state.ts';
+
+/** The state with the version of its key; `null` before the first step. */
+interface Stored {
+  readonly state: MigrationState;
+  readonly version: string | null;
+}
+
+const collectionPrefix = 'migrations:';
+const maxNameLength = maxCollectionNameLength - collectionPrefix.length;
+const leaseLimitsMs = { least: 100, usual: 10_000, most: 86_400_000 };
+const beatsPerLease = 4;
+const pollMs = 100;
+/** Once under way, a call outlasts so many failures of a request. A step would run again if its end were not recorded. */
+const maxAttempts = 6;
+const passingCodes = new Set(['unavailable', 'outcomeUnknown', 'lockTimeout', 'conflict']);
+
+/** See `MigrationCalls.migrate`. */
+export async function migrate(
+  deps: CollectionDependencies,
+  steps: MigrationSteps,
+  options: MigrateOptions = {},
+): Promise<MigrationResult> {
+  checkOptions('migrate', options, { ...callOptions, name: true, leaseMs: true, onProgress: true });
+  const { leaseMs = leaseLimitsMs.usual, name = 'default', onProgress } = options;
+  if (typeof name !== 'string' || name === '' || name.length > maxNameLength)
+    throw invalid(`name: must have 1 to ${maxNameLength} characters, got ${shown(name)}`);
+  if (!(typeof leaseMs === 'number' && leaseMs >= leaseLimitsMs.least && leaseMs <= leaseLimitsMs.most))
+    throw invalid(`leaseMs: must be a number from ${leaseLimitsMs.least} to a day, got ${shown(leaseMs)}`);
+  if (onProgress !== undefined && typeof onProgress !== 'function')
+    throw invalid(`onProgress: must be a function, got ${shown(onProgress)}`);
+  return new Migration(deps, collectionPrefix + name, checkedSteps(steps), leaseMs, options).run();
+}
+
+/** The steps in rising order. */
+function checkedSteps(steps: MigrationSteps): Map<number, MigrationSteps[number]> {
+  if (Object.prototype.toString.call(steps) !== '[object Object]')
+    throw invalid(`migrate: expected an object of steps such as { 1: async () => {} }, got ${shown(steps)}`);
+  const numbered = Object.entries(steps).map(([text, work]) => {
+    const step = Number(text);
+    if (!isStepNumber(step) || String(step) !== text)
+      throw invalid(`migrate: a step's number is whole and above 0, got ${shown(text)}`);
+    if (typeof work !== 'function') throw invalid(`migrate: step ${step} must be a function, got ${shown(work)}`);
+    return [step, work] as const;
+  });
+  return new Map(numbered.sort(([left], [right]) => left - right));
+}
+
+/** One call of `migrate`. */
+class Migration {
+  readonly #deps: CollectionDependencies;
+  readonly #shape: CollectionShape<unknown, string>;
+  readonly #records: RoutedCollection<unknown, string>;
+  readonly #steps: ReadonlyMap<number, MigrationSteps[number]>;
+  readonly #options: MigrateOptions;
+  readonly #ran: number[] = [];
+  #leaseMs: number;
+  /** What the last look at another process's step has found, and for how long that has been so. */
+  #silence = { step: 0, versions: '', ms: 0, lookedAtMs: 0 };
+
+  constructor(
+    deps: CollectionDependencies,
+    collection: string,
+    steps: ReadonlyMap<number, MigrationSteps[number]>,
+    leaseMs: number,
+    options: MigrateOptions,
+  ) {
+    this.#deps = deps;
+    this.#shape = new CollectionShape(collection);
+    this.#records = new RoutedCollection(this.#shape, deps);
+    this.#steps = steps;
+    this.#leaseMs = leaseMs;
+    this.#options = options;
+  }
+
+  async run(): Promise<MigrationResult> {
+    const stateKey = this.#shape.storedKey('state');
+    if (writeFencesOf(this.#deps).some(({ key }) => Buffer.compare(key, stateKey) === 0))
+      throw invalid('migrate: was called by one of its own steps, and would wait for itself');
+    const { signal, timeoutMs } = this.#options;
+    const read = () => this.#read({ signal, timeoutMs });
+    const steps = [...this.#steps.keys()];
+    for (let stored = await read().catch((error) => this.#explain(error)); ; stored = await this.#persist(read)) {
+      const step = nextStep(stored.state, steps);
+      if (step === undefined) return { version: stored.state.done.at(-1) ?? 0, ran: this.#ran };
+      const lease = stored.state.begun?.lease;
+      if (lease === undefined || (await this.#hasRunOut(lease, step, stored))) await this.#take(step, stored);
+      // The next read tells of an abort.
+      else await this.#deps.runtime.timers.sleep(pollMs, signal).catch(() => {});
+    }
+  }
+
+  /** Takes one look at another process's lease. */
+  async #hasRunOut(lease: Lease, step: number, { version }: Stored): Promise<boolean> {
+    const { onProgress, signal, timeoutMs } = this.#options;
+    const last = this.#silence;
+    if (last.step !== step) onProgress?.({ step, state: 'waiting' });
+    const heartbeat = await this.#persist(() => this.#records.getEntry('heartbeat', { signal, timeoutMs }));
+    const versions = `${version} ${heartbeat?.version}`;
+    const lookedAtMs = this.#deps.runtime.clock.monotonicMs();
+    // A long gap between two looks may be an outage, in which the other process could not write either.
+    const gapMs = Math.min(lookedAtMs - last.lookedAtMs, Math.max(pollMs, lease.ms / beatsPerLease));
+    this.#silence = { step, versions, ms: versions === last.versions ? last.ms + gapMs : 0, lookedAtMs };
+    return this.#silence.ms >= lease.ms;
+  }
+
+  /** Runs a step and records its end, unless another process is quicker or takes it over. */
+  async #take(step: number, seen: Stored): Promise<void> {
+    const { done } = seen.state;
+    const lease = { id: uuidText(nextUuid(this.#deps.runtime)), ms: this.#leaseMs };
+    const isOwn = ({ state }: Stored): boolean => state.begun?.lease?.id === lease.id;
+    const isUnchanged = ({ version }: Stored): boolean => version === seen.version;
+    if (!(await this.#replace(isUnchanged, { done, begun: { step, lease } }, isOwn))) return;
+    try {
+      await this.#perform(step, lease);
+    } catch (error) {
+      const release = this.#replace(isOwn, { done, begun: { step } }, () => true);
+      // The error of a step that was taken over is most often that of its fence. The caller waits for the other process instead.
+      if (await release.catch(() => true)) throw error;
+      return this.#noteLoss();
+    }
+    const isDone = ({ state }: Stored): boolean => state.done.includes(step);
+    if (!(await this.#replace(isOwn, { done: [...done, step] }, isDone))) return this.#noteLoss();
+    this.#ran.push(step);
+    this.#options.onProgress?.({ step, state: 'done' });
+  }
+
+  /** Processes whose step blocks the event loop for longer than the lease would otherwise take it from each other for ever. */
+  #noteLoss(): void {
+    this.#leaseMs = Math.min(2 * this.#leaseMs, leaseLimitsMs.most);
+  }
+
+  async #perform(step: number, lease: Lease): Promise<void> {
+    const { onProgress, signal } = this.#options;
+    const stopping = new AbortController();
+    const ended = new AbortController();
+    const unlisten = [signal, this.#deps.feeds.closed].map((other) => {
+      if (other?.aborted === true) stopping.abort(other.reason);
+      return other && joinAbort(other, () => stopping.abort(other.reason));
+    });
+    void this.#beat(lease, ended.signal, () => stopping.abort(fencedError(step)));
+    try {
+      onProgress?.({ step, state: 'running' });
+      const work = this.#steps.get(step) as MigrationSteps[number];
+      await withWriteFence(this.#deps, this.#fenceOf(step, lease), () => work({ signal: stopping.signal }));
+    } finally {
+      ended.abort();
+      for (const remove of unlisten) remove?.();
+    }
+  }
+
+  /** Shows that the process lives, until the step ends or its lease is lost. Never rejects. */
+  async #beat(lease: Lease, ended: AbortSignal, onLoss: () => void): Promise<void> {
+    const { isClosed, runtime } = this.#deps;
+    const limits = { timeoutMs: this.#options.timeoutMs };
+    while (!ended.aborted && !isClosed()) {
+      try {
+        await runtime.timers.sleep(lease.ms / beatsPerLease, ended);
+        const { state } = await this.#read(limits);
+        if (ended.aborted) return;
+        if (state.begun?.lease?.id !== lease.id) return onLoss();
+        await this.#records.put('heartbeat', lease.id, limits);
+      } catch (error) {
+        if (!ended.aborted) runtime.logger.debug('the heartbeat of a step of a migration has failed', { error });
+      }
+    }
+  }
+
+  #fenceOf(step: number, { id }: Lease): Fence {
+    const key = this.#shape.storedKey('state');
+    const raise = (stored: Uint8Array | undefined): undefined => {
+      const { begun } = stateOf(this.#shape.name, stored && this.#shape.decode(key, stored));
+      if (begun?.lease?.id !== id) throw fencedError(step);
+    };
+    return { key, raise };
+  }
+
+  /**
+   * Writes the state if it is as expected, and resolves with whether it was. After a write of unknown outcome, `isResult` tells whether
+   * a state comes from that write. The caller's signal does not cut this short, so that the state says what has happened.
+   */
+  #replace(
+    isExpected: (stored: Stored) => boolean,
+    next: MigrationState,
+    isResult: (stored: Stored) => boolean,
+  ): Promise<boolean> {
+    const { timeoutMs } = this.#options;
+    let mayBeWritten = false;
+    return this.#persist(async () => {
+      const stored = await this.#read({ timeoutMs });
+      if (!isExpected(stored)) return mayBeWritten && isResult(stored);
+      await this.#records.put('state', next, { ifVersion: stored.version, timeoutMs }).catch((error: unknown) => {
+        mayBeWritten ||= error instanceof TransactionError && error.code === 'outcomeUnknown';
+        throw error;
+      });
+      return true;
+    });
+  }
+
+  async #read(limits: CollectionCallOptions): Promise<Stored> {
+    const entry = await this.#records.getEntry('state', limits);
+    return { state: stateOf(this.#shape.name, entry?.value), version: entry?.version ?? null };
+  }
+
+  async #persist<Result>(call: () => Promise<Result>): Promise<Result> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await call();
+      } catch (error) {
+        const isPassing = error instanceof TransactionError && passingCodes.has(error.code);
+        if (!isPassing || attempt === maxAttempts) this.#explain(error);
+      }
+    }
+  }
+
+  #explain(error: unknown): never {
+    if (!(error instanceof TransactionError) || error.code !== 'rejected') throw error;
+    const needs = `migrate needs read on collection ${shown(this.#shape.name)}, and write to run a step`;
+    throw new TransactionError('rejected', `${error.message}; ${needs}`, { cause: error });
+  }
+}
+
+function fencedError(step: number): TransactionError {
+  return new TransactionError('fenced', `step ${step} of migrate has failed, or another process has taken it over`);
+}

@@ -1,0 +1,194 @@
+// A rewrite passes a collection in pieces, in the order of its keys. A piece is a transaction that reads the rewrite's record, changes the entries
+// behind the record's key, and moves the record on. So whichever process takes a piece, and however late, each entry is changed once: of
+// two pieces from the same place only one commits. A writer that changes an entry meanwhile makes the piece run again.
+//
+// The record is stored like an entry, as JSON: { after: the last key in base64, read, changed, isFinished }. It stays after the end.
+import { compareKeys, rewriteKey, successorOf } from '@flotilla/region';
+import { type BytePair, type EntryAccess, TransactionError } from '@flotilla/txn-client';
+import { contentOf, entryValue } from '@flotilla/txn-format';
+import { checkOptions, invalid, shown } from './call-options.ts';
+import type { CollectionShape } from './entries/collection-shape.ts';
+import { withExpiry } from './entries/write-expiry.ts';
+import type { IndexWorkOptions } from './indexes/index-calls.ts';
+import type { IndexDependencies } from './indexes/index-dependencies.ts';
+import { reporterOf, workOptions } from './indexes/index-management.ts';
+import { bytesOfText } from './values/value-codec.ts';
+
+/** The options of `rewrite`. `timeoutMs` is the time of each piece. */
+export type RewriteOptions = IndexWorkOptions;
+
+/** What a rewrite has done, in all calls with its name together. */
+export interface RewriteResult {
+  readonly read: number;
+  readonly changed: number;
+}
+
+interface RewriteRecord extends RewriteResult {
+  readonly after?: string | undefined;
+  readonly isFinished: boolean;
+}
+
+const unbegun: RewriteRecord = { read: 0, changed: 0, isFinished: false };
+const maxNameLength = 128;
+/** A piece ends with the entry that reaches one of these. The longer a piece takes, the more writers get in its way. */
+const maxPiece = { entries: 256, bytes: 4 * 1024 * 1024, ms: 1_000 };
+/** After these failures the record tells where to go on. */
+const passingCodes = new Set(['outcomeUnknown', 'conflict', 'deadlock', 'lockTimeout']);
+/** So many of them in a row, while nobody moves the record, end the call. */
+const maxFailures = 3;
+
+/** See `KeylessWrites.rewrite`. */
+export async function rewriteEntries<Value, Key>(
+  deps: IndexDependencies,
+  shape: CollectionShape<Value, Key>,
+  name: string,
+  change: (value: Value, key: Key) => unknown,
+  options: RewriteOptions = {},
+): Promise<RewriteResult> {
+  if (typeof name !== 'string' || name === '' || name.length > maxNameLength) {
+    throw invalid(
+      `rewrite: expected a name of 1 to ${maxNameLength} characters, and then a function; got ${shown(name)}`,
+    );
+  }
+  bytesOfText('name', name);
+  if (typeof change !== 'function') throw invalid(`rewrite: expected a function, got ${shown(change)}`);
+  checkOptions('rewrite', options, workOptions);
+  return new Rewrite(deps, shape, name, change, options).run();
+}
+
+class Rewrite<Value, Key> {
+  readonly #deps: IndexDependencies;
+  readonly #shape: CollectionShape<Value, Key>;
+  readonly #name: string;
+  readonly #change: (value: Value, key: Key) => unknown;
+  readonly #options: RewriteOptions;
+  readonly #recordKey: Uint8Array;
+  /** The entries of the next piece. Halves with each conflict, and doubles with each piece that has none. */
+  #size = maxPiece.entries;
+  /** The record as it was last read or committed. */
+  #record = unbegun;
+  #failures = 0;
+
+  constructor(
+    deps: IndexDependencies,
+    shape: CollectionShape<Value, Key>,
+    name: string,
+    change: (value: Value, key: Key) => unknown,
+    options: RewriteOptions,
+  ) {
+    this.#deps = deps;
+    this.#shape = shape;
+    this.#name = name;
+    this.#change = change;
+    this.#options = options;
+    this.#recordKey = rewriteKey(shape.name, name);
+  }
+
+  async run(): Promise<RewriteResult> {
+    const { signal, timeoutMs } = this.#options;
+    const reader = await this.#deps.snapshotReader({ signal, timeoutMs });
+    this.#note(this.#recordIn(await reader.readPairs([this.#recordKey])));
+    if (!this.#record.isFinished) {
+      const report = await reporterOf(this.#deps, this.#shape as CollectionShape<unknown, unknown>, this.#options);
+      while (!this.#record.isFinished) {
+        report(this.#record.read);
+        await this.#takePiece();
+      }
+      report('all');
+    }
+    return { read: this.#record.read, changed: this.#record.changed };
+  }
+
+  async #takePiece(): Promise<void> {
+    const { signal, timeoutMs } = this.#options;
+    const size = this.#size;
+    try {
+      const record = await this.#deps.transact(
+        (tx) => {
+          if (tx.attempt > 1) this.#shrink();
+          return this.#writePiece(tx.entries());
+        },
+        { signal, timeoutMs },
+      );
+      this.#note(record);
+      if (this.#size === size) this.#size = Math.min(2 * size, maxPiece.entries);
+    } catch (error) {
+      const code = error instanceof TransactionError ? error.code : '';
+      // The rows of indexes count towards the size of a transaction.
+      const isTooLarge = code === 'transactionTooLarge' && this.#size > 1;
+      if (!isTooLarge && (!passingCodes.has(code) || ++this.#failures >= maxFailures)) throw error;
+      this.#shrink();
+    }
+  }
+
+  /** Returns the record as the commit will leave it. */
+  async #writePiece(entries: EntryAccess): Promise<RewriteRecord> {
+    const { clock } = this.#deps.runtime;
+    const endMs =
+      clock.monotonicMs() + Math.min(maxPiece.ms, (this.#options.timeoutMs ?? Number.POSITIVE_INFINITY) / 4);
+    const reader = await entries.reader();
+    const before = this.#recordIn(await reader.readPairs([this.#recordKey]));
+    this.#note(before);
+    if (before.isFinished) return before;
+    const whole = this.#shape.storedRange({});
+    const start =
+      before.after === undefined
+        ? whole.start
+        : successorOf(Buffer.concat([this.#shape.prefix, Buffer.from(before.after, 'base64')]));
+    let { changed, read } = before;
+    let bytes = 0;
+    let after: string | undefined;
+    for await (const pair of reader.scanPairs({ ...whole, start }, this.#size)) {
+      const value = await this.#rewritten(pair);
+      if (value !== undefined) {
+        entries.write(pair.key, value);
+        changed += 1;
+      }
+      read += 1;
+      bytes += Math.max(pair.value.length, value?.length ?? 0);
+      if (read - before.read < this.#size && bytes < maxPiece.bytes && clock.monotonicMs() < endMs) continue;
+      after = Buffer.from(pair.key.subarray(this.#shape.prefix.length)).toString('base64');
+      break;
+    }
+    const record: RewriteRecord = { after, read, changed, isFinished: after === undefined };
+    entries.write(this.#recordKey, entryValue(JSON.stringify(record), undefined));
+    return record;
+  }
+
+  /** An entry's next stored value; `undefined` if it stays as it is. */
+  async #rewritten(pair: BytePair): Promise<Uint8Array | undefined> {
+    const shape = this.#shape;
+    const stored = () => shape.decode(pair.key, pair.value);
+    const next = await this.#change(stored(), shape.keyOf(pair.key));
+    if (next === undefined) return undefined;
+    const content = await shape.revisedContent(next, stored).catch((error: unknown) => {
+      if (!(error instanceof TransactionError)) throw error;
+      const { cause, code, issues, message } = error;
+      throw new TransactionError(code, `rewrite of ${shape.describe(pair.key)}: ${message}`, { cause, issues });
+    });
+    const value = withExpiry(content, { keeps: true }, pair.value);
+    return compareKeys(value, pair.value) === 0 ? undefined : value;
+  }
+
+  #shrink(): void {
+    this.#size = Math.max(1, this.#size >> 1);
+  }
+
+  #note(record: RewriteRecord): void {
+    if (record.read !== this.#record.read) this.#failures = 0;
+    this.#record = record;
+  }
+
+  /** Whoever may write the collection can have written the record. Its key is relative, and so cannot lead out of the collection. */
+  #recordIn([pair]: readonly (BytePair | undefined)[]): RewriteRecord {
+    if (pair === undefined) return unbegun;
+    try {
+      const { after, changed, isFinished, read } = JSON.parse(Buffer.from(contentOf(pair.value)).toString());
+      const hasPlace = isFinished === true || (isFinished === false && typeof after === 'string');
+      if (hasPlace && [read, changed].every(Number.isSafeInteger)) return { after, read, changed, isFinished };
+    } catch {
+      // Refused below.
+    }
+    throw invalid(`the record of rewrite ${shown(this.#name)} of collection ${shown(this.#shape.name)} cannot be read`);
+  }
+}

@@ -1,0 +1,166 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Database, open, type Page, type PageOptions } from '../src/index.ts';
+import { collect } from './databases.ts';
+
+interface Note {
+  readonly owner: string;
+  readonly n: number;
+}
+type Read = (options: PageOptions<Note>) => Promise<Page<Note>>;
+
+let db: Database;
+const keys = Array.from({ length: 12 }, (_, n) => `k${String(n).padStart(2, '0')}`);
+const refusal = (message: string) => ({ code: 'invalidArgument', message: expect.stringContaining(message) });
+
+/** Ada has the twelve keys, between the notes of two others. */
+async function notesOf(name: string) {
+  const notes = db.collection<Note>(name);
+  const ofAda = keys.map((key, n) => ({ type: 'put', key, value: { owner: 'ada', n } }) as const);
+  await notes.batch([
+    ...ofAda,
+    { type: 'put', key: 'a', value: { owner: 'ad', n: 0 } },
+    { type: 'put', key: 'z', value: { owner: 'adam', n: 0 } },
+  ]);
+  await notes.createIndex('owner', { on: 'owner' });
+  return notes;
+}
+
+/** The keys of each page. */
+async function walk(read: Read, options: PageOptions<Note>): Promise<string[][]> {
+  const pages: string[][] = [];
+  let cursor: string | undefined;
+  do {
+    const page = await read({ ...options, cursor });
+    pages.push(page.entries.map(({ key }) => key));
+    cursor = page.cursor;
+    if ('cursor' in page) expect(cursor).toMatch(/^[\w-]+$/);
+  } while (cursor !== undefined);
+  return pages;
+}
+
+let notes: Awaited<ReturnType<typeof notesOf>>;
+beforeAll(async () => {
+  db = await open();
+  notes = await notesOf('notes');
+});
+afterAll(() => db.close());
+
+const ways: Record<string, Read> = {
+  'a collection': (options) => notes.page({ prefix: 'k', ...options }),
+  'an index': (options) => notes.by('owner').page({ equals: 'ada', ...options }),
+  'a collection in a snapshot': async (options) => (await db.snapshot()).in(notes).page({ prefix: 'k', ...options }),
+  'an index in a transaction': (options) =>
+    db.transaction((tx) =>
+      tx
+        .in(notes)
+        .by('owner')
+        .page({ prefix: ['ada'], ...options }),
+    ),
+};
+
+test.for(Object.entries(ways))('%s has pages in both directions, with a filter and its budget', async ([, read]) => {
+  expect(await walk(read, { limit: 6 })).toEqual([keys.slice(0, 6), keys.slice(6)]);
+  expect(await walk(read, { limit: 7, reverse: true })).toEqual([keys.slice(5).reverse(), keys.slice(0, 5).reverse()]);
+  expect(await walk(read, { limit: 2, filter: async ({ value }) => value.n % 3 === 0 })).toEqual([
+    ['k00', 'k03'],
+    ['k06', 'k09'],
+  ]);
+  let examined = 0;
+  const filter = ({ key }: { readonly key: string }) => ++examined > 0 && key === 'k09';
+  expect([await walk(read, { filter, maxExamined: 4 }), examined]).toEqual([[[], [], ['k09']], 12]);
+  const { cursor } = await read({ limit: 3, cursor: null });
+  const back = await read({ limit: 3, cursor, reverse: true });
+  expect([back.entries.map(({ key }) => key), back.cursor]).toEqual([['k02', 'k01', 'k00'], undefined]);
+});
+
+test('entries that do not change are neither skipped nor repeated, and a transaction pages its own writes', async () => {
+  const own = await notesOf('changing');
+  const first = await own.by('owner').page({ equals: 'ada', limit: 3 });
+  await own.batch([
+    { type: 'delete', key: 'k02' },
+    { type: 'delete', key: 'k00' },
+  ]);
+  await db.transaction(async (tx) => {
+    tx.in(own).put('k03a', { owner: 'ada', n: 0 });
+    const second = await tx.in(own).by('owner').page({ equals: 'ada', limit: 3, cursor: first.cursor });
+    expect(second.entries.map(({ key }) => key)).toEqual(['k03', 'k03a', 'k04']);
+    expect(await walk((options) => tx.in(own).page({ prefix: 'k03', ...options }), { limit: 1 })).toEqual([
+      ['k03'],
+      ['k03a'],
+    ]);
+  });
+});
+
+test('a damaged or foreign cursor is refused, and one of another range stays inside the range', async () => {
+  const other = await notesOf('other');
+  const owner = notes.by('owner');
+  const { cursor = '' } = await notes.page({ limit: 1 });
+  for (const wrong of [`${cursor}A`, cursor.slice(1), `${cursor}=`, 'x', 'A'.repeat(100_000)])
+    await expect(notes.page({ cursor: wrong })).rejects.toMatchObject(refusal('is damaged, or comes from another'));
+  await expect(other.page({ cursor })).rejects.toMatchObject(refusal('another collection or index'));
+  await expect(owner.page({ cursor })).rejects.toMatchObject(refusal('another collection or index'));
+  const before = (await owner.page({ limit: 1 })).cursor;
+  const behind = (await owner.page({ limit: 1, reverse: true })).cursor;
+  const ownersOf = async (options: PageOptions<Note>) =>
+    (await owner.page(options)).entries.map(({ value }) => value.owner);
+  expect(await ownersOf({ equals: 'adam', cursor: before } as never)).toEqual(['adam']);
+  expect(await ownersOf({ equals: 'ad', cursor: behind, reverse: true } as never)).toEqual(['ad']);
+  expect(await ownersOf({ equals: 'ad', cursor: behind } as never)).toEqual([]);
+});
+
+test.for([
+  [{ limit: 0 }, 'limit: must be a whole number of at least 1'],
+  [{ limit: '20' }, 'limit: must be a whole number of at least 1'],
+  [{ maxExamined: 0.5 }, 'maxExamined: must be'],
+  [{ cursor: {} }, 'cursor: must be a string'],
+  [{ filter: { n: 1 } }, 'filter: must be a function'],
+  [{ offset: 3 }, "unknown option 'offset'"],
+] as const)('a page refuses %j', async ([options, message]) => {
+  for (const read of Object.values(ways)) await expect(read(options as never)).rejects.toMatchObject(refusal(message));
+});
+
+test('nothing that a request can hold widens equals', async () => {
+  const owner = notes.by('owner');
+  expect([await owner.count({ equals: 'ad' }), await owner.count({ equals: '' })]).toEqual([1, 0]);
+  for (const equals of [{}, [], [[]], null, undefined, { prefix: '' }, Promise.resolve('ada')] as never[]) {
+    for (const call of [
+      () => owner.count({ equals }),
+      () => owner.page({ equals }),
+      () => collect(owner.scan({ equals })),
+    ])
+      await expect(call()).rejects.toMatchObject(refusal('equals: expected'));
+  }
+  await expect(owner.count({ equals: 'ada', prefix: 'a' })).rejects.toMatchObject(refusal('cannot be combined'));
+});
+
+test('an instance with any option of its call is a range, and one with a method of that name is none', async () => {
+  class Limits {
+    readonly timeoutMs = 60_000;
+  }
+  class FromTheStart {
+    readonly initial = true;
+  }
+  class Cancellable {
+    get signal(): AbortSignal {
+      return AbortSignal.abort();
+    }
+  }
+  class Id {
+    get key(): string {
+      return 'ada';
+    }
+    equals(): boolean {
+      return false;
+    }
+  }
+  const owner = notes.by('owner');
+  expect([await notes.count(new Limits()), await owner.count(new Limits())]).toEqual([14, 14]);
+  expect([...(await collect(notes.scan(new Limits()))), ...(await collect(owner.scan(new Limits())))]).toHaveLength(28);
+  expect(await db.queue('idle').failed(new Limits())).toEqual([]);
+  const watch = notes.watch(new FromTheStart());
+  expect((await watch.next()).value).toMatchObject({ key: 'a' });
+  await watch.return?.();
+  await expect(collect(owner.scan(new Cancellable()))).rejects.toMatchObject({ code: 'cancelled' });
+  for (const call of [() => collect(owner.scan(new Id() as never)), () => owner.page(new Id() as never)])
+    await expect(call()).rejects.toMatchObject(refusal('an instance of Id'));
+});
