@@ -23,6 +23,11 @@ export interface RawClientConfig {
   readonly retryMaxMs: number;
   /** Attempts of one call. */
   readonly maxAttempts: number;
+  /**
+   * The calls that run at a time when a burst begins; further ones wait, the oldest first. A call on many keys counts as several. The
+   * limit then follows the time that calls take, between a 32nd of this and eight times as much. 256 unless given.
+   */
+  readonly callsAtOnce?: number | undefined;
   /** Calls of one `getMany` under way at once. */
   readonly batchConcurrency: number;
   /** Batches of one `putMany` or `deleteMany` under way at once. */
@@ -121,7 +126,7 @@ export function resolveRawClientConfig(partial: Partial<RawClientConfig> = {}): 
 const refuse = (violations: readonly string[]) => new RawClientConfigError(violations);
 
 function violationsOf({ keyPrefix, readPreference, retryUnknownWrites, ...numbers }: RawClientConfig): string[] {
-  const violations = wholeNumberViolations(numbers);
+  const violations = wholeNumberViolations({ ...numbers, callsAtOnce: numbers.callsAtOnce ?? 1 });
   if (typeof retryUnknownWrites !== 'boolean') violations.push('retryUnknownWrites: must be true or false');
   if (readPreference !== 'leader' && readPreference !== 'any') {
     violations.push("readPreference: must be 'leader' or 'any'");

@@ -1,6 +1,6 @@
 // The fast path of every client. Nearly all calls are answered by their first attempt, and a deadline, a signal and a retry loop for each
 // would cost more than the store's answer. So a call whose leader is known, and is in this process or connected already, is sent at
-// once, and waits in a list that has one timer.
+// once, and waits in a list that has one timer. Calls with little time left, as after a wait for admission, have lists of their own.
 //
 // The fast path decides nothing but success. An attempt that fails, takes long, is cancelled or meets `close` is handed over to the
 // general path, as that path's own first attempt. So both paths have one set of rules on what may be repeated.
@@ -48,28 +48,33 @@ export interface FirstAttemptsOptions {
 
 /** What the attempts of one client share. */
 interface AttemptParts extends FirstAttemptsOptions {
-  readonly waiting: WaitingCalls<WaitingAttempt>;
   /** The header of the latest command. Most commands go to the same region as the one before, and share it. */
   last?: { readonly located: CachedRegion; readonly header: raft_cmdpb.RaftRequestHeader };
 }
 
 type WaitingAttempt = { readonly startMs: number; handOver(): void };
 
+/** Each list of waiting attempts keeps them half as long as the list before it. */
+const waitingLists = 6;
+
 /** The first attempts of one client. */
 export class FirstAttempts {
   readonly #parts: AttemptParts;
-  /** How long an attempt stays on the fast path. */
-  readonly #stayMs: number;
+  /** The longest first. */
+  readonly #lists: readonly WaitingCalls<WaitingAttempt>[];
 
   constructor(options: FirstAttemptsOptions) {
     const { config, runtime } = options;
-    this.#stayMs = Math.min(config.attemptTimeoutMs, config.requestTimeoutMs);
-    this.#parts = { ...options, waiting: new WaitingCalls(runtime, this.#stayMs, (attempt) => attempt.handOver()) };
+    const longestMs = Math.min(config.attemptTimeoutMs, config.requestTimeoutMs);
+    this.#parts = { ...options };
+    this.#lists = Array.from({ length: waitingLists }, (_, halvings) => {
+      return new WaitingCalls<WaitingAttempt>(runtime, longestMs / 2 ** halvings, (attempt) => attempt.handOver());
+    });
   }
 
   /** Hands over all attempts that wait. */
   close(): void {
-    this.#parts.waiting.close();
+    for (const list of this.#lists) list.close();
   }
 
   /** Makes a call; `undefined` when it has to take the general path from its beginning. */
@@ -84,15 +89,21 @@ export class FirstAttempts {
     const { signal, sinceMs = startMs, timeoutMs = config.requestTimeoutMs } = options;
     // The general path refuses a signal that has aborted, or is none, before anything is sent.
     if (signal !== undefined && (!(signal instanceof AbortSignal) || signal.aborted)) return undefined;
-    const hasTime = typeof timeoutMs === 'number' && timeoutMs - (startMs - sinceMs) >= this.#stayMs;
-    if (!hasTime || (readPreference === 'any' && !isWrite)) return undefined;
+    const list = typeof timeoutMs === 'number' ? this.#listWithin(timeoutMs - (startMs - sinceMs)) : undefined;
+    if (list === undefined || (readPreference === 'any' && !isWrite)) return undefined;
     const located = directory.cache.find(request.key);
     const peer = located && firstChoice(located);
     if (located === undefined || peer === undefined) return undefined;
     const local = peer.storeId === localStore?.storeId ? localStore : undefined;
     const commands = local === undefined ? commandsTo(peer.storeId) : undefined;
     if (local === undefined && commands?.takes(method) !== true) return undefined;
-    return new Attempt(this.#parts, resultOf, request, options, located, peer, startMs).send(local, commands);
+    return new Attempt(this.#parts, resultOf, request, options, located, peer, startMs).send(list, local, commands);
+  }
+
+  /** The list that keeps an attempt longest, and hands it over before its time has ended. */
+  #listWithin(leftMs: number): WaitingCalls<WaitingAttempt> | undefined {
+    for (const list of this.#lists) if (list.timeoutMs <= leftMs) return list;
+    return undefined;
   }
 }
 
@@ -107,6 +118,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   #resolve!: (result: Result | Promise<Result>) => void;
   #commands: OpenCommands | undefined;
   #pending: unknown;
+  #list: WaitingCalls<WaitingAttempt> | undefined;
   #place: WaitingPlace<WaitingAttempt> | undefined;
   #onAbort: (() => void) | undefined;
   #outcome: CommandOutcome<Response> | undefined;
@@ -132,7 +144,8 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   }
 
   /** Sends the request to the store of this process, or else over `commands`. */
-  send(local: LocalStore | undefined, commands: OpenCommands | undefined): Promise<Result> {
+  send(list: WaitingCalls<WaitingAttempt>, local: LocalStore | undefined, commands: OpenCommands | undefined): Promise<Result> {
+    this.#list = list;
     this.#commands = commands;
     return new Promise((resolve) => {
       this.#resolve = resolve;
@@ -140,7 +153,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
       else this.#pending = commands?.start(this.#request.method, this.#build(), (outcome) => this.#hear(outcome));
       // A store of this process may have answered already.
       if (this.#outcome !== undefined) return;
-      this.#place = this.#parts.waiting.add(this);
+      this.#place = list.add(this);
       if (this.#options.signal === undefined) return;
       this.#onAbort = this.handOver.bind(this);
       onceAborted(this.#options.signal, this.#onAbort);
@@ -212,7 +225,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   }
 
   #leave(): void {
-    if (this.#place !== undefined) this.#parts.waiting.delete(this.#place);
+    if (this.#place !== undefined) this.#list?.delete(this.#place);
     if (this.#onAbort !== undefined) this.#options.signal?.removeEventListener('abort', this.#onAbort);
   }
 }

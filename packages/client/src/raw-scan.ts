@@ -1,6 +1,7 @@
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { keyBefore, successorOf } from '@flotilla/region';
 import { copyBytes, nextTurn, type Timers } from '@flotilla/runtime';
+import { weightOfRange } from './admission/call-weight.ts';
 import type { CallOptions } from './call-deadline.ts';
 import { RejectedError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
@@ -49,6 +50,7 @@ export async function* scanPages(
   const reverse = Boolean(range.reverse);
   let bounds: Bounds | undefined = { start: range.start ?? new Uint8Array(), end: range.end ?? new Uint8Array() };
   let left = range.limit ?? Number.POSITIVE_INFINITY;
+  let hasBegun = false;
   const ask: AskRegion = (key, boundsIn) => {
     const limit = Math.min(left, config.scanPagePairs);
     const build = (context: kvrpcpb.Context, region: metapb.Region) => {
@@ -64,7 +66,10 @@ export async function* scanPages(
         forDelete: options.forDelete === true,
       });
     };
-    return caller.call({ name: 'scan', key, isWrite: false, method: tinykvpb.TinyKv.rawScan, build }, options);
+    const request = { name: 'scan', key, isWrite: false, method: tinykvpb.TinyKv.rawScan, build };
+    if (hasBegun) return caller.call(request, options);
+    hasBegun = true;
+    return caller.admit(weightOfRange(range.limit), options, (limits) => caller.call(request, limits));
   };
   const fetchNext = (): Promise<Page> | undefined => {
     if (left <= 0 || bounds === undefined || !isBefore(bounds.start, bounds.end)) return undefined;

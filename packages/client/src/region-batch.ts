@@ -1,5 +1,6 @@
 import { flotillapb, type metapb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
+import { weightOf } from './admission/call-weight.ts';
 import type { CallOptions } from './call-deadline.ts';
 import { ClientError, InvalidArgumentError, OutcomeUnknownError, RejectedError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
@@ -116,8 +117,11 @@ export class RegionBatcher {
     };
     const [{ write: first }] = open as [TrackedWrite];
     const method = flotillapb.RawBatch.rawBatchWrite;
+    const request = { name: 'batch', key: first.key, isWrite: true, method, build };
+    const bytes = open.reduce((sum, { write }) => sum + write.value.length, 0);
     try {
-      const { response } = await caller.call({ name: 'batch', key: first.key, isWrite: true, method, build }, options);
+      const weight = weightOf(open.length, bytes);
+      const { response } = await caller.admit(weight, options, (limits) => caller.call(request, limits));
       if (response.error !== '') throw new RejectedError(`batch: ${response.error}`);
       return { sent };
     } catch (error) {

@@ -1,9 +1,12 @@
 import { kvrpcpb, type metapb } from '@flotilla/protocol';
 import { keepProcessAlive, type Runtime } from '@flotilla/runtime';
+import { Admission } from './admission/admission.ts';
+import type { AdmissionErrors } from './admission/wait-queue.ts';
 import { type AttemptLimits, toWaitField } from './attempt-limits.ts';
 import { CallDeadline, timeIsOver } from './call-deadline.ts';
 import { isTooLarge, reasonOf, refusedError } from './call-failure.ts';
 import {
+  CancelledError,
   type ClientError,
   ClosedError,
   DamagedDataError,
@@ -42,6 +45,8 @@ export interface RegionCallerOptions {
   readonly localStore?: LocalStore | undefined;
   /** Connections for first attempts at other stores. Defaults to those of `channels`. */
   readonly commandsTo?: ((storeId: number) => CommandStream | undefined) | undefined;
+  /** Hears of each call that has to wait for admission. */
+  readonly onCallWaits?: (() => void) | undefined;
 }
 
 /** How one round of a call ended: with an answer, for good, or to be repeated. */
@@ -59,6 +64,15 @@ interface AskedPeer extends CachedRegion {
 /** A store that is alone has a failed disk when it leaves a write without an answer for this long after the write's deadline. */
 const hungDiskMs = 60_000;
 
+/** This many small calls fill the batches of a store, and end well within the default timeout on a slow machine. */
+const defaultCallsAtOnce = 256;
+
+const admissionErrors: AdmissionErrors = {
+  timeout: (message) => new DeadlineExceededError(message),
+  cancelled: (cause) => new CancelledError('the caller gave up', { cause }),
+  closed: () => new ClosedError('the client was closed'),
+};
+
 const noOptions: RegionCallOptions = {};
 const answerOf = <Response>(response: Response, _request: unknown, region: metapb.Region) => ({ response, region });
 
@@ -69,6 +83,8 @@ const answerOf = <Response>(response: Response, _request: unknown, region: metap
  * Invariant: a write is repeated only when every earlier attempt certainly took no effect, unless `retryUnknownWrites`.
  */
 export class RegionCaller {
+  /** Admits the calls of the program. A request does not pass it by itself, since it may be a later step of a call. */
+  readonly admission: Admission;
   readonly #options: RegionCallerOptions;
   readonly #replicas: ReplicaChoice;
   readonly #first: FirstAttempts;
@@ -81,6 +97,8 @@ export class RegionCaller {
     this.#options = options;
     this.#replicas = new ReplicaChoice(options.runtime.clock);
     const { channels, config, directory, localStore, runtime } = options;
+    const { callsAtOnce = defaultCallsAtOnce, requestTimeoutMs: timeoutMs } = config;
+    this.admission = new Admission({ runtime, callsAtOnce, timeoutMs, onCallWaits: options.onCallWaits });
     this.#first = new FirstAttempts({
       directory,
       commandsTo: options.commandsTo ?? ((storeId) => channels.commandsTo?.(storeId)),
@@ -94,6 +112,7 @@ export class RegionCaller {
   /** Ends the calls under way and refuses new ones. */
   close(): void {
     this.#isClosed = true;
+    this.admission.close();
     // The attempts that are handed over end with the other calls.
     this.#first.close();
     for (const deadline of this.#underWay) deadline.end(new ClosedError('the client was closed'));
@@ -106,6 +125,17 @@ export class RegionCaller {
     options?: RegionCallOptions,
   ): Promise<RegionAnswer<Response>> {
     return this.callFor(answerOf, request, options);
+  }
+
+  /** Runs a call of the program once there is room for it. `work` gets the options for its requests, whose time includes the wait. */
+  admit<Result>(
+    weight: number,
+    options: RegionCallOptions | undefined,
+    work: (options: RegionCallOptions | undefined) => Promise<Result>,
+  ): Promise<Result> {
+    return this.admission.run(weight, options, admissionErrors, ({ sinceMs }) =>
+      work(sinceMs === undefined ? options : { signal: options?.signal, timeoutMs: options?.timeoutMs, sinceMs }),
+    );
   }
 
   /** As `call`, but resolves with what `resultOf` makes of the answer, which saves the caller a promise. */

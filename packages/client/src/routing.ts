@@ -9,6 +9,10 @@ import { RegionCaller } from './region-call.ts';
 import { RegionDirectory } from './region-directory.ts';
 import type { StoreChannels } from './store-channels.ts';
 
+export type { Admission } from './admission/admission.ts';
+export type { AdmittedCall } from './admission/admitted-call.ts';
+export { weightOf, weightOfRange } from './admission/call-weight.ts';
+export type { AdmissionErrors } from './admission/wait-queue.ts';
 export type { CachedRegion } from './region-cache.ts';
 export type { RegionAnswer, RegionCallOptions, RegionRequest, RegionResponse } from './region-request.ts';
 export { RegionCaller, RegionDirectory };
@@ -26,6 +30,8 @@ export interface ClusterReach {
   readonly prefersFrames?: FramePreference | undefined;
   /** Routes that are shared with other clients; they stand for the three options above. The caller closes them. */
   readonly routes?: Routes | undefined;
+  /** Hears of each call that has to wait for the client's earlier calls. */
+  readonly onCallWaits?: (() => void) | undefined;
 }
 
 /** The dependencies of routing. */
@@ -74,9 +80,9 @@ export function createRoutes(options: Omit<RoutingOptions, 'routes'>): Routes {
 
 /** Opens a way to the regions of the cluster that `schedulerClient` knows. */
 export function createRouting(options: RoutingOptions): Routing {
-  const { config, routes = createRoutes(options), runtime } = options;
+  const { config, onCallWaits, routes = createRoutes(options), runtime } = options;
   const { channels, directory, localStore } = routes;
-  const caller = new RegionCaller({ directory, channels, config, runtime, localStore });
+  const caller = new RegionCaller({ directory, channels, config, runtime, localStore, onCallWaits });
   return {
     caller,
     directory,

@@ -14,9 +14,9 @@ export interface WaitingPlace<Call> {
  * A linked list, which needs no hashing and, unlike a `Set`, keeps no answered call alive (see `TransientMap`).
  */
 export class WaitingCalls<Call extends { readonly startMs: number }> {
+  readonly timeoutMs: number;
   readonly #onEnd: (call: Call) => void;
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
-  readonly #timeoutMs: number;
   #oldest: WaitingPlace<Call> | undefined;
   #newest: WaitingPlace<Call> | undefined;
   #timer: TimerHandle | undefined;
@@ -24,7 +24,7 @@ export class WaitingCalls<Call extends { readonly startMs: number }> {
   /** `onEnd` gets each call that has waited for `timeoutMs`, or still waits at `close`. */
   constructor(runtime: Pick<Runtime, 'clock' | 'timers'>, timeoutMs: number, onEnd: (call: Call) => void) {
     this.#runtime = runtime;
-    this.#timeoutMs = timeoutMs;
+    this.timeoutMs = timeoutMs;
     this.#onEnd = onEnd;
   }
 
@@ -36,7 +36,7 @@ export class WaitingCalls<Call extends { readonly startMs: number }> {
       this.#timer?.keepAlive?.(true);
     } else this.#newest.newer = place;
     this.#newest = place;
-    this.#timer ??= this.#runtime.timers.after(this.#timeoutMs, () => this.#expire());
+    this.#timer ??= this.#runtime.timers.after(this.timeoutMs, () => this.#expire());
     return place;
   }
 
@@ -65,7 +65,7 @@ export class WaitingCalls<Call extends { readonly startMs: number }> {
     this.#timer = undefined;
     const nowMs = this.#runtime.clock.monotonicMs();
     while (this.#oldest?.call !== undefined) {
-      const leftMs = this.#oldest.call.startMs + this.#timeoutMs - nowMs;
+      const leftMs = this.#oldest.call.startMs + this.timeoutMs - nowMs;
       if (leftMs > 0) {
         this.#timer = this.#runtime.timers.after(leftMs, () => this.#expire());
         return;

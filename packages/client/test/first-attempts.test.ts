@@ -131,6 +131,14 @@ it('names the whole time of a call that has spent some of it on the fast path', 
   expect(message()).toBe('the call was not done within 2000 ms: no answer came to its request "ask"');
 });
 
+it.for([900, 40])('keeps a call with only %i ms on the fast path, and ends it in time', async (timeoutMs) => {
+  const [quick, silent] = [call(false, { timeoutMs }), call(false, { timeoutMs }, { isSilent: true })];
+  quick.first.settle(answered({ value: bytes('fast') }));
+  expect(await quick.after(0)).toBe('fast');
+  expect(await silent.after(timeoutMs - 1)).toBeUndefined();
+  expect(await silent.after(2)).toBe('deadlineExceeded');
+});
+
 it('sends nothing to a region of the former cluster, whose id a restored cluster uses for other keys', async () => {
   const { after, first } = call(false, undefined, { isRestored: true });
   first.settle(answered({ value: bytes('from the wrong region') }));

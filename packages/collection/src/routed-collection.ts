@@ -1,8 +1,9 @@
+import { weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { retryPauseMs, runBounded } from '@flotilla/runtime';
 import type { BytePair } from '@flotilla/txn-client';
-import { CallTime, maxReadsUnderWay, TransactionError } from '@flotilla/txn-client';
+import { admit, CallTime, maxReadsUnderWay, TransactionError } from '@flotilla/txn-client';
 import { entryValue } from '@flotilla/txn-format';
 import {
   callOptions,
@@ -16,6 +17,7 @@ import {
 import type { IndexedCollection } from './collection-calls.ts';
 import type { CollectionDependencies } from './collection-dependencies.ts';
 import { failingWith, preparedNow, scanOptions } from './collection-view.ts';
+import { admittedItems } from './entries/admitted-items.ts';
 import type { BatchWrite, Condition } from './entries/batch-write.ts';
 import { applyBatch, checkCondition, storedWrites } from './entries/collection-batch.ts';
 import { registerCollection } from './entries/collection-home.ts';
@@ -28,7 +30,7 @@ import { scanEntries, visitEntries } from './entries/entry-ranges.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
-import { freshReader, withinTime } from './entries/timed-call.ts';
+import { admittedCall, freshReader, withinTime } from './entries/timed-call.ts';
 import { formatVersion, looksLikeVersion, parseVersion } from './entries/version.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
 import { expiryOfWrite, expiryOptions, withExpiry } from './entries/write-expiry.ts';
@@ -88,7 +90,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     checkOptions('getMany', options, callOptions);
     if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
     const stored = Array.from(keys, (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
-    return withinTime(this.#deps, options, async (time) => {
+    return admittedCall(this.#deps, options, weightOf(stored.length), async (time) => {
       const reader = await freshReader(this.#deps, time);
       const values = new Array<Value | undefined>(stored.length);
       await runBounded(stored, maxReadsUnderWay, async (key, at) => {
@@ -162,10 +164,11 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   async batch(writes: readonly BatchWrite<Value, Key>[], options: Options = {}): Promise<string> {
     checkOptions('batch', options, callOptions);
     const stored = await storedWrites(this.#shape, writes);
+    const bytes = stored.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
     const { committed } = await this.#deps.transact(async (tx) => {
       await applyBatch(tx.entries(), this.#shape, stored);
       return tx;
-    }, options);
+    }, options, weightOf(stored.length, bytes));
     return formatVersion(committed?.commit ?? 0n, committed?.start ?? 0n);
   }
 
@@ -255,19 +258,29 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
 
   by(name: string): Index<Value, Key> {
     const { indexes, snapshotReader: reader } = this.#deps;
-    return new IndexView(this.#shape, name, { options: callOptions, reader, uniqueIndexes: indexes.uniqueIndexes });
+    return new IndexView(this.#shape, name, {
+      options: callOptions,
+      reader,
+      uniqueIndexes: indexes.uniqueIndexes,
+      admit: (limits, weight, work) => this.#admit(limits, weight, work),
+    });
+  }
+
+  /** Admits a call whose steps have times of their own, as the pages of a scan do. The wait is one such step. */
+  #admit<Result>(limits: Options | undefined, weight: number, work: () => Promise<Result>): Promise<Result> {
+    return admit(this.#deps, new CallTime(this.#deps, limits), weight, () => work());
   }
 
   #read(call: string, key: Key, options: Options | undefined): Promise<BytePair | undefined> {
     checkOptions(call, options, callOptions);
     const stored = this.#shape.storedKey(key);
-    return withinTime(this.#deps, options, (time) => readEntry(this.#deps, stored, time));
+    return admittedCall(this.#deps, options, 1, (time) => readEntry(this.#deps, stored, time));
   }
 
   #write(write: EntryWrite, options: (Options & Condition) | undefined): Promise<WrittenEntry> {
     const ifVersion = options?.ifVersion;
     const send = (whole: EntryWrite) =>
-      withinTime(this.#deps, options, (time) => writeAnyEntry(this.#deps, whole, time));
+      admittedCall(this.#deps, options, weightOf(1, whole.value?.length), (time) => writeAnyEntry(this.#deps, whole, time));
     if (ifVersion === undefined) return send(write);
     const { commit, start } = ifVersion === null ? absent : parseVersion('ifVersion', ifVersion);
     // Spelled out, because a spread with further fields takes several microseconds.
@@ -304,7 +317,8 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
         .catch((error: TransactionError) => {
           throw error.code === 'cancelled' ? error : new TransactionError('lockTimeout', error.message);
         });
-      return await this.#swap(key, change, timeoutMs === undefined ? new CallTime(this.#deps, options) : time);
+      const rest = timeoutMs === undefined ? new CallTime(this.#deps, options) : time;
+      return await admit(this.#deps, rest, 1, (call) => this.#swap(key, (pair) => call.runFunction(change, pair), rest));
     } finally {
       permit.release();
     }
@@ -354,9 +368,9 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       checkOptions(call, options, callOptions);
       const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options, limit: checkedLimit(range) };
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
-      if (pager === undefined) return scanEntries(deps, undefined, stored, limits, itemOf);
-      const rest = pager.rest(this.#shape.prefix, stored);
-      return scanEntries(deps, undefined, rest, { ...limits, limit: pager.scanLimit }, itemOf);
+      const rest = pager?.rest(this.#shape.prefix, stored) ?? stored;
+      const items = scanEntries(deps, undefined, rest, { ...limits, limit: pager?.scanLimit ?? limits.limit }, itemOf);
+      return admittedItems(items, (first) => this.#admit(limits, weightOfRange(range.limit), first));
     });
   }
 
@@ -369,9 +383,9 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     checkOptions(call, options, callOptions);
     const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const stored = this.#shape.storedRange(range);
-    return call === 'clear'
-      ? clearAnyEntries(this.#deps, stored, limits)
-      : visitEntries(this.#deps, stored, false, limits);
+    return this.#admit(limits, weightOfRange(undefined), () =>
+      call === 'clear' ? clearAnyEntries(this.#deps, stored, limits) : visitEntries(this.#deps, stored, false, limits),
+    );
   }
 }
 

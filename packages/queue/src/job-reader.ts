@@ -55,7 +55,7 @@ export class JobReader<Value> {
   async get(id: string, options?: CollectionCallOptions): Promise<JobInfo<Value> | undefined> {
     checkOptions('get', options, callOptions);
     checkedId(id);
-    return this.#store.edit(async (edit) => {
+    return this.#store.call(async (edit) => {
       const found = (await findJobs(edit, [id])).get(id);
       if (found?.kind === 'done') return doneJob<Value>(edit, id);
       return found && (await this.#describe(edit, [found]))[0];
@@ -79,7 +79,7 @@ export class JobReader<Value> {
     const { after, limit = limits.defaultListedJobs, signal, timeoutMs } = range ?? {};
     const afterId = after === undefined ? '' : checkedId(after);
     const read = async (edit: QueueEdit) => this.#describe(edit, await failedJobs(edit, afterId, limit));
-    return (await this.#store.edit(read, { signal, timeoutMs })).map((job) => {
+    return (await this.#store.call(read, { signal, timeoutMs })).map((job) => {
       const { attempts, id, since } = job;
       const lastError = job.lastError as JobError;
       const error = lastError.message || lastError.name;
@@ -112,7 +112,7 @@ export class JobReader<Value> {
       const jobs = await this.#describe(edit, seen);
       return jobs.map((job, at) => ({ ...job, cursor: `${job.state}:${sortKeyOf(seen[at] as SeenJob)}` }));
     };
-    return this.#store.edit(read, { signal, timeoutMs });
+    return this.#store.call(read, { signal, timeoutMs });
   }
 
   async #describe(edit: QueueEdit, seen: readonly SeenJob[]): Promise<JobInfo<Value>[]> {

@@ -13,7 +13,7 @@ import {
   type WholeCollectionOptions,
 } from '@flotilla/collection';
 import type { Runtime } from '@flotilla/runtime';
-import type { RetryPermit } from '@flotilla/txn-client';
+import { type RetryPermit, weightOf } from '@flotilla/txn-client';
 import { queueCollectionPrefix } from '@flotilla/txn-format';
 import type { QueueActivity } from './queue-activity.ts';
 import { QueueClock } from './queue-clock.ts';
@@ -27,6 +27,9 @@ export type QueueOptions = Omit<WholeCollectionOptions, 'keys' | 'updateSchema'>
 
 type EditOptions = CollectionCallOptions & { readonly attempts?: number };
 
+/** A step reads or writes about this many records for a job. */
+const keysPerJob = 3;
+
 /** What the queues of one client share. */
 export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime' | 'retryQueue'> {
   readonly activity: QueueActivity;
@@ -34,6 +37,7 @@ export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime
   readonly transact: <Result>(
     body: (tx: WholeTransaction<unknown>) => Promise<Result>,
     options: EditOptions,
+    weight?: number,
   ) => Promise<Result>;
 }
 
@@ -63,6 +67,11 @@ export class QueueStore<Value> implements QueueCollections {
     this.records = deps.collection(collectionName, { values: 'text' });
     this.values = deps.collection(collectionName, { values: 'bytes' });
     this.#deps = deps;
+  }
+
+  /** As `edit`, for a call of the program, which waits for admission. The rounds of a worker do not, or a burst would cost it its lease. */
+  call<Result>(steps: (edit: QueueEdit) => Result | Promise<Result>, options: EditOptions = {}, jobs = 1): Promise<Result> {
+    return this.#deps.transact(async (tx) => steps(new QueueEdit(this, tx)), options, weightOf(keysPerJob * jobs));
   }
 
   /** Runs steps in a transaction of their own. */

@@ -107,12 +107,12 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
 
   async counts(options?: Options): Promise<QueueCounts> {
     checkOptions('counts', options, callOptions);
-    return this.#store.edit(countJobs, options);
+    return this.#store.call(countJobs, options);
   }
 
   async survey(options?: Options): Promise<QueueSurvey> {
     checkOptions('survey', options, callOptions);
-    return this.#store.edit(surveyJobs, options);
+    return this.#store.call(surveyJobs, options);
   }
 
   get(id: string, options?: Options): Promise<JobInfo<Value> | undefined> {
@@ -138,13 +138,13 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
   async retry(id: string, options?: Options): Promise<boolean> {
     checkOptions('retry', options, callOptions);
     checkedId(id);
-    return this.#store.edit((edit) => edit.retry(id), options);
+    return this.#store.call((edit) => edit.retry(id), options);
   }
 
   async remove(id: string, options?: Options): Promise<boolean> {
     checkOptions('remove', options, callOptions);
     checkedId(id);
-    return this.#store.edit(async (edit) => {
+    return this.#store.call(async (edit) => {
       const job = (await findJobs(edit, [id])).get(id);
       if (job?.kind !== 'due' && job?.kind !== 'failed') return false;
       removeJob(edit, job);
@@ -157,12 +157,12 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
     checkedId(name, 'name');
     const checked = checkedTimes(times);
     const content = await checkedJob(this.#store.shape, value).content;
-    await this.#store.edit((edit) => writeSchedule(edit, name, checked, content), options);
+    await this.#store.call((edit) => writeSchedule(edit, name, checked, content), options);
   }
 
   async schedules(options?: Options): Promise<Schedule<Value>[]> {
     checkOptions('schedules', options, callOptions);
-    const stored = await this.#store.edit(readSchedules, options);
+    const stored = await this.#store.call(readSchedules, options);
     return stored.map(({ content, ...schedule }) => {
       return { ...schedule, value: this.#store.decodeIfReadable(schedule.name, content) };
     });
@@ -171,7 +171,7 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
   async unschedule(name: string, options?: Options): Promise<boolean> {
     checkOptions('unschedule', options, callOptions);
     checkedId(name, 'name');
-    return this.#store.edit((edit) => deleteSchedule(edit, name), options);
+    return this.#store.call((edit) => deleteSchedule(edit, name), options);
   }
 
   [joinTransaction](tx: WholeTransaction<unknown>): TransactionQueue<Value> {
@@ -189,9 +189,9 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
   }
 
   #addAll(jobs: readonly CheckedJob[], options?: Options): Promise<string[]> {
-    return this.#store.edit((edit) => {
+    return this.#store.call((edit) => {
       const additions = new JobAdditions(edit);
       return jobs.map((job) => additions.add(job));
-    }, options);
+    }, options, jobs.length);
   }
 }

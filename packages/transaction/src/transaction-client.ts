@@ -26,7 +26,6 @@ import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { ReadView, Transaction, TransactionBody } from '@flotilla/txn-client';
 import {
   type BeginOptions,
-  CallWindow,
   codecOf,
   collectVersions,
   type DataCodec,
@@ -38,10 +37,12 @@ import {
 } from '@flotilla/txn-client';
 import {
   maxHoldMs,
+  type RunPlan,
   type SnapshotOptions,
   type TransactionClientOptions,
   type TransactionOptions,
   TransactionRunner,
+  transactionWeight,
   type WholeCollectionCalls,
 } from './transaction-runner.ts';
 
@@ -106,8 +107,7 @@ export function createTransactionClient<Encoding extends TransactionEncoding = '
   return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
-/** This many writes end well within the default timeout on a slow machine. */
-const defaultMaxIndexedWrites = 512;
+const ofProgram: RunPlan = { weight: transactionWeight, isOfProgram: true };
 
 class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, WholeQueueCalls {
   readonly collection = ((name: string, options?: WholeCollectionOptions) => {
@@ -132,9 +132,8 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       home: transactions.home,
       retryQueue: transactions.retryQueue,
       feeds: new ChangeFeeds(transactions.deps, transactions.channels),
-      transact: (body, options) => transactions.run(body, options),
-      transactAside: (body, options) => transactions.run(body, options, asideQueue),
-      indexedWrites: new CallWindow(runtime, transactions.deps.config.maxIndexedWrites ?? defaultMaxIndexedWrites),
+      transact: (body, options, weight) => transactions.run(body, options, { weight }),
+      transactAside: (body, options) => transactions.run(body, options, { retryQueue: asideQueue }),
       snapshotReader: (options) => transactions.snapshot(options),
       indexes,
     };
@@ -143,7 +142,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       retryQueue: transactions.retryQueue,
       activity: new QueueActivity(),
       collection: this.collection,
-      transact: (body, options) => transactions.run(body, options),
+      transact: (body, options, weight) => transactions.run(body, options, { weight }),
     };
   }
 
@@ -172,7 +171,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
     body: (tx: TransactionBody<Data> & WholeCollectionCalls) => Promise<Result>,
     options: TransactionOptions = {},
   ): Promise<Result> {
-    return this.#transactions.run(body, options);
+    return this.#transactions.run(body, options, ofProgram);
   }
 
   begin(options?: BeginOptions): Promise<Transaction<Data> & WholeCollectionCalls> {
@@ -180,7 +179,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
   }
 
   snapshot(options?: SnapshotOptions): Promise<Snapshot<Data>> {
-    return this.#transactions.snapshot(options);
+    return this.#transactions.admittedSnapshot(options);
   }
 
   collect(lifetimeMs: number, signal?: AbortSignal): Promise<GarbageCollectionResult> {

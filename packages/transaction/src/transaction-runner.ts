@@ -1,5 +1,5 @@
 import type { RawClientConfig, StoreChannels } from '@flotilla/client';
-import { type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
+import { type AdmittedCall, type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import type { Home } from '@flotilla/collection';
 import { type CollectionCalls, WholeSnapshot, WholeTransaction } from '@flotilla/collection';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
@@ -7,6 +7,7 @@ import { optionCheck, TransientMap } from '@flotilla/runtime';
 import { ClusterVersionTracker } from '@flotilla/scheduler-client';
 import type { ClientDependencies, IndexUpkeep, Transaction } from '@flotilla/txn-client';
 import {
+  admit,
   type BeginOptions,
   CallTime,
   Contention,
@@ -59,6 +60,19 @@ export type WholeCollectionCalls = CollectionCalls & {
   /** Adds jobs to a queue in this transaction. */
   in<Value, Input>(queue: Queue<Value, Input>): TransactionQueue<Input>;
 };
+
+/** How a closure is run, apart from its caller's options. */
+export interface RunPlan {
+  /** The weight with which the call waits for admission. Without one it is the client's own work, or a step of a call, and does not wait. */
+  readonly weight?: number | undefined;
+  /** Whether the closure is the program's, and so may wait for anything. */
+  readonly isOfProgram?: boolean;
+  /** Where the retries wait; in the client's queue unless given. */
+  readonly retryQueue?: RetryQueue;
+}
+
+/** A transaction of the program mostly reads and then writes. */
+export const transactionWeight = 2;
 
 const begin = { isolation: true, timeoutMs: true, signal: true } as const;
 const checkOptionsOf = {
@@ -126,7 +140,7 @@ export class TransactionRunner<Data> {
   async run<Result>(
     body: (tx: WholeTransaction<Data> & WholeCollectionCalls) => Promise<Result>,
     options: TransactionOptions,
-    retryQueue: RetryQueue = this.retryQueue,
+    plan: RunPlan = {},
   ): Promise<Result> {
     checkOptionsOf.transaction(options);
     this.#checkOpen();
@@ -138,14 +152,33 @@ export class TransactionRunner<Data> {
     if (!Number.isSafeInteger(attempts) || attempts < 1) {
       throw new TransactionError('invalidArgument', `attempts: must be a whole number of at least 1, got ${attempts}`);
     }
-    const { isolation, signal, timeoutMs } = options;
+    const { signal, timeoutMs } = options;
     const time = new CallTime(this.deps, { signal, timeoutMs });
+    const retryQueue = plan.retryQueue ?? this.retryQueue;
+    if (plan.weight === undefined) return await this.#repeat(body, options, attempts, time, retryQueue);
+    return await admit(this.deps, time, plan.weight, (admitted) => {
+      this.#checkOpen();
+      const run: typeof body = plan.isOfProgram === true ? (tx) => admitted.runFunction(body, tx) : body;
+      return this.#repeat(run, options, attempts, time, retryQueue, admitted);
+    });
+  }
+
+  /** Runs a closure until it commits, or must not be run again. */
+  async #repeat<Result>(
+    body: (tx: WholeTransaction<Data> & WholeCollectionCalls) => Promise<Result>,
+    options: TransactionOptions,
+    attempts: number,
+    time: CallTime,
+    retryQueue: RetryQueue,
+    admitted?: AdmittedCall,
+  ): Promise<Result> {
+    const { isolation } = options;
     const reservation = new Reservation(this.#contention, this.deps);
     let retries: Retries | undefined;
     try {
       for (let attempt = 1; ; attempt += 1) {
         const call = attempt === 1 ? time : time.renewed();
-        const tx = await this.#begin(options, attempt, attempt < attempts, call, reservation);
+        const tx = await this.#begin(options, attempt, attempt < attempts, admitted, call, reservation);
         try {
           if (retries !== undefined && retries.keysAhead.length > 0) await tx.lockAhead(retries.keysAhead);
           const result = await body(tx);
@@ -181,10 +214,17 @@ export class TransactionRunner<Data> {
     checkOptionsOf.begin(options);
     this.#checkOpen();
     checkBeginOptions(options);
-    return this.#begin(options, 1, false);
+    const time = new CallTime(this.deps, options);
+    return admit(this.deps, time, transactionWeight, (admitted) => this.#begin(options, 1, false, admitted));
   }
 
-  async snapshot(options: SnapshotOptions = {}): Promise<WholeSnapshot<Data>> {
+  /** A snapshot for the program, which waits for admission. */
+  async admittedSnapshot(options: SnapshotOptions = {}): Promise<WholeSnapshot<Data>> {
+    return admit(this.deps, new CallTime(this.deps, options), 1, (admitted) => this.snapshot(options, admitted));
+  }
+
+  /** `admitted` hears of the snapshot's reads. */
+  async snapshot(options: SnapshotOptions = {}, admitted?: AdmittedCall): Promise<WholeSnapshot<Data>> {
     checkOptionsOf.snapshot(options);
     const { agoMs = 0, signal, timeoutMs } = options;
     this.#checkOpen();
@@ -194,7 +234,7 @@ export class TransactionRunner<Data> {
     }
     const { config, timestamps } = this.deps;
     const limits = { signal, timeoutMs };
-    const now = await new CallTime(this.deps, limits).timestamp(timestamps).catch(rethrow);
+    const now = await new CallTime(this.deps, limits, undefined, admitted?.sinceMs).timestamp(timestamps).catch(rethrow);
     const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
     const noteUse = this.#hold.followUse(version);
     return new WholeSnapshot(this.home, new SnapshotReader(version, this.deps), this.#codec, {
@@ -203,7 +243,16 @@ export class TransactionRunner<Data> {
         noteUse();
         return new CallTime(this.deps, limits);
       },
-      guard: (work) => work().catch(rethrow),
+      guard: async (work) => {
+        admitted?.beginStep();
+        try {
+          return await work();
+        } catch (error) {
+          throw toTransactionError(error);
+        } finally {
+          admitted?.endStep();
+        }
+      },
     });
   }
 
@@ -225,12 +274,13 @@ export class TransactionRunner<Data> {
     options: BeginOptions,
     attempt: number,
     isRepeatable: boolean,
+    admitted: AdmittedCall | undefined,
     call?: CallTime,
     reservation?: Reservation,
   ): Promise<WholeTransaction<Data> & WholeCollectionCalls> {
     const deps = this.deps;
     const startMs = deps.runtime.clock.monotonicMs();
-    const time = call ?? new CallTime(deps, options);
+    const time = call ?? new CallTime(deps, options, undefined, admitted?.sinceMs);
     try {
       const beginning = {
         start: await time.timestamp(deps.timestamps),
@@ -239,6 +289,7 @@ export class TransactionRunner<Data> {
         call,
         isRepeatable,
         reservation,
+        admitted,
       };
       const transaction = new WholeTransaction(this.home, beginning, options, this.#codec, deps);
       this.#hold.follow(transaction);

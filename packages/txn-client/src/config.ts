@@ -40,8 +40,6 @@ export interface TransactionConfig {
   readonly scanPagePairs: number;
   /** Once its caller has taken this many pairs, a scan reads one page ahead; 1,024 unless given. */
   readonly scanAheadAfterPairs?: number | undefined;
-  /** The single writes to indexed collections that run at a time; further ones wait, the oldest first. 512 unless given. */
-  readonly maxIndexedWrites?: number | undefined;
   /** A transaction that lives longer than this registers a hold, which keeps its snapshot from garbage collection. */
   readonly holdAfterMs: number;
 }
@@ -96,7 +94,6 @@ function violationsOf(config: TransactionConfig): string[] {
   const { maxAsyncCommitKeys, onePhaseCommit, reserveAtConflictPercent = 0, ...numbers } = config;
   const violations = wholeNumberViolations({
     ...numbers,
-    maxIndexedWrites: numbers.maxIndexedWrites ?? 1,
     scanAheadAfterPairs: numbers.scanAheadAfterPairs ?? 1,
   });
   if (typeof onePhaseCommit !== 'boolean') violations.push('onePhaseCommit: must be true or false');

@@ -1,5 +1,5 @@
 import type { CallOptions } from '@flotilla/client';
-import type { CachedRegion, RegionCaller, RegionDirectory, RegionResponse } from '@flotilla/client/routing';
+import type { Admission, CachedRegion, RegionCaller, RegionDirectory, RegionResponse } from '@flotilla/client/routing';
 import { kvrpcpb, type MethodDefinition, type metapb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
 import { clusterKeyOf } from '@flotilla/txn-format';
@@ -47,6 +47,10 @@ export class RegionRequests {
   constructor(caller: RegionCaller, directory: RegionDirectory) {
     this.#caller = caller;
     this.#directory = directory;
+  }
+
+  get admission(): Admission {
+    return this.#caller.admission;
   }
 
   /** Asks the region of one user's key. */

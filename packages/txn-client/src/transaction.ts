@@ -1,3 +1,4 @@
+import type { AdmittedCall } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { assert, optionCheck } from '@flotilla/runtime';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
@@ -33,6 +34,8 @@ export interface Beginning {
   readonly isRepeatable: boolean;
   /** That of the one call. */
   readonly reservation?: Reservation | undefined;
+  /** Hears of the transaction's steps, unless the transaction is the client's own work. */
+  readonly admitted?: AdmittedCall | undefined;
 }
 
 const checkOptionsOf = {
@@ -83,6 +86,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   readonly #call: CallTime | undefined;
   readonly #isRepeatable: boolean;
   readonly #reservation: Reservation | undefined;
+  readonly #admitted: AdmittedCall | undefined;
   #state: TransactionState = { type: 'active' };
 
   constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, deps: ClientDependencies) {
@@ -90,6 +94,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#call = begin.call;
     this.#isRepeatable = begin.isRepeatable;
     this.#reservation = begin.reservation;
+    this.#admitted = begin.admitted;
     this.#version = begin.start;
     this.#options = options;
     this.#codec = codec;
@@ -221,7 +226,15 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#version = await this.#guard(() => time.renewed().timestamp(this.#deps.timestamps), time);
   }
 
-  async commit(): Promise<void> {
+  commit(): Promise<void> {
+    // The call that runs a closure counts until its commit has ended.
+    const admitted = this.#call === undefined ? this.#admitted : undefined;
+    if (admitted === undefined) return this.#commit();
+    admitted.beginStep();
+    return this.#commit().finally(() => admitted.endStep());
+  }
+
+  async #commit(): Promise<void> {
     // The prewrite has to know every key that is locked.
     if (this.#locking !== undefined) await this.#locking.catch(() => {});
     this.#use();
@@ -429,12 +442,15 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** Runs a call; a failure that ends the transaction is told by every later one too. */
   async #guard<T>(work: () => Promise<T>, time?: CallTime): Promise<T> {
+    this.#admitted?.beginStep();
     try {
       return await work();
     } catch (cause) {
       const error = time?.explain(cause) ?? toTransactionError(cause);
       const isEnd = error.isRetryable || error.code === 'snapshotExpired';
       throw isEnd ? this.#fail(error) : error;
+    } finally {
+      this.#admitted?.endStep();
     }
   }
 

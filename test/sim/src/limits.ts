@@ -76,6 +76,11 @@ const coordination: { readonly [Name in keyof CoordinationMachineConfig]?: Choic
   pieceBytes: { tiny: [1, 200] },
 };
 
+/** A client of a seed has only a few callers. */
+const client: Record<'callsAtOnce', Choices> = {
+  callsAtOnce: { tiny: [1, 2], isRare: true },
+};
+
 /** Users never turn the clients' fast path off, so few seeds do. */
 const fastPaths = ['off', 'connected', 'connected', 'embedded', 'embedded'] as const;
 
@@ -97,6 +102,8 @@ export interface DrawnClusterOptions extends TestClusterOptions {
   readonly seed: number;
   /** Whether the cluster runs the machine of coordination. */
   readonly coordinates?: boolean;
+  /** Whether several callers share a client, and may wait for each other. */
+  readonly sharesClients?: boolean;
   /** How long the clients work. With it, half of the seeds begin in the former layout of transactions' keys, and convert on the way. */
   readonly upgradesWithinMs?: number;
 }
@@ -105,11 +112,12 @@ export interface DrawnClusterOptions extends TestClusterOptions {
 export class DrawnCluster extends TestCluster {
   readonly #limits: string;
 
-  constructor({ coordinates = false, upgradesWithinMs = 0, ...options }: DrawnClusterOptions) {
+  constructor({ coordinates = false, sharesClients = false, upgradesWithinMs = 0, ...options }: DrawnClusterOptions) {
     const isDiskSlow = (options.syncMs?.max ?? 0) > quickSyncMs;
     const draw = (table: Readonly<Record<string, Choices>>) => drawLimits(options.seed, table, isDiskSlow);
     const [engineLimits, transactionLimits, config] = [draw(engine), draw(transaction), draw(raftstore)];
     const machineConfig = coordinates ? draw(coordination) : {};
+    const clientLimits = sharesClients ? draw(client) : {};
     const machines = coordinates ? [createCoordinationMachine(machineConfig)] : [];
     const fastPath = fastPaths[createSeededRandom(options.seed).fork('fast path').integer(0, fastPaths.length)];
     const upgradeMs = Math.floor(
@@ -119,6 +127,7 @@ export class DrawnCluster extends TestCluster {
     super({
       ...options,
       ...layout,
+      ...clientLimits,
       fastPath,
       engineLimits,
       transactionLimits,
@@ -130,6 +139,7 @@ export class DrawnCluster extends TestCluster {
       ...config,
       ...transactionLimits,
       ...machineConfig,
+      ...clientLimits,
       ...layout,
       fastPath,
     });

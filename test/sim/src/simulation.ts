@@ -129,7 +129,7 @@ class Simulation {
   static async create(plan: SimulationPlan): Promise<Simulation> {
     const { seed, config, sweepsExpiredKeys, syncMs } = plan;
     const options = { seed, config, sweepsExpiredKeys, syncMs, marksDatabases: true, slowReads: true };
-    return new Simulation(plan, new DrawnCluster({ ...options, upgradesWithinMs: plan.busyMs }));
+    return new Simulation(plan, new DrawnCluster({ ...options, sharesClients: true, upgradesWithinMs: plan.busyMs }));
   }
 
   outcome(message: string | undefined, keepsHistory: boolean, added: HistoryRecorder | undefined): SimulationOutcome {

@@ -1,17 +1,17 @@
-import type { CallWindow, ClientDependencies, ClientTransaction, PairReader } from '@flotilla/txn-client';
+import type { ClientDependencies, ClientTransaction, PairReader } from '@flotilla/txn-client';
 import type { CollectionCallOptions as Options } from '../call-options.ts';
 import type { IndexKeeper } from './index-keeper.ts';
 
 /** What the work on indexes needs of a client. */
 export interface IndexDependencies extends ClientDependencies {
+  /** With a `weight` the transaction is a whole call of the program, and waits for admission. */
   readonly transact: <Result>(
     body: (tx: ClientTransaction<unknown>) => Promise<Result>,
     options: Options & { readonly attempts?: number },
+    weight?: number,
   ) => Promise<Result>;
   /** As `transact`, but retries wait in a queue of their own, since the caller may hold a permit of the client's queue. */
   readonly transactAside: IndexDependencies['transact'];
-  /** Admits the single writes to indexed collections. */
-  readonly indexedWrites: CallWindow;
   /** A reader of a new snapshot, whose versions are kept while it is used. */
   readonly snapshotReader: (options: Options) => Promise<PairReader>;
   readonly indexes: IndexKeeper;

@@ -1,9 +1,11 @@
+import { weightOfRange } from '@flotilla/client/routing';
 import { compareKeys, indexCatalogKey, prefixEnd, successorOf } from '@flotilla/region';
 import { rangeFlawOf } from '@flotilla/runtime';
 import type { BytePair, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, IndexRows, RowSelection } from '@flotilla/txn-format';
 import { type CollectionCallOptions, checkOptions, checkRange, copyOfRange, invalid, shown } from '../call-options.ts';
+import { admittedItems } from '../entries/admitted-items.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
 import { type Page, type PageOptions, Pager, type PlacedPair, pageOptions } from '../entries/pager.ts';
@@ -20,6 +22,8 @@ export interface LookupSource {
   readonly reader: (options: CollectionCallOptions) => PairReader | Promise<PairReader>;
   /** The unique indexes that the client has looked up in, if the reader has no writes of its own. */
   readonly uniqueIndexes?: Map<string, IndexRows>;
+  /** Admits a lookup that is a call of its own, and no step of a transaction or a snapshot. */
+  readonly admit?: <Result>(limits: CollectionCallOptions, weight: number, work: () => Promise<Result>) => Promise<Result>;
 }
 
 /** A row, which may have outlived its entry. */
@@ -108,16 +112,20 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   }
 
   async get(fields: IndexValue, options?: Options): Promise<Value | undefined> {
-    const pair = await this.#find('get', fields, options);
+    const pair = await this.#admitFind('get', fields, options);
     return pair && this.#shape.decode(pair.key, pair.value);
   }
 
   async getEntry(fields: IndexValue, options?: Options): Promise<Entry<Value, Key> | undefined> {
-    const pair = await this.#find('getEntry', fields, options);
+    const pair = await this.#admitFind('getEntry', fields, options);
     return pair && this.#shape.entryOf(pair);
   }
 
   async count(...args: [given?: IndexValue | (IndexRange<Key> & Options), options?: Options]): Promise<number> {
+    return this.#admitRange(args, () => this.#count(args));
+  }
+
+  async #count(args: readonly [given?: unknown, options?: Options | undefined]): Promise<number> {
     const { fields, range, reader, rows } = await this.#open('count', givenIn('count', args), countOptions, args[1]);
     const selection = new RowSelection(rows, range, fields);
     let count = 0;
@@ -137,20 +145,43 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   ): AsyncGenerator<Entry<Value, Key>> {
     const [given, options] = args;
     const known = { ...scanOptions, ...this.#source.options };
-    if (!isRange(given) || rangeFlawOf(given, known) !== undefined) return this.#scan(args);
+    if (!isRange(given) || rangeFlawOf(given, known) !== undefined) return this.#admitScan(args);
     // A copy, because the generator reads its arguments only at its first step.
-    return this.#scan([copyOfRange(given, known), options]);
+    return this.#admitScan([copyOfRange(given, known), options]);
   }
 
   async page(
     ...args: [given?: IndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options]
   ): Promise<Page<Value, Key>> {
+    return this.#admitRange(args, () => this.#page(args));
+  }
+
+  async #page(args: readonly [given?: unknown, options?: Options | undefined]): Promise<Page<Value, Key>> {
     const given = givenIn('page', args);
     const pager = new Pager<Value, Key>(isRange(given) ? given : {});
     const known = { ...scanOptions, ...pageOptions };
     const { fields, range, reader, rows } = await this.#open('page', given, known, args[1]);
     const pairs = this.#entries(reader, rows, range, fields, pager.scanLimit, pager.rest(rows.prefix, range));
     return pager.read(rows.prefix, pairs, (pair) => this.#shape.entryOf(pair));
+  }
+
+  #admitScan(args: readonly [given?: unknown, options?: Options | undefined]): AsyncGenerator<Entry<Value, Key>> {
+    const entries = this.#scan(args);
+    return this.#source.admit === undefined ? entries : admittedItems(entries, (first) => this.#admitRange(args, first));
+  }
+
+  #admitRange<Result>(
+    [given, options]: readonly [given?: unknown, options?: Options | undefined],
+    work: () => Promise<Result>,
+  ): Promise<Result> {
+    const { limit, signal, timeoutMs }: IndexScan<Key> & CollectionCallOptions = isRange(given) ? given : {};
+    // Each row leads to an entry.
+    return this.#source.admit?.({ signal, timeoutMs, ...options }, 2 * weightOfRange(limit), work) ?? work();
+  }
+
+  #admitFind(call: string, given: IndexValue, options: Options | undefined): Promise<BytePair | undefined> {
+    const find = () => this.#find(call, given, options);
+    return this.#source.admit?.({ ...options }, 1, find) ?? find();
   }
 
   async *#scan(args: readonly [given?: unknown, options?: Options | undefined]): AsyncGenerator<Entry<Value, Key>> {

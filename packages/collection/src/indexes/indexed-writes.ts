@@ -18,7 +18,7 @@ const clearedPerTransaction = 256;
 
 /** As `writeEntry`, for a collection with or without indexes. */
 export function writeAnyEntry(deps: IndexDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
-  const transact = () => deps.indexedWrites.run(time, () => writeInTransaction(deps, write, time));
+  const transact = () => writeInTransaction(deps, write, time);
   if (deps.indexes.covers(write.key) || writeFencesOf(deps).length > 0) return transact();
   return writeEntry(deps, write, time).catch(async (error: unknown) => {
     if (!(await deps.indexes.learnFrom(error, time))) throw error;

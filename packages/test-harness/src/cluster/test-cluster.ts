@@ -72,6 +72,8 @@ export interface TestClusterOptions {
   readonly formerLayoutUntilMs?: number | undefined;
   /** Where clients take their fast path; `connected` unless given. */
   readonly fastPath?: FastPath | undefined;
+  /** The calls that a client runs at a time, unless it is told otherwise; as in the product unless given. */
+  readonly callsAtOnce?: number | undefined;
   /** Whether leaders remove expired keys of collections in the background, as storage nodes do; false unless given. */
   readonly sweepsExpiredKeys?: boolean | undefined;
   /** Has some reads of data take up to the longest sync too. They end only while the world runs (default: none does). */
@@ -132,6 +134,8 @@ export class TestCluster implements AsyncDisposable {
   readonly #sweepsExpiredKeys: boolean;
   readonly #slowReads: boolean;
   readonly #fastPath: FastPath;
+  readonly #callsAtOnce: number | undefined;
+  #waitedCalls = 0;
   readonly #fastPathHits: FastPathHits = { connectedFirstAttempts: 0, embeddedFirstAttempts: 0, embeddedCommands: 0 };
   readonly #connectScheduler: (runtime: SimulatedRuntime) => SchedulerClient;
   readonly #driver: WorldDriver;
@@ -153,7 +157,8 @@ export class TestCluster implements AsyncDisposable {
     this.#sweepsExpiredKeys = options.sweepsExpiredKeys ?? false;
     this.#slowReads = options.slowReads === true;
     this.#fastPath = options.fastPath ?? 'connected';
-    this.shortcuts.follow(() => this.#fastPathHits);
+    this.#callsAtOnce = options.callsAtOnce;
+    this.shortcuts.follow(() => ({ ...this.#fastPathHits, waitedCalls: this.#waitedCalls }));
     this.#connectScheduler = options.connectScheduler ?? (() => this.scheduler.createClient());
     this.#driver = new WorldDriver(this.world);
   }
@@ -304,7 +309,7 @@ export class TestCluster implements AsyncDisposable {
   /** A client that finds its way over all regions; its calls settle while the world is run. */
   createClient(name: string, config: ConstructorParameters<typeof SimulatedClient>[0]['config'] = {}): SimulatedClient {
     const runtime = this.world.createRuntime(`client ${name}`);
-    return new SimulatedClient({ ...this.#reachOf(runtime), runtime, config });
+    return new SimulatedClient({ ...this.#reachOf(runtime), runtime, config: { callsAtOnce: this.#callsAtOnce, ...config } });
   }
 
   /** A client of the machine that a key belongs to; its calls and streams go on while the world is run. */
@@ -328,7 +333,7 @@ export class TestCluster implements AsyncDisposable {
     return {
       ...this.#reachOf(runtime, plan),
       config: plan.config,
-      routing: { requestTimeoutMs: 10_000, attemptTimeoutMs: 1_000, retryMaxMs: 100, ...plan.routing },
+      routing: { requestTimeoutMs: 10_000, attemptTimeoutMs: 1_000, retryMaxMs: 100, callsAtOnce: this.#callsAtOnce, ...plan.routing },
     };
   }
 
@@ -348,6 +353,9 @@ export class TestCluster implements AsyncDisposable {
       runtime,
       channels: this.#fastPath === 'off' ? channels : withOpenCommands(channels, this.#fastPathHits),
       localStore: isEmbedded ? embeddedStore(channels, links, this.#fastPathHits) : undefined,
+      onCallWaits: () => {
+        this.#waitedCalls += 1;
+      },
     };
   }
 

@@ -1,65 +1,26 @@
 import { TestCluster } from '@flotilla/test-harness';
-import type { TransactionError } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
-import { intercepting } from './faulty-channels.ts';
+import { slowCalls, timeoutMs } from './burst-kinds.ts';
 
-const requestMs = 10;
-const config = { maxIndexedWrites: 8, timeoutMs: 1_000 };
-
-/** An indexed collection behind a link that carries one request every 10 ms, as a busy processor would. */
-async function slowCollection(cluster: TestCluster, maxIndexedWrites = config.maxIndexedWrites) {
-  let freeAtMs = 0;
-  let isSlow = false;
-  const through = intercepting('', async (send) => {
-    freeAtMs = Math.max(freeAtMs, cluster.world.nowMs) + (isSlow ? requestMs : 0);
-    await cluster.clock.timers.sleep(freeAtMs - cluster.world.nowMs);
-    return send();
-  });
-  const rows = cluster
-    .createTransactionClient('client', { through, config: { ...config, maxIndexedWrites } })
-    .collection<{ n: number }>('rows');
-  await cluster.run(rows.createIndex('n', { on: 'n', unique: true }));
-  await cluster.run(rows.put('first', { n: -1 }));
-  isSlow = true;
-  const put = (n: number) =>
-    rows.put(`k${n}`, { n }).then(
-      () => 'stored',
-      (error: TransactionError) => error.code,
-    );
-  const startMs = cluster.world.nowMs;
-  await cluster.run(put(-2));
-  return { put, putMs: requestMs * Math.floor((cluster.world.nowMs - startMs) / requestMs) };
-}
-
-test.for([
-  { maxIndexedWrites: 8, isCarried: true },
-  { maxIndexedWrites: 1_000, isCarried: false },
-])('a burst of indexed puts is stored from its beginning on: %o', async ({ isCarried, maxIndexedWrites }) => {
+test('of a burst that is too large, the first calls succeed and the others have no effect', async () => {
   await using cluster = await TestCluster.start(1);
-  const { put, putMs } = await slowCollection(cluster, maxIndexedWrites);
-  const outcomes = await cluster.run(Promise.all(Array.from({ length: 200 }, (_, n) => put(n))));
-  const stored = outcomes.filter((outcome) => outcome === 'stored').length;
-  if (!isCarried) return expect(stored).toBe(0);
-  expect(stored).toBeGreaterThan((0.6 * config.timeoutMs) / putMs);
-  expect(outcomes).toEqual(outcomes.map((_, n) => (n < stored ? 'stored' : 'unavailable')));
+  const { call, callMs, plain } = await slowCalls(cluster, 'update');
+  const outcomes = await cluster.run(Promise.all(Array.from({ length: (10 * timeoutMs) / callMs }, call)));
+  const done = outcomes.filter((outcome) => outcome === 'done').length;
+  expect(done).toBeGreaterThan((0.8 * timeoutMs) / callMs);
+  expect(outcomes).toEqual(outcomes.map((_, at) => (at < done ? 'done' : 'unavailable')));
+  expect(await cluster.run(plain.count({ prefix: 'k' }))).toBe(done + 2);
 });
 
-test('at ten times the load that it can carry, an indexed collection keeps 0.8 of its rate', async () => {
+test('without a limit, the calls of such a burst meet their deadlines together', async () => {
   await using cluster = await TestCluster.start(1);
-  const { put, putMs } = await slowCollection(cluster);
-  const lastingMs = 4_000;
-  const puts: Promise<string>[] = [];
-  for (let n = 0; n < (10 * lastingMs) / putMs; n += 1) {
-    puts.push(put(n));
-    await cluster.sleep(putMs / 10);
-  }
-  const outcomes = await cluster.run(Promise.all(puts));
-  expect(outcomes.filter((outcome) => outcome === 'stored').length).toBeGreaterThan((0.8 * lastingMs) / putMs);
+  const { call } = await slowCalls(cluster, 'transaction', 1_000);
+  expect(await cluster.run(Promise.all(Array.from({ length: 250 }, call)))).not.toContain('done');
 });
 
 test('writes that wait for a lock do not keep other writes waiting for long', async () => {
   await using cluster = await TestCluster.start(1);
-  const db = cluster.createTransactionClient('client', { config: { maxIndexedWrites: 4 } });
+  const db = cluster.createTransactionClient('client', { routing: { callsAtOnce: 4 } });
   const rows = db.collection<{ n: number }>('rows');
   await cluster.run(rows.createIndex('n', { on: 'n' }));
   const holder = await cluster.run(db.begin());
@@ -70,4 +31,18 @@ test('writes that wait for a lock do not keep other writes waiting for long', as
   await cluster.run(holder.rollback());
   await cluster.run(waiting);
   expect(await cluster.run(rows.count())).toBe(8);
+});
+
+test('a scan that has waited gives its items in order, and ends with the error of its wait', async () => {
+  await using cluster = await TestCluster.start(1);
+  const rows = cluster.createTransactionClient('client', { routing: { callsAtOnce: 1 } }).collection('rows');
+  await cluster.run(Promise.all(['a', 'b'].map((key) => rows.put(key, 1))));
+  const caller = new AbortController();
+  const [first, waiting, cancelled] = [rows.keys(), rows.keys(), rows.keys({ signal: caller.signal })];
+  const steps = Promise.all([first.next(), waiting.next(), waiting.next(), waiting.next()]);
+  const failure = cancelled.next().catch((error: unknown) => error);
+  caller.abort();
+  expect((await cluster.run(steps)).map(({ value }) => value)).toEqual(['a', 'a', 'b', undefined]);
+  expect(await failure).toMatchObject({ code: 'cancelled' });
+  expect(await cancelled.next()).toEqual({ done: true, value: undefined });
 });

@@ -62,6 +62,18 @@ export const clientMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'admitted-call-counts-as-done',
+    description: 'a call that has waited for admission is answered when it begins, and not when it has ended',
+    profile: 'collections',
+    edits: [
+      {
+        module: 'client/admission/admission',
+        find: 'admitted.then(() => this.#perform(call, work, finishedWeight));',
+        replace: 'admitted.then(() => void this.#perform(call, work, finishedWeight).catch(() => {}));',
+      },
+    ],
+  },
+  {
     id: 'embedded-refusal-counts-as-done',
     description: 'the fast path overlooks that the store of its process has refused a command',
     profile: 'network',

@@ -1,0 +1,82 @@
+/** The time in which the database has finished at least a whole limit's weight of calls. */
+export interface Round {
+  readonly elapsedMs: number;
+  readonly finishedWeight: number;
+  /** The longest timeout of the calls that began in the round. */
+  readonly timeoutMs: number;
+  /** Whether calls waited all the time. Otherwise a long round may only show that few calls came. */
+  readonly wasCrowded: boolean;
+}
+
+/** The limit stays between these multiples of its initial value. */
+const leastShare = 1 / 32;
+const mostShare = 8;
+/** A call should take at most this part of its timeout once it has begun, and at most this long. */
+const timeoutShare = 1 / 16;
+const longestTargetMs = 500;
+/** A call that has waited begins only if it has the time of this many rounds left, or half of its timeout. */
+const neededRounds = 3;
+
+/**
+ * How much weight of calls may wait for the database at a time. By Little's law a call takes as long as the database needs to finish that
+ * weight, so each round scales the limit towards a target for this time. Where halving the limit does not shorten the calls, their time
+ * comes from the network or a disk and not from their number, and the target is raised above it.
+ */
+export class AdmissionLimit {
+  readonly #initial: number;
+  #weight: number;
+  /** The time that calls take however few they are, once that has been seen to exceed the target. */
+  #inherentMs = 0;
+  /** The first of the latest rounds that were all too slow. */
+  #firstSlow: { readonly weight: number; readonly callMs: number } | undefined;
+  #latestRoundMs = 0;
+  /** The shorter of the latest two rounds, so that a single stall does not count. */
+  #usualRoundMs = 0;
+
+  constructor(initial: number) {
+    this.#initial = initial;
+    this.#weight = initial;
+  }
+
+  get weight(): number {
+    return this.#weight;
+  }
+
+  get isRaised(): boolean {
+    return this.#weight > this.#initial;
+  }
+
+  /** The time that a call with this timeout must have left to be worth beginning. */
+  neededMs(timeoutMs: number): number {
+    return Math.min(neededRounds * this.#usualRoundMs, timeoutMs / 2);
+  }
+
+  adjust({ elapsedMs, finishedWeight, timeoutMs, wasCrowded }: Round): void {
+    const callMs = (elapsedMs * this.#weight) / finishedWeight;
+    const wantedMs = Math.min(timeoutMs * timeoutShare, longestTargetMs);
+    const targetMs = Math.max(wantedMs, Math.min(1.5 * this.#inherentMs, timeoutMs / 3));
+    const isSlow = callMs > targetMs;
+    if (isSlow && !wasCrowded) return;
+    this.#usualRoundMs = Math.min(elapsedMs, this.#latestRoundMs);
+    this.#latestRoundMs = elapsedMs;
+    const firstSlow = isSlow ? (this.#firstSlow ?? { weight: this.#weight, callMs }) : undefined;
+    this.#firstSlow = firstSlow;
+    if (firstSlow !== undefined && this.#weight <= firstSlow.weight / 2 && callMs > 0.75 * firstSlow.callMs) {
+      this.#inherentMs = callMs;
+      this.#firstSlow = undefined;
+      this.#weight = firstSlow.weight;
+      return;
+    }
+    const scaled = this.#weight * (isSlow ? Math.max(targetMs / callMs, 1 / 4) : Math.min(targetMs / callMs, 2));
+    this.#weight = Math.min(Math.max(scaled, this.#initial * leastShare), this.#initial * mostShare);
+  }
+
+  /** Forgets a burst that is over, since the next one may have heavier calls. The limit stays above the calls that go on. */
+  relax(peakWeight: number): void {
+    this.#weight = Math.max(this.#initial, Math.min(this.#weight, 2 * peakWeight));
+    this.#inherentMs = 0;
+    this.#firstSlow = undefined;
+    this.#latestRoundMs = 0;
+    this.#usualRoundMs = 0;
+  }
+}

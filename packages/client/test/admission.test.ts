@@ -1,0 +1,116 @@
+import { SimulatedWorld } from '@flotilla/runtime';
+import { expect, test } from 'vitest';
+import { Admission } from '../src/admission/admission.ts';
+import type { AdmittedCall } from '../src/admission/admitted-call.ts';
+import type { RegionCallOptions } from '../src/region-request.ts';
+
+const errors = {
+  timeout: (message: string) => new Error(message),
+  cancelled: () => new Error('cancelled'),
+  closed: () => new Error('closed'),
+};
+
+function admissionOf(callsAtOnce: number, timeoutMs = 10_000) {
+  const world = new SimulatedWorld(1);
+  const runtime = world.createRuntime('client');
+  const admission = new Admission({ runtime, callsAtOnce, timeoutMs });
+  const sleep = (ms: number) => runtime.timers.sleep(ms);
+  /** Resolves with the time at which the call has ended, or with the message of its error. */
+  const run = (work: (call: AdmittedCall) => Promise<unknown>, limits?: RegionCallOptions, weight = 1) =>
+    admission.run(weight, limits, errors, work).then(
+      () => world.nowMs,
+      (error: Error) => error.message,
+    );
+  const all = async <Outcome>(calls: Promise<Outcome>[]) => {
+    expect(await world.runUntilIdle()).toBe(true);
+    return Promise.all(calls);
+  };
+  return { admission, all, run, sleep, world };
+}
+
+const times = <Item>(count: number, make: (at: number) => Item) => Array.from({ length: count }, (_, at) => make(at));
+
+test('calls begin in their order, and a heavy call takes the room of several', async () => {
+  const { all, run, sleep } = admissionOf(4);
+  const calls = [4, 1, 1, 1].map((weight) => run(() => sleep(10), undefined, weight));
+  expect(await all(calls)).toEqual([10, 20, 20, 20]);
+});
+
+test('a wait ends with its deadline, its signal or the client, and the call never begins', async () => {
+  const { admission, all, run, sleep, world } = admissionOf(1);
+  const caller = new AbortController();
+  const never = () => expect.unreachable();
+  const calls = [
+    run(() => sleep(500)),
+    run(never, { timeoutMs: 100 }),
+    run(never, { signal: caller.signal }),
+    run(never, { timeoutMs: Number.POSITIVE_INFINITY }),
+  ];
+  await world.advance(100);
+  caller.abort();
+  admission.close();
+  const late = expect.stringMatching(/^the call was not done within 100 ms: it waited for this client's earlier calls/);
+  expect(await all(calls)).toEqual([500, late, 'cancelled', 'closed']);
+});
+
+test('the limit rises where calls only wait for the network, and falls back after the burst', async () => {
+  const { all, run, sleep, world } = admissionOf(4);
+  expect((await all(times(60, () => run(() => sleep(100))))).at(-1)).toBe(400);
+  const startMs = world.nowMs;
+  expect((await all(times(5, () => run(() => sleep(100))))).at(-1)).toBe(startMs + 200);
+});
+
+test('the limit falls until calls that share a processor take a small part of their time', async () => {
+  const { all, run, sleep } = admissionOf(32, 1_600);
+  let running = 0;
+  const work = async () => {
+    running += 1;
+    await sleep(20 * running);
+    running -= 1;
+  };
+  const limits = { timeoutMs: 1_600 };
+  const caller = async () => {
+    for (let call = 0; call < 4; call += 1) await run(work, limits);
+  };
+  const callers = times(40, caller);
+  const seen = sleep(2_000).then(() => running);
+  await all(callers);
+  expect(await seen).toBeGreaterThan(2);
+  expect(await seen).toBeLessThan(8);
+});
+
+test('the limit does not stay low where calls are slow however few they are', async () => {
+  const { all, run, sleep } = admissionOf(8, 1_600);
+  let ended = 0;
+  const caller = async () => {
+    for (let call = 0; call < 15; call += 1) if (typeof (await run(() => sleep(200))) === 'number') ended += 1;
+  };
+  await all(times(16, caller));
+  expect(ended).toBe(16 * 15);
+});
+
+test('stuck calls keep others waiting for a second', async () => {
+  const { all, run, sleep } = admissionOf(2);
+  const calls = [9_000, 9_000, 10].map((ms) => run(() => sleep(ms)));
+  expect(await all(calls)).toEqual([9_000, 9_000, 1_010]);
+});
+
+test('functions that wait for something else keep nobody waiting', async () => {
+  const { all, run, sleep } = admissionOf(2);
+  const calls = times(20, () => run((call) => call.runFunction(sleep, 3_000)));
+  expect(await all(calls)).toEqual(times(20, () => 3_000));
+});
+
+test('the calls of a function go ahead of calls that have not begun', async () => {
+  const { all, run, sleep } = admissionOf(2);
+  const nested = async () => {
+    for (let step = 0; step < 3; step += 1) await run(() => sleep(1));
+  };
+  const work = async (call: AdmittedCall) => {
+    await sleep(1);
+    await call.runFunction(nested, undefined);
+  };
+  const ends = await all(times(200, () => run(work)));
+  expect(ends[0]).toBeLessThan(10);
+  expect(ends.at(-1)).toBeGreaterThan(50);
+});
