@@ -144,7 +144,11 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   }
 
   /** Sends the request to the store of this process, or else over `commands`. */
-  send(list: WaitingCalls<WaitingAttempt>, local: LocalStore | undefined, commands: OpenCommands | undefined): Promise<Result> {
+  send(
+    list: WaitingCalls<WaitingAttempt>,
+    local: LocalStore | undefined,
+    commands: OpenCommands | undefined,
+  ): Promise<Result> {
     this.#list = list;
     this.#commands = commands;
     return new Promise((resolve) => {

@@ -165,10 +165,14 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     checkOptions('batch', options, callOptions);
     const stored = await storedWrites(this.#shape, writes);
     const bytes = stored.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
-    const { committed } = await this.#deps.transact(async (tx) => {
-      await applyBatch(tx.entries(), this.#shape, stored);
-      return tx;
-    }, options, weightOf(stored.length, bytes));
+    const { committed } = await this.#deps.transact(
+      async (tx) => {
+        await applyBatch(tx.entries(), this.#shape, stored);
+        return tx;
+      },
+      options,
+      weightOf(stored.length, bytes),
+    );
     return formatVersion(committed?.commit ?? 0n, committed?.start ?? 0n);
   }
 
@@ -280,7 +284,9 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   #write(write: EntryWrite, options: (Options & Condition) | undefined): Promise<WrittenEntry> {
     const ifVersion = options?.ifVersion;
     const send = (whole: EntryWrite) =>
-      admittedCall(this.#deps, options, weightOf(1, whole.value?.length), (time) => writeAnyEntry(this.#deps, whole, time));
+      admittedCall(this.#deps, options, weightOf(1, whole.value?.length), (time) =>
+        writeAnyEntry(this.#deps, whole, time),
+      );
     if (ifVersion === undefined) return send(write);
     const { commit, start } = ifVersion === null ? absent : parseVersion('ifVersion', ifVersion);
     // Spelled out, because a spread with further fields takes several microseconds.
@@ -318,7 +324,9 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
           throw error.code === 'cancelled' ? error : new TransactionError('lockTimeout', error.message);
         });
       const rest = timeoutMs === undefined ? new CallTime(this.#deps, options) : time;
-      return await admit(this.#deps, rest, 1, (call) => this.#swap(key, (pair) => call.runFunction(change, pair), rest));
+      return await admit(this.#deps, rest, 1, (call) =>
+        this.#swap(key, (pair) => call.runFunction(change, pair), rest),
+      );
     } finally {
       permit.release();
     }

@@ -70,7 +70,11 @@ export class QueueStore<Value> implements QueueCollections {
   }
 
   /** As `edit`, for a call of the program, which waits for admission. The rounds of a worker do not, or a burst would cost it its lease. */
-  call<Result>(steps: (edit: QueueEdit) => Result | Promise<Result>, options: EditOptions = {}, jobs = 1): Promise<Result> {
+  call<Result>(
+    steps: (edit: QueueEdit) => Result | Promise<Result>,
+    options: EditOptions = {},
+    jobs = 1,
+  ): Promise<Result> {
     return this.#deps.transact(async (tx) => steps(new QueueEdit(this, tx)), options, weightOf(keysPerJob * jobs));
   }
 

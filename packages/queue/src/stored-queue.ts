@@ -189,9 +189,13 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
   }
 
   #addAll(jobs: readonly CheckedJob[], options?: Options): Promise<string[]> {
-    return this.#store.call((edit) => {
-      const additions = new JobAdditions(edit);
-      return jobs.map((job) => additions.add(job));
-    }, options, jobs.length);
+    return this.#store.call(
+      (edit) => {
+        const additions = new JobAdditions(edit);
+        return jobs.map((job) => additions.add(job));
+      },
+      options,
+      jobs.length,
+    );
   }
 }

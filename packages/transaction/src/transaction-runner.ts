@@ -234,7 +234,9 @@ export class TransactionRunner<Data> {
     }
     const { config, timestamps } = this.deps;
     const limits = { signal, timeoutMs };
-    const now = await new CallTime(this.deps, limits, undefined, admitted?.sinceMs).timestamp(timestamps).catch(rethrow);
+    const now = await new CallTime(this.deps, limits, undefined, admitted?.sinceMs)
+      .timestamp(timestamps)
+      .catch(rethrow);
     const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
     const noteUse = this.#hold.followUse(version);
     return new WholeSnapshot(this.home, new SnapshotReader(version, this.deps), this.#codec, {

@@ -1,7 +1,7 @@
-export { type BeginOptions, checkBeginOptions, checkMs, type LockOptions } from './begin-options.ts';
-export { CallTime } from './call-time.ts';
 export { weightOf } from '@flotilla/client/routing';
 export { admit } from './admit.ts';
+export { type BeginOptions, checkBeginOptions, checkMs, type LockOptions } from './begin-options.ts';
+export { CallTime } from './call-time.ts';
 export type { ClientDependencies, IndexUpkeep, KeptSchemaVersions, OwnWrites } from './client-dependencies.ts';
 export {
   defaultTransactionConfig,

@@ -2,6 +2,8 @@
 export interface Round {
   readonly elapsedMs: number;
   readonly finishedWeight: number;
+  /** The mean time that the calls of the round took after their wait, with the program's functions; 0 if none has waited. */
+  readonly durationMs: number;
   /** The longest timeout of the calls that began in the round. */
   readonly timeoutMs: number;
   /** Whether calls waited all the time. Otherwise a long round may only show that few calls came. */
@@ -14,8 +16,8 @@ const mostShare = 8;
 /** A call should take at most this part of its timeout once it has begun, and at most this long. */
 const timeoutShare = 1 / 16;
 const longestTargetMs = 500;
-/** A call that has waited begins only if it has the time of this many rounds left, or half of its timeout. */
-const neededRounds = 3;
+/** A call that has waited begins only if it has this many times the usual duration of a call left, or half of its timeout. */
+const neededDurations = 3;
 
 /**
  * How much weight of calls may wait for the database at a time. By Little's law a call takes as long as the database needs to finish that
@@ -29,9 +31,9 @@ export class AdmissionLimit {
   #inherentMs = 0;
   /** The first of the latest rounds that were all too slow. */
   #firstSlow: { readonly weight: number; readonly callMs: number } | undefined;
-  #latestRoundMs = 0;
-  /** The shorter of the latest two rounds, so that a single stall does not count. */
-  #usualRoundMs = 0;
+  #latestDurationMs = 0;
+  /** The shorter duration of the latest two rounds, so that a single stall does not count. */
+  #usualDurationMs = 0;
 
   constructor(initial: number) {
     this.#initial = initial;
@@ -48,17 +50,17 @@ export class AdmissionLimit {
 
   /** The time that a call with this timeout must have left to be worth beginning. */
   neededMs(timeoutMs: number): number {
-    return Math.min(neededRounds * this.#usualRoundMs, timeoutMs / 2);
+    return Math.min(neededDurations * this.#usualDurationMs, timeoutMs / 2);
   }
 
-  adjust({ elapsedMs, finishedWeight, timeoutMs, wasCrowded }: Round): void {
+  adjust({ durationMs, elapsedMs, finishedWeight, timeoutMs, wasCrowded }: Round): void {
     const callMs = (elapsedMs * this.#weight) / finishedWeight;
     const wantedMs = Math.min(timeoutMs * timeoutShare, longestTargetMs);
     const targetMs = Math.max(wantedMs, Math.min(1.5 * this.#inherentMs, timeoutMs / 3));
     const isSlow = callMs > targetMs;
     if (isSlow && !wasCrowded) return;
-    this.#usualRoundMs = Math.min(elapsedMs, this.#latestRoundMs);
-    this.#latestRoundMs = elapsedMs;
+    this.#usualDurationMs = Math.min(durationMs, this.#latestDurationMs);
+    this.#latestDurationMs = durationMs;
     const firstSlow = isSlow ? (this.#firstSlow ?? { weight: this.#weight, callMs }) : undefined;
     this.#firstSlow = firstSlow;
     if (firstSlow !== undefined && this.#weight <= firstSlow.weight / 2 && callMs > 0.75 * firstSlow.callMs) {
@@ -76,7 +78,7 @@ export class AdmissionLimit {
     this.#weight = Math.max(this.#initial, Math.min(this.#weight, 2 * peakWeight));
     this.#inherentMs = 0;
     this.#firstSlow = undefined;
-    this.#latestRoundMs = 0;
-    this.#usualRoundMs = 0;
+    this.#latestDurationMs = 0;
+    this.#usualDurationMs = 0;
   }
 }

@@ -30,6 +30,9 @@ interface OpenRound {
   /** The round ends when this weight has finished. */
   readonly quota: number;
   finishedWeight: number;
+  /** The finished calls that had waited, and the sum of their durations. */
+  timedCalls: number;
+  timedMs: number;
   timeoutMs: number;
   wasCrowded: boolean;
 }
@@ -136,11 +139,17 @@ export class Admission {
   #finish(call: AdmittedCall, finishedWeight: number): void {
     call.endStep();
     const round = this.#round;
-    if (round === undefined) return;
+    if (round === undefined || finishedWeight === 0) return;
+    const nowMs = this.#options.runtime.clock.monotonicMs();
     round.finishedWeight += finishedWeight;
+    if (call.admittedAtMs !== undefined) {
+      round.timedCalls += 1;
+      round.timedMs += nowMs - call.admittedAtMs;
+    }
     if (round.finishedWeight < round.quota) return;
     this.#round = undefined;
-    this.#limit.adjust({ ...round, elapsedMs: this.#options.runtime.clock.monotonicMs() - round.startMs });
+    const durationMs = round.timedMs / Math.max(1, round.timedCalls);
+    this.#limit.adjust({ ...round, durationMs, elapsedMs: nowMs - round.startMs });
     if (!this.#queue.isEmpty) this.#admitSoon();
   }
 
@@ -161,6 +170,8 @@ export class Admission {
       startMs: nowMs,
       quota: Math.max(limit.weight, this.#running.weight),
       finishedWeight: 0,
+      timedCalls: 0,
+      timedMs: 0,
       timeoutMs: this.#latestTimeoutMs,
       wasCrowded: true,
     };
@@ -175,6 +186,7 @@ export class Admission {
         return;
       }
       round.timeoutMs = Math.max(round.timeoutMs, arrival.timeoutMs);
+      arrival.call.admittedAtMs = nowMs;
       arrival.call.beginStep();
     }
   }

@@ -23,6 +23,8 @@ export class AdmittedCall {
   readonly weight: number;
   /** When the call's time began to run, by the monotonic clock, if it has had to wait. */
   sinceMs: number | undefined;
+  /** When the call began after its wait. */
+  admittedAtMs: number | undefined;
   readonly #account: CallAccount;
   /** The steps under way, less the program's functions that run. */
   #steps = 0;

@@ -45,8 +45,10 @@ interface Slot<Call> {
   timer: TimerHandle | undefined;
 }
 
-/** A wait ends up to this much after its deadline. */
+/** A wait ends up to this much after its deadline, unless thousands end together. */
 const slotMs = 4;
+
+const refusalsPerTurn = 64;
 
 const nothing = (): void => {};
 
@@ -60,6 +62,10 @@ export class WaitQueue<Call> {
   readonly #ordinary: Lane<Call> = { oldest: undefined, newest: undefined };
   /** By `endMs`. Invariant: each has a place that still waits. */
   readonly #slots = new Map<number, Slot<Call>>();
+  /** The slots whose time has come, each with its newest place first. Invariant: a refusal is due unless this is empty. */
+  readonly #overdue: Slot<Call>[] = [];
+  /** Since the latest refusals. */
+  #arrivals = 0;
 
   constructor(runtime: Pick<Runtime, 'clock' | 'timers'>) {
     this.#runtime = runtime;
@@ -81,6 +87,7 @@ export class WaitQueue<Call> {
       lane.newest = place;
       slot.places.push(place);
       slot.waiting += 1;
+      this.#arrivals += 1;
       const { errors, signal } = arrival;
       if (signal === undefined) return;
       place.unlisten = joinAbort(signal, () => this.#end(place, errors.cancelled(signal.reason)));
@@ -100,9 +107,11 @@ export class WaitQueue<Call> {
     }
   }
 
-  /** Ends all waits with an error. */
+  /** Ends all waits with an error. Those that are overdue end by themselves. */
   close(): void {
-    for (const slot of [...this.#slots.values()]) this.#refuse(slot, ({ errors }) => errors.closed());
+    for (const place of [...this.#slots.values()].flatMap(({ places }) => places)) {
+      if (place.arrival !== undefined) this.#end(place, place.arrival.errors.closed());
+    }
   }
 
   #slotOf(deadlineMs: number): Slot<Call> {
@@ -113,19 +122,37 @@ export class WaitQueue<Call> {
     this.#slots.set(endMs, slot);
     if (!Number.isFinite(endMs)) return slot;
     const { clock, timers } = this.#runtime;
-    slot.timer = timers.after(Math.max(0, endMs - clock.monotonicMs()), () => this.#refuse(slot, timeoutOf));
+    slot.timer = timers.after(Math.max(0, endMs - clock.monotonicMs()), () => this.#expire(slot));
     return slot;
   }
 
-  #refuse(slot: Slot<Call>, errorOf: (arrival: Arrival<Call>) => Error): void {
+  #expire(slot: Slot<Call>): void {
+    // With no calls overdue, those that have come so far are no backlog.
+    if (this.#overdue.length === 0) this.#arrivals = 0;
+    this.#slots.delete(slot.endMs);
+    slot.places.reverse();
+    if (this.#overdue.push(slot) === 1) this.#refuseOverdue();
+  }
+
+  /**
+   * Refuses a few overdue calls in each turn, and more than have come meanwhile. After a burst that the program took seconds to make,
+   * refusing its first calls all at once would use up the time of its last ones.
+   */
+  #refuseOverdue(): void {
+    let left = refusalsPerTurn + 2 * this.#arrivals;
+    this.#arrivals = 0;
     const { stackTraceLimit } = Error;
-    // A stack would show only this timer, and take most of the time. `Reflect.set` does not throw where `Error` is frozen.
+    // A stack would show only a timer, and take most of the time. `Reflect.set` does not throw where `Error` is frozen.
     Reflect.set(Error, 'stackTraceLimit', 0);
-    try {
-      for (const place of slot.places) if (place.arrival !== undefined) this.#end(place, errorOf(place.arrival));
-    } finally {
-      Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+    while (left > 0 && this.#overdue.length > 0) {
+      const place = this.#overdue[0]?.places.pop();
+      if (place === undefined) this.#overdue.shift();
+      if (place?.arrival === undefined) continue;
+      this.#end(place, timeoutOf(place.arrival));
+      left -= 1;
     }
+    Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+    if (this.#overdue.length > 0) this.#runtime.timers.defer(() => this.#refuseOverdue());
   }
 
   #end(place: Place<Call>, error: Error | undefined): void {
@@ -140,7 +167,7 @@ export class WaitQueue<Call> {
     slot.waiting -= 1;
     if (slot.waiting === 0) {
       slot.timer?.cancel();
-      this.#slots.delete(slot.endMs);
+      if (this.#slots.get(slot.endMs) === slot) this.#slots.delete(slot.endMs);
     } else if (slot.timer === undefined && slot.places.length > 2 * slot.waiting) {
       // The slot of the calls without a deadline lasts as long as the overload.
       slot.places = slot.places.filter(({ arrival }) => arrival !== undefined);

@@ -23,7 +23,11 @@ export interface LookupSource {
   /** The unique indexes that the client has looked up in, if the reader has no writes of its own. */
   readonly uniqueIndexes?: Map<string, IndexRows>;
   /** Admits a lookup that is a call of its own, and no step of a transaction or a snapshot. */
-  readonly admit?: <Result>(limits: CollectionCallOptions, weight: number, work: () => Promise<Result>) => Promise<Result>;
+  readonly admit?: <Result>(
+    limits: CollectionCallOptions,
+    weight: number,
+    work: () => Promise<Result>,
+  ) => Promise<Result>;
 }
 
 /** A row, which may have outlived its entry. */
@@ -167,7 +171,9 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
 
   #admitScan(args: readonly [given?: unknown, options?: Options | undefined]): AsyncGenerator<Entry<Value, Key>> {
     const entries = this.#scan(args);
-    return this.#source.admit === undefined ? entries : admittedItems(entries, (first) => this.#admitRange(args, first));
+    return this.#source.admit === undefined
+      ? entries
+      : admittedItems(entries, (first) => this.#admitRange(args, first));
   }
 
   #admitRange<Result>(

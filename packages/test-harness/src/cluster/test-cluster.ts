@@ -309,7 +309,11 @@ export class TestCluster implements AsyncDisposable {
   /** A client that finds its way over all regions; its calls settle while the world is run. */
   createClient(name: string, config: ConstructorParameters<typeof SimulatedClient>[0]['config'] = {}): SimulatedClient {
     const runtime = this.world.createRuntime(`client ${name}`);
-    return new SimulatedClient({ ...this.#reachOf(runtime), runtime, config: { callsAtOnce: this.#callsAtOnce, ...config } });
+    return new SimulatedClient({
+      ...this.#reachOf(runtime),
+      runtime,
+      config: { callsAtOnce: this.#callsAtOnce, ...config },
+    });
   }
 
   /** A client of the machine that a key belongs to; its calls and streams go on while the world is run. */
@@ -333,7 +337,13 @@ export class TestCluster implements AsyncDisposable {
     return {
       ...this.#reachOf(runtime, plan),
       config: plan.config,
-      routing: { requestTimeoutMs: 10_000, attemptTimeoutMs: 1_000, retryMaxMs: 100, callsAtOnce: this.#callsAtOnce, ...plan.routing },
+      routing: {
+        requestTimeoutMs: 10_000,
+        attemptTimeoutMs: 1_000,
+        retryMaxMs: 100,
+        callsAtOnce: this.#callsAtOnce,
+        ...plan.routing,
+      },
     };
   }
 
