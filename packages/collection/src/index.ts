@@ -32,6 +32,7 @@ export { listCollections, listIndexedCollections } from './entries/entry-ranges.
 export type { EntryRange, KeyRange } from './entries/key-range.ts';
 export type { AddOptions } from './entries/new-key.ts';
 export type { Page, PageOptions } from './entries/pager.ts';
+export { UpdateLines } from './entries/update-lines.ts';
 export { parseVersion, versionBehind } from './entries/version.ts';
 export type { ExpiryOptions } from './entries/write-expiry.ts';
 export { isBehindFence } from './entries/write-fence.ts';

@@ -4,7 +4,7 @@ import { successorOf } from '@flotilla/region';
 import { retryPauseMs, runBounded } from '@flotilla/runtime';
 import type { BytePair } from '@flotilla/txn-client';
 import { admit, CallTime, maxReadsUnderWay, TransactionError } from '@flotilla/txn-client';
-import { entryValue } from '@flotilla/txn-format';
+import { entryValue, expiryOf, stamped } from '@flotilla/txn-format';
 import {
   callOptions,
   checkedTtl,
@@ -31,6 +31,7 @@ import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
 import { admittedCall, freshReader, withinTime } from './entries/timed-call.ts';
+import type { UpdatePlace } from './entries/update-lines.ts';
 import { formatVersion, looksLikeVersion, parseVersion } from './entries/version.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
 import { expiryOfWrite, expiryOptions, withExpiry } from './entries/write-expiry.ts';
@@ -314,6 +315,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   /** Runs a change after this client's earlier changes of the key. */
   async #change(key: Uint8Array, change: EntryChange, options: Options | undefined): Promise<ChangedEntry> {
     const permit = this.#deps.retryQueue.permit();
+    const place = this.#deps.updateLines.join(key);
     // The default time counts from the end of the wait, so that any number of this client's updates get through.
     const { signal, timeoutMs } = options ?? {};
     const time = new CallTime(this.#deps, { signal, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY });
@@ -325,19 +327,21 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
         });
       const rest = timeoutMs === undefined ? new CallTime(this.#deps, options) : time;
       return await admit(this.#deps, rest, 1, (call) =>
-        this.#swap(key, (pair) => call.runFunction(change, pair), rest),
+        this.#swap(key, (pair) => call.runFunction(change, pair), place, rest),
       );
     } finally {
+      place.leave();
       permit.release();
     }
   }
 
   /** Reads, changes and writes a key on the condition that it is unchanged, until that holds. */
-  async #swap(key: Uint8Array, change: EntryChange, time: CallTime): Promise<ChangedEntry> {
+  async #swap(key: Uint8Array, change: EntryChange, place: UpdatePlace, time: CallTime): Promise<ChangedEntry> {
     const deps = this.#deps;
     const read = () => withinTime(deps, time, () => readEntry(deps, key, time));
     const overtaken = () => new TransactionError('conflict', 'update: others kept changing the key');
-    let pair = await read();
+    const inherited = place.inherit();
+    let pair = inherited === undefined ? await read() : inherited.pair;
     for (let conflicts = 0; ; conflicts += 1) {
       const value = await change(pair);
       // A write that the deadline cuts off would have an unknown outcome.
@@ -350,8 +354,14 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
         ifCommitTs: pair?.commitTs ?? 0n,
         ifStartTs: pair?.startTs ?? 0n,
       };
+      const passOn = place.beginWrite();
       const { answer, startTs } = await withinTime(deps, time, () => writeAnyEntry(deps, write, time));
-      if (!answer.isConditionFailed) return { answer, startTs, value };
+      if (!answer.isConditionFailed) {
+        // Only the leader knows when a new expiry comes, and whether it has come already.
+        const isKnown = !value || (stamped(value, 0) === value && expiryOf(value) === (pair && expiryOf(pair.value)));
+        if (isKnown) passOn({ pair: value && { key, value, commitTs: answer.commitTs, startTs } });
+        return { answer, startTs, value };
+      }
       time.heldUpBy(overtaken);
       pair = answer.present;
       // The refusal has the newest entry, which a pause would let grow stale. So only every fourth conflict is followed by one.

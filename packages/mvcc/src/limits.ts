@@ -64,6 +64,8 @@ export const defaultTransactionLimits = {
   backlogLogBytes: 8 * mib,
   /** The bytes of all reserved keys, with 100 for each; 0 turns reservations off. */
   reservedBytes: 16 * mib,
+  /** The gets that pass without a quorum after a confirmation of their snapshot; 0 turns `ConfirmedSnapshots` off. */
+  readsPerConfirmation: 64,
   /** Single writes to collections that share a raft command. */
   writesPerGroup: 256,
   /** The entries in a region's `ExpirySchedule`. At least 2. */

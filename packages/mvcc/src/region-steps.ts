@@ -16,6 +16,7 @@ import { enterRegion, type NamedKeys } from './region-door.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
 import { RequestScope, type SharedState } from './request-scope.ts';
 import { spanOfRequest, spanOfScan } from './request-span.ts';
+import { SchedulerTime } from './scheduler-time.ts';
 import type { StoreHooks } from './store-hooks.ts';
 import { createShortcutHits, type ShortcutHits } from './transaction-figures.ts';
 
@@ -81,6 +82,7 @@ export class RegionSteps {
   readonly storage: RegionStorage;
   readonly runtime: Runtime;
   readonly time: ClusterTime | undefined;
+  readonly schedulerTime: SchedulerTime | undefined;
   readonly latches: Latches = new Latches();
   readonly maxReadTs: MaxReadTimestamp = new MaxReadTimestamp(this.latches);
   readonly knowledge: RegionKnowledge;
@@ -96,6 +98,7 @@ export class RegionSteps {
     this.storage = storage;
     this.runtime = runtime;
     this.time = time;
+    this.schedulerTime = time && new SchedulerTime(time, runtime);
     this.limits = limits;
     const { hits, latches } = this;
     this.knowledge = new RegionKnowledge({
@@ -129,6 +132,11 @@ export class RegionSteps {
   hasExpired(value: Uint8Array): boolean {
     const expiresAtMs = expiryOf(value);
     return expiresAtMs !== undefined && expiresAtMs <= this.nowMs();
+  }
+
+  /** The timestamp for a request that has `leaderTimestamp`. Without one, the client is told to bring its own. */
+  freshTimestamp(): Promise<bigint | undefined> {
+    return this.schedulerTime?.next() ?? Promise.resolve(undefined);
   }
 
   /** The first thing that each call does: see `region-door.ts`. `change` does it by itself. The call counts for the region's load. */

@@ -46,35 +46,43 @@ export class SchedulerTime {
     return true;
   }
 
-  /** Asks the scheduler whether it has reached a timestamp. Questions of one turn share a request. */
-  ask(timestamp: bigint): Promise<'reached' | 'ahead' | 'unknown'> {
+  /** Asks the scheduler whether it has reached a timestamp. */
+  async ask(timestamp: bigint): Promise<'reached' | 'ahead' | 'unknown'> {
+    const fresh = await this.next();
+    if (this.hasReached(timestamp)) return 'reached';
+    return fresh === undefined ? 'unknown' : 'ahead';
+  }
+
+  /**
+   * A timestamp that is later than all that were given out before the call; `undefined` if the scheduler gives none in time. The calls of
+   * one turn share a request.
+   */
+  next(): Promise<bigint | undefined> {
     if (this.#isSilent) {
       if (this.#questions === 0) void this.#fetch();
-      return Promise.resolve('unknown');
+      return Promise.resolve(undefined);
     }
     return new Promise((resolve) => {
       const timer = this.#runtime.timers.after(maxAskingMs, () => {
         this.#isSilent = true;
-        resolve('unknown');
+        resolve(undefined);
       });
-      void this.#fetch().then((isAnswered) => {
+      void this.#fetch().then((timestamp) => {
         timer.cancel();
-        if (this.hasReached(timestamp)) resolve('reached');
-        else resolve(isAnswered ? 'ahead' : 'unknown');
+        resolve(timestamp);
       });
     });
   }
 
-  /** Returns whether the scheduler has answered. */
-  async #fetch(): Promise<boolean> {
+  async #fetch(): Promise<bigint | undefined> {
     this.#questions += 1;
     const timestamp = await this.#time.timestamp().catch(() => undefined);
     this.#questions -= 1;
     this.#isSilent = timestamp === undefined;
-    if (timestamp === undefined) return false;
+    if (timestamp === undefined) return undefined;
     this.#reached = laterOf(this.#reached, timestamp);
     this.#reachedMs = physicalOf(this.#reached);
     this.#heardMs = this.#runtime.clock.monotonicMs();
-    return true;
+    return timestamp;
   }
 }

@@ -1,6 +1,9 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
+import { leaderTimestamp } from '@flotilla/txn-format';
+import { ConfirmedSnapshots } from './confirmed-snapshots.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
+import { enterRegion } from './region-door.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import type { RegionView } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
@@ -14,10 +17,12 @@ import { scanRegion } from './steps/scan.ts';
 export class SnapshotReads {
   readonly #steps: RegionSteps;
   readonly #writer: EntryWriter;
+  readonly #confirmed: ConfirmedSnapshots;
 
   constructor(steps: RegionSteps, writer: EntryWriter) {
     this.#steps = steps;
     this.#writer = writer;
+    this.#confirmed = new ConfirmedSnapshots(steps);
   }
 
   async get(request: kvrpcpb.WholeGetRequest): Promise<kvrpcpb.GetResponse> {
@@ -32,8 +37,11 @@ export class SnapshotReads {
       await before;
       seen = steps.storage.view(context);
     }
-    if (seen.type === 'refused' || seen.value.confirmAtOnce?.() !== true) {
-      const regionError = await steps.storage.confirm(context);
+    if (seen.type === 'refused') return create({ regionError: seen.error });
+    const isConfirmed = seen.value.confirmAtOnce?.() === true;
+    const confirming = isConfirmed ? undefined : this.#confirmed.confirm(context, seen.value, request.version);
+    if (confirming !== undefined) {
+      const regionError = await confirming;
       if (regionError !== undefined) return create({ regionError });
       seen = steps.storage.view(context);
     }
@@ -50,6 +58,7 @@ export class SnapshotReads {
 
   /** With `seesExpired` the scan returns expired entries too, and leaves them to the sweeper. */
   async scan(request: kvrpcpb.WholeScanRequest, seesExpired = false): Promise<kvrpcpb.WholeScanResponse> {
+    if (request.version === leaderTimestamp) return this.#scanNow(request);
     const steps = this.#steps;
     const { create } = kvrpcpb.ScanResponse;
     const { endKey, startKey, version } = request;
@@ -89,6 +98,19 @@ export class SnapshotReads {
     if (memoryBefore?.tombstones.takeLearned() === true && hasHistoryFamily) this.#saveTombstoneRuns(context);
     const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, expired);
     return regionError === undefined ? response : create({ regionError });
+  }
+
+  /** Begins a snapshot for the client. Its timestamp is fetched after the call and before the confirmation, as a client's own would be. */
+  async #scanNow(request: kvrpcpb.WholeScanRequest): Promise<kvrpcpb.WholeScanResponse> {
+    const { create } = kvrpcpb.ScanResponse;
+    const context = contextOf(request);
+    const version = await this.#steps.freshTimestamp();
+    if (version === undefined) return create();
+    if (request.limit > 0) return { ...(await this.scan({ ...request, version })), version };
+    const entered = enterRegion(this.#steps.storage, context, { ranges: [request] });
+    if (entered.type === 'refused') return create({ regionError: entered.error });
+    this.#confirmed.confirmAhead(context, entered.value, version);
+    return create({ version });
   }
 
   /** Nobody waits for this step: without it, the next leader only has to pass the deleted keys once more. */

@@ -54,6 +54,8 @@ export function createShortcutHits() {
     logBacklogs: 0,
     /** Times that `KeyReservations` reserved keys of a region. */
     reservations: 0,
+    /** Gets that `ConfirmedSnapshots` spared a quorum of their own. */
+    confirmedSnapshots: 0,
     /** Regions that garbage collection passed over, because nothing was written there since the last pass. */
     cleanRegions: 0,
     /** Garbage collections that passed the history alone. */

@@ -2,7 +2,7 @@ import { DamageError } from '@flotilla/engine';
 import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
-import { clusterKeyOf, stamped } from '@flotilla/txn-format';
+import { clusterKeyOf, leaderTimestamp, stamped } from '@flotilla/txn-format';
 import { BackgroundScans } from './background-scans.ts';
 import { type ClusterFeatures, featuresOf, type HistoryFamilySource } from './cluster-features.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
@@ -10,14 +10,14 @@ import { StoreSweepers } from './entries/store-sweepers.ts';
 import { EntryStore } from './entry-store.ts';
 import { GarbageCollector } from './garbage-collector.ts';
 import { type CatalogSource, SchemaVersions } from './indexes/schema-versions.ts';
-import { lockInfoOf } from './key-error.ts';
+import { lockInfoOf, retryableError } from './key-error.ts';
 import { KeyReservations } from './key-reservations.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
 import type { ClusterTime } from './memory/region-knowledge.ts';
 import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RecordSnapshot, RegionStorage, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
-import { SchedulerTime } from './scheduler-time.ts';
+import type { SchedulerTime } from './scheduler-time.ts';
 import { SnapshotReads } from './snapshot-reads.ts';
 import { commit, commitEach, resolveKey } from './steps/commit.ts';
 import { checkSecondaryLocks, heartBeat } from './steps/liveness.ts';
@@ -54,6 +54,8 @@ export interface TransactionStoreOptions {
 
 /** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
 const maxPrewriteWaitMs = 100;
+
+const noTimestamp = retryableError('the leader gets no timestamp from the scheduler');
 
 const openEnd = new Uint8Array(0);
 
@@ -92,7 +94,6 @@ export class TransactionStore {
     const walkedVersions = maxWalkedVersions ?? defaultTransactionLimits.walkedVersions;
     const limits = { ...defaultTransactionLimits, walkedVersions, ...given };
     this.#arbiter = arbiter;
-    this.time = time && new SchedulerTime(time, runtime);
     this.verified = arbiter && new VerifiedResolution(this, arbiter);
     const hooks: StoreHooks = {
       indexRefusal: (name, schemaVersion, view, scope) => schemas.refusalOf(name, schemaVersion, view, scope),
@@ -109,6 +110,7 @@ export class TransactionStore {
     };
     const features = hasHistoryFamily === undefined ? (ofCluster ?? featuresOf(false)) : featuresOf(hasHistoryFamily);
     this.#steps = new RegionSteps({ features, hooks, limits, runtime, storage, time });
+    this.time = this.#steps.schedulerTime;
     const writer = new EntryWriter(this.#steps);
     this.#reads = new SnapshotReads(this.#steps, writer);
     this.#backgroundScans = new BackgroundScans(this.#reads, this.#steps);
@@ -151,7 +153,13 @@ export class TransactionStore {
   }
 
   async prewrite(given: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {
-    const request = complete(kvrpcpb.PrewriteRequest, given);
+    const asked = complete(kvrpcpb.PrewriteRequest, given);
+    let request = asked;
+    if (asked.minCommitTs === leaderTimestamp) {
+      const fresh = await this.#steps.freshTimestamp();
+      if (fresh === undefined) return kvrpcpb.PrewriteResponse.create({ errors: [noTimestamp], lacksTimestamp: true });
+      request = { ...asked, minCommitTs: fresh + 1n };
+    }
     let computed = 0n;
     let lock: kvrpcpb.LockInfo | undefined;
     const keys = request.mutations.map(({ key }) => key);
@@ -174,7 +182,7 @@ export class TransactionStore {
     });
     this.#counts.prewritten(response);
     if (response.regionError !== undefined) return response;
-    if (lock !== undefined) return this.#prewriteBehind(lock, request);
+    if (lock !== undefined) return this.#prewriteBehind(lock, asked);
     this.#reservations.end(keys);
     return response;
   }

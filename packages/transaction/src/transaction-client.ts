@@ -18,6 +18,7 @@ import {
   migrate,
   RoutedCollection,
   type Snapshot,
+  UpdateLines,
   type WholeCollectionOptions,
 } from '@flotilla/collection';
 import type { QueueDependencies, QueueOptions, WholeQueueCalls, WholeQueueFactory } from '@flotilla/queue';
@@ -131,6 +132,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       ...transactions.deps,
       home: transactions.home,
       retryQueue: transactions.retryQueue,
+      updateLines: new UpdateLines(),
       feeds: new ChangeFeeds(transactions.deps, transactions.channels),
       transact: (body, options, weight) => transactions.run(body, options, { weight }),
       transactAside: (body, options) => transactions.run(body, options, { retryQueue: asideQueue }),

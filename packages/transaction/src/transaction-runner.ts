@@ -14,8 +14,10 @@ import {
   checkBeginOptions,
   checkMs,
   type DataCodec,
+  FirstReads,
   HeartBeats,
   historyStart,
+  LeaderTimestamps,
   LockResolver,
   RegionRequests,
   Reservation,
@@ -94,6 +96,7 @@ export class TransactionRunner<Data> {
   readonly #routing: Routing;
   readonly #hold: SnapshotHold;
   readonly #contention: Contention;
+  readonly #firstReads: FirstReads;
   readonly #background = new TransientMap<Promise<unknown>, Promise<unknown>>();
   #isClosed = false;
 
@@ -105,6 +108,7 @@ export class TransactionRunner<Data> {
     const requests = new RegionRequests(routing.caller, routing.directory);
     const timestamps = new TimestampSource(schedulerClient, runtime.timers);
     const resolver = new LockResolver(requests, timestamps);
+    const clusterVersion = new ClusterVersionTracker(schedulerClient, runtime);
     this.#codec = codec;
     this.retryQueue = new RetryQueue(runtime.timers, maxHoldMs);
     this.#contention = new Contention(runtime, config.reserveAtConflictPercent);
@@ -125,8 +129,9 @@ export class TransactionRunner<Data> {
       secondaries: new SecondaryCommits(requests, runtime.timers, config.requestTimeoutMs),
       runtime,
       timestamps,
+      leaderTimestamps: new LeaderTimestamps(timestamps, clusterVersion, runtime, config.leaderTimestamps ?? true),
       isOwn: (start) => this.#hold.isFollowed(start),
-      clusterVersion: new ClusterVersionTracker(schedulerClient, runtime),
+      clusterVersion,
       historyStart: historyStart(schedulerClient),
       followUse: (version) => this.#hold.followUse(version),
       isClosed: () => this.#isClosed,
@@ -134,6 +139,7 @@ export class TransactionRunner<Data> {
       inBackground: (work) => this.#follow(work()),
     };
     this.#hold = new SnapshotHold(this.deps);
+    this.#firstReads = new FirstReads(this.deps);
   }
 
   /** See `TransactionClient.transaction`. */
@@ -159,7 +165,9 @@ export class TransactionRunner<Data> {
     return await admit(this.deps, time, plan.weight, (admitted) => {
       this.#checkOpen();
       const run: typeof body = plan.isOfProgram === true ? (tx) => admitted.runFunction(body, tx) : body;
-      return this.#repeat(run, options, attempts, time, retryQueue, admitted);
+      // The client's own transactions tell nothing of where the program's next one will read.
+      const firstReads = plan.isOfProgram === true ? this.#firstReads : undefined;
+      return this.#repeat(run, options, attempts, time, retryQueue, admitted, firstReads);
     });
   }
 
@@ -171,6 +179,7 @@ export class TransactionRunner<Data> {
     time: CallTime,
     retryQueue: RetryQueue,
     admitted?: AdmittedCall,
+    firstReads?: FirstReads,
   ): Promise<Result> {
     const { isolation } = options;
     const reservation = new Reservation(this.#contention, this.deps);
@@ -178,10 +187,11 @@ export class TransactionRunner<Data> {
     try {
       for (let attempt = 1; ; attempt += 1) {
         const call = attempt === 1 ? time : time.renewed();
-        const tx = await this.#begin(options, attempt, attempt < attempts, admitted, call, reservation);
+        const tx = await this.#begin(options, attempt, attempt < attempts, admitted, call, reservation, firstReads);
         try {
           if (retries !== undefined && retries.keysAhead.length > 0) await tx.lockAhead(retries.keysAhead);
           const result = await body(tx);
+          firstReads?.note(tx.firstKey);
           await tx.commit();
           return result;
         } catch (error) {
@@ -279,13 +289,14 @@ export class TransactionRunner<Data> {
     admitted: AdmittedCall | undefined,
     call?: CallTime,
     reservation?: Reservation,
+    firstReads?: FirstReads,
   ): Promise<WholeTransaction<Data> & WholeCollectionCalls> {
     const deps = this.deps;
     const startMs = deps.runtime.clock.monotonicMs();
     const time = call ?? new CallTime(deps, options, undefined, admitted?.sinceMs);
     try {
       const beginning = {
-        start: await time.timestamp(deps.timestamps),
+        start: await (firstReads?.timestamp(time) ?? time.timestamp(deps.timestamps)),
         startMs,
         attempt,
         call,

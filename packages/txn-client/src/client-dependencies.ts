@@ -3,6 +3,7 @@ import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import type { HeartBeats } from './heart-beats.ts';
+import type { LeaderTimestamps } from './leader-timestamps.ts';
 import type { LockResolver } from './lock-resolver.ts';
 import type { RegionRequests } from './region-requests.ts';
 import type { SecondaryCommits } from './secondary-commits.ts';
@@ -34,6 +35,7 @@ export interface Reader {
 export interface ClientDependencies {
   readonly requests: RegionRequests;
   readonly timestamps: TimestampSource;
+  readonly leaderTimestamps: LeaderTimestamps;
   readonly resolver: LockResolver;
   readonly secondaries: SecondaryCommits;
   readonly indexes: IndexUpkeep;

@@ -1,6 +1,7 @@
 import { RegionRefusalError } from '@flotilla/client';
 import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
+import { leaderTimestamp } from '@flotilla/txn-format';
 import { batchLimitOf } from './batching.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
@@ -53,7 +54,7 @@ export class Committer {
    *   will be. After `lockTimeout` it may be run again, and else has to be rolled back.
    */
   async run(time: CallTime): Promise<void> {
-    const { requests, timestamps } = this.#deps;
+    const { leaderTimestamps, requests, timestamps } = this.#deps;
     const { commitsAtStart, isSecondTry, mutations, start } = this.#plan;
     const maxItems = batchLimitOf(mutations, this.#deps.clusterVersion);
     const batching = requests.batchByRegion(mutations, sizeOf, time, maxItems);
@@ -70,7 +71,9 @@ export class Committer {
     // Whoever has a snapshot from before this commit was called must not see it; in one go, nobody could tell which came first.
     // With an earliest commit, however early, readers may push the transaction ahead instead of waiting for it.
     const isComputed = isAsync || mayCommitAtOnce;
-    const minCommitTs = isComputed && !commitsAtStart ? await time.timestamp(timestamps) : start + 1n;
+    let minCommitTs = start + 1n;
+    if (isComputed && !commitsAtStart)
+      minCommitTs = leaderTimestamps.areOffered ? leaderTimestamp : await time.timestamp(timestamps);
     const prewriter = new Prewriter(this.#plan, { isAsync, mayCommitAtOnce, minCommitTs }, this.#deps, time);
     try {
       await prewriter.run(groups);

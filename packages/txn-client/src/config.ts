@@ -31,6 +31,8 @@ export interface TransactionConfig {
   readonly maxAsyncCommitBytes: number;
   /** Whether a transaction within one region may be committed by a single request. */
   readonly onePhaseCommit: boolean;
+  /** Whether leaders fetch timestamps in the client's place, which saves calls a round trip; true unless given. */
+  readonly leaderTimestamps?: boolean | undefined;
   /**
    * While this many percent of a client's transactions over several regions meet conflicts, they reserve their keys first; 10 unless given.
    * 0 means always, and more than 100 never.
@@ -91,12 +93,19 @@ export function routingConfigOf(partial: Partial<RawClientConfig> = {}): RawClie
 const refuse = (violations: readonly string[]) => new TransactionConfigError(violations);
 
 function violationsOf(config: TransactionConfig): string[] {
-  const { maxAsyncCommitKeys, onePhaseCommit, reserveAtConflictPercent = 0, ...numbers } = config;
+  const {
+    leaderTimestamps = true,
+    maxAsyncCommitKeys,
+    onePhaseCommit,
+    reserveAtConflictPercent = 0,
+    ...numbers
+  } = config;
   const violations = wholeNumberViolations({
     ...numbers,
     scanAheadAfterPairs: numbers.scanAheadAfterPairs ?? 1,
   });
   if (typeof onePhaseCommit !== 'boolean') violations.push('onePhaseCommit: must be true or false');
+  if (typeof leaderTimestamps !== 'boolean') violations.push('leaderTimestamps: must be true or false');
   if (!Number.isSafeInteger(maxAsyncCommitKeys) || maxAsyncCommitKeys < 0) {
     violations.push('maxAsyncCommitKeys: must be a whole number of at least 0');
   }

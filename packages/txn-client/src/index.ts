@@ -20,8 +20,10 @@ export {
   toBytes,
 } from './data-codec.ts';
 export type { Fence, FenceHolder } from './fences.ts';
+export { FirstReads } from './first-reads.ts';
 export { HeartBeats } from './heart-beats.ts';
 export { historyStart } from './history-start.ts';
+export { LeaderTimestamps, type WriteName } from './leader-timestamps.ts';
 export { byTransaction, LockResolver } from './lock-resolver.ts';
 export { yieldTo } from './lock-wait.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';

@@ -1,7 +1,7 @@
 import { DamagedDataError } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { isShortlyBefore, laterOf, timestampOf } from '@flotilla/txn-format';
+import { isShortlyBefore, laterOf, leaderTimestamp, timestampOf } from '@flotilla/txn-format';
 import { BatchWaits } from './batch-waits.ts';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
@@ -48,7 +48,7 @@ export interface PrewriteMode {
   readonly isAsync: boolean;
   /** Committed by this very request, if it holds all keys. */
   readonly mayCommitAtOnce: boolean;
-  /** The earliest commit: later than every snapshot that was handed out, where nobody asks for a timestamp afterwards. */
+  /** The earliest commit: later than every snapshot that was handed out, where nobody asks for a timestamp afterwards. Or `leaderTimestamp`. */
   readonly minCommitTs: bigint;
 }
 
@@ -76,6 +76,7 @@ export class Prewriter {
   readonly #mode: PrewriteMode;
   readonly #deps: ClientDependencies;
   readonly #waits: BatchWaits;
+  #minCommitTs: bigint;
   #latest = 0n;
   #isAllAsync = true;
   #committedAt: bigint | undefined;
@@ -84,6 +85,7 @@ export class Prewriter {
     this.time = time;
     this.#plan = plan;
     this.#mode = mode;
+    this.#minCommitTs = mode.minCommitTs;
     this.#deps = deps;
     this.#waits = new BatchWaits(deps);
   }
@@ -120,12 +122,20 @@ export class Prewriter {
       try {
         answer = await requests.group(open, request, time.options);
       } catch (error) {
+        if (this.#mode.minCommitTs === leaderTimestamp && this.#deps.leaderTimestamps.noteRefusal(error)) {
+          await this.#doWithoutLeader(time);
+          continue;
+        }
         if (!(error instanceof DamagedDataError) || this.hasLostAnswer) throw error;
         // As after a conflict, one key can never be locked, so that the transaction is certainly not committed.
         this.leftByConflict = 'locks';
         throw toTransactionError(error);
       }
       const { items, response } = answer;
+      if (response.lacksTimestamp === true) {
+        await this.#doWithoutLeader(time);
+        continue;
+      }
       if (response.errors.length > 0) {
         const { mayHaveLocks, mutations } = this.#plan;
         await this.#makeWay(response.errors, mayHaveLocks || items.length < mutations.length, time);
@@ -138,9 +148,20 @@ export class Prewriter {
     }
   }
 
+  /** Fetches the timestamp that a leader has not. */
+  async #doWithoutLeader(time: CallTime): Promise<void> {
+    try {
+      this.#minCommitTs = await time.timestamp(this.#deps.timestamps);
+    } catch (error) {
+      // An earlier try may have locked this batch and this try all others, so that the outcome is as open as after a lost answer.
+      this.hasLostAnswer ||= this.#plan.isSecondTry;
+      throw error;
+    }
+  }
+
   #request(items: readonly RoutableMutation[], context: kvrpcpb.Context, time: CallTime): kvrpcpb.PrewriteRequest {
     const { commitsAtStart, mutations, primary, start, ttlMs } = this.#plan;
-    const { isAsync, mayCommitAtOnce, minCommitTs } = this.#mode;
+    const { isAsync, mayCommitAtOnce } = this.#mode;
     const sent: kvrpcpb.Mutation[] = [];
     for (const { mutation } of items) sent.push(mutation);
     const secondaries: Uint8Array[] = [];
@@ -155,7 +176,7 @@ export class Prewriter {
       primaryLock: primary,
       startVersion: start,
       lockTtl,
-      minCommitTs,
+      minCommitTs: this.#minCommitTs,
       // A store that was read at a timestamp of the future would compute a commit that no snapshot sees until then.
       maxCommitTs: start + timestampOf(lockTtl, 0),
       useAsyncCommit: isAsync,

@@ -125,6 +125,11 @@ export class ViewReader<Data> implements ReadView<Data> {
     return this.#options.writes;
   }
 
+  /** The key of the first get that went to a store. */
+  get firstKey(): Uint8Array | undefined {
+    return this.#reader.firstKey;
+  }
+
   /** Reads keys as they are stored. */
   async readPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
     const lookups = keys.map((key) => ({ key, own: this.#options.writes?.get(key) }));

@@ -124,6 +124,11 @@ export class RegionRequests {
     });
   }
 
+  /** The region of a key of the cluster, if the client has it in its cache. */
+  knownRegionOf(key: Uint8Array): metapb.Region | undefined {
+    return this.#directory.cache.find(key)?.region;
+  }
+
   /** The region of a key of the cluster, as far as the client knows. */
   async regionOf(key: Uint8Array, signal: AbortSignal = neverAborted): Promise<metapb.Region | undefined> {
     return (await this.#directory.locate(key, signal))?.region;

@@ -1,7 +1,7 @@
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys, isReservedKey, isReservedRange, keyBefore, successorOf } from '@flotilla/region';
 import { nextTurn } from '@flotilla/runtime';
-import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '@flotilla/txn-format';
+import { clusterKeyOf, leaderTimestamp, transactionKeyEnd, transactionKeyStart, userKeyOf } from '@flotilla/txn-format';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
@@ -56,12 +56,41 @@ const defaultScanAheadAfterPairs = 1_024;
  */
 export class SnapshotReader {
   readonly version: bigint;
+  /** The key of the first get. */
+  firstKey: Uint8Array | undefined;
   readonly #deps: ClientDependencies;
   readonly #passLocks = new Set<bigint>();
+  /** The first page of a scan, which has come with the timestamp. */
+  #firstPage: { readonly range: ByteRange; readonly limit: number; readonly answer: ScanAnswer } | undefined;
 
   constructor(version: bigint, deps: ClientDependencies) {
     this.version = version;
     this.#deps = deps;
+  }
+
+  /**
+   * A reader of the cluster as it is now, for a caller who will `scan` with these arguments first. The leader of the first page fetches the
+   * timestamp, and the reader keeps that page.
+   */
+  static async forScan(
+    range: ByteRange,
+    firstPairs: number,
+    deps: ClientDependencies,
+    time: CallTime,
+  ): Promise<SnapshotReader> {
+    const page = firstPageOf(range, firstPairs, deps);
+    if (page.limit > 0 && compareKeys(page.start, page.end) < 0 && deps.leaderTimestamps.areOffered) {
+      const answer = await new SnapshotReader(leaderTimestamp, deps).#askForPage(page, time).catch((error: unknown) => {
+        if (!deps.leaderTimestamps.noteRefusal(error)) throw error;
+        return undefined;
+      });
+      if (answer?.response.version !== undefined) {
+        const reader = new SnapshotReader(answer.response.version, deps);
+        reader.#firstPage = { range, limit: page.limit, answer };
+        return reader;
+      }
+    }
+    return new SnapshotReader(await time.timestamp(deps.timestamps), deps);
   }
 
   /** The value of a key; `undefined` when there is none. */
@@ -71,6 +100,7 @@ export class SnapshotReader {
 
   /** As `get`, with the timestamps of an entry. */
   async getPair(key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
+    this.firstKey ??= key;
     if (isReservedKey(key)) await requireFeature(this.#deps.clusterVersion, 'collections', time);
     let passed: Set<bigint> | undefined;
     const build = (context: kvrpcpb.Context) => {
@@ -96,14 +126,14 @@ export class SnapshotReader {
   async *scan(range: ByteRange, timeOfPage: () => CallTime, firstPairs: number): AsyncGenerator<readonly BytePair[]> {
     const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
     if (isOfCollections) await requireFeature(this.#deps.clusterVersion, 'collections', timeOfPage());
-    let start = clusterKeyOf(range.start);
-    if (range.start.length === 0) start = transactionKeyStart;
-    let end = range.end === undefined ? transactionKeyEnd : clusterKeyOf(range.end);
-    let limit = Math.min(firstPairs, this.#deps.config.scanPagePairs);
-    const passed = new Set<bigint>();
+    let { end, limit, passed, start } = firstPageOf(range, firstPairs, this.#deps);
     const { scanAheadAfterPairs = defaultScanAheadAfterPairs, scanPagePairs } = this.#deps.config;
     let taken = 0;
     let ahead: Promise<ScanAnswer | undefined> | undefined;
+    if (this.#firstPage?.range === range && this.#firstPage.limit === limit) {
+      ahead = Promise.resolve(this.#firstPage.answer);
+      this.#firstPage = undefined;
+    }
     while (compareKeys(start, end) < 0) {
       const time = timeOfPage();
       const page = this.#scanRegion({ range, start, end, limit, passed }, time, ahead);
@@ -229,6 +259,16 @@ export class SnapshotReader {
       if (!reverse || routed.length === 0 || compareKeys(routed, end) >= 0) return answer;
     }
   }
+}
+
+function firstPageOf(range: ByteRange, firstPairs: number, { config }: ClientDependencies): ScanPage {
+  return {
+    range,
+    start: range.start.length === 0 ? transactionKeyStart : clusterKeyOf(range.start),
+    end: range.end === undefined ? transactionKeyEnd : clusterKeyOf(range.end),
+    limit: Math.min(firstPairs, config.scanPagePairs),
+    passed: new Set(),
+  };
 }
 
 const noKey = new Uint8Array(0);

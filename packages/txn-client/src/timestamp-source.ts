@@ -38,6 +38,12 @@ export class TimestampSource {
     });
   }
 
+  /** The first of `count` timestamps in a row, in a request of their own. */
+  async range(count: number): Promise<bigint> {
+    const { logical, physical } = await this.#scheduler.allocateTimestamps(count);
+    return timestampOf(physical, logical - count + 1);
+  }
+
   /** Whether a timestamp has only just come, so that whoever was given it has waited for nothing since. */
   isJustGiven(timestamp: bigint): boolean {
     return this.#justGiven.some(([first, last]) => first <= timestamp && timestamp <= last);
@@ -60,9 +66,8 @@ export class TimestampSource {
     // The other request has taken them along.
     if (waiting.length === 0) return;
     try {
-      const { logical, physical } = await this.#scheduler.allocateTimestamps(waiting.length);
-      const first = timestampOf(physical, logical - waiting.length + 1);
-      this.#noteGiven(first, first + BigInt(waiting.length - 1));
+      const first = await this.range(waiting.length);
+      this.noteGiven(first, first + BigInt(waiting.length - 1));
       let next = first;
       for (const { resolve } of waiting) {
         resolve(next);
@@ -73,7 +78,8 @@ export class TimestampSource {
     }
   }
 
-  #noteGiven(first: bigint, last: bigint): void {
+  /** Takes in timestamps that have come in this turn. */
+  noteGiven(first: bigint, last: bigint): void {
     this.#justGiven.push([first, last]);
     this.#timers.defer(() => this.#justGiven.shift());
   }

@@ -326,6 +326,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return this.#reader !== undefined || this.#locks.hasKeysForUpdate;
   }
 
+  /** The key of the first get that went to a store. */
+  get firstKey(): Uint8Array | undefined {
+    return this.#reader?.firstKey;
+  }
+
   /** The error with which the transaction has failed. */
   get error(): TransactionError | undefined {
     return this.#state.type === 'failed' ? this.#state.error : undefined;

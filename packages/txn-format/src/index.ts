@@ -48,6 +48,7 @@ export {
   earlierOf,
   isShortlyBefore,
   laterOf,
+  leaderTimestamp,
   maxTimestamp,
   physicalOf,
   readTimestamp,

@@ -63,6 +63,7 @@ const transaction: Record<keyof TransactionLimits, Choices> = {
   backlogRecords: { tiny: [2, 12] },
   backlogLogBytes: { off: 0, tiny: [2_000], isRare: true },
   reservedBytes: { off: 0, tiny: [300] },
+  readsPerConfirmation: { off: 0, tiny: [1, 2], isRare: true },
   writesPerGroup: { tiny: [1, 2], loadsDisk: true },
   scheduledExpiries: { tiny: [2, 4] },
   expiryMarksPerPage: { tiny: [1, 2], loadsDisk: true },

@@ -1,9 +1,9 @@
-// The two calls on a single key. A read is one request to the key's leader; a write asks the scheduler for a timestamp first.
-// Both need further requests when a transaction's lock is in the way.
+// The two calls on a single key. Each is one request to the key's leader, unless a transaction's lock is in the way. A write for which the
+// leader fetches no timestamp asks the scheduler first.
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
 import { TransactionError, yieldTo } from '@flotilla/txn-client';
-import { clusterKeyOf, maxTimestamp, snapshotTooOld } from '@flotilla/txn-format';
+import { clusterKeyOf, leaderTimestamp, maxTimestamp, snapshotTooOld } from '@flotilla/txn-format';
 import { invalid } from '../call-options.ts';
 import { mismatchIn } from './index-mismatch.ts';
 import { freshReader } from './timed-call.ts';
@@ -33,7 +33,8 @@ export function readEntry(deps: ClientDependencies, key: Uint8Array, time: CallT
  * @throws {TransactionError} with code `outcomeUnknown` if the time ends before such a repetition is answered.
  */
 export async function writeEntry(deps: ClientDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
-  let startTs = 0n;
+  let nameTs = deps.leaderTimestamps.takeName()?.start;
+  let startTs = nameTs ?? 0n;
   let isRepeated = false;
   const onUnknownOutcome = (): void => {
     isRepeated = true;
@@ -41,12 +42,26 @@ export async function writeEntry(deps: ClientDependencies, write: EntryWrite, ti
   const { hasCondition, ifCommitTs, ifStartTs, increment, key, op, value } = kvrpcpb.WriteEntryRequest.create(write);
   // Spelled out, because spreading `write` would take a fifth of the client's time.
   const build = (context: kvrpcpb.Context): kvrpcpb.WriteEntryRequest => {
-    return { context, key, startTs, isRepeated, op, value, increment, hasCondition, ifCommitTs, ifStartTs };
+    // A store of any release fetches a timestamp for a repetition.
+    const isNamed = nameTs !== undefined && !isRepeated;
+    return {
+      context,
+      key,
+      startTs: isNamed ? leaderTimestamp : startTs,
+      nameTs: isNamed ? nameTs : undefined,
+      isRepeated,
+      op,
+      value,
+      increment,
+      hasCondition,
+      ifCommitTs,
+      ifStartTs,
+    };
   };
   const clusterKey = clusterKeyOf(key);
   try {
     while (true) {
-      if (!isRepeated) startTs = await time.timestamp(deps.timestamps);
+      if (!isRepeated && nameTs === undefined) startTs = await time.timestamp(deps.timestamps);
       const { kvWriteEntry } = flotillapb.Transactions;
       const asked = deps.requests.byClusterKey(
         'write',
@@ -56,14 +71,27 @@ export async function writeEntry(deps: ClientDependencies, write: EntryWrite, ti
         time.options,
         onUnknownOutcome,
       );
-      const { response: answer } = await asked;
+      const wasNamed = nameTs !== undefined;
+      let answer: kvrpcpb.WriteEntryResponse;
+      try {
+        answer = (await asked).response;
+      } catch (cause) {
+        if (wasNamed && deps.leaderTimestamps.noteRefusal(cause)) continue;
+        throw cause;
+      } finally {
+        nameTs = undefined;
+      }
       const { error } = answer;
       if (error === undefined) return { answer, startTs };
       if (error.locked !== undefined) {
         await yieldTo([error.locked], { start: startTs, primary: undefined }, deps, time);
         continue;
       }
-      if (error.abort.startsWith(snapshotTooOld)) throw new TransactionError('snapshotExpired', error.abort);
+      if (error.abort.startsWith(snapshotTooOld)) {
+        deps.leaderTimestamps.dropNames();
+        if (wasNamed && !isRepeated) continue;
+        throw new TransactionError('snapshotExpired', error.abort);
+      }
       isRepeated = false;
       if (error.abort !== '') throw invalid(`increment: ${error.abort}`);
     }

@@ -9,8 +9,8 @@ import {
   splitEntryKey,
   successorOf,
 } from '@flotilla/region';
-import type { BytePair, ByteRange, ClientDependencies, SnapshotReader } from '@flotilla/txn-client';
-import { byTransaction, CallTime, toTransactionError, yieldTo } from '@flotilla/txn-client';
+import type { BytePair, ByteRange, ClientDependencies } from '@flotilla/txn-client';
+import { byTransaction, CallTime, SnapshotReader, toTransactionError, yieldTo } from '@flotilla/txn-client';
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions } from '../call-options.ts';
 import type { StoredRange } from './collection-shape.ts';
@@ -24,13 +24,15 @@ export async function* scanEntries<Item>(
   options: CollectionCallOptions & { readonly limit: number },
   itemOf: (pair: BytePair) => Item,
 ): AsyncGenerator<Item> {
-  const reader = given ?? (await withinTime(deps, options, (time) => freshReader(deps, time)));
+  const firstPairs = Number.isFinite(options.limit) ? options.limit : 128;
+  const reader =
+    given ?? (await withinTime(deps, options, (time) => SnapshotReader.forScan(range, firstPairs, deps, time)));
   const noteUse = deps.followUse(reader.version);
   const timeOfPage = () => new CallTime(deps, options);
   let left = options.limit;
   if (left === 0) return;
   try {
-    for await (const page of reader.scan(range, timeOfPage, Number.isFinite(left) ? left : 128)) {
+    for await (const page of reader.scan(range, timeOfPage, firstPairs)) {
       for (const pair of page) {
         noteUse();
         if (options.signal?.aborted === true) timeOfPage().throwIfCancelled();

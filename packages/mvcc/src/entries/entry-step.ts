@@ -21,6 +21,8 @@ export interface EntryWrite {
   readonly name: string;
   /** The client's timestamp, which names the write; 0 for a write that may safely be applied twice. */
   readonly start: bigint;
+  /** A timestamp that was given out after the write was called. The commit lies after it, and so outside all earlier snapshots. */
+  readonly calledAt: bigint;
   readonly isRepeated: boolean;
   readonly rule: Rule;
   /** Only an increment is told the entry's number, because only an increment needs the permission to read. */
@@ -59,7 +61,7 @@ export class EntryStep {
   }
 
   /**
-   * `stamp` is a timestamp that was fetched while the key was latched. Without one the commit is computed from the write's start;
+   * `stamp` is a timestamp that was fetched while the key was latched. Without one the commit is computed from `calledAt`;
    * the result is `undefined` if the key has a commit that late already, or if the write has to wait for a later step.
    */
   decide(write: EntryWrite, stamp: bigint | undefined): kvrpcpb.WriteEntryResponse | undefined {
@@ -90,7 +92,7 @@ export class EntryStep {
     const newest = records.newest.commit;
     const commit =
       (stamp === undefined
-        ? laterOf(write.start, this.#facts.maxReadTs)
+        ? laterOf(write.calledAt, this.#facts.maxReadTs)
         : laterOf(laterOf(stamp, write.start), newest)) + 1n;
     if (commit <= newest) return undefined;
     const start = write.start === 0n ? (stamp as bigint) : write.start;

@@ -1,6 +1,15 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { expiryRule, laterOf, maxTimestamp, type Rule, ruleOf, timestampOf } from '@flotilla/txn-format';
+import {
+  expiryRule,
+  laterOf,
+  leaderTimestamp,
+  maxTimestamp,
+  type Rule,
+  ruleOf,
+  timestampOf,
+} from '@flotilla/txn-format';
+import { retryableError } from '../key-error.ts';
 import type { HeldKeys } from '../latches.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
@@ -28,7 +37,7 @@ interface Group {
 }
 
 const maxGroupBytes = 1024 * 1024;
-/** A commit is computed only this far beyond its start; a read at a timestamp of the future would otherwise hide it for long. */
+/** A commit is computed only this far beyond its call; a read at a timestamp of the future would otherwise hide it for long. */
 const maxComputedLead = timestampOf(3_000, 0);
 
 const { create } = kvrpcpb.WriteEntryResponse;
@@ -58,7 +67,15 @@ export class EntryWriter {
     // Each write enters by itself, since the refusal of a group would hit the writes of other callers too.
     const entered = this.#steps.enter(request, { keys: [request.key] }, 'write');
     if (entered.type === 'refused') return Promise.resolve(create({ regionError: entered.error }));
-    return request.isRepeated ? this.#repeat(request) : this.#begin(request);
+    const { isRepeated, nameTs = 0n, startTs } = request;
+    const isNamed = startTs === leaderTimestamp;
+    // The step of a repetition fetches timestamps in any case.
+    if (isRepeated) return this.#repeat(isNamed ? { ...request, startTs: nameTs } : request);
+    if (!isNamed) return this.#begin(request, startTs, startTs);
+    return this.#steps.freshTimestamp().then((fresh) => {
+      if (fresh === undefined) return create({ error: retryableError(noTimestamps.message) });
+      return this.#begin(request, nameTs, laterOf(fresh, nameTs));
+    });
   }
 
   /**
@@ -68,20 +85,22 @@ export class EntryWriter {
   #repeat(request: kvrpcpb.WriteEntryRequest): Promise<Response> {
     const { hasCondition, key, op, startTs } = request;
     const name = `${groupNameOf(contextOf(request), true)} ${startTs} ${op} ${hasCondition} ${keyText(key)}`;
-    const answer = this.#repetitions.get(name) ?? this.#begin(request).finally(() => this.#repetitions.delete(name));
+    const answer =
+      this.#repetitions.get(name) ??
+      this.#begin(request, startTs, startTs).finally(() => this.#repetitions.delete(name));
     this.#repetitions.set(name, answer);
     return answer;
   }
 
-  #begin(request: kvrpcpb.WriteEntryRequest): Promise<Response> {
-    const { isRepeated, key, op, startTs: start, value } = request;
+  #begin(request: kvrpcpb.WriteEntryRequest, start: bigint, calledAt: bigint): Promise<Response> {
+    const { isRepeated, key, op, value } = request;
     const addsData = op !== kvrpcpb.EntryOp.DeleteEntry;
     return new Promise((resolve, reject) => {
       // A touch writes a value of unknown size again.
       const bytes = op === kvrpcpb.EntryOp.TouchEntry ? maxGroupBytes : key.length + value.length;
       const isIncrement = op === kvrpcpb.EntryOp.IncrementEntry;
       const rule = ruleOf(request);
-      const write = { key, name: keyText(key), start, isRepeated, isIncrement, rule, bytes, resolve, reject };
+      const write = { key, name: keyText(key), start, calledAt, isRepeated, isIncrement, rule, bytes, resolve, reject };
       // After a change of leader, all open writes to a hot key are repeated. With a step for each, the later ones would time out and be repeated too.
       if (isRepeated) this.#enqueue(groupOf(contextOf(request), addsData, true), [write]);
       else this.#gather(contextOf(request), addsData, write);
@@ -96,7 +115,8 @@ export class EntryWriter {
       const group = groupOf(context, false);
       const answers = keys.slice(from, from + writesPerGroup).map((key) => {
         return new Promise<Response>((resolve, reject) => {
-          group.writes.push({ key, name: keyText(key), start: 0n, isRepeated: false, rule, bytes: 0, resolve, reject });
+          const name = keyText(key);
+          group.writes.push({ key, name, start: 0n, calledAt: 0n, isRepeated: false, rule, bytes: 0, resolve, reject });
         });
       });
       void this.#run(group, true);
@@ -211,7 +231,7 @@ export class EntryWriter {
     const step = new EntryStep(scope, { nowMs: this.#steps.nowMs(), maxReadTs, mayBeAppliedUpTo });
     return writes.map((write, at) => {
       if (write.isRepeated) memory.repeatedUpTo = laterOf(memory.repeatedUpTo, write.start);
-      if (stamps.length === 0 && (!knowsReads || maxReadTs > write.start + maxComputedLead)) return undefined;
+      if (stamps.length === 0 && (!knowsReads || maxReadTs > write.calledAt + maxComputedLead)) return undefined;
       const before = scope.changes.list.length;
       try {
         return step.decide(write, stamps[at]);

@@ -36,6 +36,8 @@ const firstVersions = {
   wideCommits: 4,
   /** Contending transactions reserve their keys at the leaders. An earlier store lacks the call. */
   reservations: 4,
+  /** A client may ask leaders to fetch timestamps. A store of 0.4 refuses that without harm, but an earlier one would misread it. */
+  leaderTimestamps: 4,
 } as const;
 
 /** Something that a cluster may use only from some version on. */

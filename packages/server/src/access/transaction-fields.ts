@@ -2,7 +2,7 @@
 // only such keys there as the user may write.
 import { kvrpcpb } from '@flotilla/protocol';
 import { indexCatalogKey, isEntryKey, isReservedRange } from '@flotilla/region';
-import { maxTimestamp } from '@flotilla/transaction/store';
+import { leaderTimestamp, maxTimestamp } from '@flotilla/transaction/store';
 import { also, bound, boundedByHandler, compared, flag, list, message, type Rule, upTo, valid } from './field-rules.ts';
 import { readsKeys, readsRange, writesKeys, writesRange } from './key-demand.ts';
 import { context, key, usesTransactions, value } from './store-fields.ts';
@@ -34,11 +34,18 @@ const timestamp: Rule<bigint> = {
   timeOf: (time) => time,
 };
 
-/** The same, or 2^64 - 1 for "the latest", which leaves no trace. */
-const timestampOrLatest: Rule<bigint> = {
-  refusalOf: (time, ...rest) => (time === maxTimestamp ? undefined : timestamp.refusalOf?.(time, ...rest)),
-  timeOf: (time) => (time === maxTimestamp ? 0n : time),
-};
+/** A timestamp, or one value that stands for something else. */
+function orElse(other: bigint, rule: Rule<bigint>): Rule<bigint> {
+  return {
+    refusalOf: (time, ...rest) => (time === other ? undefined : rule.refusalOf?.(time, ...rest)),
+    timeOf: (time) => (time === other ? 0n : (rule.timeOf?.(time) ?? 0n)),
+  };
+}
+
+/** 2^64 - 1 is "the latest", which leaves no trace. */
+const timestampOrLatest = orElse(maxTimestamp, timestamp);
+/** A request makes the leader fetch one timestamp, so that no user can use the scheduler's timestamps up in this way. */
+const timestampOrLeaders = orElse(leaderTimestamp, timestamp);
 
 const lockTtl = valid(
   (ms: number) => ms <= maxLockTtlMs,
@@ -109,7 +116,8 @@ export const transactionFields = {
   get: message<kvrpcpb.GetRequest>({ context, key: readKey, version: timestampOrLatest, passLocks }),
 
   scan: message<kvrpcpb.ScanRequest>({
-    ...{ context, startKey: rangeStart, endKey: bound, limit, version: timestampOrLatest, passLocks },
+    ...{ context, startKey: rangeStart, endKey: bound, limit, passLocks },
+    version: orElse(leaderTimestamp, timestampOrLatest),
     ...{ reverse: flag, mayStop: flag, keysOnly: flag },
   }),
 
@@ -121,7 +129,7 @@ export const transactionFields = {
       const bytes = keys.reduce((sum, { length }) => sum + length, 0);
       return bytes > maxSecondaryBytes ? `${bytes} bytes, the limit is ${maxSecondaryBytes}` : undefined;
     }),
-    ...{ startVersion: timestamp, minCommitTs: timestamp, forUpdateTs: timestamp, maxCommitTs: compared },
+    ...{ startVersion: timestamp, minCommitTs: timestampOrLeaders, forUpdateTs: timestamp, maxCommitTs: compared },
     ...{ lockTtl, useAsyncCommit: flag, tryOnePc: flag, waitMs: boundedByHandler },
   }),
 
@@ -236,7 +244,10 @@ export const transactionFields = {
   writeEntry: message<kvrpcpb.WriteEntryRequest>({
     context,
     key: also(writtenKey, (one) => (isEntryKey(one) ? undefined : 'belongs to no collection')),
-    startTs: also(timestamp, (time) => (time > 0n ? undefined : 'must be a timestamp of the scheduler')),
+    startTs: also<bigint, kvrpcpb.WriteEntryRequest>(timestampOrLeaders, (time, _config, { nameTs = 0n }) =>
+      (time === leaderTimestamp ? nameTs : time) > 0n ? undefined : 'must be a timestamp of the scheduler',
+    ),
+    nameTs: timestamp,
     isRepeated: flag,
     // An increment and a failed condition tell the value.
     op: {

@@ -59,6 +59,8 @@ test.each(['getAllStores', 'allocateTimestamps', 'scanRegions'] as const)(
     await using cluster = await TestCluster.start(1);
     const options = cluster.transactionClientOptions('client');
     vi.spyOn(options.schedulerClient, method).mockReturnValue(new Promise<never>(() => {}));
+    // A leader fetches timestamps too.
+    if (method === 'allocateTimestamps') cluster.nodes[0]!.schedulerLink!.hang(false);
     const { begin: _begin, snapshot: _snapshot, ...ofCollections } = reads;
     const calls = { ...writes, ...(method === 'getAllStores' ? ofCollections : reads) };
     await expectEnds(cluster, createTransactionClient(options), calls, 700, 'unavailable');

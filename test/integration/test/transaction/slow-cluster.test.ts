@@ -64,9 +64,9 @@ test('no write is sent after its deadline, although the timer of a paused proces
     sent = count;
     return send();
   });
-  const ships = cluster
-    .createTransactionClient('client', { runtime, through, config: { timeoutMs: 1_000 } })
-    .collection('ships');
+  // The write has to wait for something before it is sent, here for its timestamp.
+  const config = { timeoutMs: 1_000, leaderTimestamps: false };
+  const ships = cluster.createTransactionClient('client', { runtime, through, config }).collection('ships');
   await cluster.run(ships.put('Fram', 0));
   runtime.pause();
   const late = ships.put('Fram', 1).catch(({ code }) => code);

@@ -35,7 +35,7 @@ export const hostileMutants: readonly Mutant[] = [
     description:
       'a write is stored at a timestamp that the scheduler has not reached, which a recovery would go on from',
     profile,
-    edits: [{ module: fields, find: 'startTs: also(timestamp,', replace: 'startTs: also(compared,' }],
+    edits: [{ module: fields, find: 'startTs: also(timestampOrLeaders,', replace: 'startTs: also(compared,' }],
   },
   {
     id: 'oracle-runs-ahead',

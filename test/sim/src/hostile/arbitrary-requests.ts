@@ -11,6 +11,7 @@ import {
 } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
 import { maxTimestamp, physicalOf, timestampOf } from '@flotilla/transaction';
+import { leaderTimestamp } from '@flotilla/transaction/store';
 import { usersName } from '../indexes/index-workload.ts';
 import { oneOf, weighted } from './draws.ts';
 
@@ -140,12 +141,13 @@ export class ArbitraryRequests {
   }
 
   #timestampFor(name: string): bigint {
-    const isStart = /^(start|lock)/.test(name);
+    const isStart = /^(start|lock|name)/.test(name);
     const isOptional = /^(min|max|if|caller)/.test(name);
     return weighted(this.#random, [
       [isStart ? 12 : 1, () => this.#start],
       [isStart ? 1 : 8, () => this.#now + BigInt(this.#random.integer(0, 3))],
       [isOptional ? 20 : 0.3, () => 0n],
+      [/^(version|minCommitTs|startTs)$/.test(name) ? 5 : 0.1, () => leaderTimestamp],
       [3, () => this.#timestamp()],
     ]);
   }

@@ -206,7 +206,8 @@ class Neighbours implements SimulationExtension {
     return {
       attempt: (storeId, method, request, ...rest) => {
         const sent = request as Partial<kvrpcpb.PrewriteRequest & kvrpcpb.WriteEntryRequest>;
-        const [key, start] = [sent.mutations?.at(-1)?.key ?? sent.key, sent.startVersion ?? sent.startTs];
+        const key = sent.mutations?.at(-1)?.key ?? sent.key;
+        const start = sent.startVersion ?? sent.nameTs ?? sent.startTs;
         if (key !== undefined && start !== undefined) this.#overheard.push({ key, start });
         return inner.attempt(storeId, method, request, ...rest);
       },

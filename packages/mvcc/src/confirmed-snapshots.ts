@@ -1,0 +1,78 @@
+// A leader may serve a snapshot once a quorum has confirmed it after the snapshot's timestamp was given out: every later leader begins
+// with a later timestamp, and commits beyond that. This stays true however much time passes, so it depends on no clock. One confirmation
+// therefore serves all gets up to that timestamp, also those that come afterwards.
+import type { errorpb, kvrpcpb } from '@flotilla/protocol';
+import { laterOf } from '@flotilla/txn-format';
+import type { LeaderMemory } from './memory/region-knowledge.ts';
+import type { RegionSteps } from './region-steps.ts';
+import type { RegionView } from './region-storage.ts';
+
+type Confirmation = Promise<errorpb.Error | undefined>;
+
+interface Confirmed {
+  /** Invariant: the store had this timestamp from the scheduler before it began a confirmation that has succeeded. */
+  upTo: bigint;
+  /** The gets that may still pass. A caller in the store's process that reads in a loop would otherwise starve all I/O. */
+  readsLeft: number;
+  /** The latest confirmation that nobody waits for, while it is under way. */
+  ahead: { readonly upTo: bigint; readonly outcome: Confirmation } | undefined;
+}
+
+/** Remembers, for each term and version of a region, the snapshots for which its leader is confirmed. */
+export class ConfirmedSnapshots {
+  readonly #steps: RegionSteps;
+  readonly #regions = new WeakMap<LeaderMemory, Confirmed>();
+
+  constructor(steps: RegionSteps) {
+    this.#steps = steps;
+  }
+
+  /** Confirms the leader for a get at `version`; `undefined` if that has been done. */
+  confirm(context: kvrpcpb.Context, view: RegionView, version: bigint): Confirmation | undefined {
+    const { hits, schedulerTime, storage } = this.#steps;
+    // Only the scheduler's word counts. A made-up timestamp of the future would let a deposed leader serve other callers' snapshots.
+    if (schedulerTime?.hasReached(version) !== true) return storage.confirm(context);
+    const confirmed = this.#of(view);
+    if (version <= confirmed.upTo && confirmed.readsLeft > 0) {
+      confirmed.readsLeft -= 1;
+      hits.confirmedSnapshots += 1;
+      return undefined;
+    }
+    const { ahead } = confirmed;
+    if (ahead === undefined || version > ahead.upTo) return this.#begin(context, confirmed, version);
+    hits.confirmedSnapshots += 1;
+    // The confirmation has failed for the context of another request.
+    return ahead.outcome.then((error) => error && storage.confirm(context));
+  }
+
+  /** Begins to confirm the leader for a timestamp that it has just fetched, while that travels to the client and a get comes back. */
+  confirmAhead(context: kvrpcpb.Context, view: RegionView, version: bigint): void {
+    if (this.#steps.limits.readsPerConfirmation === 0) return;
+    const confirmed = this.#of(view);
+    const ahead = { upTo: version, outcome: this.#begin(context, confirmed, version) };
+    const end = (): void => {
+      if (confirmed.ahead === ahead) confirmed.ahead = undefined;
+    };
+    confirmed.ahead = ahead;
+    ahead.outcome.then(end, end);
+  }
+
+  async #begin(context: kvrpcpb.Context, confirmed: Confirmed, version: bigint): Confirmation {
+    const { limits, storage } = this.#steps;
+    const error = await storage.confirm(context);
+    if (error !== undefined) return error;
+    confirmed.upTo = laterOf(confirmed.upTo, version);
+    confirmed.readsLeft = limits.readsPerConfirmation;
+    return undefined;
+  }
+
+  #of(view: RegionView): Confirmed {
+    const memory = this.#steps.knowledge.memory(view);
+    let confirmed = this.#regions.get(memory);
+    if (confirmed === undefined) {
+      confirmed = { upTo: 0n, readsLeft: 0, ahead: undefined };
+      this.#regions.set(memory, confirmed);
+    }
+    return confirmed;
+  }
+}

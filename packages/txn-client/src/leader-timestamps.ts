@@ -1,0 +1,96 @@
+// A timestamp orders a call behind everything that has ended before the call began. For that it only has to be given out between the call
+// and its effect, so the region's leader can fetch it in the client's place. That saves a round trip where the scheduler is near the leader.
+//
+// A write also needs a name by which its repetitions are recognised, before its first request leaves. A name has to be unique but not
+// fresh, so the client keeps some timestamps in stock.
+import { InvalidArgumentError } from '@flotilla/client';
+import type { Runtime } from '@flotilla/runtime';
+import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
+import type { TimestampSource } from './timestamp-source.ts';
+
+/** A timestamp that names one write, and that may be older than the write's call. */
+export interface WriteName {
+  readonly start: bigint;
+  /** The monotonic time at which the timestamp was asked for. */
+  readonly startMs: number;
+}
+
+interface Stock {
+  next: bigint;
+  left: number;
+  readonly askedAtMs: number;
+}
+
+const namesPerStock = 256;
+/** A store refuses a name from before the safe point. Versions are kept for far longer than this. */
+const maxNameAgeMs = 60_000;
+const renewAfterMs = 20_000;
+/** After a store of release 0.4 has refused, the client brings its own timestamps for this long. */
+const pauseMs = 60_000;
+
+/** Tells whether a client leaves timestamps to the leaders, and names the writes for which it does. */
+export class LeaderTimestamps {
+  readonly #timestamps: TimestampSource;
+  readonly #clusterVersion: ClusterVersionTracker;
+  readonly #runtime: Pick<Runtime, 'clock' | 'logger'>;
+  #pausedUntilMs: number;
+  #stock: Stock | undefined;
+  #isRenewing = false;
+
+  constructor(
+    timestamps: TimestampSource,
+    clusterVersion: ClusterVersionTracker,
+    runtime: Pick<Runtime, 'clock' | 'logger'>,
+    isWanted: boolean,
+  ) {
+    this.#timestamps = timestamps;
+    this.#clusterVersion = clusterVersion;
+    this.#runtime = runtime;
+    this.#pausedUntilMs = isWanted ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether a request may have `leaderTimestamp` now. */
+  get areOffered(): boolean {
+    return this.#nowMs >= this.#pausedUntilMs && this.#clusterVersion.allowsOrAsks('leaderTimestamps');
+  }
+
+  /** Whether a failure is the refusal of `leaderTimestamp` by a store of release 0.4. That attempt has had no effect. */
+  noteRefusal(error: unknown): boolean {
+    if (!(error instanceof InvalidArgumentError && error.message.includes('must be a timestamp of the scheduler')))
+      return false;
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#nowMs + pauseMs);
+    return true;
+  }
+
+  /** A name for a write whose timestamp the leader fetches; `undefined` if the write has to bring its own. */
+  takeName(): WriteName | undefined {
+    if (!this.areOffered) return undefined;
+    const stock = this.#stock;
+    const ageMs = this.#nowMs - (stock?.askedAtMs ?? Number.NEGATIVE_INFINITY);
+    if (stock === undefined || stock.left <= namesPerStock / 2 || ageMs > renewAfterMs) void this.#renew();
+    if (stock === undefined || stock.left === 0 || ageMs > maxNameAgeMs) return undefined;
+    stock.left -= 1;
+    return { start: stock.next++, startMs: stock.askedAtMs };
+  }
+
+  /** Gives up the stock, because a store has found one of its names too old. */
+  dropNames(): void {
+    this.#stock = undefined;
+  }
+
+  get #nowMs(): number {
+    return this.#runtime.clock.monotonicMs();
+  }
+
+  async #renew(): Promise<void> {
+    if (this.#isRenewing) return;
+    this.#isRenewing = true;
+    const askedAtMs = this.#nowMs;
+    try {
+      this.#stock = { next: await this.#timestamps.range(namesPerStock), left: namesPerStock, askedAtMs };
+    } catch (error) {
+      this.#runtime.logger.debug('no names for writes were fetched', { error });
+    }
+    this.#isRenewing = false;
+  }
+}

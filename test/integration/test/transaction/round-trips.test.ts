@@ -1,0 +1,64 @@
+// Counts the round trips for which each call waits, so that they cannot grow unnoticed. The manual's `latency.md` has the same table.
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { DistantCluster, type Placement } from './distant-cluster.ts';
+
+async function createScene(placement: Placement) {
+  const cluster = await DistantCluster.create(placement);
+  const db = cluster.connect('client');
+  const notes = db.collection<{ n: number }>('notes');
+  const users = db.collection<{ email: string; team?: string }>('users');
+  await cluster.run(users.createIndex('email', { on: 'email', unique: true }));
+  await cluster.run(users.createIndex('team', { on: 'team' }));
+  await cluster.run(notes.batch(Array.from({ length: 30 }, (_, n) => ({ type: 'put', key: `n${n}`, value: { n } }))));
+  await cluster.run(users.put('ada', { email: 'ada', team: 'red' }));
+  let keys = 0;
+  return { cluster, db, notes, users, newKey: () => `k${keys++}` };
+}
+
+type Scene = Awaited<ReturnType<typeof createScene>>;
+
+interface Row extends Record<Placement, number> {
+  readonly name: string;
+  readonly call: (scene: Scene) => Promise<unknown>;
+  /** The calls that `call` makes, among which its round trips are shared. */
+  readonly calls?: number;
+}
+
+async function drain(entries: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of entries);
+}
+
+const raise = (value: { n: number } | undefined) => ({ n: (value?.n ?? 0) + 1 });
+
+const rows: readonly Row[] = [
+  { name: 'get', best: 2, worst: 2, call: ({ notes }) => notes.get('n1') },
+  { name: 'put', best: 2, worst: 3, call: ({ newKey, notes }) => notes.put(newKey(), { n: 1 }) },
+  { name: 'a page of 20', best: 2, worst: 3, call: ({ notes }) => drain(notes.scan({ limit: 20 })) },
+  { name: 'update', best: 4, worst: 5, call: ({ notes }) => notes.update('n2', raise) },
+  {
+    name: 'update of one key by eight callers',
+    best: 2.25,
+    worst: 3.25,
+    calls: 8,
+    call: ({ notes }) => Promise.all(Array.from({ length: 8 }, () => notes.update('n3', raise))),
+  },
+  {
+    name: 'a transaction with a get and a put',
+    best: 4,
+    worst: 6,
+    call: ({ db, notes }) => db.transaction(async (tx) => tx.in(notes).put('n4', raise(await tx.in(notes).get('n4')))),
+  },
+];
+
+describe.each(['best', 'worst'] as const)('in the %s placement', (placement) => {
+  let scene: Scene;
+  beforeAll(async () => {
+    scene = await createScene(placement);
+  });
+  afterAll(() => scene.cluster.close());
+
+  test.each(rows)(`$name waits for $${placement} round trips`, async ({ call, calls = 1, ...wanted }) => {
+    const roundTrips = await scene.cluster.roundTripsOf(() => call(scene));
+    expect(roundTrips / calls).toBeCloseTo(wanted[placement], 1);
+  });
+});
