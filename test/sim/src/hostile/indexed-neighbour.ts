@@ -80,6 +80,8 @@ export class IndexedNeighbour {
     if (peer === undefined) return;
     cluster.scheduler.transferLeader(id, peer);
     for (let tries = 0; tries < 20 && cluster.leader(id) === leader; tries += 1) await cluster.sleep(100);
+    // The peer may be on a store that is lost for good, and the order would keep the region from its repair.
+    if (cluster.leader(id)?.storeId !== peer.storeId) cluster.scheduler.cancelOperators(id);
   }
 
   /** The unique index refuses a duplicate, the stores finish an abandoned build, and each index agrees with the entries. */
