@@ -156,6 +156,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   const localStore = () => createLocalStore(store, defaultServerConfig, transactions);
   const transactions: TransactionStore = openTransactionStore({
     store,
+    kvEngine: parts.databases.kv,
     schedulerClient: scheduler,
     runtime,
     localStore,

@@ -38,10 +38,12 @@ export type { ExpiryOptions } from './entries/write-expiry.ts';
 export { isBehindFence } from './entries/write-fence.ts';
 export { ConfinedCollection, type ConfinedDependencies } from './indexes/confined-collection.ts';
 export { DuplicateError } from './indexes/duplicate-error.ts';
-export { fieldOfText, textOfField } from './indexes/field-text.ts';
+export { fieldOfText, fieldsOfTexts, textOfField } from './indexes/field-text.ts';
 export type {
   Index,
   IndexCheck,
+  IndexField,
+  IndexFieldInfo,
   IndexInfo,
   IndexOptions,
   IndexPart,
@@ -51,6 +53,7 @@ export type {
   IndexScan,
   IndexValue,
 } from './indexes/index-calls.ts';
+export { indexAsJson, indexText } from './indexes/index-definition.ts';
 export { IndexKeeper } from './indexes/index-keeper.ts';
 export { indexFieldsOf } from './indexes/index-row.ts';
 export { SchemaChangeRunner } from './indexes/schema-change.ts';

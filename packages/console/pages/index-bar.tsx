@@ -30,6 +30,13 @@ export function IndexBar({ collection, lookup, onChange }: IndexBarProps) {
   return (
     <>
       <p class="soft">Indexes: {indexes.map(describe).join('; ')}</p>
+      {indexes
+        .flatMap(({ warnings = [] }) => warnings)
+        .map((text) => (
+          <p key={text} class="soft">
+            Warning: {text}
+          </p>
+        ))}
       <div class="controls">
         <label>
           Look up by
@@ -62,9 +69,9 @@ export function IndexBar({ collection, lookup, onChange }: IndexBarProps) {
   );
 }
 
-function describe({ done, name, on, unique }: DataIndexes['indexes'][number]): string {
+function describe({ done, name, text, unique }: DataIndexes['indexes'][number]): string {
   const notes = [...(unique ? ['unique'] : []), ...(done === undefined ? [] : [`building, ${done} keys read`])];
-  return `${name} on ${on.join(', ')}${notes.length === 0 ? '' : ` (${notes.join(', ')})`}`;
+  return `${name} on ${text}${notes.length === 0 ? '' : ` (${notes.join(', ')})`}`;
 }
 
 /** An index is searched by its first fields, so an emptied field takes the later ones along. */

@@ -23,8 +23,14 @@ export async function openLocalDatabase(directory: string | undefined): Promise<
   const machines = [createCoordinationMachine()];
   const storeConfig = { maxKeyBytes: maxRecordKeyBytes };
   const node = await keepingAlive(runtime, openLocalNode({ runtime, dataDirectory: directory, machines, storeConfig }));
-  const { schedulerClient, store } = node;
-  const transactions = openTransactionStore({ store, schedulerClient, runtime, localStore: () => localStore });
+  const { kvEngine, schedulerClient, store } = node;
+  const transactions = openTransactionStore({
+    store,
+    kvEngine,
+    schedulerClient,
+    runtime,
+    localStore: () => localStore,
+  });
   const localStore: LocalStore = { ...createLocalStore(store, undefined, transactions, runtime), isAlone: true };
   return {
     schedulerClient,

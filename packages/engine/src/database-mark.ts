@@ -14,6 +14,12 @@ import { sealRecord } from './sealed-record.ts';
 export const databaseFormatVersion = 2;
 
 /**
+ * The same layout, in a kv database that has had an index with a kind. Release 0.4 would write entries without their rows, and refuses
+ * this number. A cluster's scheduler keeps that release out, but a sole node or a database from `open` would take its scheduler back too.
+ */
+const indexKindsVersion = 3;
+
+/**
  * Checks the mark of a database that was just opened, and writes it, synced, into one that may be new and is empty. The mark
  * is the text `NAME VERSION`, such as `kv 2`. A database of an earlier format is brought to this one.
  *
@@ -36,16 +42,23 @@ export async function checkDatabaseMark(engine: Engine, name: string, mayBeNew: 
     );
   }
   const version = Number(parsed.groups['version']);
-  if (version === databaseFormatVersion) return;
+  if (version === databaseFormatVersion || version === indexKindsVersion) return;
   if (version === 1) {
     await upgrade(engine, name);
     return;
   }
   throw new EngineError(
     'formatVersionMismatch',
-    `the database has format ${version}; this version reads format ${databaseFormatVersion}`,
+    `the database has format ${version}; this version reads formats up to ${indexKindsVersion}`,
     engine.path,
   );
+}
+
+/** Marks a kv database, durably, as one that may hold an index with a kind. */
+export async function markIndexKinds(engine: Engine): Promise<void> {
+  const batch = engine.batch();
+  batch.put(databaseMarkKey, Buffer.from(`kv ${indexKindsVersion}`));
+  await engine.write(batch, { sync: true });
 }
 
 /** Whether a database holds nothing but its mark. */

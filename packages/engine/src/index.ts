@@ -3,7 +3,13 @@ export { compareBytes } from './byte-order.ts';
 export { ClassicLevelEngine, type ClassicLevelOptions, openClassicLevelEngine } from './classic-level-engine.ts';
 export { CorruptedRecordError, type RecordDamage, type RecordKind } from './corrupted-record-error.ts';
 export { isDatabaseFile } from './database-files.ts';
-export { checkDatabaseMark, databaseFormatVersion, isBlank, restoreDatabaseMark } from './database-mark.ts';
+export {
+  checkDatabaseMark,
+  databaseFormatVersion,
+  isBlank,
+  markIndexKinds,
+  restoreDatabaseMark,
+} from './database-mark.ts';
 export { isDirectoryLocked, lockDirectory, type Unlock } from './directory-lock.ts';
 export {
   type DirectoryFormats,

@@ -64,10 +64,10 @@ test.each([
   ['a damaged mark', [[databaseMarkKey, 'kv one']], false, 'engineCorrupted', /marked "kv one"/],
   [
     'a later format',
-    [[databaseMarkKey, 'kv 3']],
+    [[databaseMarkKey, 'kv 4']],
     true,
     'formatVersionMismatch',
-    /format 3; this version reads format 2/,
+    /format 4; this version reads formats up to 3/,
   ],
 ] as const)('refuses %s, and changes nothing', async (_what, pairs, mayBeNew, code, message) => {
   const engine = await engineWith(...pairs);

@@ -15,6 +15,7 @@ export {
   type Index,
   type IndexCheck,
   type IndexedCollection,
+  type IndexField,
   type IndexInfo,
   type IndexOptions,
   type IndexRange,

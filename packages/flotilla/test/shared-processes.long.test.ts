@@ -116,6 +116,24 @@ test('flotilla console serves the pages, the data and the metrics of a directory
   if (process.platform !== 'win32') expect(await served.stop()).toMatchObject({ code: 0, errors: '' });
 });
 
+test('release 0.4 opens a directory until that has had an index which it cannot keep', async ({ skip }) => {
+  const release = await buildRelease('0.4');
+  if (release === undefined) return skip();
+  const directory = await temporaryDirectory();
+  const entry = join(release.root, 'packages/flotilla/dist/main/index.js');
+  const openAfter = async (name: string, each: boolean) => {
+    const db = await open(directory, patience);
+    await db.collection('issues').createIndex(name, { on: { path: 'tags', each }, ...patience });
+    await db.close();
+    return startProgram(entry, directory, 'await (await open(directory)).close(); process.exit();').ended;
+  };
+  expect(await openAfter('plain', false)).toMatchObject({ code: 0 });
+  const errors = expect.stringContaining('the database has format 3; this version reads format 2');
+  expect(await openAfter('byTag', true)).toMatchObject({ code: 1, errors });
+  const db = closedAfterTest(await open(directory, patience));
+  expect(await db.collection('issues').indexes()).toHaveLength(2);
+});
+
 test('a process of release 0.4 is a client, takes over, and serves this version', async ({ skip }) => {
   const release = await buildRelease('0.4');
   if (release === undefined) return skip();

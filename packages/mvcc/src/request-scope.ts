@@ -17,6 +17,8 @@ import type { ShortcutHits } from './transaction-figures.ts';
 export interface IndexCheck {
   /** See `RequestScope.indexRefusal`. */
   indexRefusal(name: string, schemaVersion: bigint, view: RegionView, scope: RequestScope): errorpb.Error | undefined;
+  /** See `RequestScope.catalogRefusal`. */
+  catalogRefusal(records: KeyRecords, value: Uint8Array, scope: RequestScope): errorpb.Error | undefined;
 }
 
 /** What the requests of one store share. */
@@ -83,6 +85,11 @@ export class RequestScope implements Histories {
   /** The refusal of a write to an entry, by its `keyText`, that keeps another schema version than its collection has. */
   indexRefusal(name: string, schemaVersion: bigint): errorpb.Error | undefined {
     return this.#shared.hooks.indexRefusal(name, schemaVersion, this.#view, this);
+  }
+
+  /** The refusal of a value for a key, if the key is a catalog of indexes and the value would spoil them. */
+  catalogRefusal(records: KeyRecords, value: Uint8Array): errorpb.Error | undefined {
+    return this.#shared.hooks.catalogRefusal(records, value, this);
   }
 
   knownWrite(known: KnownKey): Uint8Array | undefined {

@@ -21,7 +21,10 @@ function createRegion() {
   const shared = {
     known: new KnownKeys(limits),
     latches,
-    hooks: { indexRefusal: () => expect.unreachable('a read checks no index') },
+    hooks: {
+      indexRefusal: () => expect.unreachable('a read checks no index'),
+      catalogRefusal: () => expect.unreachable('a read checks no catalog'),
+    },
     features: featuresOf(true),
     searches: new CommitSearches(),
     limits,

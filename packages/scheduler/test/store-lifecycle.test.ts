@@ -160,8 +160,12 @@ test('a store can go back to any release that has all features of the cluster ve
   await core.putStore(ofRelease3);
   await expect(core.putStore(store(1))).rejects.toThrow('upgrade it to release 0.3 or later');
   await core.putStore({ ...store(1), ...versionFieldsOf(4) });
-  core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 1, ...versionFieldsOf(5) }));
+  const ofRelease4 = { ...ofRelease3, hasIndexes: true, hasHistoryFamily: true };
+  await core.putStore(ofRelease4);
   await expect(core.putStore(ofRelease3)).rejects.toThrow('upgrade it to release 0.4 or later');
-  await core.putStore({ ...ofRelease3, hasIndexes: true, hasHistoryFamily: true });
+  await core.putStore({ ...store(2), hasCollections: true, hasIndexes: true, hasHistoryFamily: true });
   expect(clusterVersionOf(core.getAllStores().map((view) => view.store))).toBe(4);
+  await core.putStore({ ...store(2), ...versionFieldsOf(5) });
+  await core.putStore({ ...store(1), ...versionFieldsOf(5) });
+  await expect(core.putStore(ofRelease4)).rejects.toThrow('upgrade it to release 0.5 or later');
 });

@@ -10,12 +10,15 @@ export {
   decodeSchemaChange,
   encodeCatalog,
   encodeSchemaChange,
+  hasCatalogFormat,
+  hasIndexKinds,
   type IndexCatalog,
   indexMismatch,
   maxCollectionNameLength,
   mismatchField,
   type SchemaChange,
   type StoredIndex,
+  standInVersion,
 } from './indexes/index-catalog.ts';
 export { decodedContent, type IndexPart, isIndexPart, type RowField, valueAt } from './indexes/index-field.ts';
 export { type FieldCondition, type FieldKind, type IndexKind, plainField } from './indexes/index-kind.ts';

@@ -14,6 +14,8 @@ import {
 
 const index = { id: '7', name: 'email', on: ['email'], unique: true, isReady: false, keys: 'text' } as const;
 const catalog: IndexCatalog = { generation: '7', indexes: [index], dropped: ['3'], failures: [] };
+const field = { each: true, ignoreCase: true, nulls: false, descending: false };
+const kind = { fields: [field], where: [{ path: 'gone', type: 'null', text: 'null' }] } as const;
 const stored = (json: unknown) => storedValue(JSON.stringify(json), undefined);
 const ids = (length: number) => Array.from({ length }, (_, at) => `${at + 10}`);
 const cursorIn = (name: string) => Buffer.concat([collectionPrefix(name), Buffer.from('k')]).toString('base64');
@@ -32,6 +34,16 @@ test('a catalog that breaks a rule lists no index', () => {
     { indexes: [{ ...index, name: {} }] },
     { indexes: [{ ...index, keys: 'other' }] },
     { indexes: [{ ...index, isReady: 1 }] },
+    { schemaVersion: 7 },
+    { indexes: [{ ...index, standsFor: 7 }] },
+    { indexes: [{ ...index, arrayFields: [1] }] },
+    { indexes: [{ ...index, kind: { ...kind, fields: [] } }] },
+    { indexes: [{ ...index, kind: { ...kind, fields: [{ ...field, nulls: 1 }] } }] },
+    { indexes: [{ ...index, on: ['a', 'b'], kind: { ...kind, fields: [field, field] } }] },
+    { indexes: [{ ...index, kind: { ...kind, where: Array(catalogLimits.conditions + 1).fill(kind.where[0]) } }] },
+    ...['null', 'number', 'bigint', 'boolean', 'bytes', 'date', 'other'].map((type) => ({
+      indexes: [{ ...index, kind: { ...kind, where: [{ path: 'a', type, text: 'NaN' }] } }],
+    })),
   ];
   expect(decodeCatalog(stored(catalog))).toEqual(catalog);
   for (const flaw of flaws) expect(decodeCatalog(stored({ ...catalog, ...flaw }))).toBe(emptyCatalog);
@@ -42,6 +54,17 @@ test('unknown fields and bad failures are left out of a catalog, and its indexes
   expect(decodeCatalog(stored({ ...catalog, ballast: 'x', failures: [null] }))).toEqual(catalog);
 });
 
+test('release 0.4 finds a stand-in for an index with a kind, and a schema version that stores refuse', () => {
+  const mixed = { ...catalog, indexes: [index, { ...index, id: '8', name: 'byTag', kind }] };
+  const jsonOf = (one: IndexCatalog) => JSON.parse(Buffer.from(contentOf(encodeCatalog(one))).toString());
+  expect(decodeCatalog(encodeCatalog(mixed))).toEqual(mixed);
+  expect(jsonOf(mixed)).toMatchObject({
+    generation: '1',
+    indexes: [index, { id: '0', name: 'byTag (needs release 0.5)', unique: false }],
+  });
+  expect(jsonOf(catalog)).toEqual({ ...catalog, format: 2 });
+});
+
 test('the largest catalog within the limits is read back', () => {
   const escaped = (length: number) => '\0'.repeat(length);
   const on = Array<string>(catalogLimits.fields).fill(escaped(catalogLimits.pathLength));
@@ -49,9 +72,15 @@ test('the largest catalog within the limits is read back', () => {
   const failure = { id: '1', message: escaped(catalogLimits.messageLength), keys: [key, key] } as const;
   const all = ids(catalogLimits.ids).map((id) => id.padStart(19, '9'));
   const name = escaped(catalogLimits.nameLength);
+  const condition = { path: on[0] as string, type: 'string', text: escaped(catalogLimits.conditionLength) } as const;
+  const fields = on.map(() => ({ each: false, ignoreCase: false, nulls: false, descending: false }));
+  const more = {
+    kind: { fields, where: Array(catalogLimits.conditions).fill(condition) },
+    arrayFields: [...on.keys()],
+  };
   const largest = {
     generation: '7',
-    indexes: all.slice(0, catalogLimits.indexes).map((id) => ({ ...index, id, name, on })),
+    indexes: all.slice(0, catalogLimits.indexes).map((id) => ({ ...index, ...more, id, name, on })),
     dropped: ids(catalogLimits.ids - catalogLimits.indexes).map((id) => `1${id.padStart(18, '0')}`),
     failures: Array(catalogLimits.failures).fill(failure),
   };

@@ -1,9 +1,12 @@
 import {
   fieldOfText,
+  fieldsOfTexts,
   type IndexCheck,
   type IndexInfo,
   type IndexingClient,
   type IndexProgress,
+  indexAsJson,
+  indexText,
 } from '@flotilla/transaction';
 import { printPages } from '../command/scan.ts';
 import {
@@ -22,6 +25,7 @@ import { TextTable } from '../text-table.ts';
 import { escapeTsvField } from '../tsv-field.ts';
 import { byteCollection } from './byte-collection.ts';
 import type { InCollection } from './collection-option.ts';
+import { type IndexFlags, indexOptionsOf } from './index-options.ts';
 import { pairPages } from './pair-pages.ts';
 
 interface OneIndex {
@@ -49,19 +53,20 @@ export const listIndexes: Command<InCollection> = async (context, args) => {
   const table = new TextTable(context.terminal, ['collection', 'index', 'on', 'unique', 'state'], {
     freeText: ['collection', 'index', 'on'],
   });
-  for (const { collection, done, name, on, state, unique } of indexes) {
+  for (const index of indexes) {
+    const { collection, done, name, state, unique } = index;
     const progress = done === undefined ? '' : `, ${grouped(done)} read`;
-    table.push(collection, name, on.join(', '), unique ? 'yes' : 'no', `${state}${progress}`);
+    table.push(collection, name, indexText(index), unique ? 'yes' : 'no', `${state}${progress}`);
+    warn(context, index.warnings);
   }
-  return printResult(context, { indexes }, indexes.length === 0 ? 'no indexes\n' : table.toString());
+  const json = { indexes: indexes.map(indexAsJson) };
+  return printResult(context, json, indexes.length === 0 ? 'no indexes\n' : table.toString());
 };
 
 /** `index create NAME`. */
-export const createIndex: Command<OneIndex & { readonly on: string; readonly unique?: boolean }> = async (
-  context,
-  args,
-) => {
-  const definition = { on: args.on.split(',').map((path) => path.trim()), unique: args.unique };
+export const createIndex: Command<OneIndex & IndexFlags> = async (context, args) => {
+  const warnings: string[] = [];
+  const definition = { ...indexOptionsOf(args), onWarning: (text: string) => warnings.push(text) };
   const index = await withClient(context, (client, limits) =>
     withProgress(context, (onProgress) =>
       client.collection(args.in).createIndex(args.name, { ...definition, ...limits, onProgress }),
@@ -74,7 +79,8 @@ export const createIndex: Command<OneIndex & { readonly on: string; readonly uni
       hint: '`flotilla index list` shows how far it has come',
     });
   });
-  return printResult(context, index, `index ${args.name} of ${args.in} is ready\n`);
+  warn(context, warnings);
+  return printResult(context, indexAsJson(index), `index ${args.name} of ${args.in} is ready\n`);
 };
 
 /** `index drop NAME`. */
@@ -123,6 +129,7 @@ export const checkIndexes: Command<InCollection & { readonly name?: string | und
       const faults = found.faults.map(({ key, type }) => ({ type, key: Buffer.from(escapeTsvField(key)).toString() }));
       const check = { collection, index: name, ...found, faults };
       await terminal.write(options.json ? `${JSON.stringify(check)}\n` : checkText(check));
+      warn(context, found.warnings);
       isWhole &&= faults.length === 0;
     }
     if (isWhole) return exitCode.ok;
@@ -130,6 +137,10 @@ export const checkIndexes: Command<InCollection & { readonly name?: string | und
       hint: 'drop it, and create it again',
     });
   });
+
+function warn({ terminal }: CommandContext, warnings: readonly string[] = []): void {
+  for (const text of warnings) terminal.writeError(`warning: ${text}\n`);
+}
 
 function checkText(check: IndexCheck & { readonly collection: string; readonly index: string }): string {
   const { collection, entries, faults, index, indexed, missing, stray } = check;
@@ -141,9 +152,13 @@ function checkText(check: IndexCheck & { readonly collection: string; readonly i
 
 function printEntries(context: CommandContext, args: LookupArguments): Promise<number> {
   const { limit, reverse } = args;
-  const [prefix, start, end] = [args.fields, args.start, args.end].map((texts) => texts?.map(fieldOfText));
-  return withClient(context, (client, limits) => {
-    const entries = byteCollection(client, args.in).by(args.name).scan({ prefix, start, end, limit, reverse }, limits);
+  return withClient(context, async (client, limits) => {
+    const collection = byteCollection(client, args.in);
+    const index = async () => (await collection.indexes(limits)).find(({ name }) => name === args.name);
+    const prefix = await fieldsOfTexts(args.fields, index);
+    const start = args.start && (await fieldsOfTexts(args.start, index));
+    const end = args.end && (await fieldsOfTexts(args.end, index));
+    const entries = collection.by(args.name).scan({ prefix, start, end, limit, reverse }, limits);
     return printPages(context, args, pairPages(entries));
   });
 }

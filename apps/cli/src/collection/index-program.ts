@@ -6,7 +6,13 @@ import { inOption } from './collection-option.ts';
 
 const fieldsHelp = `
 A field is 7, true, 12n, 0x00ff, Date(2024-05-01T12:00Z), or any other text.
-Double quotes make a text of any of these: '"7"'.`;
+Double quotes make a text of any of these: '"7"'.
+In a field that was indexed with --nulls, null finds null and missing fields.`;
+
+const whereHelp = `
+Each path of --each, --ignore-case, --nulls and --descending is one of --on.
+A value of --where is null, which also matches a missing field, or 7, true, 12n,
+0x00ff, Date(2024-05-01T12:00Z), or any other text.`;
 
 /** Adds `index …`. */
 export function addIndexCommands(program: Command, run: Run): void {
@@ -29,6 +35,12 @@ export function addIndexCommands(program: Command, run: Run): void {
     .addOption(inOne())
     .requiredOption('--on <paths>', 'the fields, with commas between them, such as team,profile.joined')
     .option('--unique', 'refuse writes that would give two entries the same fields')
+    .option('--each <path>', 'index every element of this array field')
+    .option('--ignore-case <paths>', 'ignore case, and whether accents are composed, in these fields')
+    .option('--nulls <paths>', 'index null and missing values of these fields, as the lowest value')
+    .option('--descending <paths>', 'sort these fields from the highest value to the lowest')
+    .option('--where <path=value>', 'index only the entries with this value; repeat it for each path', more)
+    .addHelpText('after', whereHelp)
     .action(runs(run, async () => (await commands()).createIndex, 'name'));
   index
     .command('drop')

@@ -85,6 +85,28 @@ test('lists the indexes of a collection and looks up by them, for those who may 
   await crew.clear();
 });
 
+test('describes the other kinds of index, and pages by them', async () => {
+  const notes = db.collection('notes');
+  await notes.batch(
+    Array.from({ length: 103 }, (_, at) => ({
+      type: 'put',
+      key: `k${at}`,
+      value: { tags: at === 0 ? [] : [at, -at] },
+    })),
+  );
+  await notes.createIndex('tags', { on: { path: 'tags', each: true, nulls: true }, where: { id: null } });
+  await notes.createIndex('flat', { on: 'tags', where: { id: null }, onWarning() {} });
+  expect(await get('/indexes', { in: 'notes' })).toMatchObject({
+    indexes: [{ text: 'tags (each, nulls) where id = null' }, { warnings: [expect.stringContaining('each: true')] }],
+  });
+  const lookUp = (fields: string[], last: string[] = []) =>
+    get('', { in: 'notes', index: 'tags', fields: JSON.stringify(fields), last: JSON.stringify(last) });
+  expect(await lookUp(['null'])).toMatchObject({ pairs: [{ key: base64('k0') }] });
+  const pairs = ['k3', 'k2', 'k1'].map((key) => ({ key: base64(key) }));
+  expect(await lookUp([], (await lookUp([])).last)).toMatchObject({ pairs, hasMore: false });
+  await notes.clear();
+});
+
 test('of two changes of a raw key from the same value, one is refused', async () => {
   const put = (value: string) => post('put', { key: base64('raced'), value: base64(value), before: null });
   expect((await Promise.all([put('1'), put('2')])).map(({ status }) => status).sort()).toEqual([200, 409]);

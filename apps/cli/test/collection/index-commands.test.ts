@@ -57,3 +57,32 @@ test('load names the one line that a unique index refuses, and skips no other', 
   expect(await bench.run('load', file, '--in', 'users', '--skip-bad', '--restart')).toBe(0);
   expect(await transactions.client.collection('users').count()).toBe(39);
 });
+
+test('the commands create, list, read and check the other kinds of index', async () => {
+  const transactions = await openMemoryTransactions();
+  onTestFinished(() => transactions.close());
+  const bench = new CommandBench();
+  bench.cluster.transactionClient = transactions.client;
+  const run = async (line: string, code = 0): Promise<string> => {
+    bench.clear();
+    expect(await bench.run(...line.split(' '), '--in', 'issues'), bench.terminal.errors).toBe(code);
+    return bench.terminal.output + bench.terminal.errors;
+  };
+  await run('put a {"tags":["Bug","null"],"rank":1}');
+  await run('put b {"tags":["bug"],"rank":2}');
+  await run('put c {"rank":3}');
+  await run('put d {"tags":["bug"],"rank":4,"gone":1}');
+  await run(
+    'index create t --on tags,rank --each tags --ignore-case tags --nulls tags --descending rank --where gone=null',
+  );
+  expect(await run('index list')).toContain('tags (each, ignoreCase, nulls), rank (descending) where gone = null');
+  expect(await run('index get t BUG --keys-only')).toBe('b\na\n');
+  expect(await run('index get t null --keys-only')).toBe('c\n');
+  expect(await run('index get t "null" --keys-only')).toBe('a\n');
+  expect(await run('index check')).toBe('index t of issues is whole: 3 of 4 keys indexed\n');
+  expect(JSON.parse(await run('index create big --on rank --where id=7n --json')).where).toEqual({ id: '7n' });
+  expect(await run('index create x --on rank --each tags', 64)).toContain('--each names "tags", which is no field');
+  expect(await run('index create x --on rank --where gone', 64)).toContain('--where expects path=value');
+  for (const line of ['index create flat --on tags', 'index list', 'index check flat'])
+    expect(await run(line)).toContain("warning: Index 'flat' of collection 'issues' leaves out");
+});

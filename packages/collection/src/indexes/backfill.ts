@@ -14,9 +14,17 @@ import { DuplicateError } from './duplicate-error.ts';
 import { checkRows } from './index-row.ts';
 import { rowWrites } from './row-writes.ts';
 
-/** What a step of a backfill has found. `next` is `undefined` behind the last entry. */
+/** What the entries of a step tell besides their rows. */
+interface Finding {
+  /** `undefined` behind the last entry. */
+  readonly next: Backfill | undefined;
+  /** As `StoredIndex.arrayFields`. */
+  readonly arrayFields: ReadonlySet<number>;
+}
+
+/** What a step of a backfill has found. */
 export type BackfillStep =
-  | { readonly type: 'rows'; readonly writes: readonly BufferedWrite[]; readonly next: Backfill | undefined }
+  | ({ readonly type: 'rows'; readonly writes: readonly BufferedWrite[] } & Finding)
   | { readonly type: 'failure'; readonly failure: BuildFailure };
 
 /** A step ends with the entry that reaches this size, because its rows may keep their entries in memory. */
@@ -32,14 +40,14 @@ export async function backfillStep(
   limit: number,
 ): Promise<BackfillStep> {
   try {
-    const { next, wanted } = await readRows(tx, rows, from, limit);
+    const { arrayFields, next, wanted } = await readRows(tx, rows, from, limit);
     // An entry whose fields keep changing has its row from its writer, and would keep the backfill in conflict.
     const stored = tx.attempt === 1 ? [] : await tx.readPairs(wanted.map(({ key }) => key));
     const changes = wanted.map((row, at) => {
       const value = stored[at]?.value;
       return { before: value === undefined ? [] : [{ ...row, value }], after: [row] };
     });
-    return { type: 'rows', writes: await rowWrites(rows, changes, (keys) => tx.readPairs(keys)), next };
+    return { type: 'rows', writes: await rowWrites(rows, changes, (keys) => tx.readPairs(keys)), next, arrayFields };
   } catch (error) {
     return { type: 'failure', failure: failureOf(rows.index, error) };
   }
@@ -50,21 +58,24 @@ async function readRows(
   rows: IndexRows,
   from: Backfill | undefined,
   limit: number,
-): Promise<{ readonly wanted: readonly Row[]; readonly next: Backfill | undefined }> {
+): Promise<Finding & { readonly wanted: readonly Row[] }> {
+  const arrayFields = new Set<number>();
   const wanted: Row[] = [];
   let read = 0;
   let bytes = 0;
   for await (const pair of tx.scanEntries(from?.after, limit)) {
-    const own = rows.rowsOf(indexedEntry(pair));
+    const entry = indexedEntry(pair);
+    const own = rows.rowsOf(entry);
+    for (const at of rows.arrayFieldsOf(entry)) arrayFields.add(at);
     checkRows(rows, own);
     wanted.push(...own);
     read += 1;
     bytes += own.reduce((sum, { key }) => sum + key.length, pair.value.length);
     if (read < limit && wanted.length < rowsPerEntry * limit && bytes < maxStepBytes) continue;
     const entries = (from?.entries ?? 0) + read;
-    return { wanted, next: { indexId: rows.index.id, after: tx.cursorAt(pair.key), entries } };
+    return { wanted, arrayFields, next: { indexId: rows.index.id, after: tx.cursorAt(pair.key), entries } };
   }
-  return { wanted, next: undefined };
+  return { wanted, arrayFields, next: undefined };
 }
 
 /** Throws an error again unless it shows that the entries do not fit the index. */

@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import { invalid, shown } from '../call-options.ts';
-import type { IndexPart } from './index-calls.ts';
+import type { IndexInfo, IndexPart } from './index-calls.ts';
 
 /**
  * A field of an index as people type it: `7`, `true`, `12n`, `0x00ff`, `Date(2024-05-01T12:00Z)`, or any other text as it is.
@@ -25,8 +25,21 @@ export function fieldOfText(text: string): IndexPart {
   }
 }
 
-/** The text from which `fieldOfText` makes the same field. */
-export function textOfField(field: IndexPart): string {
+/**
+ * As `fieldOfText`, for the first fields of an index. `null` is a text, except in a field with `nulls`. The index is asked for only then.
+ *
+ * @throws {TransactionError} with code `invalidArgument`.
+ */
+export async function fieldsOfTexts(
+  texts: readonly string[],
+  index: () => Promise<IndexInfo | undefined>,
+): Promise<(IndexPart | null)[]> {
+  const fields = texts.includes('null') ? (await index())?.fields : undefined;
+  return texts.map((text, at) => (text === 'null' && fields?.[at]?.nulls === true ? null : fieldOfText(text)));
+}
+
+/** The text from which `fieldsOfTexts` makes the same field. */
+export function textOfField(field: IndexPart | null): string {
   if (types.isUint8Array(field)) return `0x${Buffer.from(field).toString('hex')}`;
   if (types.isDate(field)) return `Date(${field.toISOString()})`;
   if (typeof field === 'bigint') return `${field}n`;

@@ -1,32 +1,36 @@
 import type { CollectionCallOptions } from '../call-options.ts';
 import type { Entry } from '../entries/entry.ts';
+
 import type { Page, PageOptions } from '../entries/pager.ts';
 
-/** What a field has to be for its entry to be in an index. */
-export type IndexPart = string | number | bigint | boolean | Uint8Array | Date;
+import type { ElementPath, IndexPart, IndexPath, IndexWhere } from './index-paths.ts';
 
-/** The fields of an index in their order, or a single one by itself. */
-export type IndexValue = IndexPart | readonly IndexPart[];
+export type { IndexPart, IndexPath } from './index-paths.ts';
 
-type PathsOf<Value, Depth extends readonly unknown[]> = unknown extends Value
-  ? string
-  : Depth['length'] extends 5
-    ? string
-    : Value extends IndexPart | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> | RegExp
-      ? never
-      : Value extends readonly (infer Item)[]
-        ? PathsThrough<number, Item, Depth>
-        : Value extends object
-          ? { [Name in keyof Value & (string | number)]: PathsThrough<Name, Value[Name], Depth> }[keyof Value &
-              (string | number)]
-          : never;
+/** The fields of an index in their order, or a single one by itself. Only a field with `nulls` can be null. */
+export type IndexValue = IndexPart | null | readonly (IndexPart | null)[];
 
-type PathsThrough<Name extends string | number, Field, Depth extends readonly unknown[]> =
-  | (unknown extends Field ? `${Name}` : Field extends IndexPart ? `${Name}` : never)
-  | `${Name}.${PathsOf<Field, [...Depth, unknown]>}`;
+/** How an index holds a field, apart from `each`. */
+interface FieldOptions {
+  /** Takes strings for equal that differ only in case, or in whether their accents are composed. */
+  readonly ignoreCase?: boolean | undefined;
+  /** Indexes `null` and a missing field as one value, which is lower than all others. */
+  readonly nulls?: boolean | undefined;
+  /** Sorts this field from its highest value to its lowest. */
+  readonly descending?: boolean | undefined;
+}
 
-/** The paths, such as `'profile.joined'`, of the fields of a value that an index can have. Any string for a value of unknown type. */
-export type IndexPath<Value> = [Value] extends [string | Uint8Array] ? string : PathsOf<Value, []>;
+/** A field of an index: a path, or a path with options. With `each`, an entry has a row for every distinct element of an array or a Set. */
+export type IndexField<Value = unknown> =
+  | IndexPath<Value>
+  | (FieldOptions & { readonly path: IndexPath<Value>; readonly each?: boolean | undefined })
+  | (FieldOptions & { readonly path: ElementPath<Value>; readonly each: true });
+
+/** A field of an index with the options that it has. */
+export interface IndexFieldInfo extends FieldOptions {
+  readonly path: string;
+  readonly each?: boolean | undefined;
+}
 
 /** How far a build or a check has come. */
 export interface IndexProgress {
@@ -43,27 +47,37 @@ export interface IndexWorkOptions extends CollectionCallOptions {
 
 /** What an index holds. */
 export interface IndexOptions<Value = unknown> extends IndexWorkOptions {
-  /** The path of a field, or several. Entries sort by the first field, then by the next, and at last by their keys. */
-  readonly on: IndexPath<Value> | readonly IndexPath<Value>[];
+  /** A field, or several. Entries sort by the first field, then by the next, and at last by their keys. */
+  readonly on: IndexField<Value> | readonly IndexField<Value>[];
   /** Refuses a write that would give two entries the same fields. */
   readonly unique?: boolean | undefined;
+  /** Indexes only the entries whose fields equal these values, such as `{ deletedAt: null }`. */
+  readonly where?: IndexWhere<Value> | undefined;
+  /** Hears, in the place of a warning of the process, that the build has found arrays in a field without `each`. */
+  readonly onWarning?: ((text: string) => void) | undefined;
 }
 
 /** An index of a collection. */
 export interface IndexInfo {
   readonly name: string;
+  /** The paths of the fields. */
   readonly on: readonly string[];
   readonly unique: boolean;
+  /** The fields with their options, if one of them has an option or the index has `where`. */
+  readonly fields?: readonly IndexFieldInfo[];
+  readonly where?: Readonly<Record<string, IndexPart | null>>;
   /** Only an index that is ready answers lookups. */
   readonly state: 'building' | 'ready';
   /** While the index is being built: the entries that the build has read. */
   readonly done?: number;
+  /** Names each field without `each` in which the build has found arrays. */
+  readonly warnings?: readonly string[];
 }
 
 /** How an index differs from its collection in one snapshot. */
 export interface IndexCheck<Key = string> {
   readonly entries: number;
-  /** The entries that have all fields of the index. */
+  /** The entries that belong in the index. */
   readonly indexed: number;
   /** The entries that a lookup would miss. */
   readonly missing: number;
@@ -71,12 +85,14 @@ export interface IndexCheck<Key = string> {
   readonly stray: number;
   /** The keys of the first 100 of these. */
   readonly faults: readonly { readonly type: 'missing' | 'stray'; readonly key: Key }[];
+  /** Names each field without `each` in which entries have arrays. */
+  readonly warnings?: readonly string[];
 }
 
 /** A bound may have fewer parts than the index has fields. After all fields it may have an entry's key, to page among equal fields. */
-export type IndexBound<Key> = IndexValue | readonly [...IndexPart[], Key];
+export type IndexBound<Key> = IndexValue | readonly [...(IndexPart | null)[], Key];
 
-/** The entries of an index that lie within all given bounds. */
+/** The entries of an index that lie within all given bounds. Low and high go by the order of the index, also for a `descending` field. */
 export interface IndexRange<Key = string> {
   /** The whole first fields. Unlike `prefix`, this is safe for what comes from a request: `undefined`, `{}` and `[]` are refused. */
   readonly equals?: IndexValue;

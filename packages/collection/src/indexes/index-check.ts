@@ -4,6 +4,7 @@ import { expiryOf, type IndexRows, indexedEntry, type Row } from '@flotilla/txn-
 import { checkOptions } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import type { IndexCheck, IndexWorkOptions } from './index-calls.ts';
+import { arrayWarnings } from './index-definition.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { checkIndexName, reporterOf, workOptions } from './index-management.ts';
 import { pagesOf, readyIndex } from './index-view.ts';
@@ -31,13 +32,16 @@ export async function checkIndex<Key>(
   }
   await comparison.findStray();
   const faults = comparison.faults.map(({ entryKey, type }) => ({ type, key: shape.keyOf(entryKey) }));
-  return { ...comparison.counts, faults };
+  const warnings = arrayWarnings(shape.name, rows.index, [...comparison.arrayFields]);
+  return { ...comparison.counts, faults, ...(warnings.length > 0 && { warnings }) };
 }
 
 /** What a check has found so far. */
 class Comparison {
   readonly counts = { entries: 0, indexed: 0, missing: 0, stray: 0 };
   readonly faults: { readonly type: 'missing' | 'stray'; readonly entryKey: Uint8Array }[] = [];
+  /** As `StoredIndex.arrayFields`. */
+  readonly arrayFields = new Set<number>();
   readonly #reader: PairReader;
   readonly #rows: IndexRows;
   /** The stored rows without an expiry that their entries account for. */
@@ -52,7 +56,9 @@ class Comparison {
   async findMissing(entries: readonly BytePair[]): Promise<void> {
     const wanted: Row[] = [];
     for (const pair of entries) {
-      const own = this.#rows.rowsOf(indexedEntry(pair));
+      const entry = indexedEntry(pair);
+      const own = this.#rows.rowsOf(entry);
+      for (const at of this.#rows.arrayFieldsOf(entry)) this.arrayFields.add(at);
       this.counts.entries += 1;
       if (own.length > 0) this.counts.indexed += 1;
       if (wanted.push(...own) >= pairsPerPage) await this.#lookUp(wanted.splice(0));

@@ -10,6 +10,7 @@ import { bytesOfText } from '../values/value-codec.ts';
 import { ConfinedCollection, type SchemaState } from './confined-collection.ts';
 import { DuplicateError } from './duplicate-error.ts';
 import type { IndexInfo, IndexOptions, IndexProgress, IndexWorkOptions } from './index-calls.ts';
+import { arrayWarnings, definitionIn, infoOfDefinition, isSameDefinition, optionsText } from './index-definition.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { SchemaChangeRunner, without } from './schema-change.ts';
 
@@ -19,7 +20,7 @@ type Definition = Omit<StoredIndex, 'id' | 'isReady'>;
 /** The names of `IndexWorkOptions`. */
 export const workOptions: object = { ...callOptions, onProgress: true };
 
-const { fields: maxFields, nameLength: maxNameLength, pathLength: maxPathLength } = catalogLimits;
+const maxNameLength = catalogLimits.nameLength;
 /** The pause between looks at a schema change that another client runs. */
 const pollMs = 100;
 
@@ -34,8 +35,9 @@ export async function createIndex(
   const limits = { signal: options.signal, timeoutMs: options.timeoutMs };
   const work = new CallersChange(deps, shape.name, limits);
   let index = existing((await work.read()).catalog, wanted, shape);
-  if (index?.isReady === true) return infoOf(index, undefined);
-  await withinTime(deps, limits, (time) => requireFeature(deps.clusterVersion, 'indexes', time) ?? Promise.resolve());
+  if (index?.isReady === true) return infoOf(shape, index, undefined);
+  const feature = wanted.kind === undefined ? 'indexes' : 'indexes with each, ignoreCase, nulls, descending or where';
+  await withinTime(deps, limits, (time) => requireFeature(deps.clusterVersion, feature, time) ?? Promise.resolve());
   const report = await reporterOf(deps, shape, options);
   await work.runner.editCatalog((catalog, schemaVersion) => {
     index = existing(catalog, wanted, shape);
@@ -53,7 +55,10 @@ export async function createIndex(
   const built = catalog.indexes.find((one) => one.id === id);
   if (built?.isReady !== true) throw failureOf(catalog, new IndexRows(shape.name, index as StoredIndex));
   report('all');
-  return infoOf(built, undefined);
+  const info = infoOf(shape, built, undefined);
+  const { onWarning = warnOfArrays } = options;
+  for (const text of info.warnings ?? []) onWarning(text);
+  return info;
 }
 
 /** See `IndexCalls.dropIndex`. */
@@ -84,7 +89,7 @@ export async function listIndexes(
 ): Promise<IndexInfo[]> {
   checkOptions('indexes', options, callOptions);
   const { catalog, change } = await new CallersChange(deps, shape.name, options).read();
-  return catalog.indexes.map((index) => infoOf(index, change));
+  return catalog.indexes.map((index) => infoOf(shape, index, change));
 }
 
 /** Makes the function that tells a caller of progress. The entries are counted only for a caller who wants to hear of it. */
@@ -160,32 +165,27 @@ function checkRoom({ dropped, indexes }: IndexCatalog): void {
 
 function definitionOf(shape: Shape, name: string, options: IndexOptions): Definition {
   checkIndexName(name);
-  checkOptions('createIndex', options, { ...workOptions, on: true, unique: true });
-  const { on: given, unique = false } = options ?? {};
-  const on: unknown[] = Array.isArray(given) ? [...given] : [given];
-  if (on.length === 0 || on.length > maxFields || !on.every(isPath)) {
-    const wanted = `a path such as 'email' or 'profile.joined', or an array of 1 to ${maxFields} paths`;
-    throw invalid(`on: expected ${wanted}; got ${shown(given)}`);
-  }
-  if (typeof unique !== 'boolean') throw invalid(`unique: must be true or false, got ${shown(unique)}`);
+  checkOptions('createIndex', options, { ...workOptions, on: true, unique: true, where: true, onWarning: true });
+  const definition = definitionIn(options ?? {});
+  const { onWarning = warnOfArrays } = options;
+  if (typeof onWarning !== 'function') throw invalid(`onWarning: must be a function, got ${shown(onWarning)}`);
   if (shape.hasOwnCodec) {
     const reason = 'every program that writes the collection has to read the fields, and only this one has the codec';
     throw invalid(`createIndex: an index needs JSON or structured values, because ${reason}`);
   }
-  return { name, on, unique, keys: shape.keyKind };
+  return { name, ...definition, keys: shape.keyKind };
 }
 
-function isPath(path: unknown): path is string {
-  return typeof path === 'string' && path.length <= maxPathLength && !path.split('.').includes('');
+function warnOfArrays(text: string): void {
+  process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_INDEX_ARRAYS' });
 }
 
 /** @throws {TransactionError} with code `invalidArgument` if the index of that name is another one. */
 function existing({ indexes }: IndexCatalog, wanted: Definition, shape: Shape): StoredIndex | undefined {
   const index = indexes.find(({ name }) => name === wanted.name);
-  const textOf = ({ on, unique }: Definition) => `{ on: ${JSON.stringify(on)}, unique: ${unique} }`;
-  if (index === undefined || textOf(index) === textOf(wanted)) return index;
+  if (index === undefined || isSameDefinition(index, wanted)) return index;
   const place = `index ${shown(index.name)} of collection ${shown(shape.name)}`;
-  throw invalid(`createIndex: ${place} exists as ${textOf(index)}; drop it first, or choose another name`);
+  throw invalid(`createIndex: ${place} exists as ${optionsText(index)}; drop it first, or choose another name`);
 }
 
 /** Whether an index is ready, or gone with all its rows. */
@@ -205,7 +205,10 @@ function failureOf({ failures }: IndexCatalog, rows: IndexRows): TransactionErro
   return error;
 }
 
-function infoOf({ id, isReady, name, on, unique }: StoredIndex, change: SchemaChange | undefined): IndexInfo {
-  if (isReady) return { name, on, unique, state: 'ready' };
-  return { name, on, unique, state: 'building', done: change?.backfill?.indexId === id ? change.backfill.entries : 0 };
+function infoOf(shape: Shape, index: StoredIndex, change: SchemaChange | undefined): IndexInfo {
+  const { arrayFields, id, isReady, name } = index;
+  const warnings = arrayFields && { warnings: arrayWarnings(shape.name, index, arrayFields) };
+  const info = { name, ...infoOfDefinition(index), ...warnings };
+  if (isReady) return { ...info, state: 'ready' };
+  return { ...info, state: 'building', done: change?.backfill?.indexId === id ? change.backfill.entries : 0 };
 }

@@ -109,9 +109,13 @@ export class SchemaChangeRunner {
       const failures = [...catalog.failures, step.failure].slice(-catalogLimits.failures);
       return { catalog: { ...without(catalog, index, tx.nextSchemaVersion), failures } };
     }
-    if (step.next !== undefined) return { rows: step.writes, change: { backfill: step.next } };
-    const indexes = catalog.indexes.map((one) => (one === index ? { ...one, isReady: true } : one));
-    return { rows: step.writes, catalog: { ...catalog, indexes }, change: { runner: 0, backfill: undefined } };
+    const progress = step.next === undefined ? { runner: 0, backfill: undefined } : { backfill: step.next };
+    const arrayFields = [...new Set([...(index.arrayFields ?? []), ...step.arrayFields])].sort((a, b) => a - b);
+    const hasNewArrays = arrayFields.length > (index.arrayFields?.length ?? 0);
+    if (step.next !== undefined && !hasNewArrays) return { rows: step.writes, change: progress };
+    const built = { ...index, isReady: step.next === undefined, ...(hasNewArrays && { arrayFields }) };
+    const indexes = catalog.indexes.map((one) => (one === index ? built : one));
+    return { rows: step.writes, catalog: { ...catalog, indexes }, change: progress };
   }
 
   /** Runs a step's transaction. The last step deletes the record of the schema change. */

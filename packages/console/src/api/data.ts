@@ -45,7 +45,11 @@ export interface DataIndexes {
   readonly indexes: readonly {
     readonly name: string;
     readonly on: readonly string[];
+    /** The fields with their options, and the conditions, in one line. */
+    readonly text: string;
     readonly unique: boolean;
+    /** Names the fields without `each` in which the build has found arrays. */
+    readonly warnings?: readonly string[];
     /** The entries that the build has read; absent once the index is ready. */
     readonly done?: number;
   }[];
@@ -59,7 +63,7 @@ export interface DataPage {
   readonly pairs: readonly PairView[];
   /** Whether more keys follow. */
   readonly hasMore: boolean;
-  /** If more keys follow in an index: the fields of this page's last entry. */
+  /** If more keys follow in an index: where this page ends, in a form that only the next request reads. */
   readonly last?: readonly string[];
   /** Whether this console may change keys. */
   readonly isEditable: boolean;

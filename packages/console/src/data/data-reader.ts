@@ -1,14 +1,7 @@
 import { KeySpace, type Pair, type RawClient, rawKeyPrefix } from '@flotilla/client';
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import {
-  clusterKeyOf,
-  type Entry,
-  fieldOfText,
-  indexFieldsOf,
-  structuredText,
-  textOfField,
-} from '@flotilla/transaction';
+import { clusterKeyOf, type Entry, fieldsOfTexts, structuredText } from '@flotilla/transaction';
 import type { DataPage, DataRegion, DataValue, EntryFacts, PairView } from '../api/data.ts';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
 import { tupleTextOf } from './tuple-text.ts';
@@ -41,30 +34,22 @@ export function readEntries(
 export interface IndexLookup {
   readonly index: string;
   readonly fields: readonly string[];
-  /** The fields and the key of the previous page's last entry. */
+  /** That of the previous page, which holds its cursor; empty for the first page. */
   readonly last: readonly string[];
-  readonly after: Uint8Array;
 }
 
 /** One page of the entries whose first fields in an index were typed. A single text is the field's beginning. */
 export async function readByIndex(
   collection: ByteCollection,
-  { after, fields, index, last }: IndexLookup,
+  { fields, index, last }: IndexLookup,
 ): Promise<Omit<DataPage, 'isEditable'>> {
-  const parts = fields.map(fieldOfText);
-  const scan = collection.by(index).scan({
-    prefix: parts.length === 1 ? parts[0] : parts,
-    after: last.length === 0 ? undefined : [...last.map(fieldOfText), after],
-    limit: pairsOfPage + 1,
-  });
-  let [listed, lastValue] = [0, new Uint8Array(0) as Uint8Array];
-  const page = await pageOf(scan, (entry) => {
-    if (++listed === pairsOfPage) lastValue = entry.value;
-    return listedFactsOf(entry);
-  });
-  if (!page.hasMore) return page;
-  const { on = [] } = (await collection.indexes()).find(({ name }) => name === index) ?? {};
-  return { ...page, last: indexFieldsOf(on, lastValue)?.map(textOfField) ?? [] };
+  const parts = await fieldsOfTexts(fields, async () =>
+    (await collection.indexes()).find(({ name }) => name === index),
+  );
+  const prefix = parts.length === 1 ? parts[0] : parts;
+  const { cursor, entries } = await collection.by(index).page({ prefix, cursor: last[0], limit: pairsOfPage });
+  const page = await pageOf(entries, listedFactsOf);
+  return cursor === undefined ? page : { ...page, hasMore: true, last: [cursor] };
 }
 
 /** The whole value of a collection's key, with its version and expiry. */
@@ -96,7 +81,7 @@ export async function readRegionOfKey(
 }
 
 async function pageOf<Found extends Pair>(
-  scan: AsyncIterable<Found>,
+  scan: AsyncIterable<Found> | Iterable<Found>,
   factsOfPair: (pair: Found) => EntryFacts,
 ): Promise<Omit<DataPage, 'isEditable'>> {
   const pairs: PairView[] = [];

@@ -1,4 +1,5 @@
 import { Deadline, type Runtime } from '@flotilla/runtime';
+import { indexAsJson, indexText } from '@flotilla/transaction';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import type { ConfigHistory } from '../api/coordination.ts';
@@ -39,7 +40,6 @@ const lookupQuery = inQuery.extend({
   index: z.string(),
   fields: fieldTexts,
   last: fieldTexts,
-  after: bytes.prefault(''),
 });
 const valueQuery = space.extend({ key: bytes });
 const tupleQuery = z.object({ text: z.string() });
@@ -74,7 +74,8 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
   api.get('/api/data/indexes', async (request): Promise<DataIndexes> => {
     const { in: name } = inQuery.parse(request.query);
     const mayRead = allowsOf(request)(readsPrefix(name, new Uint8Array(0)));
-    return { indexes: mayRead ? await access().collection(name).indexes() : [] };
+    const indexes = mayRead ? await access().collection(name).indexes() : [];
+    return { indexes: indexes.map((index) => ({ ...indexAsJson(index), text: indexText(index) })) };
   });
   api.get('/api/data/value', ({ query }) => {
     const { in: name, key } = valueQuery.parse(query);

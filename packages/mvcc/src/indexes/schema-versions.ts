@@ -7,13 +7,14 @@
 // answer in its own, so that later leaders depend on no other region.
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, entriesPrefix, indexJobsPrefix, keyText, successorOf } from '@flotilla/region';
-import { clusterKeyOf, decodeCatalog, indexMismatch } from '@flotilla/txn-format';
+import { clusterKeyOf, decodeCatalog, hasIndexKinds, indexMismatch, standInVersion } from '@flotilla/txn-format';
 import { storedIn } from '../entries/entry-step.ts';
 import type { LeaderMemory } from '../memory/region-knowledge.ts';
 import { KeyRecords } from '../records/key-records.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
+import { olderCatalogRefusal, olderClientRefusal } from './older-clients.ts';
 import { readSchema, recordSchema, type Schema } from './schema-record.ts';
 
 /** What a store needs from outside its regions to know the schemas of collections. */
@@ -23,6 +24,8 @@ export interface CatalogSource {
   read(key: Uint8Array): Promise<Uint8Array | undefined>;
   /** Hears that there may be unfinished work on indexes. */
   noteWork(): void;
+  /** Makes release 0.4 refuse the store's database from now on, since it would keep no rows for an index that has a kind. */
+  markIndexKinds?(): Promise<void>;
   close(): void;
 }
 
@@ -54,6 +57,7 @@ export class SchemaVersions {
   readonly source: CatalogSource | undefined;
   readonly #steps: RegionSteps;
   readonly #regions = new WeakMap<LeaderMemory, RegionSchemas>();
+  #isMarked = false;
 
   /** A store without a source has all catalogs in its own database. */
   constructor(steps: RegionSteps, source: CatalogSource | undefined) {
@@ -70,12 +74,28 @@ export class SchemaVersions {
     }
     const prefix = name.slice(0, end + 1);
     const schema = this.#schemasOf(view).known.get(prefix) ?? this.#load(prefix, view, scope);
-    if (schema === undefined || schemaVersion > schema.version) {
+    if (schema === undefined || schemaVersion > schema.version || isOlderClient(schemaVersion, schema)) {
       scope.awaited = (context) => this.raise(context, prefix, schemaVersion);
       return schemaUnknown;
     }
     const isKept = schemaVersion === schema.version || (schemaVersion === 0n && !schema.hasIndexes);
     return isKept ? undefined : mismatchOf(prefix);
+  }
+
+  /** The refusal of a write to a catalog that would spoil its indexes. Any other key passes. Sets `scope.awaited` as `refusalOf` does. */
+  catalogRefusal(records: KeyRecords, value: Uint8Array, scope: RequestScope): Refusal {
+    const { name } = records;
+    if (!name.endsWith('\xfe') || !name.startsWith(entriesText) || name.includes('\xff', entriesText.length)) {
+      return undefined;
+    }
+    const refusal = olderCatalogRefusal(collectionOf(name), storedIn(records)?.value, value);
+    if (refusal !== undefined || this.#isMarked || !hasIndexKinds(decodeCatalog(value))) return refusal;
+    scope.awaited = async () => {
+      await this.source?.markIndexKinds?.();
+      this.#isMarked = true;
+      return undefined;
+    };
+    return schemaUnknown;
   }
 
   /** Tells the source that there may be unfinished work on indexes. */
@@ -90,7 +110,10 @@ export class SchemaVersions {
       const view = this.#steps.storage.view(context);
       if (view.type === 'refused') return view.error;
       const schemas = this.#schemasOf(view.value);
-      if ((schemas.known.get(prefix)?.version ?? -1n) >= schemaVersion) return undefined;
+      const known = schemas.known.get(prefix);
+      if (known !== undefined && isOlderClient(schemaVersion, known))
+        return this.#refuseOlderClient(prefix, view.value);
+      if ((known?.version ?? -1n) >= schemaVersion) return undefined;
       if (hasRead) return schemas.known.has(prefix) ? mismatchOf(prefix) : schemaUnknown;
       if (this.#hasCatalog(prefix, view.value)) {
         this.#load(prefix, view.value, this.#steps.scopeOf(view.value));
@@ -105,6 +128,14 @@ export class SchemaVersions {
       const refusal = await schemas.learning;
       if (refusal !== undefined) return refusal;
     }
+  }
+
+  /** Names the indexes that the client cannot keep. If they are gone, the client is only told to read the catalog again. */
+  async #refuseOlderClient(prefix: string, view: RegionView): Promise<Refusal> {
+    const refusalBy = (catalog: Uint8Array | undefined) =>
+      olderClientRefusal(collectionOf(prefix), catalog) ?? mismatchOf(prefix);
+    if (this.#hasCatalog(prefix, view)) return refusalBy(catalogIn(view, this.#steps.scopeOf(view), prefix));
+    return (this.source as CatalogSource).read(catalogKeyOf(prefix)).then(refusalBy, () => schemaUnknown);
   }
 
   #schemasOf(view: RegionView): RegionSchemas {
@@ -124,10 +155,8 @@ export class SchemaVersions {
 
   /** Reads a schema from the region's own data; `undefined` if those do not have it. */
   #load(prefix: string, view: RegionView, scope: RequestScope): Schema | undefined {
-    const key = catalogKeyOf(prefix);
-    // Not `scope.records`: a store without a source also reads the catalogs in its other regions.
     const schema = this.#hasCatalog(prefix, view)
-      ? schemaOf(storedIn(new KeyRecords(key, keyText(key), view, scope, undefined))?.value)
+      ? schemaOf(catalogIn(view, scope, prefix))
       : readSchema(view, (this.source as CatalogSource).clusterId, prefix);
     const { known } = this.#schemasOf(view);
     if (known.size >= maxSchemas) known.clear();
@@ -165,11 +194,27 @@ function catalogKeyOf(prefix: string): Uint8Array {
   return Buffer.from(`${prefix.slice(0, -1)}\xfe`, 'latin1');
 }
 
+/** The stored catalog of a collection, in a view that shows it. */
+function catalogIn(view: RegionView, scope: RequestScope, prefix: string): Uint8Array | undefined {
+  const key = catalogKeyOf(prefix);
+  // Not `scope.records`: a store without a source also reads the catalogs in its other regions.
+  return storedIn(new KeyRecords(key, keyText(key), view, scope, undefined))?.value;
+}
+
+/** The name in the `keyText` of a collection's prefix or catalog. */
+function collectionOf(prefix: string): string {
+  return Buffer.from(prefix.slice(entriesText.length, -1), 'latin1').toString();
+}
+
+function isOlderClient(schemaVersion: bigint, { version }: Schema): boolean {
+  return schemaVersion === standInVersion && version > standInVersion;
+}
+
 function schemaOf(catalog: Uint8Array | undefined): Schema {
   const { generation, indexes } = decodeCatalog(catalog);
   return { version: BigInt(generation), hasIndexes: indexes.length > 0 };
 }
 
 function mismatchOf(prefix: string): errorpb.Error {
-  return errorpb.Error.create(indexMismatch(Buffer.from(prefix.slice(entriesText.length, -1), 'latin1').toString()));
+  return errorpb.Error.create(indexMismatch(collectionOf(prefix)));
 }

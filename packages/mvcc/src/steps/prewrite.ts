@@ -62,6 +62,8 @@ export function prewrite(
   if (errors.length > 0) return ordinary(kvrpcpb.PrewriteResponse.create({ errors }));
   for (const { mutation, records } of steps) {
     if (!records.isEntry || mutation.op === Op.Lock) continue;
+    const refusal = mutation.op === Op.Put ? scope.catalogRefusal(records, mutation.value) : undefined;
+    if (refusal !== undefined) return ordinary(kvrpcpb.PrewriteResponse.create({ regionError: refusal }));
     const regionError = scope.indexRefusal(records.name, mutation.indexGeneration ?? 0n);
     if (regionError === undefined) continue;
     const { invalidRequest, message: abort } = regionError;

@@ -38,6 +38,8 @@ const firstVersions = {
   reservations: 4,
   /** A client may ask leaders to fetch timestamps. A store of 0.4 refuses that without harm, but an earlier one would misread it. */
   leaderTimestamps: 4,
+  /** An earlier store would let clients of release 0.4 write beside such an index, and would build it without rows. */
+  'indexes with each, ignoreCase, nulls, descending or where': 5,
 } as const;
 
 /** Something that a cluster may use only from some version on. */

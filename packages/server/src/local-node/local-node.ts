@@ -1,4 +1,4 @@
-import { type Damage, describeDamage, type Integrity, MemoryEngine } from '@flotilla/engine';
+import { type Damage, describeDamage, type Engine, type Integrity, MemoryEngine } from '@flotilla/engine';
 import {
   MemorySnapshotDirectory,
   openRaftStore,
@@ -27,6 +27,7 @@ export interface LocalNodeOptions {
 /** A store and its scheduler in this process, without a socket: a cluster of one. */
 export interface LocalNode {
   readonly store: RaftStore;
+  readonly kvEngine: Engine;
   readonly schedulerClient: SchedulerClient;
   readonly localStore: Required<LocalStoreCalls>;
   close(): Promise<void>;
@@ -81,6 +82,7 @@ async function openParts(
   let isClosing: Promise<void> | undefined;
   return {
     store,
+    kvEngine: storage.kvEngine,
     schedulerClient,
     localStore: createLocalStore(store),
     close() {

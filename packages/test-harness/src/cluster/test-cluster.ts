@@ -251,6 +251,7 @@ export class TestCluster implements AsyncDisposable {
     const untilMs = this.#limits.formerLayoutUntilMs;
     const transactions = openTransactionStore({
       store,
+      kvEngine: node.kvEngine,
       schedulerClient: node.schedulerLink,
       runtime,
       channels: new InProcessChannels(this.#linksOf(node.runtime)),

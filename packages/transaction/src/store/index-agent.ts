@@ -1,5 +1,6 @@
 import type { LocalStore } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
+import { type Engine, markIndexKinds } from '@flotilla/engine';
 import type { CatalogSource } from '@flotilla/mvcc';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { indexJobsPrefix, overlap, prefixEnd, successorOf } from '@flotilla/region';
@@ -11,6 +12,7 @@ import { AbandonedChanges } from './abandoned-changes.ts';
 
 type AgentOptions = Pick<ClusterReach, 'channels' | 'runtime' | 'schedulerClient'> & {
   readonly localStore?: (() => LocalStore) | undefined;
+  readonly kvEngine?: Engine | undefined;
 };
 
 type LocalScan = (request: kvrpcpb.ScanRequest) => Promise<kvrpcpb.WholeScanResponse>;
@@ -78,6 +80,11 @@ export class IndexAgent implements CatalogSource {
       if (error.locked === undefined) throw new Error(error.abort);
       passLocks.push(error.locked.lockVersion);
     }
+  }
+
+  async markIndexKinds(): Promise<void> {
+    const { kvEngine } = this.#options;
+    if (kvEngine !== undefined) await markIndexKinds(kvEngine);
   }
 
   /** Takes in the store's regions as they are now. */

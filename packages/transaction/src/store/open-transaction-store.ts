@@ -1,4 +1,5 @@
 import type { LocalStore, StoreChannels } from '@flotilla/client';
+import type { Engine } from '@flotilla/engine';
 import { createRaftRegionStorage, TransactionStore, type TransactionStoreOptions } from '@flotilla/mvcc';
 import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
@@ -21,6 +22,8 @@ export interface OpenTransactionStoreOptions
   readonly channels?: StoreChannels | undefined;
   /** How the store reaches its own regions. With this or `channels`, the store finishes the work on indexes that clients have left. */
   readonly localStore?: (() => LocalStore) | undefined;
+  /** The store's database, which is marked against release 0.4 before it gets an index that this release cannot keep. */
+  readonly kvEngine?: Engine | undefined;
 }
 
 /** The transactions of a store, one object for all who ask it. */

@@ -3,11 +3,29 @@
 // too, so that all steps conflict.
 //
 // Anybody who may write the collection can store anything under these keys, and nodes read them. So each field has a rule.
+//
+// Catalog format 2 adds indexes that have a `kind`, and release 0.4 reads it too. That release has to go on looking up by the other
+// indexes, but must never keep rows beside such an index. So an index with a kind is stored inside a stand-in, whose name asks for an
+// upgrade and which has no rows. The catalog then has `standInVersion` in the field in which 0.4 expects the schema version, and
+// stores refuse the clients that name that version. A catalog without such an index differs from format 1 only by its number.
 import type { errorpb } from '@flotilla/protocol';
 import { collectionPrefix, compareKeys, indexJobKey, indexJobsPrefix } from '@flotilla/region';
 import { contentOf, expiryOf, storedValue } from '../entry-value.ts';
-import { also, count, flag, list, oneOf, optional, orElse, pair, record, text } from '../record-rules.ts';
-import type { IndexKind } from './index-kind.ts';
+import {
+  also,
+  count,
+  flag,
+  list,
+  oneOf,
+  optional,
+  orElse,
+  pair,
+  type RecordRule,
+  record,
+  text,
+} from '../record-rules.ts';
+import { isCondition } from './field-condition.ts';
+import type { FieldCondition, FieldKind, IndexKind } from './index-kind.ts';
 
 /** An index as it is stored. */
 export interface StoredIndex {
@@ -22,6 +40,8 @@ export interface StoredIndex {
   readonly keys: 'text' | 'bytes' | 'tuple';
   /** Absent for an index of plain paths. */
   readonly kind?: IndexKind | undefined;
+  /** The positions of the fields without `each` in which the build has found arrays or Sets. */
+  readonly arrayFields?: readonly number[] | undefined;
 }
 
 /** Why a build has ended without its index, for a caller who has waited while another did the work. */
@@ -44,6 +64,12 @@ export interface IndexCatalog {
   readonly dropped: readonly string[];
   /** The latest failures. */
   readonly failures: readonly BuildFailure[];
+}
+
+/** An `IndexCatalog` as it is stored, with each stand-in replaced by its index. */
+interface StoredCatalog extends IndexCatalog {
+  /** The schema version, where `generation` is `standInVersion`. */
+  readonly schemaVersion?: string | undefined;
 }
 
 /** How far the rows of a new index have been written. */
@@ -86,6 +112,8 @@ export const catalogLimits = {
   nameLength: 128,
   fields: 16,
   pathLength: 256,
+  conditions: 8,
+  conditionLength: 256,
   failures: 8,
   messageLength: 4_096,
 } as const;
@@ -93,8 +121,14 @@ export const catalogLimits = {
 /** The most characters of a collection's name. */
 export const maxCollectionNameLength = 128;
 
+/** The schema version that release 0.4 finds in a catalog with an index that it cannot keep. No real version is so low. */
+export const standInVersion = 1n;
+
+const catalogFormat = 2;
+const standInNote = 'needs release 0.5';
+
 /** The largest records that keep the rules are smaller, so a longer value is not even parsed. */
-const maxCatalogBytes = 3 * 1024 * 1024;
+const maxCatalogBytes = 4 * 1024 * 1024;
 const maxSchemaChangeBytes = 32 * 1024;
 
 /** A number in decimal that fits eight bytes. It has one spelling, because versions and ids are compared as text. */
@@ -102,15 +136,39 @@ const schemaVersion = also(text(19), (digits) => /^(0|[1-9]\d*)$/.test(digits));
 /** Has room for the longest key of a store. */
 const base64Key = text(16 * 1024);
 
-const indexRule = record<StoredIndex>({
-  id: schemaVersion,
-  name: text(catalogLimits.nameLength),
-  on: also(list(catalogLimits.fields, text(catalogLimits.pathLength)), (paths) => paths.length > 0),
-  unique: flag,
-  isReady: flag,
-  keys: oneOf('text', 'bytes', 'tuple'),
-  kind: oneOf(undefined),
+const fieldKindRule = record<FieldKind>({ each: flag, ignoreCase: flag, nulls: flag, descending: flag });
+
+const conditionRule = also(
+  record<FieldCondition>({
+    path: text(catalogLimits.pathLength),
+    type: oneOf('null', 'string', 'number', 'bigint', 'boolean', 'bytes', 'date'),
+    text: text(catalogLimits.conditionLength),
+  }),
+  isCondition,
+);
+
+const kindRule = record<IndexKind>({
+  fields: also(list(catalogLimits.fields, fieldKindRule), (kinds) => kinds.filter(({ each }) => each).length <= 1),
+  where: list(catalogLimits.conditions, conditionRule),
 });
+
+const indexRule = also(
+  record<StoredIndex>({
+    id: schemaVersion,
+    name: text(catalogLimits.nameLength),
+    on: also(list(catalogLimits.fields, text(catalogLimits.pathLength)), (paths) => paths.length > 0),
+    unique: flag,
+    isReady: flag,
+    keys: oneOf('text', 'bytes', 'tuple'),
+    kind: optional(kindRule),
+    arrayFields: optional(list(catalogLimits.fields, count)),
+  }),
+  ({ arrayFields = [], kind, on }) =>
+    (kind === undefined || kind.fields.length === on.length) && arrayFields.every((at) => at < on.length),
+);
+
+const indexOrStandInRule: RecordRule<StoredIndex> = (json) =>
+  indexRule((json as { readonly standsFor?: unknown } | null)?.standsFor ?? json);
 
 const failureRule = record<BuildFailure>({
   id: schemaVersion,
@@ -119,9 +177,10 @@ const failureRule = record<BuildFailure>({
 });
 
 const catalogRule = also(
-  record<IndexCatalog>({
+  record<StoredCatalog>({
     generation: schemaVersion,
-    indexes: list(catalogLimits.indexes, indexRule),
+    schemaVersion: optional(schemaVersion),
+    indexes: list(catalogLimits.indexes, indexOrStandInRule),
     dropped: list(catalogLimits.ids, schemaVersion),
     failures: orElse(list(catalogLimits.failures, failureRule), []),
   }),
@@ -146,13 +205,31 @@ const unbegunChange: StoredSchemaChange = { runner: 0, fenced: '0' };
 
 /** A catalog as it is stored. @throws {Error} for a catalog that breaks a rule, since it would be read as one without indexes. */
 export function encodeCatalog(catalog: IndexCatalog): Uint8Array {
-  return storedValue(JSON.stringify(catalogRule(catalog)), undefined);
+  const { dropped, failures, generation, indexes } = catalogRule(catalog);
+  const versions = hasIndexKinds(catalog)
+    ? { generation: String(standInVersion), schemaVersion: generation }
+    : { generation };
+  const stored = { format: catalogFormat, ...versions, indexes: indexes.map(withStandIn), dropped, failures };
+  return storedValue(JSON.stringify(stored), undefined);
 }
 
 /** The catalog in a stored value. A value that breaks a rule lists no index. */
 export function decodeCatalog(value: Uint8Array | undefined): IndexCatalog {
   if (value === undefined) return emptyCatalog;
-  return orElse(catalogRule, emptyCatalog)(parsed(value, maxCatalogBytes));
+  const stored = orElse<StoredCatalog | undefined>(catalogRule, undefined)(parsed(value, maxCatalogBytes));
+  if (stored === undefined) return emptyCatalog;
+  const { dropped, failures, generation, indexes, schemaVersion = generation } = stored;
+  return { generation: schemaVersion, indexes, dropped, failures };
+}
+
+/** Whether a catalog has an index that release 0.4 cannot keep. */
+export function hasIndexKinds({ indexes }: IndexCatalog): boolean {
+  return indexes.some(({ kind }) => kind !== undefined);
+}
+
+/** Whether a stored value names its catalog format. Release 0.4 leaves that out of each catalog that it writes. */
+export function hasCatalogFormat(value: Uint8Array): boolean {
+  return (parsed(value, maxCatalogBytes) as { readonly format?: unknown } | null | undefined)?.format !== undefined;
 }
 
 /** A collection's schema change as it is stored. */
@@ -187,6 +264,14 @@ export const mismatchField = 'index_generation';
 export function indexMismatch(collection: string): Pick<errorpb.Error, 'invalidRequest' | 'message'> {
   const message = `collection ${JSON.stringify(collection)} has indexes, which this version of the client cannot keep; upgrade the client`;
   return { message, invalidRequest: { field: mismatchField, reason: collection } };
+}
+
+/** An index as the catalog has it. A stand-in has an id under which no rows lie, and a path that values do not have. */
+function withStandIn(index: StoredIndex): StoredIndex & { readonly standsFor?: StoredIndex } {
+  if (index.kind === undefined) return index;
+  const { isReady, keys, name } = index;
+  const on = [`(${standInNote})`];
+  return { id: '0', name: `${name} (${standInNote})`, on, unique: false, isReady, keys, standsFor: index };
 }
 
 /** `undefined` for a cursor outside the collection. */

@@ -57,11 +57,16 @@ export function valueAt(value: unknown, path: FieldPath): unknown {
  */
 export function elementsAt(value: unknown, path: FieldPath): readonly unknown[] {
   let found: readonly unknown[] = [value];
+  let isMissing = false;
   for (const name of path) {
     const holders = position.test(name) ? found : found.flatMap(elementsOf);
-    found = holders.map((holder) => propertyOf(holder, name));
+    // What has ended is not carried along, or a long path would multiply the work on a long array.
+    found = holders.map((holder) => propertyOf(holder, name)).filter((one) => one !== undefined);
+    isMissing ||= found.length < holders.length;
   }
-  return found.flatMap(elementsOf);
+  const elements = found.flatMap(elementsOf);
+  if (isMissing) elements.push(undefined);
+  return elements;
 }
 
 /** Whether a path leads to an array or a Set, or ends early at one, so that only `each` could index the field. */

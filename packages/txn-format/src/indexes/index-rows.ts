@@ -126,10 +126,13 @@ export class IndexRows {
     return `its fields and key take ${last.key.length} bytes ${place}, the limit is ${maxRowKeyBytes}`;
   }
 
-  /** The positions of the fields without `each` at which an entry has an array or a Set. Such a field gives no row. */
+  /** The positions of the fields without `each` at which an entry has an array or a Set. The index cannot hold the elements. */
   arrayFieldsOf({ value }: IndexedEntry): number[] {
     if (!this.#conditions.every((holds) => holds(value))) return [];
-    return this.#paths.flatMap((path, at) => (at !== this.eachAt && meetsElements(value, path) ? [at] : []));
+    const positions: number[] = [];
+    for (const [at, path] of this.#paths.entries())
+      if (at !== this.eachAt && meetsElements(value, path)) positions.push(at);
+    return positions;
   }
 
   /** Whether these can be the first fields of a row. */

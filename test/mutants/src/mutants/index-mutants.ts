@@ -53,6 +53,60 @@ export const indexMutants: readonly Mutant[] = [
     edits: [{ module: 'collection/indexes/row-writes', find: 'holder === undefined ||', replace: 'true ||' }],
   },
   {
+    id: 'later-elements-unindexed',
+    description: 'a field with each has a row only for its first element',
+    profile,
+    edits: [{ module: 'txn-format/indexes/index-rows', find: 'rows.size > maxRowsPerEntry', replace: 'true' }],
+  },
+  {
+    id: 'entry-given-for-each-element',
+    description: 'a scan gives an entry again for each of its elements',
+    profile,
+    edits: [{ module: 'txn-format/indexes/row-selection', find: 'rows.eachAt >= fields.length', replace: 'false' }],
+  },
+  {
+    id: 'case-not-ignored',
+    description: 'a field with ignoreCase is written as it is',
+    profile,
+    edits: [{ module: 'txn-format/indexes/index-field', find: 'foldCase(field)', replace: 'field' }],
+  },
+  {
+    id: 'missing-field-unindexed',
+    description: 'a field with nulls has a row for null, but none where it is missing',
+    profile,
+    edits: [
+      {
+        module: 'txn-format/indexes/index-rows',
+        find: 'found === undefined || found === null',
+        replace: 'found === null',
+      },
+    ],
+  },
+  {
+    id: 'descending-type-alone',
+    description: 'a descending field has only its type turned around',
+    profile,
+    edits: [
+      {
+        module: 'txn-format/indexes/index-field',
+        find: 'flipped(Buffer.from(ascending',
+        replace: '(Buffer.from(ascending',
+      },
+    ],
+  },
+  {
+    id: 'where-misses-missing-field',
+    description: 'a condition on null does not match a missing field',
+    profile,
+    edits: [
+      {
+        module: 'txn-format/indexes/field-condition',
+        find: 'valueAt(value, path) ?? null',
+        replace: 'valueAt(value, path)',
+      },
+    ],
+  },
+  {
     id: 'abandoned-build-left',
     description: 'no store finishes a build whose caller has died',
     profile,

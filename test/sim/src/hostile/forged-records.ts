@@ -22,6 +22,10 @@ export interface ForgedRecord {
 /** What a field has in the place of its value now and then. */
 const nonsense = [undefined, null, -1, 0.5, 1e308, '', '007', 'x', '9'.repeat(20), [], [null], {}, { length: 'x' }];
 const nonsenseChance = 0.015;
+const everyKind = {
+  fields: [{ each: true, ignoreCase: true, nulls: true, descending: true }],
+  where: [{ path: 'gone', type: 'null', text: 'null' }],
+};
 
 /**
  * Makes the records that a grant on one collection lets a user write, and that nodes read: the catalog, the schema change, rows, entries
@@ -67,11 +71,11 @@ export class ForgedRecords {
         isReady: random.fraction() < 0.1,
         keys: oneOf(random, ['text', 'bytes', 'tuple']),
       }),
-    );
+    ).map((index) => (now % 3n === 0n ? { standsFor: { ...index, kind: everyKind } } : index));
     const dropped = oneOf(random, [[], [], [], ['0'], [`${now - 1n}`, '5']]);
     const failures = oneOf(random, [[], [this.#blurred({ id: '1', message: 'no', keys: ['', this.#cursor()] })]]);
     const catalog = this.#blurred({ generation: `${this.#version}`, indexes, dropped, failures });
-    return { key: indexCatalogKey(this.#collection), value: this.#stored(catalog) };
+    return { key: indexCatalogKey(this.#collection), value: this.#stored({ format: 2, ...catalog }) };
   }
 
   #schemaChange(): ForgedRecord {

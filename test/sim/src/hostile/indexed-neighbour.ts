@@ -2,6 +2,7 @@ import { collectionPrefix } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
 import type { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf, type IndexingClient, TransactionError } from '@flotilla/transaction';
+import { plainIndexes } from '../indexes/index-models.ts';
 import { IndexWorkload, usersName } from '../indexes/index-workload.ts';
 import { ViolationError } from '../violation-error.ts';
 import { secret } from './secrets.ts';
@@ -27,7 +28,7 @@ export class IndexedNeighbour {
   constructor(cluster: TestCluster, hasTrueClocks: boolean) {
     this.#cluster = cluster;
     this.#client = cluster.createTransactionClient('index user', options);
-    this.#workload = new IndexWorkload(hasTrueClocks);
+    this.#workload = new IndexWorkload(plainIndexes, hasTrueClocks);
   }
 
   get counts(): Record<string, number> {

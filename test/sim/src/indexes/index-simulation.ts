@@ -10,6 +10,7 @@ import { type SimulationExtension, type SimulationOutcome, simulate } from '../s
 import { TxnAnswers } from '../txn-answers.ts';
 import { Life } from '../txn-life.ts';
 import { ViolationError } from '../violation-error.ts';
+import { indexModelsOf } from './index-models.ts';
 import { IndexWorkload, usersName } from './index-workload.ts';
 
 type Client = IndexingClient<Uint8Array>;
@@ -43,7 +44,8 @@ class IndexUsers implements SimulationExtension {
     const { cluster, plan } = context;
     const options = { config: { timeoutMs: 3_000, requestTimeoutMs: 2_000 }, routing: { retryMaxMs: 500 } };
     this.#clients = [1, 2].map((number) => cluster.createTransactionClient(`index user ${number}`, options));
-    this.#workload = new IndexWorkload(!plan.active.has('clockJumps') && !plan.active.has('clockDrift'));
+    const hasTrueClocks = !plan.active.has('clockJumps') && !plan.active.has('clockDrift');
+    this.#workload = new IndexWorkload(indexModelsOf(plan.seed), hasTrueClocks);
     if (plan.seed % 4 !== 0) await cluster.orders.split(clusterKeyOf(indexRowsPrefix(usersName)));
     await cluster.run(this.#workload.fill(this.#clients[0] as Client), limitMs);
     this.#regions = new CollectionRegions(context, usersName);

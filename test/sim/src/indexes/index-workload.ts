@@ -1,17 +1,12 @@
 import type { Random } from '@flotilla/runtime';
 import { type Entry, type IndexingClient, TransactionError } from '@flotilla/transaction';
 import { isProbeKey } from '../key-space.ts';
+import { type IndexModel, type User, userOf } from './index-models.ts';
 
 type Client = IndexingClient<Uint8Array>;
 
-interface User {
-  readonly email?: number;
-  readonly team?: number;
-}
-
 /** The collection of the profile `indexes`. */
 export const usersName = 'users';
-const fields = ['email', 'team'] as const;
 /** Spread like the keys at which `CollectionRegions` splits. */
 const keys = Array.from({ length: 20 }, (_, at) => (0x100 + at * 0xc0).toString(16));
 /** So many that the entries mostly fit a unique index, and few enough that writers compete for them. */
@@ -28,15 +23,17 @@ export class IndexWorkload {
   /** The first thing that was wrong. */
   violation: string | undefined;
   readonly #hasTrueClocks: boolean;
+  readonly #indexes: readonly IndexModel[];
   #lastEmail = 0;
 
-  constructor(hasTrueClocks: boolean) {
+  constructor(indexes: readonly IndexModel[], hasTrueClocks: boolean) {
+    this.#indexes = indexes;
     this.#hasTrueClocks = hasTrueClocks;
   }
 
   /** Gives every key an entry. */
   async fill(client: Client): Promise<void> {
-    const writes = keys.map((key, at) => ({ type: 'put', key, value: { email: at, team: at % 3 } }) as const);
+    const writes = keys.map((key, at) => ({ type: 'put', key, value: userOf(at, at % 3) }) as const);
     await client.collection<User>(usersName).batch(writes);
   }
 
@@ -45,7 +42,7 @@ export class IndexWorkload {
     const users = client.collection<User>(usersName);
     const [key, other] = [0, 1].map(() => keys[random.integer(0, keys.length)]) as [string, string];
     if (random.fraction() < 0.9) this.#lastEmail = random.integer(0, emails);
-    const user = random.fraction() < 0.1 ? {} : { email: this.#lastEmail, team: random.integer(0, 3) };
+    const user = random.fraction() < 0.1 ? {} : userOf(this.#lastEmail, random.integer(0, 3));
     const ttlMs = random.integer(50, 3_000);
     const swap = async () => {
       await using tx = await client.begin();
@@ -57,7 +54,7 @@ export class IndexWorkload {
     const writes = [
       () => users.put(key, user),
       () => users.put(key, user, { ttlMs }),
-      () => users.update(key, (old) => ({ ...old, team: random.integer(0, 3) })),
+      () => users.update(key, (old) => userOf(old?.email, random.integer(0, 3))),
       () => (random.fraction() < 0.5 ? users.touch(key, ttlMs) : users.delete(key)),
       () => users.clear({ start: key, end: `${key}0` }),
       () =>
@@ -78,39 +75,41 @@ export class IndexWorkload {
   /** Creates an index, or drops one. */
   manage(client: Client, random: Random): Promise<void> {
     const users = client.collection<User>(usersName);
-    const on = fields[random.integer(0, fields.length)] as keyof User;
-    if (random.fraction() < 0.3) return this.#attempt('drops', () => users.dropIndex(on));
-    return this.#attempt('builds', () => users.createIndex(on, { on, unique: on === 'email' }));
+    const { name, options } = this.#indexes[random.integer(0, this.#indexes.length)] as IndexModel;
+    if (random.fraction() < 0.3) return this.#attempt('drops', () => users.dropIndex(name));
+    return this.#attempt('builds', () => users.createIndex(name, options));
   }
 
   /** Compares the indexes that are ready in one snapshot. */
   async compare(client: Client): Promise<void> {
-    for (const field of fields) {
+    for (const index of this.#indexes) {
       await this.#attempt('compared indexes', async () => {
         const users = (await client.snapshot()).in(client.collection(usersName, { values: 'text' }));
         // Entries expire in a snapshot too, so the index is read first.
-        const found = await all(users.by(field).scan());
-        const count = await users.by(field).count();
+        const found = await all(users.by(index.name).scan());
+        const count = await users.by(index.name).count();
         const entries = (await all(users.scan())).filter(({ key }) => !isProbeKey(key));
-        this.violation ??= this.#flawOf(field, found, count, entries);
+        this.violation ??= this.#flawOf(index, found, count, entries);
       });
     }
   }
 
-  #flawOf(field: keyof User, found: Entry<string>[], count: number, entries: Entry<string>[]): string | undefined {
-    const fieldOf = ({ value }: Entry<string>) => (JSON.parse(value) as User)[field] as number;
-    const wanted = entries
-      .filter((entry) => fieldOf(entry) !== undefined && (this.#hasTrueClocks || entry.expiresAt === undefined))
-      .sort((left, right) => fieldOf(left) - fieldOf(right));
-    const wantedKeys = wanted.map(({ key }) => key);
+  #flawOf(index: IndexModel, found: Entry<string>[], count: number, entries: Entry<string>[]): string | undefined {
+    const { name, options } = index;
+    const rows = entries
+      .filter(({ expiresAt }) => this.#hasTrueClocks || expiresAt === undefined)
+      .flatMap(({ key, value }) => index.rowsOf(JSON.parse(value)).map((fields) => ({ fields, key })))
+      .sort((left, right) => Number(left.fields > right.fields) - Number(left.fields < right.fields));
+    const wantedKeys = [...new Set(rows.map(({ key }) => key))];
     const foundKeys = found
       .filter(({ expiresAt, key }) => !expiresAt || wantedKeys.includes(key))
       .map(({ key }) => key);
     if (String(foundKeys) !== String(wantedKeys))
-      return `index ${field} has the keys ${foundKeys}, and should have ${wantedKeys}`;
-    if (field === 'email' && new Set(wanted.map(fieldOf)).size < wanted.length) return 'two entries have one email';
-    const isCounted = !this.#hasTrueClocks || (wanted.length <= count && count <= found.length);
-    return isCounted ? undefined : `index ${field} counts ${count} entries, and has ${wanted.length}`;
+      return `index ${name} has the keys ${foundKeys}, and should have ${wantedKeys}`;
+    if (options.unique && new Set(rows.map(({ fields }) => fields)).size < rows.length)
+      return `two entries have one ${name}`;
+    const isCounted = !this.#hasTrueClocks || (wantedKeys.length <= count && count <= found.length);
+    return isCounted ? undefined : `index ${name} counts ${count} entries, and has ${wantedKeys.length}`;
   }
 
   async #attempt(what: keyof IndexWorkload['counts'], call: () => Promise<unknown>): Promise<void> {

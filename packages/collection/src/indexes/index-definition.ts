@@ -1,0 +1,160 @@
+// Between the options of `createIndex` and an index as the catalog has it.
+import {
+  catalogLimits,
+  conditionOf,
+  type FieldCondition,
+  type FieldKind,
+  fieldOfCondition,
+  isIndexPart,
+  plainField,
+  type StoredIndex,
+} from '@flotilla/txn-format';
+import { checkOptions, invalid, shown } from '../call-options.ts';
+import { isPlainObject } from '../values/value-flaw.ts';
+import { textOfField } from './field-text.ts';
+import type { IndexFieldInfo, IndexInfo } from './index-calls.ts';
+
+/** What decides the rows of an index. */
+export type IndexDefinition = Pick<StoredIndex, 'kind' | 'on' | 'unique'>;
+
+type DefinitionInfo = Pick<IndexInfo, 'fields' | 'on' | 'unique' | 'where'>;
+
+interface Field {
+  readonly path: string;
+  readonly kind: FieldKind;
+}
+
+const kindNames = ['each', 'ignoreCase', 'nulls', 'descending'] as const;
+const fieldOptions = { path: true, ...plainField };
+const pathExample = "a path such as 'email' or 'profile.joined'";
+
+/**
+ * The definition in the options of `createIndex`. It has a kind only if it needs one, so that release 0.4 can keep all other indexes.
+ *
+ * @throws {TransactionError} with code `invalidArgument`.
+ */
+export function definitionIn(options: { readonly [Name in 'on' | 'unique' | 'where']?: unknown }): IndexDefinition {
+  const { unique = false } = options;
+  const fields = fieldsIn(options.on);
+  const where = conditionsIn(options.where);
+  if (typeof unique !== 'boolean') throw invalid(`unique: must be true or false, got ${shown(unique)}`);
+  const on = fields.map(({ path }) => path);
+  if (where.length === 0 && fields.every(({ kind }) => namesOf(kind).length === 0)) return { on, unique };
+  return { on, unique, kind: { fields: fields.map(({ kind }) => kind), where } };
+}
+
+/** Whether two definitions give the same rows. */
+export function isSameDefinition(left: IndexDefinition, right: IndexDefinition): boolean {
+  const textOf = ({ kind, on, unique }: IndexDefinition) =>
+    JSON.stringify([
+      on,
+      unique,
+      kind?.fields.map(namesOf),
+      kind?.where.map(({ path, text, type }) => [path, type, text]),
+    ]);
+  return textOf(left) === textOf(right);
+}
+
+/** A definition as `indexes` gives it. */
+export function infoOfDefinition({ kind, on, unique }: IndexDefinition): DefinitionInfo {
+  if (kind === undefined) return { on, unique };
+  const fields = on.map((path, at): IndexFieldInfo => {
+    const options = namesOf(kind.fields[at] as FieldKind).map((name) => [name, true]);
+    return { path, ...Object.fromEntries(options) };
+  });
+  if (kind.where.length === 0) return { on, unique, fields };
+  const where = Object.fromEntries(kind.where.map((condition) => [condition.path, fieldOfCondition(condition)]));
+  return { on, unique, fields, where };
+}
+
+/** A definition as a program gives it to `createIndex`, for a message. */
+export function optionsText(definition: IndexDefinition): string {
+  const { fields, on, unique, where } = infoOfDefinition(definition);
+  const given = fields?.map((field) => (Object.keys(field).length === 1 ? field.path : field)) ?? on;
+  return `{ on: ${JSON.stringify(given)}, unique: ${unique}${where === undefined ? '' : `, where: ${shown(where)}`} }`;
+}
+
+/** The fields and conditions of an index in one line for people, such as `tags (each), createdAt where deletedAt = null`. */
+export function indexText({ fields, on, where = {} }: Pick<IndexInfo, 'fields' | 'on' | 'where'>): string {
+  const texts = on.map((path, at) => {
+    const options = kindNames.filter((name) => fields?.[at]?.[name] === true);
+    return options.length === 0 ? path : `${path} (${options.join(', ')})`;
+  });
+  const conditions = Object.entries(where).map(([path, field]) => `${path} = ${textOfField(field)}`);
+  return texts.join(', ') + (conditions.length === 0 ? '' : ` where ${conditions.join(' and ')}`);
+}
+
+/** An `IndexInfo` that JSON can hold: the values of `where` are texts, as people type them. */
+export function indexAsJson(info: IndexInfo): Omit<IndexInfo, 'where'> & { readonly where?: Record<string, string> } {
+  const { where, ...rest } = info;
+  if (where === undefined) return rest;
+  const texts = Object.entries(where).map(([path, field]) => [path, textOfField(field)]);
+  return { ...rest, where: Object.fromEntries(texts) };
+}
+
+/** The warnings about the fields of an index at these positions, in which entries have arrays though the fields lack `each`. */
+export function arrayWarnings(collection: string, { name, on }: StoredIndex, positions: readonly number[]): string[] {
+  return positions.map((at) => {
+    const path = shown(on[at]);
+    const finding = `Index ${shown(name)} of collection ${shown(collection)} leaves out the entries that have an array or a Set in the field ${path}`;
+    return `${finding}. To index the elements, drop the index and create it with { path: ${path}, each: true }, which one field of an index can have.`;
+  });
+}
+
+function namesOf(kind: FieldKind): (keyof FieldKind)[] {
+  return kindNames.filter((name) => kind[name]);
+}
+
+function fieldsIn(on: unknown): Field[] {
+  const given: unknown[] = Array.isArray(on) ? [...on] : [on];
+  const isField = (field: unknown) => isPath(field) || isPlainObject(field);
+  if (given.length === 0 || given.length > catalogLimits.fields || !given.every(isField)) {
+    const wanted = `${pathExample}, an object with such a path, or an array of 1 to ${catalogLimits.fields} of these`;
+    throw invalid(`on: expected ${wanted}; got ${shown(on)}`);
+  }
+  const fields = given.map((field) => fieldIn(typeof field === 'string' ? { path: field } : (field as object)));
+  const withEach = fields.filter(({ kind }) => kind.each).map(({ path }) => path);
+  if (withEach.length > 1) throw invalid(`on: only one field of an index can have each, got ${shown(withEach)}`);
+  return fields;
+}
+
+function fieldIn(field: { readonly [Name in keyof typeof fieldOptions]?: unknown }): Field {
+  checkOptions('on', field, fieldOptions);
+  const { path } = field;
+  if (!isPath(path)) throw invalid(`on: expected ${pathExample} as the path of a field, got ${shown(path)}`);
+  const kind = { ...plainField };
+  for (const name of kindNames) {
+    const { [name]: isSet = false } = field;
+    if (typeof isSet !== 'boolean') throw invalid(`on: ${name} must be true or false, got ${shown(isSet)}`);
+    kind[name] = isSet;
+  }
+  return { path, kind };
+}
+
+/** Sorted, so that the order of the properties makes no other index. */
+function conditionsIn(where: unknown): FieldCondition[] {
+  if (where === undefined) return [];
+  if (!isPlainObject(where) || Object.keys(where).length > catalogLimits.conditions) {
+    throw invalid(
+      `where: expected an object of up to ${catalogLimits.conditions} paths and values, got ${shown(where)}`,
+    );
+  }
+  return Object.keys(where)
+    .sort()
+    .map((path) => conditionIn(path, where[path]));
+}
+
+function conditionIn(path: string, field: unknown): FieldCondition {
+  if (!isPath(path)) throw invalid(`where: expected ${pathExample}, got ${shown(path)}`);
+  if (field !== null && !isIndexPart(field)) {
+    const wanted = 'null, a string, a number, a bigint, a boolean, bytes or a Date';
+    throw invalid(`where: ${shown(path)} can only be compared with ${wanted}; got ${shown(field)}`);
+  }
+  const condition = conditionOf(path, field);
+  if (condition.text.length <= catalogLimits.conditionLength) return condition;
+  throw invalid(`where: the value of ${shown(path)} is longer than ${catalogLimits.conditionLength} characters`);
+}
+
+function isPath(path: unknown): path is string {
+  return typeof path === 'string' && path.length <= catalogLimits.pathLength && !path.split('.').includes('');
+}

@@ -1,0 +1,147 @@
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { type Database, type IndexOptions, open } from '../src/index.ts';
+
+interface Issue {
+  title?: string;
+  status?: 'open' | 'closed';
+  tags?: string[] | Set<string>;
+  lines?: { sku: string }[];
+  assignee?: string | null;
+  priority?: number;
+  deletedAt?: Date | null;
+}
+
+let db: Database;
+beforeAll(async () => {
+  db = await open();
+});
+afterAll(() => db.close());
+
+const issuesIn = (name: string) => db.collection<Issue>(name, { values: 'structured' });
+const refusal = (text: string) => ({ code: 'invalidArgument', message: expect.stringContaining(text) });
+
+async function keysOf(entries: AsyncIterable<{ readonly key: string }>): Promise<string> {
+  const keys: string[] = [];
+  for await (const { key } of entries) keys.push(key);
+  return keys.join(' ');
+}
+
+test('each finds an entry by any of its elements, and gives it once', async () => {
+  const issues = issuesIn('each');
+  await issues.put('a', { tags: ['ui', 'bug', 'bug'], priority: 2, lines: [{ sku: 'x' }, { sku: 'y' }] });
+  await issues.createIndex('byTag', { on: [{ path: 'tags', each: true }, 'priority'] });
+  await issues.createIndex('sku', { on: { path: 'lines.sku', each: true }, unique: true });
+  await issues.put('b', { tags: new Set(['bug', 'db']), priority: 1 });
+  await issues.put('c', { tags: [], priority: 1 });
+  const byTag = issues.by('byTag');
+  expect([await keysOf(byTag.scan('bug')), await byTag.count('bug')]).toEqual(['b a', 2]);
+  expect([await keysOf(byTag.scan()), await byTag.count()]).toEqual(['b a', 2]);
+  expect(await keysOf(byTag.scan({ reverse: true }))).toBe('a b');
+  const { cursor, entries } = await byTag.page({ limit: 1 });
+  expect([entries, await byTag.page({ cursor })]).toMatchObject([[{ key: 'b' }], { entries: [{ key: 'a' }] }]);
+  await expect(issues.put('d', { lines: [{ sku: 'z' }, { sku: 'y' }] })).rejects.toMatchObject({
+    keys: ['a', 'd'],
+    message: expect.stringContaining("would both have 'y'"),
+  });
+  await issues.update('a', (issue) => ({ ...issue, tags: ['db', 'ui'] }));
+  expect([await keysOf(byTag.scan('bug')), await keysOf(byTag.scan('db'))]).toEqual(['b', 'b a']);
+  expect(await issues.checkIndex('byTag')).toEqual({ entries: 3, indexed: 2, missing: 0, stray: 0, faults: [] });
+});
+
+test('an entry may have 1,000 distinct elements', async () => {
+  const issues = issuesIn('many');
+  const tags = Array.from({ length: 1_001 }, (_, at) => `t${at}`);
+  const byTag = { on: { path: 'tags', each: true } } as const;
+  const tooMany = refusal("key 'a' of collection 'many': its field has more than 1000 distinct elements");
+  await issues.put('a', { tags });
+  await expect(issues.createIndex('byTag', byTag)).rejects.toMatchObject(tooMany);
+  await issues.put('a', { tags: [...tags.slice(1), 't1'] });
+  await issues.createIndex('byTag', byTag);
+  await expect(issues.put('a', { tags })).rejects.toMatchObject(tooMany);
+  expect([await issues.by('byTag').count('t1000'), await issues.by('byTag').count()]).toEqual([1, 1]);
+});
+
+test('a soft delete frees a unique field that ignores case', async () => {
+  const issues = issuesIn('soft');
+  const options = { on: { path: 'title', ignoreCase: true }, unique: true, where: { deletedAt: null } } as const;
+  await issues.createIndex('title', options);
+  await issues.put('a', { title: 'Caf\u00e9' });
+  const twin = { title: 'CAFE\u0301', deletedAt: null };
+  await expect(issues.put('b', twin)).rejects.toMatchObject({ code: 'duplicate' });
+  await issues.update('a', (issue) => ({ ...issue, deletedAt: new Date(1) }));
+  await issues.put('b', twin);
+  expect(await issues.by('title').get('caf\u00e9')).toEqual(twin);
+  expect(await keysOf(issues.by('title').scan({ prefix: 'cA' }))).toBe('b');
+  expect(await issues.createIndex('title', options)).toEqual({
+    name: 'title',
+    on: ['title'],
+    fields: [{ path: 'title', ignoreCase: true }],
+    where: { deletedAt: null },
+    unique: true,
+    state: 'ready',
+  });
+  await expect(issues.createIndex('title', { ...options, where: {} })).rejects.toMatchObject(
+    refusal('exists as { on: [{"path":"title","ignoreCase":true}], unique: true, where: { deletedAt: null } }'),
+  );
+});
+
+test('null is a field only with nulls', async () => {
+  const issues = issuesIn('work');
+  await issues.createIndex('work', {
+    on: [
+      { path: 'assignee', nulls: true },
+      { path: 'priority', descending: true },
+    ],
+  });
+  await issues.put('a', { assignee: 'ada', priority: 9 });
+  await issues.put('b', { assignee: null, priority: 1 });
+  await issues.put('c', { priority: 2 });
+  const work = issues.by('work');
+  expect([await keysOf(work.scan()), await keysOf(work.scan(null))]).toEqual(['c b a', 'c b']);
+  expect((await work.getEntry([null, 1]))?.key).toBe('b');
+  await expect(work.count(['ada', null])).rejects.toMatchObject(refusal('only a field with nulls: true holds null'));
+});
+
+test('a build warns of arrays in a field without each, and so does a check', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const issues = db.collection('silent');
+  await issues.createIndex('early', { on: 'lines.sku' });
+  await issues.put('a', { tags: ['bug'], lines: [{ sku: 'x' }] });
+  await issues.createIndex('first', { on: 'tags.0' });
+  const { warnings } = await issues.createIndex('byTag', { on: 'tags' });
+  expect(warnings).toEqual([expect.stringContaining("{ path: 'tags', each: true }")]);
+  expect(await issues.createIndex('byTag', { on: 'tags' })).toMatchObject({ warnings });
+  expect(warn.mock.calls).toEqual([[warnings?.[0], { type: 'FlotillaWarning', code: 'FLOTILLA_INDEX_ARRAYS' }]]);
+  expect((await issues.checkIndex('early')).warnings).toEqual([expect.stringContaining("'lines.sku'")]);
+});
+
+test('a wrong definition does not compile, or is refused with its cause', async () => {
+  const typed: IndexOptions<Issue>[] = [
+    { on: { path: 'lines.sku', each: true }, where: { status: 'open', deletedAt: null } },
+    // @ts-expect-error The type has no such field.
+    { on: { path: 'titel', ignoreCase: true } },
+    // @ts-expect-error An array needs each.
+    { on: { path: 'tags' } },
+    // @ts-expect-error Its elements are objects.
+    { on: { path: 'lines', each: true } },
+    // @ts-expect-error The type has no such field.
+    { on: 'title', where: { deleted: null } },
+    // @ts-expect-error The field has no such value.
+    { on: 'title', where: { status: 'opne' } },
+  ];
+  await issuesIn('wrong').createIndex('typed', typed[0] as IndexOptions<Issue>);
+  const each = { path: 'tags', each: true };
+  for (const [options, text] of [
+    [{ on: [each, each] }, 'only one field of an index can have each'],
+    [{ on: { path: 'a', ignorecase: true } }, "unknown option 'ignorecase'"],
+    [{ on: { path: 'a', nulls: 'first' } }, 'nulls must be true or false'],
+    [{ on: { each: true } }, 'as the path of a field, got undefined'],
+    [{ on: 'a', where: { b: undefined } }, "'b' can only be compared with"],
+    [{ on: 'a', where: { b: { $ne: 1 } } }, "'b' can only be compared with"],
+    [{ on: 'a', where: () => true }, 'where: expected an object'],
+    [{ on: 'a', where: { b: 'x'.repeat(257) } }, 'longer than 256 characters'],
+  ] as const) {
+    await expect(db.collection('wrong').createIndex('i', options as IndexOptions)).rejects.toMatchObject(refusal(text));
+  }
+});

@@ -1,0 +1,59 @@
+import type { IndexOptions } from '@flotilla/transaction';
+
+/** A value of the profile `indexes`. */
+export interface User {
+  readonly email?: number;
+  readonly team?: number;
+  readonly aliases?: readonly string[];
+  readonly isGone?: boolean;
+}
+
+/** An index, and what it has to hold. */
+export interface IndexModel {
+  readonly name: string;
+  readonly options: IndexOptions<User>;
+  /** The distinct fields of a user's rows, as texts that sort in the order of the index. */
+  rowsOf(user: User): readonly string[];
+}
+
+const padded = (number: number | undefined) => (number === undefined ? [] : [String(number).padStart(3, '0')]);
+
+const email: IndexModel = {
+  name: 'email',
+  options: { on: 'email', unique: true },
+  rowsOf: (user) => padded(user.email),
+};
+
+const team: IndexModel = { name: 'team', options: { on: 'team' }, rowsOf: (user) => padded(user.team) };
+
+const alias: IndexModel = {
+  name: 'alias',
+  options: { on: { path: 'aliases', each: true, ignoreCase: true }, unique: true, where: { isGone: null } },
+  rowsOf: ({ aliases = [], isGone }) => (isGone ? [] : [...new Set(aliases.map((one) => one.toLowerCase()))]),
+};
+
+const work: IndexModel = {
+  name: 'work',
+  options: {
+    on: [
+      { path: 'team', nulls: true, descending: true },
+      { path: 'aliases', each: true, nulls: true },
+    ],
+  },
+  rowsOf: ({ aliases = [''], team = -1 }) => aliases.map((one) => `${5 - team} ${one}`),
+};
+
+/** A unique index and another, both without options. */
+export const plainIndexes: readonly IndexModel[] = [email, team];
+
+/** The indexes of a seed: a unique one and another. More would make the races of each one rare. */
+export function indexModelsOf(seed: number): readonly IndexModel[] {
+  return [plainIndexes, [alias, work], [alias, team]][seed % 3] as readonly IndexModel[];
+}
+
+/** A user whose other fields follow from these. Another team keeps one alias but for its case, replaces one, and may delete the user softly. */
+export function userOf(email: number | undefined, team: number): User {
+  if (email === undefined) return { team };
+  const aliases = [`${team === 1 ? 'A' : 'a'}${email}`, `b${email}/${team}`, `B${email}/${team}`];
+  return email % 4 === team ? { email, team, aliases, isGone: true } : { email, team, aliases };
+}
