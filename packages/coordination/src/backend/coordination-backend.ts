@@ -61,6 +61,8 @@ export interface CoordinationBackend extends AsyncDisposable {
   /** For logs: `etcd`, `embedded` … and where. Holds no secrets. */
   readonly name: string;
   readonly location: BackendLocation;
+  /** Whether writes that are made in one turn mostly take effect in their order. Locks then save a round trip; nothing relies on it. */
+  readonly keepsOrder?: boolean | undefined;
 
   range(request: RangeRequest, options?: CallOptions): Promise<RangeResult>;
   put(request: PutRequest, options?: CallOptions): Promise<PutResult>;

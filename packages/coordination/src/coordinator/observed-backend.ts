@@ -55,6 +55,10 @@ export class ObservedBackend implements CoordinationBackend {
     return this.#backend.location;
   }
 
+  get keepsOrder(): boolean | undefined {
+    return this.#backend.keepsOrder;
+  }
+
   range(request: RangeRequest, options?: CallOptions): Promise<RangeResult> {
     checkRequestOf.range(request);
     const own = withOwnBytes(request);

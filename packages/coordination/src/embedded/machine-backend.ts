@@ -52,6 +52,7 @@ export interface MachineBackendOptions {
 /** Implements `CoordinationBackend` over a coordination machine. Owns the channel. */
 export class MachineBackend implements CoordinationBackend {
   readonly name: string;
+  readonly keepsOrder: boolean | undefined = true;
   readonly #location: MachineBackendOptions['location'];
   readonly #channel: MachineChannel;
   readonly #caller: MachineCaller;

@@ -1,8 +1,8 @@
-import { assert, type Runtime } from '@flotilla/runtime';
+import { assert, type Runtime, untilAborted } from '@flotilla/runtime';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
-import type { Operation, OperationResult, RangeRequest, TransactionResult } from '../backend/transaction.ts';
+import type { Operation, OperationResult, RangeRequest, TransactionRequest, TransactionResult } from '../backend/transaction.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { type Session, SessionLostError } from '../session/session.ts';
 import { awaitChange } from './await-change.ts';
@@ -56,6 +56,7 @@ export class PlaceInLine {
   /**
    * Takes the last place in line. The request is repeated while its outcome is unknown, which is safe because the key belongs to the
    * session. A caller that gives up closes the session, which removes the place even if the request is still in flight.
+   * `early` is the answer to a first request that has been sent already.
    */
   static async take(
     backend: CoordinationBackend,
@@ -63,21 +64,10 @@ export class PlaceInLine {
     session: Session,
     request: PlaceRequest,
     signal: AbortSignal,
+    early?: Promise<TransactionResult>,
   ): Promise<PlaceInLine> {
-    const { name, kind, value } = request;
-    const key = placeKey(name, session.leaseId, kind);
-    // Read before the put: whoever is there then is older.
-    const rivals: Operation = { type: 'range', ...lastRivalQuery(name, kind) };
-    const result = await standInLine(runtime, signal, (options) =>
-      backend.transact(
-        {
-          compare: [{ key, target: 'createRevision', createRevision: 0n, result: '=' }],
-          success: [rivals, { type: 'put', key, value, leaseId: session.leaseId }],
-          failure: [{ type: 'range', key, keysOnly: true }],
-        },
-        options,
-      ),
-    );
+    const { name } = request;
+    const result = await askForPlace(backend, runtime, placeTransaction(request, session.leaseId, false), signal, early);
     const make = (taken: View & { readonly createRevision: bigint }): PlaceInLine =>
       new PlaceInLine(backend, runtime, session, request, taken);
     if (!result.succeeded) {
@@ -103,26 +93,10 @@ export class PlaceInLine {
     session: Session,
     request: PlaceRequest,
     signal: AbortSignal,
+    early?: Promise<TransactionResult>,
   ): Promise<PlaceInLine | undefined> {
-    const { name, kind, value } = request;
-    const key = placeKey(name, session.leaseId, kind);
-    const absent = { target: 'createRevision', createRevision: 0n, result: '=' } as const;
-    const result = await standInLine(runtime, signal, (options) =>
-      backend.transact(
-        {
-          compare: [
-            { key, ...absent },
-            { ...rivalsOf(name, kind), ...absent },
-          ],
-          success: [{ type: 'put', key, value, leaseId: session.leaseId }],
-          failure: [
-            { type: 'range', key, keysOnly: true },
-            { type: 'range', ...lastRivalQuery(name, kind) },
-          ],
-        },
-        options,
-      ),
-    );
+    const { name } = request;
+    const result = await askForPlace(backend, runtime, placeTransaction(request, session.leaseId, true), signal, early);
     const own = result.succeeded ? undefined : kvsOf(result.results[0])[0];
     const createRevision = result.succeeded ? result.revision : own?.createRevision;
     if (createRevision !== undefined) {
@@ -186,6 +160,47 @@ export class PlaceInLine {
     if (!result.succeeded) throw new SessionLostError('the place in line is gone');
     return result;
   }
+}
+
+/**
+ * The transaction that takes a place. Its success branch reads the last rival first, unless the line has to be empty. Its failure branch
+ * reads the place's own key first.
+ */
+export function placeTransaction(place: PlaceRequest, leaseId: bigint, onlyIfFree: boolean): TransactionRequest {
+  const { name, kind, value } = place;
+  const key = placeKey(name, leaseId, kind);
+  const absent = { target: 'createRevision', createRevision: 0n, result: '=' } as const;
+  const put: Operation = { type: 'put', key, value, leaseId };
+  const own: Operation = { type: 'range', key, keysOnly: true };
+  // Read before the put: whoever is there then is older.
+  const rival: Operation = { type: 'range', ...lastRivalQuery(name, kind) };
+  if (!onlyIfFree) return { compare: [{ key, ...absent }], success: [rival, put], failure: [own] };
+  const compare = [
+    { key, ...absent },
+    { ...rivalsOf(name, kind), ...absent },
+  ];
+  return { compare, success: [put], failure: [own, rival] };
+}
+
+/** Sends a `placeTransaction` until it is answered. @throws {SessionLostError} if somebody else has written its key; see `early-place.ts`. */
+async function askForPlace(
+  backend: CoordinationBackend,
+  runtime: Runtime,
+  request: TransactionRequest,
+  signal: AbortSignal,
+  early: Promise<TransactionResult> | undefined,
+): Promise<TransactionResult> {
+  let mayHaveWritten = false;
+  const noteFailure = (error: unknown): never => {
+    mayHaveWritten ||= isBackendError(error, 'outcomeUnknown');
+    throw error;
+  };
+  // Whatever has failed the early request either has passed, or fails the next one too.
+  const first = early && (await untilAborted(early.catch(noteFailure), signal).catch(() => undefined));
+  const result =
+    first ?? (await standInLine(runtime, signal, (options) => backend.transact(request, options).catch(noteFailure)));
+  if (result.succeeded || mayHaveWritten || kvsOf(result.results[0]).length === 0) return result;
+  throw new SessionLostError('another client has drawn the same id for its lease');
 }
 
 /** The first place of a line, which is its holder: for example the leader of an election. */

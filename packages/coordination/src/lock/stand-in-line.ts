@@ -1,9 +1,11 @@
 import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
+import type { TransactionResult } from '../backend/transaction.ts';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ConnectionError, TimeoutError, ValidationError } from '../coordination-error.ts';
 import { openSessionWithin, type SessionOptions } from '../session/open-session.ts';
 import { type Session, SessionLostError } from '../session/session.ts';
+import { EarlyPlace } from './early-place.ts';
 import { PlaceInLine, type PlaceRequest } from './place-in-line.ts';
 import { intervalWithin, type SessionHoldOptions } from './session-hold.ts';
 
@@ -79,9 +81,20 @@ export async function standInLine(
   const renewIntervalMs = intervalWithin(options.renewIntervalMs, ttlMs);
   using scope = callScope(runtime, `acquiring ${what}`, options, [stand.closed]);
   for (let isAgain = false; ; isAgain = true) {
-    const session = await openWithin(stand, { ttlMs, renewIntervalMs, runtime }, scope, isAgain);
+    const isEarly = !isAgain && backend.keepsOrder === true;
+    const early = isEarly ? new EarlyPlace(backend, runtime, stand.place, onlyIfFree) : undefined;
+    const opening = openWithin(stand, { ttlMs, renewIntervalMs, runtime }, scope, isAgain, early);
+    const session = await opening.catch(async (error: unknown) => {
+      if (early?.removal !== undefined) await abandon(stand, early.removal);
+      throw error;
+    });
     try {
-      const held = await waitForTurn(stand, session, scope.signal, onlyIfFree);
+      if (early?.removal !== undefined) {
+        stand.onAbandoned(early.removal);
+        // The new place must not stand behind the abandoned one.
+        await untilAborted(early.removal, scope.signal);
+      }
+      const held = await waitForTurn(stand, session, scope.signal, onlyIfFree, early?.answer);
       if (held !== undefined) {
         const { key, createRevision } = held;
         return { backend, runtime, session, ttlMs, renewIntervalMs, key, createRevision, what };
@@ -102,11 +115,12 @@ async function openWithin(
   options: SessionOptions,
   scope: Deadline,
   isAgain: boolean,
+  early: EarlyPlace | undefined,
 ): Promise<Session> {
   for (;;) {
     scope.signal.throwIfAborted();
     try {
-      return await openSessionWithin(backend, options, scope);
+      return await openSessionWithin(backend, options, scope, early);
     } catch (error) {
       scope.signal.throwIfAborted();
       const isPassing = error instanceof ConnectionError || error instanceof TimeoutError;
@@ -121,11 +135,12 @@ async function waitForTurn(
   session: Session,
   bounds: AbortSignal,
   onlyIfFree: boolean,
+  early: Promise<TransactionResult> | undefined,
 ): Promise<HeldKey | undefined> {
   using scope = callScope(runtime, `acquiring ${what}`, {}, [bounds, session.signal]);
   const { signal } = scope;
   const take = onlyIfFree ? PlaceInLine.takeIfFirst : PlaceInLine.take;
-  const place = await take(backend, runtime, session, request, signal);
+  const place = await take(backend, runtime, session, request, signal, early);
   await place?.waitForTurn(signal);
   const held = place === undefined || enter === undefined ? place : await enter({ place, session, signal, onlyIfFree });
   // The lease may have ended, or the caller given up, while the last answer was on its way.
@@ -135,11 +150,16 @@ async function waitForTurn(
   return held;
 }
 
-async function tidy({ runtime, onAbandoned, what }: LineRequest, session: Session): Promise<void> {
+function tidy(stand: LineRequest, session: Session): Promise<void> {
+  const { runtime, what } = stand;
   const closing = session.close().catch((error: unknown) => {
     runtime.logger.warn('the lease of an abandoned place in line is left to run out', { what, error });
   });
-  onAbandoned(closing);
+  return abandon(stand, closing);
+}
+
+async function abandon({ onAbandoned, runtime }: LineRequest, removal: Promise<void>): Promise<void> {
+  onAbandoned(removal);
   using patience = new Deadline(runtime, { timeoutMs: tidyMs });
-  await untilAborted(closing, patience.signal).catch(() => {});
+  await untilAborted(removal, patience.signal).catch(() => {});
 }

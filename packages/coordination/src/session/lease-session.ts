@@ -1,16 +1,10 @@
-import { backoffMs, type Clock, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
-import { BackendError } from '../backend/backend-error.ts';
+import { type Clock, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
 import type { CoordinationBackend, LeaseGrant } from '../backend/coordination-backend.ts';
 import { throwIfCancelled, unlessCancelled } from '../cancellation.ts';
-import { coordinationErrorOf } from '../coordination-error.ts';
 import type { Renewal, RenewalService } from './renewal-service.ts';
+import { revokeLease } from './revoke-lease.ts';
 import { type Session, SessionLostError } from './session.ts';
 import { type Moment, SharedDeadline } from './shared-deadline.ts';
-
-/** The wait before a failed revocation is tried again, at first; it doubles up to the longest. */
-const retryBounds = { backoffInitialMs: 50, backoffMaxMs: 1_000 };
-/** The longest that one attempt may take. */
-const attemptMs = 1_000;
 
 /** The dependencies of a session; times in the clock of `renewals`. */
 export interface LeaseSessionOptions {
@@ -118,18 +112,6 @@ export class LeaseSession implements Session {
   async #shutDown(): Promise<void> {
     if (!this.#controller.signal.aborted) this.#end(new DOMException('the session was closed', 'AbortError'));
     const giveUpAtMs = this.#endedAtMs + this.ttlMs + this.#marginMs;
-    for (let attempt = 1; ; attempt += 1) {
-      const leftMs = giveUpAtMs - this.#clock.monotonicMs();
-      if (leftMs <= 0) return;
-      try {
-        await this.#backend.revokeLease(this.leaseId, { timeoutMs: Math.min(leftMs, attemptMs) });
-        return;
-      } catch (error) {
-        if (!(error instanceof BackendError)) throw error;
-        if (error.code === 'leaseNotFound') return;
-        if (error.code === 'closed') throw coordinationErrorOf(error, 'closing a session');
-      }
-      await this.#runtime.timers.sleep(backoffMs(attempt, retryBounds));
-    }
+    await revokeLease(this.#backend, this.leaseId, this.#runtime.timers, () => giveUpAtMs - this.#clock.monotonicMs());
   }
 }

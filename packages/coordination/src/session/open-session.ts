@@ -1,5 +1,5 @@
 import { type Clock, type Deadline, firstAborted, type Runtime } from '@flotilla/runtime';
-import type { CallOptions, CoordinationBackend, LeaseGrant } from '../backend/coordination-backend.ts';
+import type { CallOptions, CoordinationBackend, LeaseGrant, LeaseRequest } from '../backend/coordination-backend.ts';
 import { callsWithin } from '../call-scope.ts';
 import { throwIfCancelled } from '../cancellation.ts';
 import {
@@ -26,6 +26,9 @@ export interface SessionOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+/** Whoever asks for a session's lease. */
+type Grantor = { grantLease(request: LeaseRequest, options: CallOptions): Promise<LeaseGrant> };
+
 /** The upper limit of the safety margin by which a lease ends here before it ends on the server. */
 const longestMarginMs = 1_000;
 
@@ -47,7 +50,11 @@ function marginOf(ttlMs: number): number {
  * @throws {ValidationError} for a ttl or an interval that cannot be.
  * @throws {CoordinationError} when no lease was granted; one whose grant has an unknown outcome runs out by itself.
  */
-export async function openSession(backend: CoordinationBackend, options: SessionOptions): Promise<Session> {
+export function openSession(backend: CoordinationBackend, options: SessionOptions): Promise<Session> {
+  return openSessionBy(backend, backend, options);
+}
+
+async function openSessionBy(grantor: Grantor, backend: CoordinationBackend, options: SessionOptions): Promise<Session> {
   const { ttlMs, renewIntervalMs, runtime, signal, timeoutMs } = options;
   if (!(Number.isFinite(ttlMs) && ttlMs >= 1)) {
     throw new ValidationError(`ttlMs must be a number of milliseconds of at least 1, not ${ttlMs}`);
@@ -60,7 +67,7 @@ export async function openSession(backend: CoordinationBackend, options: Session
   }
   throwIfCancelled(signal, 'opening a session');
   const renewals = RenewalService.for(backend, runtime);
-  const { grant, sentAt } = await grantLease(backend, ttlMs, { signal, timeoutMs }, renewals.clock);
+  const { grant, sentAt } = await grantLease(grantor, ttlMs, { signal, timeoutMs }, renewals.clock);
   const marginMs = marginOf(grant.ttlMs);
   return new LeaseSession({
     backend,
@@ -78,9 +85,10 @@ export async function openSessionWithin(
   backend: CoordinationBackend,
   options: SessionOptions,
   scope: Deadline,
+  grantor: Grantor = backend,
 ): Promise<Session> {
   try {
-    return await openSession(backend, { ...options, ...callsWithin(scope) });
+    return await openSessionBy(grantor, backend, { ...options, ...callsWithin(scope) });
   } catch (error) {
     // The request has the scope's limit, and its timer may be first by a moment.
     if (scope.remainingMs <= 1) await firstAborted(scope.signal);
@@ -90,7 +98,7 @@ export async function openSessionWithin(
 
 /** Nothing hangs on a lease that nobody knows of: it runs out. So a grant whose answer was lost is asked for again, within the caller's time. */
 async function grantLease(
-  backend: CoordinationBackend,
+  grantor: Grantor,
   ttlMs: number,
   { signal, timeoutMs }: CallOptions,
   clock: Clock,
@@ -101,7 +109,7 @@ async function grantLease(
     const sentAt = momentOf(clock);
     const options = { signal, timeoutMs: leftMs };
     try {
-      return { grant: await withCoordinationErrors(action, () => backend.grantLease({ ttlMs }, options)), sentAt };
+      return { grant: await withCoordinationErrors(action, () => grantor.grantLease({ ttlMs }, options)), sentAt };
     } catch (error) {
       if (!(error instanceof OutcomeUnknownError)) throw error;
       throwIfCancelled(signal, action);

@@ -18,6 +18,8 @@ export interface LinkCall {
 export class SimulatedLink {
   requestMs = 1;
   answerMs = 1;
+  /** Whether the link tells locks that it keeps the order of writes, as it does. */
+  keepsOrder = false;
   isCut = false;
   answersAreLost = false;
   /** Answers that a watch hears late. */
@@ -42,7 +44,11 @@ export class SimulatedLink {
 
   open(): CoordinationBackend {
     const inner = this.#inner;
+    const link = this;
     return {
+      get keepsOrder() {
+        return link.keepsOrder;
+      },
       name: 'simulated link',
       location: { type: 'here' },
       range: (request, options) => this.#carry('range', false, options, () => inner.range(request)),
