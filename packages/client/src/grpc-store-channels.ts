@@ -28,6 +28,15 @@ interface Channel {
   streams: Streams | undefined;
 }
 
+/** The stores of a list that have not been looked up since. */
+interface Listing {
+  readonly stores: Promise<Map<number, metapb.Store>>;
+  readonly untilMs: number;
+}
+
+/** A list of stores stands in for look-ups for this long. An address that has gone silent since would cost a whole connection timeout. */
+const listingMs = 5_000;
+
 /** One connection to each store, found through the scheduler, made when first needed and kept. */
 export class GrpcStoreChannels implements StoreChannels {
   readonly #scheduler: Pick<SchedulerClient, 'clusterId' | 'getStore' | 'links'>;
@@ -40,6 +49,7 @@ export class GrpcStoreChannels implements StoreChannels {
   /** Stores whose address is asked for again before the next attempt. */
   readonly #doubted = new Set<number>();
   readonly #closing = new AbortController();
+  #listing: Listing | undefined;
 
   constructor(
     scheduler: Pick<SchedulerClient, 'clusterId' | 'getStore' | 'links'>,
@@ -118,6 +128,13 @@ export class GrpcStoreChannels implements StoreChannels {
 
   doubt(storeId: number): void {
     this.#doubted.add(storeId);
+  }
+
+  expect(stores: Promise<readonly metapb.Store[]>): void {
+    this.#listing = {
+      stores: stores.catch(() => []).then((listed) => new Map(listed.map((store) => [store.id, store]))),
+      untilMs: this.#runtime.clock.monotonicMs() + listingMs,
+    };
   }
 
   close(): void {
@@ -244,6 +261,11 @@ export class GrpcStoreChannels implements StoreChannels {
     const limits = { timeoutMs: this.#config.connectTimeoutMs, signal: this.#closing.signal };
     const errors = { timeout: () => new Error('the scheduler does not answer'), cancelled: (cause: unknown) => cause };
     using deadline = new Deadline(this.#runtime, limits, errors);
+    if (this.#listing !== undefined && this.#runtime.clock.monotonicMs() < this.#listing.untilMs) {
+      const stores = await untilAborted(this.#listing.stores, deadline.signal);
+      const listed = stores.get(storeId);
+      if (stores.delete(storeId)) return listed;
+    }
     return await untilAborted(this.#scheduler.getStore(storeId, deadline.signal), deadline.signal);
   }
 }

@@ -78,6 +78,15 @@ export function createRoutes(options: Omit<RoutingOptions, 'routes'>): Routes {
   };
 }
 
+/**
+ * Asks for the first regions and for the addresses of all stores at once, in the background. A client's first call would ask for them one
+ * after another. What fails here is asked for again when it is needed.
+ */
+export function prepareRoutes({ channels, directory }: Routes, schedulerClient: SchedulerClient): void {
+  channels.expect?.(schedulerClient.getAllStores());
+  directory.locate(new Uint8Array(0), new AbortController().signal).catch(() => {});
+}
+
 /** Opens a way to the regions of the cluster that `schedulerClient` knows. */
 export function createRouting(options: RoutingOptions): Routing {
   const { config, onCallWaits, routes = createRoutes(options), runtime } = options;

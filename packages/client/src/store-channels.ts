@@ -1,4 +1,4 @@
-import type { MethodDefinition } from '@flotilla/protocol';
+import type { MethodDefinition, metapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { RawClientConfig } from './config.ts';
@@ -78,6 +78,8 @@ export interface StoreChannels {
   commandsTo?(storeId: number): OpenCommands | undefined;
   /** Marks a store's address to be looked up again: the store could not be reached, or another store answered there. */
   doubt(storeId: number): void;
+  /** Takes the addresses of stores from a list that has just been asked for, so that their first requests need no look-up. */
+  expect?(stores: Promise<readonly metapb.Store[]>): void;
   close(): void;
 }
 

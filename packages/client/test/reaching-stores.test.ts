@@ -1,7 +1,10 @@
 import dns from 'node:dns';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
+import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { createRawClient, defaultRawClientConfig } from '../src/index.ts';
+import { createRoutes, prepareRoutes } from '../src/routing.ts';
 import { bytes, startTestCluster } from './test-client.ts';
 
 it('reaches stores directly, whatever proxy the environment names for the internet', async () => {
@@ -33,4 +36,23 @@ it('finds a store that comes back elsewhere behind its name, while nobody answer
   address = '127.0.0.2';
   await put;
   expect(await client.get(bytes('a'))).toEqual(bytes('1'));
+});
+
+it('asks for regions and addresses in one round trip, after which a first call needs no scheduler', async () => {
+  const { cluster } = await startTestCluster();
+  const schedulerClient = cluster.schedulerClient();
+  const spies = (['getAllStores', 'scanRegions', 'getStore'] as const).map((name) => vi.spyOn(schedulerClient, name));
+  const calls = () => spies.map(({ mock }) => mock.calls.length);
+  const system = createSystemRuntime({ logger: silentLogger, seed: 1 });
+  // The list of stores must not grow old on a slow machine.
+  const runtime = { ...system, clock: { wallMs: () => 0, monotonicMs: () => 0 } };
+  const config = { ...defaultRawClientConfig, attemptTimeoutMs: 60_000, connectTimeoutMs: 60_000 };
+  const routes = createRoutes({ schedulerClient, runtime, config });
+  onTestFinished(() => routes.close());
+  prepareRoutes(routes, schedulerClient);
+  expect(calls()).toEqual([1, 1, 0]);
+  const client = createRawClient({ schedulerClient, runtime, config, routes });
+  onTestFinished(() => client.close());
+  await client.put(bytes('a'), bytes('1'));
+  expect(calls()).toEqual([1, 1, 0]);
 });

@@ -1,5 +1,5 @@
 import { createRawClient, resolveRawClientConfig } from '@flotilla/client';
-import { type ClusterReach, createRoutes } from '@flotilla/client/routing';
+import { type ClusterReach, createRoutes, prepareRoutes } from '@flotilla/client/routing';
 import { coordinatorOver } from '@flotilla/coordination';
 import { createTransactionClient, type TransactionClient } from '@flotilla/transaction';
 import { Database, type DatabaseParts } from './database.ts';
@@ -26,6 +26,7 @@ export function databaseOver(
   const { runtime, schedulerClient } = reach;
   const config = resolveRawClientConfig({ requestTimeoutMs: timeoutMs });
   const routes = createRoutes({ ...reach, config });
+  if (schedulers !== undefined) prepareRoutes(routes, schedulerClient);
   const shared = { runtime, schedulerClient, routes };
   return new Database({
     client: createRawClient({ ...shared, config }),

@@ -80,7 +80,10 @@ export class EarlyPlace {
     using deadline = new Deadline(this.#runtime, { timeoutMs });
     await callPersistently(this.#runtime, deadline.signal, 'leaving a line', (options) =>
       this.#backend.transact(
-        { compare: [{ key, target: 'createRevision', createRevision, result: '=' }], success: [{ type: 'delete', key }] },
+        {
+          compare: [{ key, target: 'createRevision', createRevision, result: '=' }],
+          success: [{ type: 'delete', key }],
+        },
         options,
       ),
     );

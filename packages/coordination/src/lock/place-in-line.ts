@@ -2,7 +2,13 @@ import { assert, type Runtime, untilAborted } from '@flotilla/runtime';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
-import type { Operation, OperationResult, RangeRequest, TransactionRequest, TransactionResult } from '../backend/transaction.ts';
+import type {
+  Operation,
+  OperationResult,
+  RangeRequest,
+  TransactionRequest,
+  TransactionResult,
+} from '../backend/transaction.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { type Session, SessionLostError } from '../session/session.ts';
 import { awaitChange } from './await-change.ts';
@@ -67,7 +73,13 @@ export class PlaceInLine {
     early?: Promise<TransactionResult>,
   ): Promise<PlaceInLine> {
     const { name } = request;
-    const result = await askForPlace(backend, runtime, placeTransaction(request, session.leaseId, false), signal, early);
+    const result = await askForPlace(
+      backend,
+      runtime,
+      placeTransaction(request, session.leaseId, false),
+      signal,
+      early,
+    );
     const make = (taken: View & { readonly createRevision: bigint }): PlaceInLine =>
       new PlaceInLine(backend, runtime, session, request, taken);
     if (!result.succeeded) {

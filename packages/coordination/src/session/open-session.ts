@@ -54,7 +54,11 @@ export function openSession(backend: CoordinationBackend, options: SessionOption
   return openSessionBy(backend, backend, options);
 }
 
-async function openSessionBy(grantor: Grantor, backend: CoordinationBackend, options: SessionOptions): Promise<Session> {
+async function openSessionBy(
+  grantor: Grantor,
+  backend: CoordinationBackend,
+  options: SessionOptions,
+): Promise<Session> {
   const { ttlMs, renewIntervalMs, runtime, signal, timeoutMs } = options;
   if (!(Number.isFinite(ttlMs) && ttlMs >= 1)) {
     throw new ValidationError(`ttlMs must be a number of milliseconds of at least 1, not ${ttlMs}`);

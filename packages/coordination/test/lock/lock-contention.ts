@@ -129,6 +129,7 @@ export class LockContention {
     const link = new SimulatedLink(backendFor(label), clock, runtime);
     link.requestMs = this.#random.integer(1, 20);
     link.answerMs = this.#random.integer(1, 20);
+    link.keepsOrder = this.#lives % 2 === 0;
     const locks = new DistributedLock({ backend: link.open(), runtime, defaultTtlMs: this.#options.ttlMs });
     const contender = { runtime, link, locks, isWaiting: false, isPaused: false, isDead: false };
     this.#contenders.push(Object.assign(contender, { life: this.#live(contender) }));

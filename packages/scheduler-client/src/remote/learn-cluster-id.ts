@@ -1,5 +1,5 @@
 import { schedulerpb } from '@flotilla/protocol';
-import { Deadline, type Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import { explainFailure } from '@flotilla/security';
 import { isSchedulerError, SchedulerError } from '../scheduler-error.ts';
 import type { ResolvedClientConfig } from './grpc-client-config.ts';
@@ -26,6 +26,8 @@ export async function learnClusterId(
   const request = schedulerpb.GetMembersRequest.create();
   for (let failures = 1; ; failures += 1) {
     try {
+      // While no scheduler answers, the other addresses get their turns anyway.
+      using early = isOfApplication && failures === 1 ? new OtherAddresses(connection, given) : undefined;
       const {
         formerClusterIds = [],
         header,
@@ -38,7 +40,10 @@ export async function learnClusterId(
       if (header === undefined || header.clusterId === 0) {
         throw new SchedulerError('unknown', `${connection.endpoint} does not say which cluster it serves`);
       }
-      if (isOfApplication) await refuseOtherClusters(connection, given, header.clusterId, runtime);
+      if (isOfApplication) {
+        using others = early ?? new OtherAddresses(connection, given);
+        await others.refuseOtherClusters(connection.endpoint, header.clusterId, runtime);
+      }
       connection.learn({ members, leader });
       connection.followMembers(header.clusterId, isOfApplication ? formerClusterIds : undefined);
       return header.clusterId;
@@ -56,24 +61,32 @@ export async function learnClusterId(
 /** How long a start waits for addresses that neither answer nor refuse. */
 const otherAddressesMs = 500;
 
-async function refuseOtherClusters(
-  connection: SchedulerConnection,
-  given: readonly string[],
-  clusterId: number,
-  runtime: Runtime,
-): Promise<void> {
-  const first = connection.endpoint;
-  using deadline = new Deadline(runtime, { timeoutMs: otherAddressesMs });
-  const asked = given
-    .filter((address) => address !== first)
-    .map(async (address) => {
-      return {
-        address,
-        otherId: (await connection.askMembers(address, deadline.signal))?.header?.clusterId ?? clusterId,
-      };
-    });
-  const other = (await Promise.all(asked)).find(({ otherId }) => otherId !== clusterId);
-  if (other === undefined) return;
-  const which = `${first} belongs to cluster ${clusterId}, and ${other.address} to cluster ${other.otherId}`;
-  throw new SchedulerError('clusterIdMismatch', `the addresses belong to different clusters: ${which}`);
+/** The question to the other given addresses, which cluster they serve. It leaves beside the question to the first address. */
+class OtherAddresses implements Disposable {
+  readonly #ending = new AbortController();
+  readonly #answers: Promise<{ readonly address: string; readonly otherId: number | undefined }[]>;
+
+  constructor(connection: SchedulerConnection, given: readonly string[]) {
+    const others = given.filter((address) => address !== connection.endpoint);
+    this.#answers = Promise.all(
+      others.map(async (address) => {
+        const answer = await connection.askMembers(address, this.#ending.signal);
+        return { address, otherId: answer?.header?.clusterId };
+      }),
+    );
+  }
+
+  /** @throws {SchedulerError} with code `clusterIdMismatch` if one of them serves another cluster than `first` does. */
+  async refuseOtherClusters(first: string, clusterId: number, { timers }: Runtime): Promise<void> {
+    const timer = timers.after(otherAddressesMs, () => this.#ending.abort());
+    const other = (await this.#answers).find(({ otherId = clusterId }) => otherId !== clusterId);
+    timer.cancel();
+    if (other === undefined) return;
+    const which = `${first} belongs to cluster ${clusterId}, and ${other.address} to cluster ${other.otherId}`;
+    throw new SchedulerError('clusterIdMismatch', `the addresses belong to different clusters: ${which}`);
+  }
+
+  [Symbol.dispose](): void {
+    this.#ending.abort();
+  }
 }

@@ -22,6 +22,7 @@ async function openClusterWorld(): Promise<PromiseWorld> {
     process: async (name) => {
       const { backend: inner, runtime } = connectProcess(cluster, name);
       const link = new SimulatedLink(inner, network, runtime);
+      link.keepsOrder = true;
       return {
         backend: link.open(),
         runtime,
