@@ -84,6 +84,11 @@ export class RegionCache {
     this.#onDoubt(known.region);
   }
 
+  /** Notes that a region's list of peers may be out of date. */
+  doubt(region: metapb.Region): void {
+    this.#onDoubt(region);
+  }
+
   delete(regionId: number): void {
     this.#tree.delete(regionId);
   }

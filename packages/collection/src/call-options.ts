@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { type KnownOptions, rangeFlawOf } from '@flotilla/runtime';
-import { TransactionError } from '@flotilla/txn-client';
+import { checkMs, TransactionError } from '@flotilla/txn-client';
 
 /** Options accepted by every call of a collection. */
 export interface CollectionCallOptions {
@@ -12,6 +12,18 @@ export interface CollectionCallOptions {
 
 /** The names of `CollectionCallOptions`. */
 export const callOptions: KnownOptions<CollectionCallOptions> = { signal: true, timeoutMs: true };
+
+/** The options of a read that is not within a transaction or a snapshot. */
+export interface ReadOptions extends CollectionCallOptions {
+  /**
+   * Accepts a snapshot that is up to this many milliseconds old, which the nearest replica then answers from. The snapshot is never older than
+   * what this client has written there, or has read before.
+   */
+  readonly maxStaleMs?: number | undefined;
+}
+
+/** The names of `ReadOptions`. */
+export const readOptions: KnownOptions<ReadOptions> = { ...callOptions, maxStaleMs: true };
 
 /** The longest time to live or delay: a hundred years. */
 export const maxSpanMs = 3_155_760_000_000;
@@ -41,11 +53,18 @@ export function checkOptions(call: string, options: unknown, known: object): voi
       `${call}: unknown option ${shown(name)}; ${names === '' ? 'the call takes no options' : `the options are ${names}`}`,
     );
   }
-  const { signal, timeoutMs } = given;
+  const { maxStaleMs, signal, timeoutMs } = given;
+  checkMs('maxStaleMs', maxStaleMs as number | undefined);
   if (signal !== undefined && !(signal instanceof AbortSignal)) throw invalid('signal: must be an AbortSignal');
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
     throw invalid(`timeoutMs: must be a number above 0, got ${shown(timeoutMs)}`);
   }
+}
+
+/** The reads of a transaction or a snapshot ignore further arguments. One that asks for another snapshot is a mistake. */
+export function refuseStaleness(call: string, options: unknown): void {
+  if ((options as ReadOptions | null | undefined)?.maxStaleMs === undefined) return;
+  throw invalid(`${call}: maxStaleMs does not apply within a transaction or a snapshot; db.snapshot takes it`);
 }
 
 /** As `checkOptions`, for the bounds of a range. What would select everything by mistake is refused too. */

@@ -1,4 +1,4 @@
-import type { CollectionCallOptions } from './call-options.ts';
+import type { CollectionCallOptions, ReadOptions } from './call-options.ts';
 import type { BatchWrite, Condition } from './entries/batch-write.ts';
 import type { Entry } from './entries/entry.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
@@ -13,6 +13,7 @@ import type { TypedSchema, ValueSchema } from './values/value-schema.ts';
 import type { Change, ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';
 
 type Options<More = object> = More & CollectionCallOptions;
+type Reading<More = object> = More & ReadOptions;
 
 /**
  * A named set of keys. Calls reject with a `TransactionError`; only after the code `outcomeUnknown` may a failed write have been applied.
@@ -20,11 +21,11 @@ type Options<More = object> = More & CollectionCallOptions;
  */
 export interface Collection<Value = unknown, Key = string, Input = Value> {
   readonly name: string;
-  get(key: Key, options?: Options): Promise<Value | undefined>;
-  has(key: Key, options?: Options): Promise<boolean>;
+  get(key: Key, options?: Reading): Promise<Value | undefined>;
+  has(key: Key, options?: Reading): Promise<boolean>;
   /** Reads one snapshot. */
-  getMany(keys: readonly Key[], options?: Options): Promise<(Value | undefined)[]>;
-  getEntry(key: Key, options?: Options): Promise<Entry<Value, Key> | undefined>;
+  getMany(keys: readonly Key[], options?: Reading): Promise<(Value | undefined)[]>;
+  getEntry(key: Key, options?: Reading): Promise<Entry<Value, Key> | undefined>;
   /** Resolves with the version. Without an option for it, this clears an expiry. @throws {ConditionError} */
   put(key: Key, value: Input, options?: Options<ExpiryOptions & Condition>): Promise<string>;
   /** An absent key is no failure. @throws {ConditionError} */
@@ -45,10 +46,10 @@ export interface Collection<Value = unknown, Key = string, Input = Value> {
   /** Applies all writes or none, and resolves with their version. @throws {ConditionError} */
   batch(writes: readonly BatchWrite<Input, Key>[], options?: Options): Promise<string>;
   /** The entries of one snapshot, in the order of their keys. */
-  scan(range?: Options<EntryRange<Key>>, options?: Options): AsyncGenerator<Entry<Value, Key>>;
+  scan(range?: Reading<EntryRange<Key>>, options?: Reading): AsyncGenerator<Entry<Value, Key>>;
   /** As `scan`, without the values. */
-  keys(range?: Options<EntryRange<Key>>, options?: Options): AsyncGenerator<Key>;
-  count(range?: Options<KeyRange<Key>>, options?: Options): Promise<number>;
+  keys(range?: Reading<EntryRange<Key>>, options?: Reading): AsyncGenerator<Key>;
+  count(range?: Reading<KeyRange<Key>>, options?: Reading): Promise<number>;
   /** Deletes a range piece by piece, and resolves with the number of keys. After a failure another call removes the rest. */
   clear(range?: Options<KeyRange<Key>>, options?: Options): Promise<number>;
   /** The changes of a range or a key, in the order of their versions, each exactly once. */
@@ -70,9 +71,9 @@ export interface InputUpdate<Value, Key, Input> {
 
 /** The calls on ranges, for bounds that are only the first parts of a typed tuple. */
 export interface PartialTupleCalls<Value, Key> {
-  scan(range?: Options<EntryRange<Bound<Key>>>, options?: Options): AsyncGenerator<Entry<Value, Key>>;
-  keys(range?: Options<EntryRange<Bound<Key>>>, options?: Options): AsyncGenerator<Key>;
-  count(range?: Options<KeyRange<Bound<Key>>>, options?: Options): Promise<number>;
+  scan(range?: Reading<EntryRange<Bound<Key>>>, options?: Reading): AsyncGenerator<Entry<Value, Key>>;
+  keys(range?: Reading<EntryRange<Bound<Key>>>, options?: Reading): AsyncGenerator<Key>;
+  count(range?: Reading<KeyRange<Bound<Key>>>, options?: Reading): Promise<number>;
   clear(range?: Options<KeyRange<Bound<Key>>>, options?: Options): Promise<number>;
   watch(
     range?: (KeyRange<Bound<Key>> | { readonly key: Key }) & WatchOptions,
@@ -97,7 +98,7 @@ export interface PreviousWatch<Value, Key> {
 /** The `page` of a collection. */
 export interface PageCall<Value, Key> {
   /** Some entries of a range in one snapshot, with the cursor that leads to the next ones. */
-  page(range?: Options<KeyRange<Bound<Key>> & PageOptions<Value, Key>>, options?: Options): Promise<Page<Value, Key>>;
+  page(range?: Reading<KeyRange<Bound<Key>> & PageOptions<Value, Key>>, options?: Reading): Promise<Page<Value, Key>>;
 }
 
 /** The writes whose caller names no key. */

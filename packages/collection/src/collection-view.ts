@@ -1,6 +1,6 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { BytePair, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
-import { checkOptions, checkRange, invalid, shown } from './call-options.ts';
+import { checkOptions, checkRange, invalid, refuseStaleness, shown } from './call-options.ts';
 import { writeKeepingExpiry } from './entries/collection-batch.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
 import type { Entry } from './entries/entry.ts';
@@ -27,35 +27,47 @@ export class CollectionView<Value, Key = string> {
     this.#reader = reader;
   }
 
-  async get(key: Key): Promise<Value | undefined> {
+  get(key: Key): Promise<Value | undefined>;
+  async get(key: Key, options?: unknown): Promise<Value | undefined> {
+    refuseStaleness('get', options);
     return (await this.getMany([key]))[0];
   }
 
-  async has(key: Key): Promise<boolean> {
+  has(key: Key): Promise<boolean>;
+  async has(key: Key, options?: unknown): Promise<boolean> {
+    refuseStaleness('has', options);
     return (await this.#read([key]))[0] !== undefined;
   }
 
-  async getMany(keys: readonly Key[]): Promise<(Value | undefined)[]> {
+  getMany(keys: readonly Key[]): Promise<(Value | undefined)[]>;
+  async getMany(keys: readonly Key[], options?: unknown): Promise<(Value | undefined)[]> {
+    refuseStaleness('getMany', options);
     return (await this.#read(keys)).map((pair) => pair && this.#shape.decode(pair.key, pair.value));
   }
 
   /** A transaction's own write has an empty version. */
-  async getEntry(key: Key): Promise<Entry<Value, Key> | undefined> {
+  getEntry(key: Key): Promise<Entry<Value, Key> | undefined>;
+  async getEntry(key: Key, options?: unknown): Promise<Entry<Value, Key> | undefined> {
+    refuseStaleness('getEntry', options);
     const [pair] = await this.#read([key]);
     return pair && this.#shape.entryOf(pair);
   }
 
   /** The entries of a range. A transaction's own writes have an empty version. */
-  scan(range: EntryRange<Bound<Key>> = {}): AsyncGenerator<Entry<Value, Key>> {
-    return this.#walk('scan', range, (pair) => this.#shape.entryOf(pair));
+  scan(range?: EntryRange<Bound<Key>>): AsyncGenerator<Entry<Value, Key>>;
+  scan(range: EntryRange<Bound<Key>> = {}, options?: unknown): AsyncGenerator<Entry<Value, Key>> {
+    return this.#walk('scan', range, options, (pair) => this.#shape.entryOf(pair));
   }
 
-  keys(range: EntryRange<Bound<Key>> = {}): AsyncGenerator<Key> {
-    return this.#walk('keys', range, ({ key }) => this.#shape.keyOf(key));
+  keys(range?: EntryRange<Bound<Key>>): AsyncGenerator<Key>;
+  keys(range: EntryRange<Bound<Key>> = {}, options?: unknown): AsyncGenerator<Key> {
+    return this.#walk('keys', range, options, ({ key }) => this.#shape.keyOf(key));
   }
 
   /** Some entries of a range, with the cursor that leads to the next ones. */
-  async page(range: KeyRange<Bound<Key>> & PageOptions<Value, Key> = {}): Promise<Page<Value, Key>> {
+  page(range?: KeyRange<Bound<Key>> & PageOptions<Value, Key>): Promise<Page<Value, Key>>;
+  async page(range: KeyRange<Bound<Key>> & PageOptions<Value, Key> = {}, options?: unknown): Promise<Page<Value, Key>> {
+    refuseStaleness('page', options);
     checkRange('page', range, { ...scanOptions, ...pageOptions });
     const shape = this.#shape;
     const pager = new Pager(range);
@@ -65,7 +77,9 @@ export class CollectionView<Value, Key = string> {
   }
 
   /** Counts the keys of a range by reading them, with a transaction's own writes. */
-  async count(range: KeyRange<Bound<Key>> = {}): Promise<number> {
+  count(range?: KeyRange<Bound<Key>>): Promise<number>;
+  async count(range: KeyRange<Bound<Key>> = {}, options?: unknown): Promise<number> {
+    refuseStaleness('count', options);
     checkRange('count', range, boundOptions);
     const stored = { ...this.#shape.storedRange(range), keysOnly: true };
     let count = 0;
@@ -89,10 +103,12 @@ export class CollectionView<Value, Key = string> {
   #walk<Item>(
     call: 'scan' | 'keys',
     range: EntryRange<Bound<Key>>,
+    options: unknown,
     itemOf: (pair: BytePair) => Item,
   ): AsyncGenerator<Item> {
     const reader = this.#reader;
     return preparedNow(() => {
+      refuseStaleness(call, options);
       checkRange(call, range, scanOptions);
       const limit = checkedLimit(range);
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };

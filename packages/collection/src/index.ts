@@ -5,6 +5,7 @@ export {
   checkRange,
   invalid,
   maxSpanMs,
+  type ReadOptions,
   shown,
 } from './call-options.ts';
 export type {

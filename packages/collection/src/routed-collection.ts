@@ -3,7 +3,7 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { retryPauseMs, runBounded } from '@flotilla/runtime';
 import type { BytePair } from '@flotilla/txn-client';
-import { admit, CallTime, maxReadsUnderWay, TransactionError } from '@flotilla/txn-client';
+import { admit, CallTime, maxReadsUnderWay, NearbyReader, TransactionError } from '@flotilla/txn-client';
 import { entryValue, expiryOf, stamped } from '@flotilla/txn-format';
 import {
   callOptions,
@@ -12,6 +12,8 @@ import {
   checkRange,
   invalid,
   type CollectionCallOptions as Options,
+  type ReadOptions,
+  readOptions,
   shown,
 } from './call-options.ts';
 import type { IndexedCollection } from './collection-calls.ts';
@@ -28,6 +30,7 @@ import { type EntryWrite, readEntry, type WrittenEntry } from './entries/entry-c
 import { checkStep, type EntryChange, incrementing, keepingExpiry, updating } from './entries/entry-change.ts';
 import { scanEntries, visitEntries } from './entries/entry-ranges.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
+import { nearbyPairsOf, nearbyReaderOf, readEntryNearby } from './entries/nearby-reads.ts';
 import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
 import { admittedCall, freshReader, withinTime } from './entries/timed-call.ts';
@@ -53,9 +56,10 @@ const known = {
   add: { ...callOptions, ...addOptions },
   delete: { ...callOptions, ifVersion: true },
   change: { ...callOptions, ...expiryOptions },
-  scan: { ...callOptions, ...scanOptions },
-  page: { ...callOptions, ...scanOptions, ...pageOptions },
-  count: { ...callOptions, ...boundOptions },
+  scan: { ...readOptions, ...scanOptions },
+  page: { ...readOptions, ...scanOptions, ...pageOptions },
+  count: { ...readOptions, ...boundOptions },
+  clear: { ...callOptions, ...boundOptions },
   watch: { ...callOptions, after: true, initial: true, previous: true },
   watched: { ...callOptions, ...boundOptions, key: true, initial: true, previous: true },
 };
@@ -73,26 +77,27 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     registerCollection(this, shape, deps.home);
   }
 
-  async get(key: Key, options?: Options): Promise<Value | undefined> {
+  async get(key: Key, options?: ReadOptions): Promise<Value | undefined> {
     const pair = await this.#read('get', key, options);
     return pair && this.#shape.decode(pair.key, pair.value);
   }
 
-  async has(key: Key, options?: Options): Promise<boolean> {
+  async has(key: Key, options?: ReadOptions): Promise<boolean> {
     return (await this.#read('has', key, options)) !== undefined;
   }
 
-  async getEntry(key: Key, options?: Options): Promise<Entry<Value, Key> | undefined> {
+  async getEntry(key: Key, options?: ReadOptions): Promise<Entry<Value, Key> | undefined> {
     const pair = await this.#read('getEntry', key, options);
     return pair && this.#shape.entryOf(pair);
   }
 
-  async getMany(keys: readonly Key[], options?: Options): Promise<(Value | undefined)[]> {
-    checkOptions('getMany', options, callOptions);
+  async getMany(keys: readonly Key[], options?: ReadOptions): Promise<(Value | undefined)[]> {
+    checkOptions('getMany', options, readOptions);
     if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
     const stored = Array.from(keys, (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
     return admittedCall(this.#deps, options, weightOf(stored.length), async (time) => {
-      const reader = await freshReader(this.#deps, time);
+      const nearby = NearbyReader.for(this.#deps, options?.maxStaleMs, { type: 'entries', keys: stored });
+      const reader = nearby ?? (await freshReader(this.#deps, time));
       const values = new Array<Value | undefined>(stored.length);
       await runBounded(stored, maxReadsUnderWay, async (key, at) => {
         const value = await reader.get(key, time);
@@ -177,17 +182,17 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     return formatVersion(committed?.commit ?? 0n, committed?.start ?? 0n);
   }
 
-  scan(range?: Options & EntryRange<Bound<Key>>, options?: Options): AsyncGenerator<Entry<Value, Key>> {
+  scan(range?: ReadOptions & EntryRange<Bound<Key>>, options?: ReadOptions): AsyncGenerator<Entry<Value, Key>> {
     return this.#walk('scan', range, options, (pair) => this.#shape.entryOf(pair));
   }
 
-  keys(range?: Options & EntryRange<Bound<Key>>, options?: Options): AsyncGenerator<Key> {
+  keys(range?: ReadOptions & EntryRange<Bound<Key>>, options?: ReadOptions): AsyncGenerator<Key> {
     return this.#walk('keys', range, options, ({ key }) => this.#shape.keyOf(key));
   }
 
   async page(
-    range: Options & KeyRange<Bound<Key>> & PageOptions<Value, Key> = {},
-    options?: Options,
+    range: ReadOptions & KeyRange<Bound<Key>> & PageOptions<Value, Key> = {},
+    options?: ReadOptions,
   ): Promise<Page<Value, Key>> {
     checkRange('page', range, known.page);
     const shape = this.#shape;
@@ -196,7 +201,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     return pager.read(shape.prefix, pairs, (pair) => shape.entryOf(pair));
   }
 
-  count(range?: Options & KeyRange<Bound<Key>>, options?: Options): Promise<number> {
+  count(range?: ReadOptions & KeyRange<Bound<Key>>, options?: ReadOptions): Promise<number> {
     return this.#visit('count', range, options);
   }
 
@@ -262,10 +267,10 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   }
 
   by(name: string): Index<Value, Key> {
-    const { indexes, snapshotReader: reader } = this.#deps;
+    const { indexes, snapshotReader } = this.#deps;
     return new IndexView(this.#shape, name, {
-      options: callOptions,
-      reader,
+      options: readOptions,
+      reader: (options) => nearbyPairsOf(this.#deps, this.#shape.prefix, options) ?? snapshotReader(options),
       uniqueIndexes: indexes.uniqueIndexes,
       admit: (limits, weight, work) => this.#admit(limits, weight, work),
     });
@@ -276,10 +281,15 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     return admit(this.#deps, new CallTime(this.#deps, limits), weight, () => work());
   }
 
-  #read(call: string, key: Key, options: Options | undefined): Promise<BytePair | undefined> {
-    checkOptions(call, options, callOptions);
+  #read(call: string, key: Key, options: ReadOptions | undefined): Promise<BytePair | undefined> {
+    checkOptions(call, options, readOptions);
     const stored = this.#shape.storedKey(key);
-    return admittedCall(this.#deps, options, 1, (time) => readEntry(this.#deps, stored, time));
+    const maxStaleMs = options?.maxStaleMs;
+    return admittedCall(this.#deps, options, 1, (time) =>
+      maxStaleMs === undefined
+        ? readEntry(this.#deps, stored, time)
+        : readEntryNearby(this.#deps, stored, maxStaleMs, time),
+    );
   }
 
   #write(write: EntryWrite, options: (Options & Condition) | undefined): Promise<WrittenEntry> {
@@ -375,34 +385,43 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
 
   #walk<Item>(
     call: 'scan' | 'keys' | 'page',
-    range: Options & EntryRange<Bound<Key>> = {},
-    options: Options | undefined,
+    range: ReadOptions & EntryRange<Bound<Key>> = {},
+    options: ReadOptions | undefined,
     itemOf: (pair: BytePair) => Item,
     pager?: Pager<Value, Key>,
   ): AsyncGenerator<Item> {
     const deps = this.#deps;
     return preparedNow(() => {
       if (pager === undefined) checkRange(call, range, known.scan);
-      checkOptions(call, options, callOptions);
-      const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options, limit: checkedLimit(range) };
+      checkOptions(call, options, readOptions);
+      const limits = {
+        maxStaleMs: range.maxStaleMs,
+        signal: range.signal,
+        timeoutMs: range.timeoutMs,
+        ...options,
+        limit: checkedLimit(range),
+      };
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
       const rest = pager?.rest(this.#shape.prefix, stored) ?? stored;
-      const items = scanEntries(deps, undefined, rest, { ...limits, limit: pager?.scanLimit ?? limits.limit }, itemOf);
+      const nearby = nearbyReaderOf(deps, this.#shape.prefix, limits);
+      const items = scanEntries(deps, nearby, rest, { ...limits, limit: pager?.scanLimit ?? limits.limit }, itemOf);
       return admittedItems(items, (first) => this.#admit(limits, weightOfRange(range.limit), first));
     });
   }
 
   async #visit(
     call: 'count' | 'clear',
-    range: Options & KeyRange<Bound<Key>> = {},
-    options: Options | undefined,
+    range: ReadOptions & KeyRange<Bound<Key>> = {},
+    options: ReadOptions | undefined,
   ): Promise<number> {
-    checkRange(call, range, known.count);
-    checkOptions(call, options, callOptions);
-    const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options };
+    checkRange(call, range, known[call]);
+    checkOptions(call, options, call === 'count' ? readOptions : callOptions);
+    const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const stored = this.#shape.storedRange(range);
     return this.#admit(limits, weightOfRange(undefined), () =>
-      call === 'clear' ? clearAnyEntries(this.#deps, stored, limits) : visitEntries(this.#deps, stored, false, limits),
+      call === 'clear'
+        ? clearAnyEntries(this.#deps, stored, { signal: limits.signal, timeoutMs: limits.timeoutMs })
+        : visitEntries(this.#deps, stored, false, limits, nearbyReaderOf(this.#deps, this.#shape.prefix, limits)),
     );
   }
 }

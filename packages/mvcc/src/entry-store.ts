@@ -6,11 +6,11 @@ import type { SchemaVersions } from './indexes/schema-versions.ts';
 import { awaitSchemaVersion } from './indexes/schema-wait.ts';
 import type { RegionSteps } from './region-steps.ts';
 import type { SnapshotReads } from './snapshot-reads.ts';
+import { countedPerRequest, resumeKeyOf } from './steps/scan.ts';
 import { ChangeReads } from './watch/change-reads.ts';
 import type { FeedUser } from './watch/client-feed.ts';
 import { StoreFeeds } from './watch/store-feeds.ts';
 
-const countedPerRequest = 4_096;
 const clearedPerRequest = 1_024;
 
 /** The store's side of what collections have beyond transactions: single writes, counting and clearing, expiry and watches. */
@@ -55,10 +55,10 @@ export class EntryStore {
     const scanned = await this.#reads.scan(
       kvrpcpb.ScanRequest.create({ ...range, limit, keysOnly: true, mayStop: true }),
     );
-    const { isCut, pairs, regionError } = scanned;
+    const { pairs, regionError } = scanned;
     const errors = pairs.filter(({ error }) => error !== undefined).flatMap(({ error }) => error ?? []);
     if (regionError !== undefined || errors.length > 0) return create({ regionError, errors });
-    const resumeKey = isCut || pairs.length === limit ? (pairs.at(-1) as kvrpcpb.KvPair).key : scanned.resumeKey;
+    const resumeKey = resumeKeyOf(scanned, limit);
     if (!deletes) return create({ count: pairs.length, resumeKey });
     const keys = pairs.map(({ key }) => key);
     const responses = await this.#writer.removeBy(clearingRule(range.version), range.context as kvrpcpb.Context, keys);

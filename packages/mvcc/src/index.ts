@@ -4,6 +4,7 @@ export type { CatalogSource } from './indexes/schema-versions.ts';
 export type { TransactionLimits } from './limits.ts';
 export type { ClusterTime } from './memory/region-knowledge.ts';
 export { dropSavedDeadRanges } from './memory/saved-tombstone-runs.ts';
+export type { WatermarkSource } from './nearby/nearby-reads.ts';
 export { createRaftRegionStorage } from './raft-region-storage.ts';
 export { type FamilyRecords, toBackupLayout } from './records/backup-records.ts';
 export { decodeHead, type Head, versionIn } from './records/head-record.ts';

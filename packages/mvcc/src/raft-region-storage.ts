@@ -1,8 +1,16 @@
 import { type errorpb, type kvrpcpb, raft_cmdpb } from '@flotilla/protocol';
-import { dataDamaged, type RaftStoreHandle, type RegionSnapshot } from '@flotilla/raftstore';
+import { dataDamaged, type RaftStore, type RaftStoreHandle, type RegionSnapshot } from '@flotilla/raftstore';
 import { successorOf } from '@flotilla/region';
 import { type Timers, TransientMap } from '@flotilla/runtime';
-import type { RecordChange, RecordSnapshot, RegionStorage, RegionView, WriteOutcome } from './region-storage.ts';
+import type {
+  RecordChange,
+  RecordSnapshot,
+  RegionOutcome,
+  RegionStorage,
+  RegionView,
+  ReplicaView,
+  WriteOutcome,
+} from './region-storage.ts';
 
 const { CmdType } = raft_cmdpb;
 
@@ -10,7 +18,10 @@ const { CmdType } = raft_cmdpb;
 const settleRetryMs = 100;
 
 /** The replicated regions of a store. */
-export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers: Timers): RegionStorage {
+export function createRaftRegionStorage(
+  store: Required<RaftStoreHandle> & Pick<RaftStore, 'replicaView'>,
+  timers: Timers,
+): RegionStorage {
   const execute = async (
     context: kvrpcpb.Context,
     term: number,
@@ -53,6 +64,7 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
   };
   return {
     view,
+    replicaView: (context) => replicaViewOf(store, context),
     confirm(context) {
       const seen = view(context);
       if (seen.type === 'refused') return Promise.resolve(seen.error);
@@ -101,6 +113,35 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
       await timers.sleep(settleRetryMs);
     }
   }
+}
+
+function replicaViewOf(
+  store: Pick<RaftStore, 'replicaView'>,
+  context: kvrpcpb.Context,
+): RegionOutcome<ReplicaView> | undefined {
+  const outcome = store.replicaView?.(headerOf(context, 0));
+  if (outcome?.type !== 'viewed') return outcome;
+  const { appliedIndex, get, isLeader, leader, meter, region, term } = outcome.view;
+  const { id: regionId, startKey, endKey, regionEpoch } = region;
+  const version = regionEpoch?.version ?? 0;
+  const openSnapshot = () => {
+    const snapshot = outcome.view.openSnapshot();
+    return snapshot && toRecordSnapshot(snapshot as Required<RegionSnapshot>);
+  };
+  const value = {
+    regionId,
+    startKey,
+    endKey,
+    term,
+    version,
+    get,
+    appliedIndex,
+    meter,
+    leader,
+    isLeader,
+    openSnapshot,
+  };
+  return { type: 'done', value };
 }
 
 /** Whether a refusal leaves open what has become of earlier writes. */

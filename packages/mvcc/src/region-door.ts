@@ -6,7 +6,7 @@
 import { errorpb, type kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, endsAfter, isKeyInRegion } from '@flotilla/region';
 import { clusterKeyOf } from '@flotilla/txn-format';
-import type { RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
+import type { RegionOutcome, RegionStorage, RegionView, ReplicaView } from './region-storage.ts';
 
 /** The users' keys that a request names. */
 export interface NamedKeys {
@@ -16,13 +16,30 @@ export interface NamedKeys {
   readonly ranges?: readonly kvrpcpb.ReadRange[];
 }
 
+const noReplicaViews = errorpb.Error.create({
+  message: 'the store answers no nearby reads',
+  serverIsBusy: { reason: 'no nearby reads' },
+});
+
 /** A view of the region, if this store leads it, the context has its epoch, and the region has what the request names. Changes nothing. */
 export function enterRegion(
   storage: RegionStorage,
   context: kvrpcpb.Context,
   named: NamedKeys,
 ): RegionOutcome<RegionView> {
-  const view = storage.view(context);
+  return withKeys(storage.view(context), named);
+}
+
+/** As `enterRegion`, for a replica that need not lead. */
+export function enterReplica(
+  storage: RegionStorage,
+  context: kvrpcpb.Context,
+  named: NamedKeys,
+): RegionOutcome<ReplicaView> {
+  return withKeys(storage.replicaView?.(context) ?? { type: 'refused', error: noReplicaViews }, named);
+}
+
+function withKeys<View extends RegionView>(view: RegionOutcome<View>, named: NamedKeys): RegionOutcome<View> {
   if (view.type === 'refused') return view;
   const outside = firstKeyOutside(view.value, named);
   return outside === undefined ? view : { type: 'refused', error: keyNotInRegion(view.value, outside) };

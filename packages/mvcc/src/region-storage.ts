@@ -1,5 +1,5 @@
 import type { DamageError, KeyValue, StoredFamily } from '@flotilla/engine';
-import type { errorpb, kvrpcpb } from '@flotilla/protocol';
+import type { errorpb, kvrpcpb, metapb } from '@flotilla/protocol';
 import type { LeaderView } from '@flotilla/raftstore';
 
 /** Reads single records of a region, with keys as the cluster has them. */
@@ -27,6 +27,16 @@ export interface RegionView extends RecordReader {
    */
   readonly keysWrittenSince?: LeaderView['keysWrittenSince'];
   readonly meter?: LeaderView['meter'];
+}
+
+/** One region as any of its replicas has applied it, valid until the caller's next `await`. */
+export interface ReplicaView extends RegionView {
+  readonly appliedIndex: number;
+  /** The leader as far as the replica knows, which may be the replica itself. */
+  readonly leader: metapb.Peer | undefined;
+  readonly isLeader: boolean;
+  /** The same data for longer; `undefined` when too many snapshots are open. */
+  openSnapshot(): RecordSnapshot | undefined;
 }
 
 /** Which pairs of a region a scan returns. */
@@ -69,6 +79,8 @@ export interface RegionStorage {
    * the store still leads: what is derived from the view is either written for its term, or confirmed afterwards.
    */
   view(context: kvrpcpb.Context): RegionOutcome<RegionView>;
+  /** The region as this store's replica has it, however far that is behind. Without this method the store answers no nearby reads. */
+  replicaView?(context: kvrpcpb.Context): RegionOutcome<ReplicaView> | undefined;
   /** Waits until a quorum has confirmed that the store led the region after the call began. */
   confirm(context: kvrpcpb.Context): Promise<errorpb.Error | undefined>;
   /** The region as it is at some moment of the call. */

@@ -18,6 +18,12 @@ export interface TransactionFigures {
   readonly collectedKeys: number;
   /** Keys whose newest version a garbage collection has moved from the former layout into their head. */
   readonly convertedKeys?: number;
+  /** Nearby reads that this store's replicas have answered, that they have refused or left to the leader, and that have waited for a watermark. */
+  readonly nearbyReads?: number;
+  readonly nearbyRefusals?: number;
+  readonly nearbyWaits?: number;
+  /** Watermarks that this store's leaders have established for nearby reads. */
+  readonly watermarks?: number;
   /** Keys that requests work on, or wait for, at the moment. */
   readonly latchedKeys: number;
   /** Clients that wait for a lock to go, at the moment. */
@@ -81,6 +87,10 @@ export class TransactionCounts {
     abandoned: 0,
     collectedKeys: 0,
     convertedKeys: 0,
+    nearbyReads: 0,
+    nearbyRefusals: 0,
+    nearbyWaits: 0,
+    watermarks: 0,
   };
 
   get all(): Readonly<Record<Counter, number>> {

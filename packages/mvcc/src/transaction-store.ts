@@ -14,6 +14,7 @@ import { lockInfoOf, retryableError } from './key-error.ts';
 import { KeyReservations } from './key-reservations.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
 import type { ClusterTime } from './memory/region-knowledge.ts';
+import { NearbyReads, type WatermarkSource } from './nearby/nearby-reads.ts';
 import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RecordSnapshot, RegionStorage, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
@@ -50,6 +51,8 @@ export interface TransactionStoreOptions {
   readonly arbiter?: Arbiter | undefined;
   /** Reads catalogs of indexes in other regions, and hears of work on indexes. Closed with the store. */
   readonly indexAgent?: CatalogSource | undefined;
+  /** Asks the leaders on other stores for watermarks. Without it followers answer no nearby reads. Closed with the store. */
+  readonly watermarks?: WatermarkSource | undefined;
 }
 
 /** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
@@ -70,6 +73,8 @@ export class TransactionStore {
   readonly time: SchedulerTime | undefined;
   /** The calls that only collections have. */
   readonly entries: EntryStore;
+  /** The reads that any replica answers. */
+  readonly nearby: NearbyReads;
   readonly #arbiter: TransactionStoreOptions['arbiter'];
   readonly #garbageCollector: GarbageCollector;
   readonly #steps: RegionSteps;
@@ -90,6 +95,7 @@ export class TransactionStore {
     runtime,
     storage,
     time,
+    watermarks,
   }: TransactionStoreOptions) {
     const walkedVersions = maxWalkedVersions ?? defaultTransactionLimits.walkedVersions;
     const limits = { ...defaultTransactionLimits, walkedVersions, ...given };
@@ -119,6 +125,7 @@ export class TransactionStore {
     const sweepers = new StoreSweepers(this.#steps, writer);
     this.entries = new EntryStore(this.#steps, writer, this.#reads, schemas, sweepers);
     this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, limits, this.#counts, this.#steps.hits);
+    this.nearby = new NearbyReads(this.#steps, this.#counts, watermarks);
     this.#waits = new WaitTable(runtime.clock);
     this.#reservations = new KeyReservations(this.#steps);
   }
@@ -129,6 +136,7 @@ export class TransactionStore {
     this.#reservations.close();
     this.#steps.waiters.close();
     this.entries.close();
+    this.nearby.close();
     this.#backgroundScans.close();
     this.#arbiter?.close();
   }

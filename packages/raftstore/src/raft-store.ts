@@ -1,6 +1,6 @@
 import type { HandlerLife } from '@flotilla/actor';
 import type { DiskWork, Engine } from '@flotilla/engine';
-import type { flotillapb, metapb } from '@flotilla/protocol';
+import type { flotillapb, metapb, raft_cmdpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { Observable } from 'rxjs';
@@ -12,6 +12,7 @@ import type { Inconsistency } from './consistency/inconsistency.ts';
 import type { DiskSpace } from './disk/disk-space.ts';
 import type { RegionMachineKind } from './machine/region-machine.ts';
 import type { StoreMetricsSnapshot } from './metrics.ts';
+import type { ReplicaViewOutcome } from './replica-view.ts';
 import type { SnapshotDirectory } from './snapshot/snapshot-directory.ts';
 import type { RaftStoreError } from './store-error.ts';
 import type { RaftStoreHandle } from './store-handle.ts';
@@ -37,6 +38,8 @@ export interface RaftStore extends Required<RaftStoreHandle> {
   readonly snapshotEvents: Observable<readonly SnapshotEvent[]>;
   /** Counters, queue lengths and histograms of times, as of now. */
   metrics(): StoreMetricsSnapshot;
+  /** A region as this store's replica has applied it, whether or not that leads. */
+  replicaView?(header: raft_cmdpb.RaftRequestHeader): ReplicaViewOutcome;
   /** What is wrong with the pace of the store's disk; `undefined` while nothing is. */
   diskTrouble?(): flotillapb.DiskTrouble | undefined;
   /**

@@ -21,6 +21,7 @@ import type { Peer } from './peer/peer.ts';
 import { regionStatusOf } from './peer/region-report.ts';
 import type { RaftStore, SplitOrder, StoreHealth } from './raft-store.ts';
 import { dataDamaged, failed, regionNotFound, serverIsBusy } from './region-error.ts';
+import { type ReplicaViewOutcome, viewAsReplica } from './replica-view.ts';
 import { type Reply, replyOnce } from './reply.ts';
 import type { SnapshotReceiver } from './snapshot/snapshot-receiver.ts';
 import { countingReceiver } from './snapshot/snapshot-traffic.ts';
@@ -166,12 +167,23 @@ export class RunningStore implements RaftStore {
   }
 
   leaderView(header: raft_cmdpb.RaftRequestHeader): LeaderViewOutcome {
-    const peer =
-      this.health.value.status === 'serving' ? this.#wiring.raftWorker.peers.get(header.regionId) : undefined;
-    if (peer === undefined || peer.isDestroying) {
+    const peer = this.#servingPeer(header.regionId);
+    if (peer === undefined) {
       return { type: 'refused', error: this.#damageRefusal(header.regionId) ?? regionNotFound(header.regionId) };
     }
     return viewAsLeader(peer, header, this.#wiring.host, () => this.#soleReads.admits(peer), this.#keysWrittenSince);
+  }
+
+  replicaView(header: raft_cmdpb.RaftRequestHeader): ReplicaViewOutcome {
+    const peer = this.#options.isDetached === true ? undefined : this.#servingPeer(header.regionId);
+    return peer === undefined
+      ? { type: 'refused', error: regionNotFound(header.regionId) }
+      : viewAsReplica(peer, header);
+  }
+
+  #servingPeer(regionId: number): Peer | undefined {
+    const peer = this.health.value.status === 'serving' ? this.#wiring.raftWorker.peers.get(regionId) : undefined;
+    return peer?.isDestroying === false ? peer : undefined;
   }
 
   suspect(storeId: number): void {

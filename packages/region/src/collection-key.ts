@@ -61,6 +61,13 @@ export function splitEntryKey(key: Uint8Array): { readonly name: string; readonl
   return { name: Buffer.from(key.subarray(nameStart, end)).toString(), key: key.subarray(end + 1) };
 }
 
+/** The bytes of the collection's name in the key of an entry, a catalog or a row, or in the prefix of entries. */
+export function collectionNameIn(key: Uint8Array): Uint8Array {
+  let end = nameStart;
+  while (end < key.length && key[end] !== nameEnd && key[end] !== catalogEnd) end += 1;
+  return key.subarray(nameStart, end);
+}
+
 /** The key of the record that lists a collection's indexes. */
 export function indexCatalogKey(name: string): Uint8Array {
   return Buffer.concat([entriesPrefix, Buffer.from(name), Uint8Array.of(catalogEnd)]);

@@ -1,4 +1,5 @@
 export {
+  collectionNameIn,
   collectionOfIndexRange,
   collectionPrefix,
   entriesEnd,

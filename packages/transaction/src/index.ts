@@ -35,6 +35,7 @@ export type {
   MigrationSteps,
   Page,
   PageOptions,
+  ReadOptions,
   RewriteOptions,
   RewriteResult,
   Snapshot,

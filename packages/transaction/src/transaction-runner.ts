@@ -19,6 +19,8 @@ import {
   historyStart,
   LeaderTimestamps,
   LockResolver,
+  NearbyReader,
+  NearbyReplicas,
   RegionRequests,
   Reservation,
   Retries,
@@ -52,6 +54,8 @@ export interface TransactionOptions extends BeginOptions {
 export interface SnapshotOptions {
   /** How long ago, in milliseconds; now unless given. */
   readonly agoMs?: number | undefined;
+  /** Accepts a state that is up to this many milliseconds old, which the nearest replicas then answer from. */
+  readonly maxStaleMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** The time of this call, and of each read; the configured time unless given. */
   readonly timeoutMs?: number | undefined;
@@ -80,7 +84,7 @@ const begin = { isolation: true, timeoutMs: true, signal: true } as const;
 const checkOptionsOf = {
   transaction: optionCheck<TransactionOptions>('transaction', { ...begin, attempts: true }),
   begin: optionCheck<BeginOptions>('begin', begin),
-  snapshot: optionCheck<SnapshotOptions>('snapshot', { agoMs: true, signal: true, timeoutMs: true }),
+  snapshot: optionCheck<SnapshotOptions>('snapshot', { agoMs: true, maxStaleMs: true, signal: true, timeoutMs: true }),
 };
 
 /** The longest that one retry keeps others of the client waiting. */
@@ -124,6 +128,7 @@ export class TransactionRunner<Data> {
       maxWaitMs: Math.min(1_000, Math.floor(routingConfig.attemptTimeoutMs / 2)),
       heartBeats: new HeartBeats(runtime.timers, config.lockTtlMs),
       indexes,
+      nearby: new NearbyReplicas({ ...routing, localStore: (options.routes ?? options).localStore, runtime }),
       requests,
       resolver,
       secondaries: new SecondaryCommits(requests, runtime.timers, config.requestTimeoutMs),
@@ -133,7 +138,7 @@ export class TransactionRunner<Data> {
       isOwn: (start) => this.#hold.isFollowed(start),
       clusterVersion,
       historyStart: historyStart(schedulerClient),
-      followUse: (version) => this.#hold.followUse(version),
+      followUse: (snapshot) => this.#hold.followUse(snapshot),
       isClosed: () => this.#isClosed,
       onEnd: (transaction) => this.#hold.forget(transaction),
       inBackground: (work) => this.#follow(work()),
@@ -236,21 +241,36 @@ export class TransactionRunner<Data> {
   /** `admitted` hears of the snapshot's reads. */
   async snapshot(options: SnapshotOptions = {}, admitted?: AdmittedCall): Promise<WholeSnapshot<Data>> {
     checkOptionsOf.snapshot(options);
-    const { agoMs = 0, signal, timeoutMs } = options;
+    const { agoMs = 0, maxStaleMs, signal, timeoutMs } = options;
     this.#checkOpen();
     checkMs('timeoutMs', timeoutMs);
     if (!Number.isFinite(agoMs) || agoMs < 0) {
       throw new TransactionError('invalidArgument', `agoMs: must be at least 0, got ${String(agoMs)}`);
     }
-    const { config, timestamps } = this.deps;
+    checkMs('maxStaleMs', maxStaleMs);
+    if (maxStaleMs !== undefined && options.agoMs !== undefined) {
+      throw new TransactionError('invalidArgument', 'maxStaleMs: cannot be combined with a time of the past');
+    }
     const limits = { signal, timeoutMs };
-    const now = await new CallTime(this.deps, limits, undefined, admitted?.sinceMs)
-      .timestamp(timestamps)
-      .catch(rethrow);
+    const time = new CallTime(this.deps, limits, undefined, admitted?.sinceMs);
+    const nearby = NearbyReader.for(this.deps, maxStaleMs, { type: 'all' });
+    if (nearby !== undefined) {
+      await nearby.snapshot.take(time).catch(rethrow);
+      return this.#snapshotOf(nearby, limits, admitted);
+    }
+    const now = await time.timestamp(this.deps.timestamps).catch(rethrow);
     const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
-    const noteUse = this.#hold.followUse(version);
-    return new WholeSnapshot(this.home, new SnapshotReader(version, this.deps), this.#codec, {
-      config,
+    return this.#snapshotOf(new SnapshotReader(version, this.deps), limits, admitted);
+  }
+
+  #snapshotOf(
+    reader: SnapshotReader,
+    limits: Pick<SnapshotOptions, 'signal' | 'timeoutMs'>,
+    admitted?: AdmittedCall,
+  ): WholeSnapshot<Data> {
+    const noteUse = this.#hold.followUse(reader);
+    return new WholeSnapshot(this.home, reader, this.#codec, {
+      config: this.deps.config,
       time: () => {
         noteUse();
         return new CallTime(this.deps, limits);
@@ -274,6 +294,7 @@ export class TransactionRunner<Data> {
     this.#hold.close();
     this.deps.heartBeats.close();
     while (this.#background.size > 0) await Promise.allSettled(this.#background.values());
+    this.deps.nearby.close();
     this.#routing.close();
   }
 

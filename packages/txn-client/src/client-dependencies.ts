@@ -5,6 +5,7 @@ import type { TransactionConfig } from './config.ts';
 import type { HeartBeats } from './heart-beats.ts';
 import type { LeaderTimestamps } from './leader-timestamps.ts';
 import type { LockResolver } from './lock-resolver.ts';
+import type { NearbyReplicas } from './nearby/nearby-replicas.ts';
 import type { RegionRequests } from './region-requests.ts';
 import type { SecondaryCommits } from './secondary-commits.ts';
 import type { TimestampSource } from './timestamp-source.ts';
@@ -38,6 +39,7 @@ export interface ClientDependencies {
   readonly leaderTimestamps: LeaderTimestamps;
   readonly resolver: LockResolver;
   readonly secondaries: SecondaryCommits;
+  readonly nearby: NearbyReplicas;
   readonly indexes: IndexUpkeep;
   readonly heartBeats: HeartBeats;
   readonly config: TransactionConfig;
@@ -50,7 +52,7 @@ export interface ClientDependencies {
   /** A timestamp before which the history is certainly gone. */
   readonly historyStart: () => Promise<bigint>;
   /** Keeps a snapshot's versions from garbage collection while it is used. The returned function tells of each use. */
-  readonly followUse: (version: bigint) => () => void;
+  readonly followUse: (snapshot: bigint | { readonly version: bigint }) => () => void;
   /** Whether `close` was called. */
   readonly isClosed: () => boolean;
   /** Called for each transaction that reads nothing any more. */

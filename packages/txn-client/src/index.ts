@@ -26,6 +26,8 @@ export { historyStart } from './history-start.ts';
 export { LeaderTimestamps, type WriteName } from './leader-timestamps.ts';
 export { byTransaction, LockResolver } from './lock-resolver.ts';
 export { yieldTo } from './lock-wait.ts';
+export { NearbyReplicas } from './nearby/nearby-replicas.ts';
+export { getNearby, NearbyReader } from './nearby-reader.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 export { RegionRequests } from './region-requests.ts';
 export { requireFeature } from './required-feature.ts';

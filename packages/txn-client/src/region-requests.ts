@@ -5,6 +5,9 @@ import { isKeyInRegion } from '@flotilla/region';
 import { clusterKeyOf } from '@flotilla/txn-format';
 import { Batching } from './batching.ts';
 import type { CallTime } from './call-time.ts';
+import { sessionOf } from './nearby/nearby-session.ts';
+import type { ReadFloor } from './nearby/read-floor.ts';
+import { noteAnswer } from './nearby/seen-answers.ts';
 
 /** A request for the regions of some items' keys. */
 export interface GroupRequest<Item, Request, Response> {
@@ -37,16 +40,34 @@ export function routable({ key }: { readonly key: Uint8Array }): PlacedKey {
   return { key, clusterKey: clusterKeyOf(key) };
 }
 
+/** Another way for a request than that to its leader. Returns `undefined` for a request that it does not take. */
+export type Detour = <Request, Response extends RegionResponse>(
+  name: string,
+  key: Uint8Array,
+  method: MethodDefinition<Request, Response>,
+  build: (context: kvrpcpb.Context, region: metapb.Region) => Request,
+  options: CallOptions,
+) => Promise<{ readonly response: Response; readonly region: metapb.Region }> | undefined;
+
 const neverAborted = new AbortController().signal;
 
 /** Sends the requests of transactions to the regions of their keys. All of them may be repeated: a store notices. */
 export class RegionRequests {
   readonly #caller: RegionCaller;
   readonly #directory: RegionDirectory;
+  readonly #floor: ReadFloor;
+  readonly #detour: Detour | undefined;
 
-  constructor(caller: RegionCaller, directory: RegionDirectory) {
+  constructor(caller: RegionCaller, directory: RegionDirectory, detour?: Detour) {
     this.#caller = caller;
     this.#directory = directory;
+    this.#floor = sessionOf(directory).floor;
+    this.#detour = detour;
+  }
+
+  /** The same requests, of which some take a detour. */
+  readingFrom(detour: Detour): RegionRequests {
+    return new RegionRequests(this.#caller, this.#directory, detour);
   }
 
   get admission(): Admission {
@@ -74,8 +95,19 @@ export class RegionRequests {
     options: CallOptions,
     onUnknownOutcome?: () => void,
   ): Promise<{ readonly response: Response; readonly region: metapb.Region }> {
-    return this.#caller.call(
-      { name, key, isWrite: false, readPreference: 'leader', method, build, onUnknownOutcome },
+    const elsewhere = this.#detour?.(name, key, method, build, options);
+    if (elsewhere !== undefined) return elsewhere;
+    let sent: Request;
+    const buildAndKeep = (context: kvrpcpb.Context, region: metapb.Region): Request => {
+      sent = build(context, region);
+      return sent;
+    };
+    return this.#caller.callFor(
+      (response: Response, _request: unknown, region: metapb.Region) => {
+        noteAnswer(this.#floor, method, sent, response);
+        return { response, region };
+      },
+      { name, key, isWrite: false, readPreference: 'leader', method, build: buildAndKeep, onUnknownOutcome },
       options,
     );
   }

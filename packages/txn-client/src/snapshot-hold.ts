@@ -62,13 +62,14 @@ export class SnapshotHold {
     this.#live.delete(transaction);
   }
 
-  /** Follows a snapshot that has no end, for as long as it is used from time to time. The caller tells of each use. */
-  followUse(version: bigint): () => void {
+  /** Follows a snapshot that has no end, for as long as it is used from time to time. The caller tells of each use. A reader's version is 0 while it is open. */
+  followUse(snapshot: bigint | { readonly version: bigint }): () => void {
     const { config, runtime } = this.#deps;
     const beganMs = runtime.clock.monotonicMs();
     let usedMs = beganMs;
     const view = {
       get snapshotVersion(): bigint | undefined {
+        const version = typeof snapshot === 'bigint' ? snapshot : snapshot.version || undefined;
         return runtime.clock.monotonicMs() - usedMs < holdLifeMs ? version : undefined;
       },
     };

@@ -55,16 +55,16 @@ const defaultScanAheadAfterPairs = 1_024;
  * or a scan has found out about a lock does not count for the next one.
  */
 export class SnapshotReader {
-  readonly version: bigint;
   /** The key of the first get. */
   firstKey: Uint8Array | undefined;
   readonly #deps: ClientDependencies;
+  readonly #version: bigint;
   readonly #passLocks = new Set<bigint>();
   /** The first page of a scan, which has come with the timestamp. */
   #firstPage: { readonly range: ByteRange; readonly limit: number; readonly answer: ScanAnswer } | undefined;
 
   constructor(version: bigint, deps: ClientDependencies) {
-    this.version = version;
+    this.#version = version;
     this.#deps = deps;
   }
 
@@ -91,6 +91,10 @@ export class SnapshotReader {
       }
     }
     return new SnapshotReader(await time.timestamp(deps.timestamps), deps);
+  }
+
+  get version(): bigint {
+    return this.#version;
   }
 
   /** The value of a key; `undefined` when there is none. */

@@ -551,6 +551,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #enter(state: TransactionState): void {
     assertTransition(this.#state, state);
     this.#state = state;
+    if (state.type === 'committed' && this.#writes.size > 0) {
+      this.#deps.nearby.session.floor.noteWrite(this.#writes.byKey.values(), state.commit);
+    }
     if (hasEnded(state)) this.#deps.onEnd(this);
   }
 }

@@ -46,6 +46,7 @@ export {
   versionOf,
 } from './key-encoding.ts';
 export { queueCollectionPrefix } from './queue-name.ts';
+export { type Moment, momentOf, mostMsBetween, renewalPeriodMs, renewalsPerRead } from './staleness.ts';
 export { dateOfSeconds, decodeStructured, isStructured, structuredMark } from './structured-content.ts';
 export {
   earlierOf,

@@ -30,6 +30,7 @@ const outputs: Readonly<Record<string, string>> = {
   'packages/flotilla/docs/collections.md 1': '1042 Endurance\n',
   'packages/flotilla/docs/collections.md 2': '{ price: 1250 }\n',
   'packages/flotilla/docs/collections.md 3': 'rope 2\n',
+  'packages/flotilla/docs/nearby-reads.md 1': '12\n1\n',
   'packages/flotilla/docs/queues.md 1': 'mail to ada@example.org\n',
   'packages/flotilla/docs/getting-started.md 1': '1\n',
   'packages/flotilla/docs/adapters.md 1': 'Endurance { masts: 3 }\n',

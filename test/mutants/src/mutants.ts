@@ -12,6 +12,7 @@ import { levelMutants } from './mutants/level-mutants.ts';
 import { livenessMutants } from './mutants/liveness-mutants.ts';
 import { logMutants } from './mutants/log-mutants.ts';
 import { memberMutants } from './mutants/member-mutants.ts';
+import { nearbyMutants } from './mutants/nearby-mutants.ts';
 import { queueMutants } from './mutants/queue-mutants.ts';
 import { readMutants } from './mutants/read-mutants.ts';
 import { recoveryMutants } from './mutants/recovery-mutants.ts';
@@ -37,6 +38,7 @@ export const mutants: readonly Mutant[] = [
   ...collectionMutants,
   ...hostileMutants,
   ...indexMutants,
+  ...nearbyMutants,
   ...queueMutants,
   ...shortcutMutants,
   ...memberMutants,

@@ -7,6 +7,7 @@ import { drawIndexesPlan, simulateIndexes } from './indexes/index-simulation.ts'
 import { firstActionOf, simulateLife } from './life/life-simulation.ts';
 import { simulateLiveness } from './liveness/liveness-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
+import { drawNearbyPlan, simulateNearby } from './nearby/nearby-simulation.ts';
 import { describePlan, drawPlan } from './plan.ts';
 import { drawQueuesPlan, simulateQueues } from './queues/queue-simulation.ts';
 import { setbackOf, simulateRecovery } from './recovery/recovery-simulation.ts';
@@ -38,6 +39,9 @@ const collectionsProfile = 'collections';
 /** The profile whose seeds build and drop indexes. */
 const indexesProfile = 'indexes';
 
+/** The profile whose seeds play reads with `maxStaleMs`. */
+const nearbyProfile = 'nearby';
+
 /** The profile whose seeds play a user who sends arbitrary values. */
 const hostileProfile = 'hostile';
 
@@ -67,6 +71,7 @@ export function describeSeed(seed: number, profile: string): string {
   if (profile === healingProfile) return describePlan(drawHealingPlan(seed));
   if (profile === collectionsProfile) return describePlan(drawCollectionsPlan(seed));
   if (profile === indexesProfile) return describePlan(drawIndexesPlan(seed));
+  if (profile === nearbyProfile) return describePlan(drawNearbyPlan(seed));
   if (profile === hostileProfile) return describePlan(drawHostilePlan(seed));
   if (profile === queuesProfile) return describePlan(drawQueuesPlan(seed));
   const plan = describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
@@ -83,6 +88,7 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === healingProfile) return simulateHealing(seed, keepsHistory);
   if (profile === collectionsProfile) return simulateCollections(seed, keepsHistory);
   if (profile === indexesProfile) return simulateIndexes(seed);
+  if (profile === nearbyProfile) return simulateNearby(seed);
   if (profile === hostileProfile) return simulateHostile(seed, keepsHistory);
   if (profile === queuesProfile) return simulateQueues(seed);
   if (profile === membersProfile) return simulateMembers(seed);

@@ -9,7 +9,7 @@ import {
   splitEntryKey,
   successorOf,
 } from '@flotilla/region';
-import type { BytePair, ByteRange, ClientDependencies } from '@flotilla/txn-client';
+import type { BytePair, ByteRange, ClientDependencies, NearbyReader } from '@flotilla/txn-client';
 import { byTransaction, CallTime, SnapshotReader, toTransactionError, yieldTo } from '@flotilla/txn-client';
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions } from '../call-options.ts';
@@ -27,7 +27,7 @@ export async function* scanEntries<Item>(
   const firstPairs = Number.isFinite(options.limit) ? options.limit : 128;
   const reader =
     given ?? (await withinTime(deps, options, (time) => SnapshotReader.forScan(range, firstPairs, deps, time)));
-  const noteUse = deps.followUse(reader.version);
+  const noteUse = deps.followUse(reader);
   const timeOfPage = () => new CallTime(deps, options);
   let left = options.limit;
   if (left === 0) return;
@@ -52,10 +52,12 @@ export async function visitEntries(
   range: StoredRange,
   deletes: boolean,
   options: CollectionCallOptions,
+  nearby?: NearbyReader,
 ): Promise<number> {
-  const reader = await withinTime(deps, options, (time) => freshReader(deps, time));
+  const reader = nearby ?? (await withinTime(deps, options, (time) => freshReader(deps, time)));
+  const { requests } = nearby ?? deps;
   const { version } = reader;
-  const noteUse = deps.followUse(version);
+  const noteUse = deps.followUse(reader);
   const end = clusterKeyOf(range.end);
   let count = 0;
   let from: Uint8Array | undefined = clusterKeyOf(range.start);
@@ -69,7 +71,7 @@ export async function visitEntries(
     from = await withinTime(deps, options, async (time) => {
       while (true) {
         const { kvVisitEntries } = flotillapb.Transactions;
-        const { region, response } = await deps.requests.byClusterKey(
+        const { region, response } = await requests.byClusterKey(
           deletes ? 'clear' : 'count',
           routed,
           kvVisitEntries,

@@ -1,4 +1,4 @@
-import type { CollectionCallOptions } from '../call-options.ts';
+import type { CollectionCallOptions, ReadOptions } from '../call-options.ts';
 import type { Entry } from '../entries/entry.ts';
 
 import type { Page, PageOptions } from '../entries/pager.ts';
@@ -114,7 +114,7 @@ export interface IndexScan<Key = string> extends IndexRange<Key> {
 }
 
 /** Looks entries up by an index. Each call reads one snapshot. `Options` are those of a collection's calls, and none in a transaction. */
-export interface Index<Value = unknown, Key = string, Options = CollectionCallOptions> {
+export interface Index<Value = unknown, Key = string, Options = ReadOptions> {
   /** The value of the entry with these fields. Among several, that of the lowest key. */
   get(fields: IndexValue, options?: Options): Promise<Value | undefined>;
   getEntry(fields: IndexValue, options?: Options): Promise<Entry<Value, Key> | undefined>;

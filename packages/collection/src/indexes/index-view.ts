@@ -4,7 +4,15 @@ import { rangeFlawOf } from '@flotilla/runtime';
 import type { BytePair, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, IndexRows, RowSelection } from '@flotilla/txn-format';
-import { type CollectionCallOptions, checkOptions, checkRange, copyOfRange, invalid, shown } from '../call-options.ts';
+import {
+  type CollectionCallOptions,
+  checkOptions,
+  checkRange,
+  copyOfRange,
+  invalid,
+  type ReadOptions,
+  shown,
+} from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
@@ -19,7 +27,7 @@ import { ownRowsOf } from './own-rows.ts';
 export interface LookupSource {
   /** The names of the options that a call takes. */
   readonly options: object;
-  readonly reader: (options: CollectionCallOptions) => PairReader | Promise<PairReader>;
+  readonly reader: (options: ReadOptions) => PairReader | Promise<PairReader>;
   /** The unique indexes that the client has looked up in, if the reader has no writes of its own. */
   readonly uniqueIndexes?: Map<string, IndexRows>;
   /** Admits a lookup that is a call of its own, and no step of a transaction or a snapshot. */
@@ -239,13 +247,13 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   async #open(call: string, given: unknown, known: object, options: Options | undefined) {
     const names = { ...known, ...this.#source.options };
     if (isRange(given)) checkRange(call, given, names);
-    const bounds: IndexScan<Key> & CollectionCallOptions = isRange(given)
+    const bounds: IndexScan<Key> & ReadOptions = isRange(given)
       ? copyOfRange(given, names)
       : { prefix: fieldsIn(given) as IndexValue };
     const asked = withoutEquals(bounds);
     checkOptions(call, options, this.#source.options);
     const limit = checkedLimit(bounds);
-    const limits = { signal: bounds.signal, timeoutMs: bounds.timeoutMs, ...options };
+    const limits = { maxStaleMs: bounds.maxStaleMs, signal: bounds.signal, timeoutMs: bounds.timeoutMs, ...options };
     const reader = await this.#source.reader(limits);
     const rows = await readyIndex(reader, this.#shape.name, this.#name);
     const shape = this.#shape as CollectionShape<unknown, Key>;

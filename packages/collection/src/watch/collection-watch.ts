@@ -174,6 +174,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
   #changeOf(fetched: FetchedChange): Reported<Value, Key> {
     const shape = this.#shape;
     const { change } = fetched;
+    this.#deps.nearby.session.floor.noteEntry(change.key, change.commitTs);
     fetched.version ??= formatVersion(change.commitTs, change.startTs);
     const { version } = fetched;
     if (this.#withPrevious && change.previous === undefined && change.wasAbsent !== true) {

@@ -104,6 +104,12 @@ export class SavedTombstoneRuns {
   }
 }
 
+/** The runs that a region's data hold for its present range. */
+export function savedRunsOf(view: RegionView): readonly TombstoneRun[] {
+  const { content, state } = record.read(view);
+  return state === 'current' ? decodeRuns(content) : [];
+}
+
 /**
  * Deletes all regions' records from the database of a store that is not running. That is needed where versions of regions are counted anew,
  * or writes were lost: an outdated record would then pass for the current one, and hide keys from scans.

@@ -31,7 +31,7 @@ export function snapshotRefusal(version: bigint, safePoint: bigint): kvrpcpb.Key
 /** Reads one key in a snapshot. Returns `undefined` for an unblocked key with too many newer versions; the caller then uses `readFarBack`. */
 export function readKey(
   request: ReaderView & { readonly key: Uint8Array },
-  scope: RequestScope,
+  scope: Pick<RequestScope, 'records' | 'remember' | 'safePoint'>,
   name?: string,
 ): kvrpcpb.GetResponse | undefined {
   const { key, version } = request;
@@ -45,7 +45,7 @@ export function readKey(
   if (records.isFarBack(version)) return undefined;
   const found = records.newestDataUpTo(version);
   scope.remember(records);
-  if (found?.write.kind !== 'put') return kvrpcpb.GetResponse.create({ notFound: true });
+  if (found?.write.kind !== 'put') return absence(key, found, scope.safePoint);
   return answerWith(key, records.valueOf(found.write), found);
 }
 
@@ -59,8 +59,14 @@ export async function readFarBack(
   if (refusal !== undefined) return kvrpcpb.GetResponse.create({ error: refusal });
   const clusterKey = clusterKeyOf(key);
   const found = await seekData(snapshot, clusterKey, version);
-  if (found?.write.kind !== 'put') return kvrpcpb.GetResponse.create({ notFound: true });
+  if (found?.write.kind !== 'put') return absence(key, found, safePoint);
   return answerWith(key, await valueIn(snapshot, clusterKey, found), found);
+}
+
+/** Tells since when an entry is gone, so that the client's nearby reads need not be later than that. A collected deletion lies before the safe point. */
+function absence(key: Uint8Array, deletion: Version | undefined, safePoint: bigint): kvrpcpb.GetResponse {
+  const commitTs = isEntryKey(key) ? (deletion?.at ?? (safePoint || 1n)) : 0n;
+  return kvrpcpb.GetResponse.create({ notFound: true, commitTs });
 }
 
 function answerWith(key: Uint8Array, value: Uint8Array, { at, write }: Version): kvrpcpb.GetResponse {

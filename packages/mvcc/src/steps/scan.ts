@@ -86,6 +86,14 @@ async function gatherPairs(
 
 const noBytes = new Uint8Array(0);
 
+/** The most entries that one request counts. */
+export const countedPerRequest = 4_096;
+
+/** The last key that a scan with this limit has passed; empty if the scan has reached the end of its range or region. */
+export function resumeKeyOf({ isCut, pairs, resumeKey }: kvrpcpb.WholeScanResponse, limit: number): Uint8Array {
+  return isCut || pairs.length === limit ? (pairs.at(-1) as kvrpcpb.KvPair).key : resumeKey;
+}
+
 /**
  * The first key of a range that was changed by another transaction after `startVersion` and up to `version`, or may yet be by one
  * that has locked it.

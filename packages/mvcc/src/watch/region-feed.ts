@@ -1,8 +1,5 @@
-// A leader pushes a region's changes in rounds. A round establishes a watermark in the way in which a snapshot is read:
-//
-//   1. It takes a timestamp from the scheduler, and raises the max read timestamp to it. Later writes commit beyond that timestamp.
-//   2. It waits for the writes under way that may commit up to there, and for a quorum to confirm that the store still leads.
-//   3. It sends the commits since the last round, and the timestamp. An open lock holds the subscriptions of its key back at the lock's start.
+// A leader pushes a region's changes in rounds. A round establishes a watermark (`../watermark-round.ts`), and then sends the commits since the
+// last round, and the watermark. An open lock holds the subscriptions of its key back at the lock's start.
 //
 // A client whose range spans regions needs the watermarks of all of them. It gets a commit ahead of the round, so that it can ask the other
 // regions meanwhile.
@@ -16,11 +13,11 @@ import { laterOf, userKeyOf } from '@flotilla/txn-format';
 import type { RecentChange } from '../commits/earliest-changes.ts';
 import { IntervalTree } from '../commits/interval-tree.ts';
 import type { RecentChanges } from '../commits/recent-changes.ts';
-import type { ClusterTime } from '../memory/region-knowledge.ts';
 import type { EntryEvent } from '../records/record-changes.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionOutcome, RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
+import { establishWatermark, noTimestamp } from '../watermark-round.ts';
 import { Backlogs, type Beginning } from './backlogs.ts';
 import { changeOf } from './change-page.ts';
 import type { ClientFeed } from './client-feed.ts';
@@ -63,7 +60,6 @@ const maxCommits = 262_144;
 
 const busy = (reason: string) => errorpb.Error.create({ message: reason, serverIsBusy: { reason } });
 const leaderChanged = busy('the leader has begun anew');
-const noTimestamp = busy('no timestamp');
 
 /** The subscriptions of a region, for one term and one version. */
 export class RegionFeed {
@@ -248,12 +244,10 @@ export class RegionFeed {
     if (before.type === 'refused') return before.error;
     // Taken before the timestamp, since a commit beyond a timestamp is proposed after that timestamp was given out.
     const { appliedIndex: logIndex = 0, endKey, startKey } = before.value;
-    const upTo = await (steps.time as ClusterTime).timestamp().catch(() => undefined);
-    if (upTo === undefined) return noTimestamp;
-    steps.maxReadTs.raise(upTo);
-    await steps.maxReadTs.beforeRange(userKeyOf(startKey) ?? entriesPrefix, userKeyOf(endKey) ?? entriesEnd, upTo);
-    const refusal = await steps.storage.confirm(context);
-    if (refusal !== undefined) return refusal;
+    const range = { startKey: userKeyOf(startKey) ?? entriesPrefix, endKey: userKeyOf(endKey) ?? entriesEnd };
+    const established = await establishWatermark(steps, context, range);
+    if (established.type === 'refused') return established.error;
+    const upTo = established.value;
     const view = this.#own(watchedView(steps, context));
     if (view.type === 'refused') return view.error;
     const beganMs = this.#nowMs;

@@ -3,6 +3,7 @@ import { flotillapb, healthpb, type MethodDefinition, schedulerpb, tinykvpb } fr
 import type { Demand } from '@flotilla/security';
 import { clusterFields as cluster } from './cluster-fields.ts';
 import { type Fields, type MessageRule, message } from './field-rules.ts';
+import { nearbyFields } from './nearby-fields.ts';
 import * as store from './store-fields.ts';
 import { transactionFields as transaction } from './transaction-fields.ts';
 
@@ -97,6 +98,8 @@ const tables = [
     kvScanLocks: storeCall(transaction.scanLocks, admin),
     kvWriteEntry: storeCall(transaction.writeEntry),
     kvFenceEntries: storeCall(transaction.fenceEntries),
+    kvReadNearby: storeCall(nearbyFields.read),
+    kvWatermark: storeCall(nearbyFields.watermark, 'node'),
     kvReadClock: storeCall(transaction.readClock),
     kvVisitEntries: storeCall(transaction.visitEntries),
     kvReadChanges: storeCall(transaction.readChanges),
@@ -166,6 +169,7 @@ export const largeAnswers: ReadonlySet<string> = new Set(
     ...[tinykvpb.TinyKv.rawGet, tinykvpb.TinyKv.rawScan, tinykvpb.TinyKv.kvGet, tinykvpb.TinyKv.kvScan],
     ...[flotillapb.Machines.call, flotillapb.Admin.storeStatus, flotillapb.Operators.listRegions],
     schedulerpb.Scheduler.scanRegions,
+    flotillapb.Transactions.kvReadNearby,
     ...[flotillapb.Transactions.kvReadChanges, flotillapb.Transactions.kvPessimisticLock],
     // A failed condition is answered with the value.
     flotillapb.Transactions.kvWriteEntry,

@@ -11,6 +11,10 @@ const counters = {
   abandoned: 'Transactions that were undone because their client was silent for too long.',
   collectedKeys: 'Keys whose old versions were collected.',
   convertedKeys: 'Keys that were converted to the layout of format 5.',
+  nearbyReads: 'Requests with maxStaleMs that a replica on this node answered.',
+  nearbyRefusals: 'Requests with maxStaleMs that a replica on this node left to another replica or to the leader.',
+  nearbyWaits: 'Requests with maxStaleMs that waited for a newer watermark.',
+  watermarks: 'Watermarks that leaders on this node established for reads with maxStaleMs.',
 } satisfies Partial<Record<keyof TransactionFigures, string>>;
 
 const gauges = {

@@ -5,6 +5,7 @@ import type { CommandResult } from '@flotilla/raftstore';
 import { withOwnBytes } from '@flotilla/runtime';
 
 const { kvCommit, kvGet, kvPrewrite, kvScan, rawScan } = tinykvpb.TinyKv;
+const { kvReadNearby, kvWriteEntry } = flotillapb.Transactions;
 
 /** The fields in which the answers of `frequentPaths` may share bytes with the store. */
 type SharingFields = Partial<
@@ -14,7 +15,7 @@ type SharingFields = Partial<
 >;
 
 const frequentPaths = new Set(
-  [kvCommit, kvGet, kvPrewrite, kvScan, rawScan, flotillapb.Transactions.kvWriteEntry].map(({ path }) => path),
+  [kvCommit, kvGet, kvPrewrite, kvScan, rawScan, kvReadNearby, kvWriteEntry].map(({ path }) => path),
 );
 
 /** The answer of the method at `path`, with bytes of its own. */

@@ -96,6 +96,8 @@ function serveDataCalls(serve: Serve, store: TransactionStore): void {
   serve(Transactions.kvGc, (request) => store.gc(request));
   serve(Transactions.kvWriteEntry, (request) => entries.write(request));
   serve(Transactions.kvFenceEntries, (request) => entries.fence(request));
+  serve(Transactions.kvReadNearby, (request) => store.nearby.read(request));
+  serve(Transactions.kvWatermark, (request) => store.nearby.watermark(request));
   serve(Transactions.kvReadClock, async () => entries.readClock());
   serve(Transactions.kvVisitEntries, (request) => entries.visit(request));
   serve(Transactions.kvReadChanges, (request) => entries.readChanges(request));

@@ -14,6 +14,8 @@ export interface InProcessChannelsOptions extends ClientLinkOptions {
   readonly arrive: (storeId: number, arrive: () => void) => void;
   /** The store in the client's own process. Single requests to it are neither encoded, delayed nor lost. */
   readonly hostId?: (() => number) | undefined;
+  /** Whether a request, or its answer, is lost without a trace. */
+  readonly isCut?: ((storeId: number, path: string) => boolean) | undefined;
   /** Sees each request where it arrives, as a port's guard does. */
   readonly admit?: Admit | undefined;
 }
@@ -52,6 +54,7 @@ export class InProcessChannels implements StoreChannels {
       const giveUp = (): void => end({ type: 'broken', cause: new Error('the caller gave up') });
       const timer = timeoutMs === undefined ? undefined : timers.after(timeoutMs, giveUp);
       onceAborted(signal, giveUp);
+      if (this.#options.isCut?.(storeId, method.path) === true) return;
       this.#carry(storeId, () => this.#run(storeId, method, request, end), end);
     });
   }

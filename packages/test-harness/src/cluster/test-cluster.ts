@@ -9,7 +9,7 @@ import {
   MemoryLogDisk,
   SimulatedEngine,
 } from '@flotilla/engine';
-import type { metapb, raft_cmdpb } from '@flotilla/protocol';
+import { flotillapb, type metapb, type raft_cmdpb } from '@flotilla/protocol';
 import {
   type CommandResult,
   MemorySnapshotDirectory,
@@ -249,12 +249,16 @@ export class TestCluster implements AsyncDisposable {
     node.store = store;
     const runtime = { ...withClockRate(node.runtime, () => node.clockRate), logger: node.logger };
     const untilMs = this.#limits.formerLayoutUntilMs;
+    // A replica that is cut off from its leader gets no watermark either.
+    const isCut = (to: number, path: string): boolean =>
+      path === flotillapb.Transactions.kvWatermark.path &&
+      (this.network.isCut(node.storeId, to) || this.network.isCut(to, node.storeId));
     const transactions = openTransactionStore({
       store,
       kvEngine: node.kvEngine,
       schedulerClient: node.schedulerLink,
       runtime,
-      channels: new InProcessChannels(this.#linksOf(node.runtime)),
+      channels: new InProcessChannels({ ...this.#linksOf(node.runtime), isCut }),
       hasHistoryFamily: untilMs === undefined ? undefined : async () => this.world.nowMs >= untilMs,
       limits: this.#limits.transactionLimits,
       maxWalkedVersions: this.#limits.maxWalkedVersions,

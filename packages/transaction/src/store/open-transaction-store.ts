@@ -7,18 +7,19 @@ import { ClusterVersionTracker, type SchedulerClient, timestampCallsOf } from '@
 import { TimestampSource } from '@flotilla/txn-client';
 import { timestampOf } from '@flotilla/txn-format';
 import { IndexAgent } from './index-agent.ts';
+import { LeaderWatermarks } from './leader-watermarks.ts';
 import { LockArbiter } from './lock-arbiter.ts';
 
 /** The dependencies of serving a store's transactions. */
 export interface OpenTransactionStoreOptions
   extends Pick<TransactionStoreOptions, 'hasHistoryFamily' | 'limits' | 'maxWalkedVersions'> {
-  readonly store: Required<RaftStoreHandle> & Partial<Pick<RaftStore, 'regionChanges'>>;
+  readonly store: Required<RaftStoreHandle> & Partial<Pick<RaftStore, 'regionChanges' | 'replicaView'>>;
   /** Whether expired entries of collections are removed in the background; true unless given. Reads never return them. */
   readonly sweeps?: boolean | undefined;
   /** Gives new leaders a timestamp and the safe point. The caller closes it. */
   readonly schedulerClient: SchedulerClient;
   readonly runtime: Runtime;
-  /** How the store reaches other stores to resolve a user's locks; over the network unless given. */
+  /** How the store reaches other stores to resolve a user's locks and to get watermarks; over the network unless given. */
   readonly channels?: StoreChannels | undefined;
   /** How the store reaches its own regions. With this or `channels`, the store finishes the work on indexes that clients have left. */
   readonly localStore?: (() => LocalStore) | undefined;
@@ -34,6 +35,7 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
   const transactions: TransactionStore = new TransactionStore({
     indexAgent,
     arbiter: new LockArbiter({ channels, runtime, schedulerClient }, timestamps),
+    watermarks: new LeaderWatermarks({ channels, runtime, schedulerClient }),
     features: new ClusterVersionTracker(schedulerClient, runtime),
     hasHistoryFamily: options.hasHistoryFamily,
     limits,
@@ -47,7 +49,11 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
   });
   if (options.sweeps !== false) followRegions(options, transactions, indexAgent);
   const review = (): void => transactions.entries.feeds.review();
-  store.leadershipChanges.subscribe({ next: review, complete: () => transactions.entries.feeds.close() });
+  const complete = (): void => {
+    transactions.entries.feeds.close();
+    transactions.nearby.close();
+  };
+  store.leadershipChanges.subscribe({ next: review, complete });
   store.regionChanges?.subscribe(review);
   return transactions;
 }

@@ -30,6 +30,8 @@ async function drain(entries: AsyncIterable<unknown>): Promise<void> {
 
 const raise = (value: { n: number } | undefined) => ({ n: (value?.n ?? 0) + 1 });
 
+const recent = { maxStaleMs: 5_000 };
+
 const rows: readonly Row[] = [
   { name: 'get', best: 2, worst: 2, call: ({ notes }) => notes.get('n1') },
   { name: 'put', best: 2, worst: 3, call: ({ newKey, notes }) => notes.put(newKey(), { n: 1 }) },
@@ -47,6 +49,23 @@ const rows: readonly Row[] = [
     best: 4,
     worst: 6,
     call: ({ db, notes }) => db.transaction(async (tx) => tx.in(notes).put('n4', raise(await tx.in(notes).get('n4')))),
+  },
+  { name: 'get with maxStaleMs', best: 1, worst: 1, call: ({ notes }) => notes.get('n1', recent) },
+  { name: 'getMany with maxStaleMs', best: 1, worst: 1, call: ({ notes }) => notes.getMany(['n1', 'n5'], recent) },
+  { name: 'a page of 20 with maxStaleMs', best: 1, worst: 1, call: ({ notes }) => notes.page({ limit: 20 }, recent) },
+  { name: 'count with maxStaleMs', best: 1, worst: 1, call: ({ notes }) => notes.count(recent) },
+  {
+    name: 'a snapshot with maxStaleMs, and a get of each of two collections',
+    best: 1,
+    worst: 1,
+    call: ({ db, notes, users }) =>
+      db.snapshot(recent).then((view) => Promise.all([view.in(notes).get('n1'), view.in(users).get('ada')])),
+  },
+  {
+    name: 'a put, and a get of another key with maxStaleMs',
+    best: 3,
+    worst: 4,
+    call: ({ newKey, notes }) => notes.put(newKey(), { n: 1 }).then(() => notes.get('n1', recent)),
   },
 ];
 

@@ -51,7 +51,7 @@ export const collectionMutants: readonly Mutant[] = [
     id: 'pushed-watermark-not-protected',
     description: 'a leader pushes a watermark without raising its max read timestamp, and commits below it afterwards',
     profile,
-    edits: [{ module: 'mvcc/watch/region-feed', find: 'steps.maxReadTs.raise(upTo);', replace: ';' }],
+    edits: [{ module: 'mvcc/watermark-round', find: 'steps.maxReadTs.raise(upTo);', replace: ';' }],
   },
   {
     id: 'pushed-watermark-passes-write',
@@ -59,7 +59,7 @@ export const collectionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'mvcc/watch/region-feed',
+        module: 'mvcc/watermark-round',
         find: 'await steps.maxReadTs.beforeRange(',
         replace: 'void steps.maxReadTs.beforeRange(',
       },

@@ -107,6 +107,8 @@ export class ArbitraryRequests {
   #valueOf({ isBigint, message, name, type }: FieldDescription): unknown {
     if (name === 'context') return this.#anyContext();
     if (name === 'collection') return oneOf(this.#random, [this.#collection, this.#collection, usersName, '']);
+    // A nearby read needs the permissions for all its reads, and makes the first.
+    if (/^(get|scan|count)$/.test(name) && message !== undefined && this.#random.fraction() < 0.5) return undefined;
     if (message !== undefined) return this.fieldsOf(message);
     if (type === 'bool') return this.#random.fraction() < (name === 'returnValues' ? 0.7 : 0.25);
     if (type === 'string') return oneOf(this.#random, ['', '', 'write', 'lock']);

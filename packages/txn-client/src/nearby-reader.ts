@@ -1,0 +1,73 @@
+import type { CallOptions } from '@flotilla/client';
+import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { clusterKeyOf } from '@flotilla/txn-format';
+import { CallTime } from './call-time.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
+import { codecOf } from './data-codec.ts';
+import type { ReadScope } from './nearby/read-floor.ts';
+import { NearbySnapshot } from './nearby-snapshot.ts';
+import { ViewReader } from './read-view.ts';
+import type { RegionRequests } from './region-requests.ts';
+import { SnapshotReader } from './snapshot-reader.ts';
+import type { PairReader } from './transaction-calls.ts';
+import { TransactionError, toTransactionError } from './transaction-error.ts';
+
+/** A reader whose requests go to the nearest replicas. Its version is 0 until the first answer. */
+export class NearbyReader extends SnapshotReader {
+  readonly snapshot: NearbySnapshot;
+  /** For the reads that a `SnapshotReader` does not make itself. */
+  readonly requests: RegionRequests;
+  readonly #deps: ClientDependencies;
+
+  private constructor(snapshot: NearbySnapshot, deps: ClientDependencies) {
+    const requests = deps.requests.readingFrom((name, key, method, build, options) =>
+      NearbySnapshot.takes(method) ? snapshot.read(name, key, method, build, options) : undefined,
+    );
+    super(0n, { ...deps, requests });
+    this.snapshot = snapshot;
+    this.requests = requests;
+    this.#deps = deps;
+  }
+
+  /** Returns `undefined` where the read is to be an ordinary one. This makes no call. @throws {TransactionError} with code `closed`. */
+  static for(deps: ClientDependencies, maxStaleMs: number | undefined, scope: ReadScope): NearbyReader | undefined {
+    if (!goesNearby(deps, maxStaleMs)) return undefined;
+    if (deps.isClosed()) throw new TransactionError('closed', 'the client is closed');
+    return new NearbyReader(new NearbySnapshot(deps, maxStaleMs, scope), deps);
+  }
+
+  override get version(): bigint {
+    return this.snapshot.version;
+  }
+
+  /** Reads stored keys, and keeps the snapshot's versions while it is used. Each read has the time that `limits` give. */
+  pairs(limits: CallOptions): PairReader {
+    const deps = this.#deps;
+    const noteUse = deps.followUse(this);
+    return new ViewReader(this, codecOf('bytes'), {
+      config: deps.config,
+      time: () => {
+        noteUse();
+        return new CallTime(deps, limits);
+      },
+      guard: (work) => work().catch((error: unknown) => Promise.reject(toTransactionError(error))),
+    });
+  }
+}
+
+/** Reads one entry at the nearest replica. The result is `undefined` if the caller has to read the latest state at the leader instead. */
+export async function getNearby(
+  deps: ClientDependencies,
+  key: Uint8Array,
+  maxStaleMs: number,
+  time: CallTime,
+): Promise<kvrpcpb.GetResponse | undefined> {
+  if (!goesNearby(deps, maxStaleMs)) return undefined;
+  const snapshot = new NearbySnapshot(deps, maxStaleMs, { type: 'entries', keys: [key] });
+  const build = (context: kvrpcpb.Context) => kvrpcpb.GetRequest.create({ context, key });
+  return (await snapshot.readNearby(clusterKeyOf(key), tinykvpb.TinyKv.kvGet, build, time))?.response;
+}
+
+function goesNearby({ nearby }: ClientDependencies, maxStaleMs: number | undefined): maxStaleMs is number {
+  return maxStaleMs !== undefined && maxStaleMs >= 1 && nearby.isWorthAsking;
+}

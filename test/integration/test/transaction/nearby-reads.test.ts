@@ -1,0 +1,262 @@
+import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
+import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { collectionPrefix, prefixEnd } from '@flotilla/region';
+import {
+  ProtocolClient,
+  TestCluster,
+  type TestClusterOptions,
+  type TestNode,
+  type TransactionClientPlan,
+  userOf,
+} from '@flotilla/test-harness';
+import { clusterKeyOf } from '@flotilla/transaction';
+import { expect, onTestFinished, test } from 'vitest';
+
+const { kvReadNearby, kvWatermark } = flotillapb.Transactions;
+const recent = { maxStaleMs: 5_000 };
+
+const keyOf = (collection: string, key: string) => Buffer.concat([collectionPrefix(collection), Buffer.from(key)]);
+
+interface Detours {
+  /** The time that the way to a store adds. */
+  readonly delayMs?: (storeId: number) => number;
+  /** Takes the place of a store's answer to a nearby read. */
+  readonly outcome?: () => AttemptOutcome<never>;
+}
+
+async function start(options: TestClusterOptions = {}) {
+  const intervals = { logGcIntervalMs: 5_000, splitCheckIntervalMs: 5_000, regionHeartbeatIntervalMs: 1_000 };
+  const cluster = await TestCluster.start(3, {
+    ...options,
+    config: { tickIntervalMs: 100, ...intervals, ...options.config },
+  });
+  onTestFinished(() => cluster.close());
+  /** A client that notes who has answered its nearby reads, and its other requests. */
+  const connect = (name: string, { delayMs, outcome }: Detours = {}, plan: TransactionClientPlan = {}) => {
+    const answers: { readonly storeId: number; readonly hasWaited: boolean }[] = [];
+    const others: string[] = [];
+    const through = (inner: StoreChannels): StoreChannels => ({
+      async attempt(storeId, method, request, signal, timeoutMs) {
+        const isNearby = method.path === kvReadNearby.path;
+        if (!isNearby) others.push(method.path);
+        else if (outcome !== undefined) return outcome();
+        if (delayMs !== undefined) await cluster.clock.timers.sleep(delayMs(storeId));
+        const ended = await inner.attempt(storeId, method, request, signal, timeoutMs);
+        const response =
+          ended.type === 'answered' && isNearby ? (ended.response as kvrpcpb.NearbyReadResponse) : undefined;
+        if (response?.get ?? response?.scan ?? response?.count)
+          answers.push({ storeId, hasWaited: response.hasWaited });
+        return ended;
+      },
+      stream: (storeId, method, request) => inner.stream(storeId, method, request),
+      doubt: () => {},
+      close: () => inner.close(),
+    });
+    const db = cluster.createTransactionClient(name, { ...plan, through });
+    const notes = db.collection<number>('notes');
+    const get = (key = 'a', readOptions = recent) => cluster.run(notes.get(key, readOptions));
+    /** Reads until all replicas are measured and have watermarks. */
+    const warmUp = async (readOptions = recent): Promise<void> => {
+      for (let reads = 0; reads < 20; reads += 1) {
+        await get('a', readOptions);
+        await cluster.sleep(30);
+      }
+      answers.length = 0;
+      others.length = 0;
+    };
+    return { db, notes, get, warmUp, answers, others };
+  };
+  const writer = connect('writer');
+  await cluster.run(writer.notes.batch(['a', 'b', 'z'].map((key) => ({ type: 'put', key, value: 1 }))));
+  const leader = await cluster.awaitLeader();
+  const follower = cluster.nodes.find((node) => node !== leader) as TestNode;
+  const nearTo = (node: TestNode): Detours => ({ delayMs: (storeId) => (storeId === node.storeId ? 0 : 20) });
+  return { cluster, connect, writer, leader, follower, nearTo };
+}
+
+test('equally near replicas share the reads of a hot key, and a nearer one gets them all', async () => {
+  const { cluster, connect, follower, nearTo } = await start();
+  const link = { drop: 0, duplicate: 0, minDelayMs: 1, maxDelayMs: 1 };
+  cluster.network.clientFaults = link;
+  const sharesOf = async (reader: ReturnType<typeof connect>): Promise<number[]> => {
+    await reader.warmUp();
+    for (let reads = 0; reads < 30; reads += 1) expect(await reader.get()).toBe(1);
+    expect(reader.others).toEqual([]);
+    return cluster.nodes.map((node) => reader.answers.filter(({ storeId }) => storeId === node.storeId).length);
+  };
+  expect(await sharesOf(connect('anywhere'))).toEqual([10, 10, 10]);
+  expect(await sharesOf(connect('near', nearTo(follower)))).toEqual(
+    cluster.nodes.map((node) => (node === follower ? 30 : 0)),
+  );
+});
+
+test('reads go on while a silent leader is replaced, although they all went to that leader', async () => {
+  const { cluster, connect, leader, nearTo } = await start();
+  const reader = connect('reader', nearTo(leader));
+  await reader.warmUp();
+  cluster.pause(leader);
+  const endMs = cluster.world.nowMs + 7_000;
+  while (cluster.world.nowMs < endMs) {
+    const beganMs = cluster.world.nowMs;
+    expect(await reader.get()).toBe(1);
+    expect(cluster.world.nowMs - beganMs).toBeLessThan(200);
+    await cluster.sleep(200);
+  }
+  expect(reader.others).toEqual([]);
+});
+
+test('a replica that is cut off answers until its snapshot is too old, and then another does', async () => {
+  const { cluster, connect, follower, nearTo, writer } = await start();
+  const bound = { maxStaleMs: 2_000 };
+  const reader = connect('reader', nearTo(follower));
+  await reader.warmUp(bound);
+  cluster.network.partition([cluster.nodes.filter((node) => node !== follower).map(({ storeId }) => storeId)]);
+  await cluster.run(writer.notes.put('a', 2));
+  expect(await reader.get('a', bound)).toBe(1);
+  await cluster.sleep(2_000);
+  expect(await reader.get('a', bound)).toBe(2);
+  expect(reader.answers.map(({ storeId }) => storeId === follower.storeId)).toEqual([true, false]);
+});
+
+test('a client reads its own writes, and its writes of other keys make no read wait', async () => {
+  const { cluster, connect } = await start();
+  const { answers, db, get, notes, warmUp } = connect('reader');
+  await warmUp();
+  for (let round = 2; round < 6; round += 1) {
+    await cluster.run(notes.put('b', round));
+    await cluster.run(notes.update('z', () => round));
+    await cluster.run(db.transaction(async (tx) => tx.in(db.collection('log')).put(`${round}`, round)));
+    expect(await get('a')).toBe(1);
+  }
+  expect(answers.map(({ hasWaited }) => hasWaited)).toEqual([false, false, false, false]);
+  expect(await get('b')).toBe(5);
+  await cluster.run(notes.delete('b'));
+  expect(await cluster.run(notes.count({}, recent))).toBe(2);
+});
+
+test('a client does not go back behind a value, an absence or a change that it has seen', async () => {
+  const { cluster, connect, writer } = await start();
+  const { get, notes, warmUp } = connect('reader');
+  await warmUp();
+  await cluster.run(writer.notes.put('a', 2).then(() => writer.notes.put('b', 2)));
+  expect(await cluster.run(notes.get('b'))).toBe(2);
+  expect(await get('a')).toBe(2);
+  await cluster.run(writer.notes.delete('b'));
+  expect(await cluster.run(notes.has('b'))).toBe(false);
+  expect(await get('b')).toBeUndefined();
+  await cluster.run(writer.notes.delete('z').then(() => notes.delete('z')));
+  expect(await get('z')).toBeUndefined();
+  const changes = notes.watch({ key: 'a' });
+  await cluster.run(changes.next());
+  await cluster.run(writer.notes.put('a', 3));
+  expect((await cluster.run(changes.next())).value).toMatchObject({ value: 3 });
+  expect(await get('a')).toBe(3);
+  await changes.return?.();
+});
+
+test('a snapshot shows one moment of all regions, and nothing that is written after it was taken', async () => {
+  const { cluster, connect, writer } = await start();
+  await cluster.orders.split(clusterKeyOf(keyOf('notes', 'm')));
+  const { db, notes } = connect('reader');
+  const view = (await cluster.run(db.snapshot(recent))).in(notes);
+  await cluster.run(writer.notes.batch(['a', 'z'].map((key) => ({ type: 'put', key, value: 2 }))));
+  expect(await cluster.run(view.get('a'))).toBe(1);
+  await cluster.sleep(1_000);
+  expect(await cluster.run(view.getMany(['a', 'z']))).toEqual([1, 1]);
+});
+
+test('a first read wakes a sleeping region, which sleeps again when the reads have ended', async () => {
+  const { cluster, connect } = await start({ config: { hibernateAfterMs: 1_000 } });
+  const isAsleep = () => cluster.nodes.every((node) => node.store?.metrics().hibernatingPeers === 1);
+  await cluster.poll('the region sleeps', isAsleep, 20_000, 200);
+  const reader = connect('reader');
+  expect(await reader.get('a', { maxStaleMs: 400 })).toBe(1);
+  expect(reader.answers).toMatchObject([{ hasWaited: true }]);
+  expect(isAsleep()).toBe(false);
+  await cluster.poll('the region sleeps again', isAsleep, 20_000, 200);
+});
+
+test('a read gets a newer snapshot when the old one is collected, and no entry that has expired since', async () => {
+  const { cluster, connect, follower, nearTo, writer } = await start();
+  await cluster.run(writer.notes.put('short', 1, { ttlMs: 1_500 }));
+  const reader = connect('reader', nearTo(follower));
+  await reader.warmUp();
+  expect(await reader.get('short')).toBe(1);
+  await cluster.run(writer.notes.put('a', 2));
+  await cluster.sleep(5);
+  await cluster.run(writer.db.collect(0));
+  await cluster.sleep(50);
+  expect(await cluster.run(reader.notes.getMany(['a', 'b'], recent))).toEqual([2, 1]);
+  await cluster.sleep(800);
+  expect(await reader.get('short')).toBeUndefined();
+  expect(await cluster.run(reader.notes.count({}, recent))).toBe(3);
+});
+
+test('the leader answers where the stores do not know the call', async () => {
+  const { cluster, connect } = await start();
+  const cause = Object.assign(new Error('method: unknown'), { code: 12 });
+  let refusals = 0;
+  const outcome = () => {
+    refusals += 1;
+    return { type: 'refused', isInvalid: false, cause } as const;
+  };
+  const reader = connect('reader', { outcome });
+  expect(await reader.get()).toBe(1);
+  expect(await reader.get()).toBe(1);
+  expect(refusals).toBe(1);
+  expect(await cluster.run(connect('counter', { outcome }).notes.count({}, recent))).toBe(3);
+  const { db, notes } = connect('viewer', { outcome });
+  expect(await cluster.run(db.snapshot(recent).then((view) => view.in(notes).get('a')))).toBe(1);
+});
+
+test('a user reads nearby only what the user may read, and can neither delete nor ask for a watermark', async () => {
+  const { cluster, connect } = await start();
+  const admit = userOf(cluster, 'notes');
+  const { answers, db, get } = connect('user', {}, { admit });
+  expect(await get()).toBe(1);
+  expect(answers).toHaveLength(1);
+  const secrets = db.collection('secrets');
+  for (const read of [() => secrets.get('a', recent), () => secrets.scan(recent).next(), () => secrets.count(recent)]) {
+    await expect(cluster.run(read())).rejects.toThrow(/may not read/);
+  }
+  expect(answers).toHaveLength(1);
+  const user = new ProtocolClient(cluster, 'protocol user', admit);
+  const startKey = collectionPrefix('notes');
+  const routed = clusterKeyOf(startKey);
+  const context = kvrpcpb.Context.create({
+    regionId: 1,
+    regionEpoch: { confVer: 1, version: 1 },
+    peer: cluster.region.peers[0],
+  });
+  const count = kvrpcpb.VisitEntriesRequest.create({ context, startKey, endKey: prefixEnd(startKey), deletes: true });
+  expect(await cluster.run(user.send(routed, kvReadNearby, { count }))).toMatchObject({
+    type: 'refused',
+    isInvalid: true,
+  });
+  expect(await cluster.run(user.send(routed, kvWatermark, {}))).toMatchObject({ type: 'refused', isInvalid: false });
+});
+
+test('a bad value, and the option where it cannot apply, are refused by name', async () => {
+  const { cluster, writer } = await start();
+  const { db, notes } = writer;
+  const view = (await cluster.run(db.snapshot())).in(notes);
+  const calls = [
+    ...[-1, Number.NaN, '5', null].flatMap((maxStaleMs) => [
+      () => notes.get('a', { maxStaleMs } as never),
+      () => notes.scan({ maxStaleMs } as never).next(),
+      () => db.snapshot({ maxStaleMs } as never),
+    ]),
+    () => notes.put('a', 1, recent as never),
+    () => notes.clear(recent as never),
+    () => notes.watch({}, recent as never).next(),
+    () => db.snapshot({ ...recent, agoMs: 1_000 }),
+    () => Reflect.apply(view.get, view, ['a', recent]),
+    () => Reflect.apply(view.count, view, [{}, recent]),
+    () => view.scan(recent as never).next(),
+  ];
+  for (const call of calls) {
+    const refusal = { code: 'invalidArgument', message: expect.stringContaining('maxStaleMs') };
+    await expect(cluster.run<unknown>(call()), String(call)).rejects.toMatchObject(refusal);
+  }
+  expect(await writer.get('a', { maxStaleMs: Number.POSITIVE_INFINITY })).toBe(1);
+});
