@@ -1,4 +1,5 @@
 import type { Mutant } from './mutant.ts';
+import { applicationMutants } from './mutants/application-mutants.ts';
 import { applyMutants } from './mutants/apply-mutants.ts';
 import { clientMutants } from './mutants/client-mutants.ts';
 import { collectionMutants } from './mutants/collection-mutants.ts';
@@ -40,6 +41,7 @@ export const mutants: readonly Mutant[] = [
   ...indexMutants,
   ...nearbyMutants,
   ...queueMutants,
+  ...applicationMutants,
   ...shortcutMutants,
   ...memberMutants,
   ...clientMutants,

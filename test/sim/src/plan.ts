@@ -60,6 +60,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   nearby: ['transfers', 'partitions'],
   /** A queue whose workers die, stand still and have wrong clocks, while its regions split, merge and move. */
   queues: ['transfers', 'crashes', 'partitions', 'clientLoss'],
+  /** An application that adds, pages and watches entries, and whose processes migrate them, stand still and die. */
+  application: ['transfers', 'clientLoss'],
   /** Faults of links and processors that freeze as they are, beside which a majority has to serve. */
   liveness: [],
   /** The scheduler with its balancing, over stores that are only as real as it sees them. It has faults of its own. */

@@ -1,3 +1,4 @@
+import { drawApplicationPlan, simulateApplication } from './application/application-simulation.ts';
 import { drawBalancingPlan } from './balancing/balancing-plan.ts';
 import { simulateBalancing } from './balancing/balancing-simulation.ts';
 import { drawCollectionsPlan, simulateCollections } from './collections/collection-simulation.ts';
@@ -42,6 +43,9 @@ const indexesProfile = 'indexes';
 /** The profile whose seeds play reads with `maxStaleMs`. */
 const nearbyProfile = 'nearby';
 
+/** The profile whose seeds add, page, watch and migrate entries. */
+const applicationProfile = 'application';
+
 /** The profile whose seeds play a user who sends arbitrary values. */
 const hostileProfile = 'hostile';
 
@@ -72,6 +76,7 @@ export function describeSeed(seed: number, profile: string): string {
   if (profile === collectionsProfile) return describePlan(drawCollectionsPlan(seed));
   if (profile === indexesProfile) return describePlan(drawIndexesPlan(seed));
   if (profile === nearbyProfile) return describePlan(drawNearbyPlan(seed));
+  if (profile === applicationProfile) return describePlan(drawApplicationPlan(seed));
   if (profile === hostileProfile) return describePlan(drawHostilePlan(seed));
   if (profile === queuesProfile) return describePlan(drawQueuesPlan(seed));
   const plan = describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
@@ -89,6 +94,7 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === collectionsProfile) return simulateCollections(seed, keepsHistory);
   if (profile === indexesProfile) return simulateIndexes(seed);
   if (profile === nearbyProfile) return simulateNearby(seed);
+  if (profile === applicationProfile) return simulateApplication(seed);
   if (profile === hostileProfile) return simulateHostile(seed, keepsHistory);
   if (profile === queuesProfile) return simulateQueues(seed);
   if (profile === membersProfile) return simulateMembers(seed);

@@ -130,9 +130,10 @@ class Migration {
     try {
       await this.#perform(step, lease);
     } catch (error) {
-      const release = this.#replace(isOwn, { done, begun: { step } }, () => true);
-      // The error of a step that was taken over is most often that of its fence. The caller waits for the other process instead.
-      if (await release.catch(() => true)) throw error;
+      // The error of a step that was taken over does not count: the caller waits for the other process. Where the state cannot tell, the error does.
+      const seemsOwn = !(error instanceof TransactionError && error.code === 'fenced');
+      const release = this.#replace(isOwn, { done, begun: { step } }, () => seemsOwn);
+      if (await release.catch(() => seemsOwn)) throw error;
       return this.#noteLoss();
     }
     const isDone = ({ state }: Stored): boolean => state.done.includes(step);
