@@ -73,7 +73,7 @@ export class CollectionView<Value, Key = string> {
     const pager = new Pager(range);
     const rest = pager.rest(shape.prefix, shape.storedRange(range, range.reverse));
     const pairs = (await this.#reader()).scanPairs(rest, pager.scanLimit);
-    return pager.read(shape.prefix, pairs, (pair) => shape.entryOf(pair));
+    return pager.read(pairs, (pair) => shape.entryOf(pair));
   }
 
   /** Counts the keys of a range by reading them, with a transaction's own writes. */

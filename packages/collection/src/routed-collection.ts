@@ -198,7 +198,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     const shape = this.#shape;
     const pager = new Pager(range);
     const pairs = this.#walk('page', range, options, (pair) => pair, pager);
-    return pager.read(shape.prefix, pairs, (pair) => shape.entryOf(pair));
+    return pager.read(pairs, (pair) => shape.entryOf(pair));
   }
 
   count(range?: ReadOptions & KeyRange<Bound<Key>>, options?: ReadOptions): Promise<number> {

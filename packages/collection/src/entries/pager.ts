@@ -52,6 +52,8 @@ export class Pager<Value, Key> {
   readonly #cursor: string;
   readonly #filter: PageOptions<Value, Key>['filter'];
   readonly #maxExamined: number;
+  /** Known once the scan has asked for its `rest`, and so before its first pair. */
+  #prefix: Uint8Array = new Uint8Array(0);
 
   /** @throws {TransactionError} with code `invalidArgument`. */
   constructor({ cursor, filter, limit, maxExamined, reverse }: PageOptions<Value, Key>) {
@@ -74,6 +76,7 @@ export class Pager<Value, Key> {
    * @throws {TransactionError} with code `invalidArgument` for a cursor that no page with this prefix has given.
    */
   rest(prefix: Uint8Array, range: StoredRange): StoredRange {
+    this.#prefix = prefix;
     if (this.#cursor === '') return range;
     const tail = Buffer.from(this.#cursor.slice(0, 2 * maxPlaceBytes), 'base64url').subarray(checksumBytes);
     const place = Buffer.concat([prefix, tail]);
@@ -85,7 +88,6 @@ export class Pager<Value, Key> {
 
   /** Takes the page from a scan of the rest. */
   async read(
-    prefix: Uint8Array,
     pairs: AsyncIterable<PlacedPair>,
     entryOf: (pair: BytePair) => Entry<Value, Key>,
   ): Promise<Page<Value, Key>> {
@@ -93,8 +95,8 @@ export class Pager<Value, Key> {
     const entries: Entry<Value, Key>[] = [];
     let examined = 0;
     /** The key of the last entry of a full page, or else of the last that was examined. */
-    let last = prefix;
-    const unfinished = () => ({ entries, cursor: cursorAt(prefix, this.#isReverse ? last : successorOf(last)) });
+    let last = this.#prefix;
+    const unfinished = () => ({ entries, cursor: cursorAt(this.#prefix, this.#isReverse ? last : successorOf(last)) });
     for await (const pair of pairs) {
       const isFull = entries.length === this.#limit;
       if (filter === undefined ? isFull : examined === this.#maxExamined) return unfinished();

@@ -165,16 +165,21 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   async page(
     ...args: [given?: IndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options]
   ): Promise<Page<Value, Key>> {
-    return this.#admitRange(args, () => this.#page(args));
-  }
-
-  async #page(args: readonly [given?: unknown, options?: Options | undefined]): Promise<Page<Value, Key>> {
     const given = givenIn('page', args);
     const pager = new Pager<Value, Key>(isRange(given) ? given : {});
+    // As in a scan, only the first step counts as admitted: the filter may wait for anything, also for other calls.
+    const pairs = admittedItems(this.#pagePairs(given, args[1], pager), (first) => this.#admitRange(args, first));
+    return pager.read(pairs, (pair) => this.#shape.entryOf(pair));
+  }
+
+  async *#pagePairs(
+    given: unknown,
+    options: Options | undefined,
+    pager: Pager<Value, Key>,
+  ): AsyncGenerator<PlacedPair> {
     const known = { ...scanOptions, ...pageOptions };
-    const { fields, range, reader, rows } = await this.#open('page', given, known, args[1]);
-    const pairs = this.#entries(reader, rows, range, fields, pager.scanLimit, pager.rest(rows.prefix, range));
-    return pager.read(rows.prefix, pairs, (pair) => this.#shape.entryOf(pair));
+    const { fields, range, reader, rows } = await this.#open('page', given, known, options);
+    yield* this.#entries(reader, rows, range, fields, pager.scanLimit, pager.rest(rows.prefix, range));
   }
 
   #admitScan(args: readonly [given?: unknown, options?: Options | undefined]): AsyncGenerator<Entry<Value, Key>> {

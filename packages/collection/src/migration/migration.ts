@@ -7,7 +7,7 @@
 // Safety comes from the state: it fences all writes of the step, so a process that was paused can neither write nor record anything afterwards.
 import { joinAbort, nextUuid, uuidText } from '@flotilla/runtime';
 import { type Fence, TransactionError } from '@flotilla/txn-client';
-import { maxCollectionNameLength } from '@flotilla/txn-format';
+import { entryValue, maxCollectionNameLength } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';
 import type { CollectionDependencies } from '../collection-dependencies.ts';
 import { CollectionShape } from '../entries/collection-shape.ts';
@@ -66,6 +66,7 @@ function checkedSteps(steps: MigrationSteps): Map<number, MigrationSteps[number]
 class Migration {
   readonly #deps: CollectionDependencies;
   readonly #shape: CollectionShape<unknown, string>;
+  readonly #stateKey: Uint8Array;
   readonly #records: RoutedCollection<unknown, string>;
   readonly #steps: ReadonlyMap<number, MigrationSteps[number]>;
   readonly #options: MigrateOptions;
@@ -83,6 +84,7 @@ class Migration {
   ) {
     this.#deps = deps;
     this.#shape = new CollectionShape(collection);
+    this.#stateKey = this.#shape.storedKey('state');
     this.#records = new RoutedCollection(this.#shape, deps);
     this.#steps = steps;
     this.#leaseMs = leaseMs;
@@ -90,8 +92,7 @@ class Migration {
   }
 
   async run(): Promise<MigrationResult> {
-    const stateKey = this.#shape.storedKey('state');
-    if (writeFencesOf(this.#deps).some(({ key }) => Buffer.compare(key, stateKey) === 0))
+    if (writeFencesOf(this.#deps).some(({ key }) => Buffer.compare(key, this.#stateKey) === 0))
       throw invalid('migrate: was called by one of its own steps, and would wait for itself');
     const { signal, timeoutMs } = this.#options;
     const read = () => this.#read({ signal, timeoutMs });
@@ -173,10 +174,15 @@ class Migration {
     while (!ended.aborted && !isClosed()) {
       try {
         await runtime.timers.sleep(lease.ms / beatsPerLease, ended);
-        const { state } = await this.#read(limits);
-        if (ended.aborted) return;
-        if (state.begun?.lease?.id !== lease.id) return onLoss();
-        await this.#records.put('heartbeat', lease.id, limits);
+        // Unlike a call of the collection, this does not wait for admission behind a burst of the step's own calls.
+        const isHeld = await this.#deps.transact(async (tx) => {
+          const entries = tx.entries();
+          const [pair] = await (await entries.reader()).readPairs([this.#stateKey]);
+          if (this.#leaseIn(pair?.value) !== lease.id) return false;
+          entries.write(this.#shape.storedKey('heartbeat'), entryValue(JSON.stringify(lease.id), undefined));
+          return true;
+        }, limits);
+        if (!isHeld && !ended.aborted) return onLoss();
       } catch (error) {
         if (!ended.aborted) runtime.logger.debug('the heartbeat of a step of a migration has failed', { error });
       }
@@ -184,12 +190,15 @@ class Migration {
   }
 
   #fenceOf(step: number, { id }: Lease): Fence {
-    const key = this.#shape.storedKey('state');
     const raise = (stored: Uint8Array | undefined): undefined => {
-      const { begun } = stateOf(this.#shape.name, stored && this.#shape.decode(key, stored));
-      if (begun?.lease?.id !== id) throw fencedError(step);
+      if (this.#leaseIn(stored) !== id) throw fencedError(step);
     };
-    return { key, raise };
+    return { key: this.#stateKey, raise };
+  }
+
+  /** The id of the lease in a stored state. */
+  #leaseIn(stored: Uint8Array | undefined): string | undefined {
+    return stateOf(this.#shape.name, stored && this.#shape.decode(this.#stateKey, stored)).begun?.lease?.id;
   }
 
   /**

@@ -46,6 +46,8 @@ test('a step that was paused and taken over writes nothing more, in any way, and
   const paused = processOf(cluster, 'paused');
   const other = processOf(cluster, 'other').client;
   const marks = paused.client.collection<{ n: number } | number>('marks');
+  const indexed = paused.client.collection<{ n: number }>('indexed');
+  await cluster.run(indexed.createIndex('n', { on: 'n' }).then(() => indexed.put('k', { n: 0 })));
   let outcomes: unknown[] = [];
   const stale = paused.client.migrate(
     {
@@ -58,6 +60,10 @@ test('a step that was paused and taken over writes nothing more, in any way, and
           open.commit(),
           marks.put('mark', 1),
           marks.add(1),
+          marks.batch([{ type: 'put', key: 'mark', value: 1 }]),
+          indexed.put('k', { n: 1 }),
+          indexed.update('k', () => ({ n: 1 })),
+          indexed.dropIndex('n'),
           marks.increment('count'),
           marks.clear(),
           marks.rewrite('stale', () => 1),
@@ -78,7 +84,7 @@ test('a step that was paused and taken over writes nothing more, in any way, and
   // The fence is that of the step, and not of its process.
   await cluster.run(marks.put('beside', 3));
   expect(await cluster.run(stale, limitMs)).toEqual({ version: 2, ran: [] });
-  expect(outcomes).toEqual([true, 'conflict', ...Array(8).fill('fenced')]);
+  expect(outcomes).toEqual([true, 'conflict', ...Array(12).fill('fenced')]);
   expect((await cluster.run(marks.page())).entries.map(({ value }) => value)).toEqual([3, 2]);
 });
 
