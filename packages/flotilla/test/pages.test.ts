@@ -6,7 +6,7 @@ interface Note {
   readonly owner: string;
   readonly n: number;
 }
-type Read = (options: PageOptions<Note>) => Promise<Page<Note>>;
+type Read<Value = Note> = (options: PageOptions<Value>) => Promise<Page<Value>>;
 
 let db: Database;
 const keys = Array.from({ length: 12 }, (_, n) => `k${String(n).padStart(2, '0')}`);
@@ -26,7 +26,7 @@ async function notesOf(name: string) {
 }
 
 /** The keys of each page. */
-async function walk(read: Read, options: PageOptions<Note>): Promise<string[][]> {
+async function walk<Value = Note>(read: Read<Value>, options: PageOptions<NoInfer<Value>>): Promise<string[][]> {
   const pages: string[][] = [];
   let cursor: string | undefined;
   do {
@@ -89,6 +89,32 @@ test('entries that do not change are neither skipped nor repeated, and a transac
       ['k03a'],
     ]);
   });
+});
+
+test('pages over several elements of arrays give each entry once', async () => {
+  const tagged = db.collection<{ tags: string[] }>('tagged');
+  await tagged.createIndex('tag', { on: { path: 'tags', each: true } });
+  for (const key of ['abc', 'bd', 'cd', 'e']) await tagged.put(key, { tags: [...key] });
+  const read = (options: PageOptions<{ tags: string[] }>) => tagged.by('tag').page(options);
+  expect(await walk(read, { limit: 1 })).toEqual([['abc'], ['bd'], ['cd'], ['e']]);
+  expect(await walk(read, { limit: 1, reverse: true })).toEqual([['e'], ['cd'], ['bd'], ['abc']]);
+});
+
+test('pages follow an index with null and a descending field', async () => {
+  const work = db.collection<{ assignee: string | null; priority: number }>('work');
+  await work.createIndex('work', {
+    on: [
+      { path: 'assignee', nulls: true },
+      { path: 'priority', descending: true },
+    ],
+  });
+  for (const priority of [1, 3, 2]) await work.put(`p${priority}`, { assignee: null, priority });
+  await work.put('taken', { assignee: 'ada', priority: 9 });
+  for (const range of [{ prefix: [null] }, { equals: null }]) {
+    const read = (options: PageOptions<{ assignee: string | null; priority: number }>) =>
+      work.by('work').page({ ...range, ...options });
+    expect(await walk(read, { limit: 2 })).toEqual([['p3', 'p2'], ['p1']]);
+  }
 });
 
 test('a damaged or foreign cursor is refused, and one of another range stays inside the range', async () => {

@@ -26,7 +26,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `fenced`: a later holder of the lock has committed a fenced transaction, or another process has taken a step of `migrate` over.
  * - `duplicate`: two entries would have the same fields in a unique index, or a queue already has a job's id.
  * - `outdated`: the data have been through a step of `migrate` that is later than all of the program's.
- * - `unsupported`: the cluster has nodes of a version without collections, or without indexes.
+ * - `unsupported`: the cluster has nodes of an earlier release, which lacks what the call needs.
  */
 export type TransactionErrorCode =
   | 'conflict'

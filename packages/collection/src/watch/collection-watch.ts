@@ -91,7 +91,8 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
     const { signal } = this.#ending;
     try {
       let now = await begun;
-      await this.#persist(async (time) => requireFeature(this.#deps.clusterVersion, 'collections', time));
+      const feature = this.#withPrevious ? 'the previous values of a watch' : 'collections';
+      await this.#persist(async (time) => requireFeature(this.#deps.clusterVersion, feature, time));
       // A version of the future comes from another cluster.
       let isReset = resumed !== undefined && resumed.commit > now;
       while (true) {
@@ -177,6 +178,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
     this.#deps.nearby.session.floor.noteEntry(change.key, change.commitTs);
     fetched.version ??= formatVersion(change.commitTs, change.startTs);
     const { version } = fetched;
+    // The cluster version is not proof enough: a process of an earlier release can become the holder of a shared directory.
     if (this.#withPrevious && change.previous === undefined && change.wasAbsent !== true) {
       const text = `previous: the node that has ${shape.describe(change.key)} is of a release before 0.5, and tells no previous values; upgrade all nodes`;
       throw new TransactionError('unsupported', text);

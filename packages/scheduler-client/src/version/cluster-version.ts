@@ -40,6 +40,8 @@ const firstVersions = {
   leaderTimestamps: 4,
   /** An earlier store would let clients of release 0.4 write beside such an index, and would build it without rows. */
   'indexes with each, ignoreCase, nulls, descending or where': 5,
+  /** An earlier store would ignore the wish, and send the changes without them. */
+  'the previous values of a watch': 5,
 } as const;
 
 /** Something that a cluster may use only from some version on. */
