@@ -1,6 +1,6 @@
 import type { AttemptOutcome } from '@flotilla/client';
 import { type CodedMethod, flotillapb, kvrpcpb, schedulerpb, tinykvpb } from '@flotilla/protocol';
-import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
+import { collectionPrefix, entriesEnd, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
 import type { TimestampOracle } from '@flotilla/scheduler';
 import { type Admit, ProtocolClient, type TestCluster, userOf } from '@flotilla/test-harness';
@@ -69,6 +69,7 @@ export class HostileUser {
       if (seen !== undefined && random.fraction() < 0.1) await this.#nameFalsePrimary(seen);
       if (random.fraction() < 0.03)
         await this.#send(Transactions.kvPessimisticLock as unknown as Method, this.#requests.greedyLock());
+      if (seen !== undefined && random.fraction() < 0.1) await this.#scanNearby(seen);
       if (random.fraction() < 0.05) this.#askForManyTimestamps();
       if (random.fraction() < 0.05) await this.#send(TinyKv.rawPut as unknown as Method, this.#requests.hold());
       for (let sent = 0; sent < requestsPerTheme; sent += 1) {
@@ -94,6 +95,12 @@ export class HostileUser {
     const { prewrite, resolution } = this.#requests.falsePrimary(seen);
     await this.#send(TinyKv.kvPrewrite as unknown as Method, prewrite);
     await this.#send(TinyKv.kvResolveLock as unknown as Method, resolution);
+  }
+
+  /** A nearby read that is valid, but for the range of an honest client. Drawn one by one, its fields hardly ever agree. */
+  async #scanNearby({ key: startKey }: Sighting): Promise<void> {
+    const scan = kvrpcpb.ScanRequest.create({ context: this.#anyContext(), startKey, endKey: entriesEnd, limit: 10 });
+    await this.#send(Transactions.kvReadNearby as unknown as Method, { maxStaleMs: 1_000, preferredAgeMs: 1_000, scan });
   }
 
   #askForManyTimestamps(): void {

@@ -87,7 +87,7 @@ export class CounterLedger {
 
 function shortfall(found: Counters, wanted: Counters, reason: string): string | undefined {
   const short = [...found].find(([key, value]) => value < (wanted.get(key) ?? 0));
-  return short && `${short[0]} is ${short[1]}, but ${wanted.get(short[0])} was ${reason}`;
+  return short && `${short[0]} is ${short[1]}, but ${wanted.get(short[0]) ?? 0} was ${reason}`;
 }
 
 function highest(one: Counters, other: Counters): Counters {

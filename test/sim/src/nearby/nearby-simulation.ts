@@ -1,3 +1,4 @@
+import { eraftpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import type { Random, SimulatedRuntime } from '@flotilla/runtime';
 import { cancelOrders, type TestCluster } from '@flotilla/test-harness';
@@ -5,6 +6,7 @@ import { clusterKeyOf } from '@flotilla/transaction';
 import { CollectionRegions } from '../collections/collection-regions.ts';
 import { drawCollectionsPlan } from '../collections/collection-simulation.ts';
 import type { FaultContext } from '../fault-context.ts';
+import { oneOf } from '../hostile/draws.ts';
 import { drawPlan, type SimulationPlan } from '../plan.ts';
 import { type SimulationExtension, type SimulationOutcome, simulate } from '../simulation.ts';
 import { TxnAnswers } from '../txn-answers.ts';
@@ -21,7 +23,8 @@ const limitMs = 60_000;
 export function drawNearbyPlan(seed: number): SimulationPlan {
   const plan = drawCollectionsPlan(seed, drawPlan(seed, 'nearby', ['clockJumps', 'clockDrift'], 1));
   const clocks = ([[], ['clockJumps'], ['clockDrift']] as const)[seed % 3] ?? [];
-  return { ...plan, active: new Set([...plan.active, ...clocks]), busyMs: plan.busyMs - 3_000 };
+  // Stale reads show only beside writes, which dense faults would prevent.
+  return { ...plan, active: new Set([...plan.active, ...clocks]), busyMs: plan.busyMs - 4_000, gapMs: 2 * plan.gapMs };
 }
 
 /** Plays one seed of the profile `nearby`. */
@@ -40,6 +43,8 @@ class NearbyUsers implements SimulationExtension {
   #regions!: CollectionRegions;
   #life: (Life & NamedClient) | undefined;
   #lives = 0;
+  /** The store that gets no entries just now, although it hears its leaders and gets their watermarks. */
+  #laggard: number | undefined;
 
   async prepare(context: FaultContext): Promise<void> {
     const { cluster, plan } = context;
@@ -52,6 +57,10 @@ class NearbyUsers implements SimulationExtension {
     this.#connect(cluster);
     this.#connect(cluster);
     this.#regions = new CollectionRegions(context, countersName);
+    const { filter } = cluster.network;
+    cluster.network.filter = (message, from) =>
+      !(message.toPeer?.storeId === this.#laggard && message.message?.msgType === eraftpb.MessageType.MsgAppend) &&
+      (filter?.(message, from) ?? true);
   }
 
   async disturb(context: FaultContext): Promise<void> {
@@ -76,9 +85,10 @@ class NearbyUsers implements SimulationExtension {
     await Promise.all([
       ...[first, second].map((one) => repeat(`${one.name} writing`, 150, (random) => writeAndRead(one, random))),
       ...[first, onlooker].map((one) => repeat(`${one.name} reading`, 80, (random) => workload.read(one, random))),
-      repeat('newcomer', 500, (random) => workload.read(this.#connect(cluster), random)),
+      repeat('newcomer', 200, (random) => workload.readFirst(this.#connect(cluster), random)),
       repeat('mortal writer', 300, (random) => this.#writeOrDie(cluster, random)),
       repeat('collector', 1_500, (random) => this.#collect(cluster, second, random.integer(0, 500))),
+      repeat('laggard', 600, (random) => this.#lag(cluster, random)),
       repeat('clockmaker', 1_000, (random) => this.#setClocks(context, random)),
       repeat('operator', 700, () => this.#regions.reshape()),
     ]);
@@ -127,6 +137,13 @@ class NearbyUsers implements SimulationExtension {
     const timer = clock.timers.after(2_000, () => patience.abort());
     await client.collect(lifetimeMs, patience.signal).catch(() => {});
     timer.cancel();
+  }
+
+  async #lag({ clock, scheduler }: TestCluster, random: Random): Promise<void> {
+    const { leader, region } = oneOf(random, scheduler.regions());
+    this.#laggard = oneOf(random, region.peers.filter(({ id }) => id !== leader?.id))?.storeId;
+    await clock.timers.sleep(random.integer(300, 1_500));
+    this.#laggard = undefined;
   }
 
   /** Beside the plan's faults: wall clocks of clients jump while monotonic ones run up to 9 % slow, or a node's monotonic clock crawls. */

@@ -66,9 +66,15 @@ export class NearbyWorkload {
     return this.#tolerate(this.readOrFail(reader, random, maxStaleMs));
   }
 
-  async readOrFail({ client, name }: NamedClient, random: Random, maxStaleMs: number): Promise<void> {
+  /** A client that knows no watermark leaves the timestamp to the replica of each region, and those mostly differ. */
+  readFirst(reader: NamedClient, random: Random): Promise<void> {
+    const way = random.fraction() < 0.6 ? 'getMany' : undefined;
+    return this.#tolerate(this.readOrFail(reader, random, oneOf(random, bounds), way));
+  }
+
+  async readOrFail({ client, name }: NamedClient, random: Random, maxStaleMs: number, given?: 'getMany'): Promise<void> {
     const ways = ['get', 'get', 'get', 'getMany', 'scan', 'count', 'snapshot'] as const;
-    const way = oneOf(random, [...ways, ...(this.#hasIndex ? (['lookup', 'index scan'] as const) : [])]);
+    const way = given ?? oneOf(random, [...ways, ...(this.#hasIndex ? (['lookup', 'index scan'] as const) : [])]);
     const beganMs = this.#nowMs();
     const demand = this.ledger.demand(name, way, maxStaleMs);
     const found = await this.#find(client, way, random, maxStaleMs, demand.known, demand.recent);
