@@ -9,6 +9,7 @@ import { runFreshSuite } from './fresh/suite.ts';
 import { runIdleSuite } from './idle/suite.ts';
 import { runIdleRegionsSuite } from './idle-regions/suite.ts';
 import { runLargeSuite } from './large/suite.ts';
+import { runLatencySuite } from './latency/suite.ts';
 import { runOverviewSuite } from './overview/suite.ts';
 import { runPausesSuite } from './pauses/suite.ts';
 import { runQueueSuite } from './queue/suite.ts';
@@ -33,6 +34,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['idle', runIdleSuite],
   ['idle-regions', runIdleRegionsSuite],
   ['large', runLargeSuite],
+  ['latency', runLatencySuite],
   ['overview', runOverviewSuite],
   ['pauses', runPausesSuite],
   ['queue', runQueueSuite],
