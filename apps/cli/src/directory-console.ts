@@ -53,6 +53,7 @@ export async function startConsole(
     readiness: () => ({ isReady: true, reasons: [] }),
     status: () => ({ clusterId: cluster.clusterId, storeId: cluster.storeId }),
     addRoutes: (app) => pages.addRoutes(app),
+    allowsSchemas: false,
     runtime,
   }).catch(async (error: unknown) => {
     await closeClients();

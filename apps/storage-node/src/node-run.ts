@@ -334,6 +334,7 @@ async function serveHttp(
       };
     },
     addRoutes: config.console === 'off' ? undefined : (...parts) => pages.addRoutes(...parts),
+    allowsSchemas: false,
     runtime,
   });
   const server = await attempt('cannot serve HTTP', starting);

@@ -27,6 +27,8 @@ export interface HttpServerOptions {
   readonly addRoutes?:
     | ((app: FastifyInstance, refusalOf: RefusalOfRequest, allows: Visitors['allows']) => void)
     | undefined;
+  /** Whether those routes may have JSON schemas; true unless given. Without them the server does not load Fastify's compilers. */
+  readonly allowsSchemas?: boolean | undefined;
   /** The permissions of users identified by a certificate; none by default. */
   readonly access?: AccessList | undefined;
   /** Further names and sites from which a browser may ask for `/metrics` and `/status`. */
@@ -47,6 +49,10 @@ export interface HttpServer {
   close(): Promise<void>;
 }
 
+function refuseSchemas(): never {
+  throw new TypeError('a route has a schema, and the server was started with allowsSchemas: false');
+}
+
 /** Paths that need no certificate, since health probes have none. */
 const openPaths: readonly string[] = ['/livez', '/readyz'];
 
@@ -63,7 +69,15 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   if (certificates !== undefined) registerExpiry(registry, certificates);
   // Loaded here, so that a node without an HTTP port, as `flotilla-etcd` usually is, does not hold the library's code.
   const { default: fastify } = await import('fastify');
-  const app = fastify({ logger: false, bodyLimit: 1_024, serverFactory: (handler) => createHttp1Server(handler) });
+  const { allowsSchemas = options.addRoutes !== undefined } = options;
+  const app = fastify({
+    logger: false,
+    bodyLimit: 1_024,
+    serverFactory: (handler) => createHttp1Server(handler),
+    schemaController: {
+      compilersFactory: allowsSchemas ? {} : { buildValidator: refuseSchemas, buildSerializer: refuseSchemas },
+    },
+  });
   const refusals = new WeakMap<Socket, string>();
   const audit = new Audit(runtime.logger);
   const visitors = new Visitors(options.access ?? new AccessList(), audit);

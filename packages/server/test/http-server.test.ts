@@ -39,6 +39,14 @@ it('tells that it lives, whatever its readiness', async () => {
   expect([answer.status, await answer.text()]).toEqual([200, 'ok\n']);
 });
 
+it('checks the schemas of further routes, unless it was told that they have none', async () => {
+  const schema = { querystring: { type: 'object', required: ['name'] } };
+  const addRoutes: HttpServerOptions['addRoutes'] = (app) => void app.get('/hello', { schema }, async () => 'hello');
+  const get = await start({ addRoutes });
+  expect([(await get('/hello?name=a')).status, (await get('/hello')).status]).toEqual([200, 400]);
+  await expect(start({ addRoutes, allowsSchemas: false })).rejects.toThrow('allowsSchemas: false');
+});
+
 it('lets the pages of a trusted site read the status, and those of no other site', async () => {
   const get = await start({ trusted: { origins: ['https://admin.example'] } });
   const askedBy = async (origin: string) => {

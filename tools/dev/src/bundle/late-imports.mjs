@@ -10,7 +10,10 @@ import { bindingsOf, namedImport } from './import-statements.mjs';
 const libraryGroups = {
   grpc: ['@grpc/grpc-js'],
   native: ['@node-rs/crc32', 'classic-level'],
-  node: ['node:child_process', 'node:crypto', 'node:http', 'node:http2', 'node:https', 'node:tls', 'node:zlib'],
+  // An `import` of `node:util` or `node:net` also loads everything that these modules themselves would load late.
+  node: ['child_process', 'crypto', 'dns/promises', 'http', 'http2', 'https', 'net', 'os', 'tls', 'util', 'zlib'].map(
+    (name) => `node:${name}`,
+  ),
   telemetry: ['@opentelemetry/api', 'pino', 'prom-client'],
   yaml: ['yaml'],
 };
