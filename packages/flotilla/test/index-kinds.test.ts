@@ -96,6 +96,9 @@ test('null is a field only with nulls', async () => {
   await issues.put('a', { assignee: 'ada', priority: 9 });
   await issues.put('b', { assignee: null, priority: 1 });
   await issues.put('c', { priority: 2 });
+  await issues.createIndex('open', { on: { path: 'status', nulls: true } });
+  await db.collection('work', { values: 'text' }).put('d', 'no JSON');
+  expect(await keysOf(issues.by('open').scan({ equals: null }))).toBe('a b c');
   const work = issues.by('work');
   expect([await keysOf(work.scan()), await keysOf(work.scan(null))]).toEqual(['c b a', 'c b']);
   expect((await work.getEntry([null, 1]))?.key).toBe('b');

@@ -102,7 +102,8 @@ export class IndexRows {
    * `flawOf` then tells why. No row of such an entry is ever stored: writers refuse the entry, and a build fails on it.
    */
   rowsOf(entry: IndexedEntry | undefined): Row[] {
-    if (entry === undefined || !this.#conditions.every((holds) => holds(entry.value))) return [];
+    // A value that cannot be decoded does not even have missing fields.
+    if (entry?.value === undefined || !this.#conditions.every((holds) => holds(entry.value))) return [];
     const parts: RowField[] = [];
     for (const [at, path] of this.#paths.entries()) {
       const part = at === this.eachAt ? null : this.#fieldOf(valueAt(entry.value, path), at);

@@ -102,7 +102,7 @@ export class IndexWorkload {
       .sort((left, right) => Number(left.fields > right.fields) - Number(left.fields < right.fields));
     const wantedKeys = [...new Set(rows.map(({ key }) => key))];
     const foundKeys = found
-      .filter(({ expiresAt, key }) => !expiresAt || wantedKeys.includes(key))
+      .filter(({ expiresAt, key }) => !isProbeKey(key) && (!expiresAt || wantedKeys.includes(key)))
       .map(({ key }) => key);
     if (String(foundKeys) !== String(wantedKeys))
       return `index ${name} has the keys ${foundKeys}, and should have ${wantedKeys}`;
