@@ -53,6 +53,10 @@ export type {
   IndexRange,
   IndexScan,
   IndexValue,
+  WholeIndexOptions,
+  WholeIndexRange,
+  WholeIndexScan,
+  WholeIndexValue,
 } from './indexes/index-calls.ts';
 export { indexAsJson, indexText } from './indexes/index-definition.ts';
 export { IndexKeeper } from './indexes/index-keeper.ts';

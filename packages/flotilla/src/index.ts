@@ -43,6 +43,9 @@ export {
   type TupleKey,
   type ValueCodec,
   type WatchOptions,
+  type WholeIndexOptions,
+  type WholeIndexRange,
+  type WholeIndexScan,
   type WholeQueue,
   type WorkOptions,
 } from '@flotilla/transaction';

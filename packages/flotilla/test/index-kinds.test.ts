@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { type Database, type IndexOptions, open } from '../src/index.ts';
+import { type Database, open, type WholeIndexOptions } from '../src/index.ts';
 
 interface Issue {
   title?: string;
@@ -120,7 +120,7 @@ test('a build warns of arrays in a field without each, and so does a check', asy
 });
 
 test('a wrong definition does not compile, or is refused with its cause', async () => {
-  const typed: IndexOptions<Issue>[] = [
+  const typed: WholeIndexOptions<Issue>[] = [
     { on: { path: 'lines.sku', each: true }, where: { status: 'open', deletedAt: null } },
     // @ts-expect-error The type has no such field.
     { on: { path: 'titel', ignoreCase: true } },
@@ -133,7 +133,7 @@ test('a wrong definition does not compile, or is refused with its cause', async 
     // @ts-expect-error The field has no such value.
     { on: 'title', where: { status: 'opne' } },
   ];
-  await issuesIn('wrong').createIndex('typed', typed[0] as IndexOptions<Issue>);
+  await issuesIn('wrong').createIndex('typed', typed[0] as WholeIndexOptions<Issue>);
   const each = { path: 'tags', each: true };
   for (const [options, text] of [
     [{ on: [each, each] }, 'only one field of an index can have each'],
@@ -145,6 +145,8 @@ test('a wrong definition does not compile, or is refused with its cause', async 
     [{ on: 'a', where: () => true }, 'where: expected an object'],
     [{ on: 'a', where: { b: 'x'.repeat(257) } }, 'longer than 256 characters'],
   ] as const) {
-    await expect(db.collection('wrong').createIndex('i', options as IndexOptions)).rejects.toMatchObject(refusal(text));
+    await expect(db.collection('wrong').createIndex('i', options as WholeIndexOptions)).rejects.toMatchObject(
+      refusal(text),
+    );
   }
 });

@@ -45,6 +45,10 @@ export type {
   WatchOptions,
   WholeCollectionFactory,
   WholeCollectionOptions,
+  WholeIndexOptions,
+  WholeIndexRange,
+  WholeIndexScan,
+  WholeIndexValue,
 } from '@flotilla/collection';
 export {
   ConditionError,

@@ -1,6 +1,7 @@
 import { collectionPrefix } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
 import { TransactionError } from '@flotilla/txn-client';
-import type { IndexRows } from '@flotilla/txn-format';
+import { IndexRows } from '@flotilla/txn-format';
 import { shown } from '../call-options.ts';
 import { shapeOf } from './index-row.ts';
 
@@ -13,8 +14,9 @@ export class DuplicateError extends TransactionError {
   readonly keys: readonly [unknown, unknown];
   readonly #storedKeys: readonly [Uint8Array, Uint8Array];
 
-  /** For Flotilla's own use. `fields` are the fields as text. */
-  constructor(rows: IndexRows, storedKeys: readonly [Uint8Array, Uint8Array], fields: string) {
+  /** For Flotilla's own use. `rows` are the `IndexRows`, whose type is no part of the interface, and `fields` are the fields as text. */
+  constructor(rows: object, storedKeys: readonly [Uint8Array, Uint8Array], fields: string) {
+    assert(rows instanceof IndexRows, 'only Flotilla makes this error');
     const { collection, index } = rows;
     const shape = shapeOf(rows);
     const bytesOf = (stored: Uint8Array) => Buffer.from(stored.subarray(collectionPrefix(collection).length));

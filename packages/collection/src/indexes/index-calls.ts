@@ -8,7 +8,10 @@ import type { ElementPath, IndexPart, IndexPath, IndexWhere } from './index-path
 export type { IndexPart, IndexPath } from './index-paths.ts';
 
 /** The fields of an index in their order, or a single one by itself. Only a field with `nulls` can be null. */
-export type IndexValue = IndexPart | null | readonly (IndexPart | null)[];
+export type WholeIndexValue = IndexPart | null | readonly (IndexPart | null)[];
+
+/** A `WholeIndexValue` without null. */
+export type IndexValue = IndexPart | readonly IndexPart[];
 
 /** How an index holds a field, apart from `each`. */
 interface FieldOptions {
@@ -46,7 +49,7 @@ export interface IndexWorkOptions extends CollectionCallOptions {
 }
 
 /** What an index holds. */
-export interface IndexOptions<Value = unknown> extends IndexWorkOptions {
+export interface WholeIndexOptions<Value = unknown> extends IndexWorkOptions {
   /** A field, or several. Entries sort by the first field, then by the next, and at last by their keys. */
   readonly on: IndexField<Value> | readonly IndexField<Value>[];
   /** Refuses a write that would give two entries the same fields. */
@@ -55,6 +58,11 @@ export interface IndexOptions<Value = unknown> extends IndexWorkOptions {
   readonly where?: IndexWhere<Value> | undefined;
   /** Hears, in the place of a warning of the process, that the build has found arrays in a field without `each`. */
   readonly onWarning?: ((text: string) => void) | undefined;
+}
+
+/** `WholeIndexOptions` whose fields are paths without options. */
+export interface IndexOptions<Value = unknown> extends WholeIndexOptions<Value> {
+  readonly on: IndexPath<Value> | readonly IndexPath<Value>[];
 }
 
 /** An index of a collection. */
@@ -90,40 +98,59 @@ export interface IndexCheck<Key = string> {
 }
 
 /** A bound may have fewer parts than the index has fields. After all fields it may have an entry's key, to page among equal fields. */
-export type IndexBound<Key> = IndexValue | readonly [...(IndexPart | null)[], Key];
+export type WholeIndexBound<Key> = WholeIndexValue | readonly [...(IndexPart | null)[], Key];
 
 /** The entries of an index that lie within all given bounds. Low and high go by the order of the index, also for a `descending` field. */
-export interface IndexRange<Key = string> {
+export interface WholeIndexRange<Key = string> {
   /** The whole first fields. Unlike `prefix`, this is safe for what comes from a request: `undefined`, `{}` and `[]` are refused. */
-  readonly equals?: IndexValue;
+  readonly equals?: WholeIndexValue;
   /** The first fields. An array matches whole fields, and a string by itself the beginning of the first field. */
-  readonly prefix?: IndexValue | undefined;
+  readonly prefix?: WholeIndexValue | undefined;
   /** The lowest fields, included. */
-  readonly start?: IndexBound<Key> | undefined;
+  readonly start?: WholeIndexBound<Key> | undefined;
   /** The lowest fields, excluded. */
-  readonly after?: IndexBound<Key> | undefined;
+  readonly after?: WholeIndexBound<Key> | undefined;
   /** The highest fields, excluded. */
-  readonly end?: IndexBound<Key> | undefined;
+  readonly end?: WholeIndexBound<Key> | undefined;
 }
 
 /** Which entries a scan of an index gives. */
-export interface IndexScan<Key = string> extends IndexRange<Key> {
+export interface WholeIndexScan<Key = string> extends WholeIndexRange<Key> {
   readonly limit?: number | undefined;
   /** Reads the same range in descending order. */
   readonly reverse?: boolean | undefined;
 }
 
+type IndexBound<Key> = IndexValue | readonly [...IndexPart[], Key];
+
+/** A `WholeIndexRange` whose bounds have no null. */
+export interface IndexRange<Key = string> extends WholeIndexRange<Key> {
+  readonly prefix?: IndexValue | undefined;
+  readonly start?: IndexBound<Key> | undefined;
+  readonly after?: IndexBound<Key> | undefined;
+  readonly end?: IndexBound<Key> | undefined;
+}
+
+/** A `WholeIndexScan` whose bounds have no null. */
+export interface IndexScan<Key = string> extends IndexRange<Key>, Pick<WholeIndexScan<Key>, 'limit' | 'reverse'> {}
+
 /** Looks entries up by an index. Each call reads one snapshot. `Options` are those of a collection's calls, and none in a transaction. */
 export interface Index<Value = unknown, Key = string, Options = ReadOptions> {
   /** The value of the entry with these fields. Among several, that of the lowest key. */
-  get(fields: IndexValue, options?: Options): Promise<Value | undefined>;
-  getEntry(fields: IndexValue, options?: Options): Promise<Entry<Value, Key> | undefined>;
+  get(fields: WholeIndexValue, options?: Options): Promise<Value | undefined>;
+  getEntry(fields: WholeIndexValue, options?: Options): Promise<Entry<Value, Key> | undefined>;
   /** The number of entries that have these first fields, or lie in a range. */
-  count(range?: IndexValue | (IndexRange<Key> & Options), options?: Options): Promise<number>;
+  count(
+    range?: WholeIndexValue | (IndexRange<Key> & Options) | (WholeIndexRange<Key> & Options),
+    options?: Options,
+  ): Promise<number>;
   /** The entries that have these first fields, or lie in a range, in the order of the index. */
-  scan(range?: IndexValue | (IndexScan<Key> & Options), options?: Options): AsyncGenerator<Entry<Value, Key>>;
+  scan(
+    range?: WholeIndexValue | (IndexScan<Key> & Options) | (WholeIndexScan<Key> & Options),
+    options?: Options,
+  ): AsyncGenerator<Entry<Value, Key>>;
   /** Some entries of a range in the order of the index, with the cursor that leads to the next ones. */
-  page(range?: IndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options): Promise<Page<Value, Key>>;
+  page(range?: WholeIndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options): Promise<Page<Value, Key>>;
 }
 
 /** What a collection does with indexes. */
@@ -133,7 +160,7 @@ export interface IndexCalls<Value = unknown, Key = string> {
    *
    * @throws {DuplicateError} if the entries do not fit a unique index, which is then removed.
    */
-  createIndex(name: string, options: IndexOptions<Value>): Promise<IndexInfo>;
+  createIndex(name: string, options: WholeIndexOptions<Value>): Promise<IndexInfo>;
   /** Removes an index; resolves with whether it existed. */
   dropIndex(name: string, options?: CollectionCallOptions): Promise<boolean>;
   /** The collection's indexes, the oldest first. */

@@ -4,7 +4,7 @@ import type { PairReader } from '@flotilla/txn-client';
 import type { IndexRows } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
-import type { IndexRange } from './index-calls.ts';
+import type { WholeIndexRange } from './index-calls.ts';
 import { checkedFields } from './index-row.ts';
 
 /** No part of a row's key begins with this byte, so it ends the rows that go on with further parts. */
@@ -26,14 +26,14 @@ export function fieldsIn(argument: unknown): readonly unknown[] {
  *
  * @throws {TransactionError} with code `invalidArgument` for an `equals` that would select every entry.
  */
-export function withoutEquals<Key>(range: IndexRange<Key>): IndexRange<Key> {
+export function withoutEquals<Key>(range: WholeIndexRange<Key>): WholeIndexRange<Key> {
   if (!Object.hasOwn(range, 'equals')) return range;
   const { after, end, equals, prefix, start } = range;
   if (prefix !== undefined) throw invalid('equals: cannot be combined with prefix');
   const fields = fieldsIn(equals);
   if (equals === undefined || fields.length === 0)
     throw invalid(`equals: expected a field or an array of fields, got ${shown(equals)}`);
-  return { after, end, prefix: fields as IndexRange['prefix'], start };
+  return { after, end, prefix: fields as WholeIndexRange['prefix'], start };
 }
 
 /**
@@ -45,7 +45,7 @@ export async function rowRange<Key>(
   reader: PairReader,
   rows: IndexRows,
   shape: CollectionShape<unknown, Key>,
-  { after, end, prefix, start }: IndexRange<Key>,
+  { after, end, prefix, start }: WholeIndexRange<Key>,
   isReverse: boolean,
   prefixField: string,
 ): Promise<StoredRange> {

@@ -17,7 +17,7 @@ import { admittedItems } from '../entries/admitted-items.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
 import { type Page, type PageOptions, Pager, type PlacedPair, pageOptions } from '../entries/pager.ts';
-import type { Index, IndexRange, IndexScan, IndexValue } from './index-calls.ts';
+import type { Index, WholeIndexRange, WholeIndexScan, WholeIndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
 import { fieldsIn, isRange, rowRange, withoutEquals } from './index-range.ts';
 import { checkedFields } from './index-row.ts';
@@ -123,17 +123,19 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     this.#source = source;
   }
 
-  async get(fields: IndexValue, options?: Options): Promise<Value | undefined> {
+  async get(fields: WholeIndexValue, options?: Options): Promise<Value | undefined> {
     const pair = await this.#admitFind('get', fields, options);
     return pair && this.#shape.decode(pair.key, pair.value);
   }
 
-  async getEntry(fields: IndexValue, options?: Options): Promise<Entry<Value, Key> | undefined> {
+  async getEntry(fields: WholeIndexValue, options?: Options): Promise<Entry<Value, Key> | undefined> {
     const pair = await this.#admitFind('getEntry', fields, options);
     return pair && this.#shape.entryOf(pair);
   }
 
-  async count(...args: [given?: IndexValue | (IndexRange<Key> & Options), options?: Options]): Promise<number> {
+  async count(
+    ...args: [given?: WholeIndexValue | (WholeIndexRange<Key> & Options), options?: Options]
+  ): Promise<number> {
     return this.#admitRange(args, () => this.#count(args));
   }
 
@@ -153,7 +155,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   }
 
   scan(
-    ...args: [given?: IndexValue | (IndexScan<Key> & Options), options?: Options]
+    ...args: [given?: WholeIndexValue | (WholeIndexScan<Key> & Options), options?: Options]
   ): AsyncGenerator<Entry<Value, Key>> {
     const [given, options] = args;
     const known = { ...scanOptions, ...this.#source.options };
@@ -163,7 +165,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   }
 
   async page(
-    ...args: [given?: IndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options]
+    ...args: [given?: WholeIndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options]
   ): Promise<Page<Value, Key>> {
     const given = givenIn('page', args);
     const pager = new Pager<Value, Key>(isRange(given) ? given : {});
@@ -193,12 +195,12 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     [given, options]: readonly [given?: unknown, options?: Options | undefined],
     work: () => Promise<Result>,
   ): Promise<Result> {
-    const { limit, signal, timeoutMs }: IndexScan<Key> & CollectionCallOptions = isRange(given) ? given : {};
+    const { limit, signal, timeoutMs }: WholeIndexScan<Key> & CollectionCallOptions = isRange(given) ? given : {};
     // Each row leads to an entry.
     return this.#source.admit?.({ signal, timeoutMs, ...options }, 2 * weightOfRange(limit), work) ?? work();
   }
 
-  #admitFind(call: string, given: IndexValue, options: Options | undefined): Promise<BytePair | undefined> {
+  #admitFind(call: string, given: WholeIndexValue, options: Options | undefined): Promise<BytePair | undefined> {
     const find = () => this.#find(call, given, options);
     return this.#source.admit?.({ ...options }, 1, find) ?? find();
   }
@@ -217,7 +219,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     }
   }
 
-  async #find(call: string, given: IndexValue, options: Options | undefined): Promise<BytePair | undefined> {
+  async #find(call: string, given: WholeIndexValue, options: Options | undefined): Promise<BytePair | undefined> {
     const fields = fieldsIn(given);
     const { uniqueIndexes } = this.#source;
     const knownAs = JSON.stringify([this.#shape.name, this.#name]);
@@ -233,7 +235,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
       reader,
       rows,
       this.#shape as CollectionShape<unknown, Key>,
-      { prefix: fields as IndexValue },
+      { prefix: fields as WholeIndexValue },
       false,
       call,
     );
@@ -252,9 +254,9 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   async #open(call: string, given: unknown, known: object, options: Options | undefined) {
     const names = { ...known, ...this.#source.options };
     if (isRange(given)) checkRange(call, given, names);
-    const bounds: IndexScan<Key> & ReadOptions = isRange(given)
+    const bounds: WholeIndexScan<Key> & ReadOptions = isRange(given)
       ? copyOfRange(given, names)
-      : { prefix: fieldsIn(given) as IndexValue };
+      : { prefix: fieldsIn(given) as WholeIndexValue };
     const asked = withoutEquals(bounds);
     checkOptions(call, options, this.#source.options);
     const limit = checkedLimit(bounds);

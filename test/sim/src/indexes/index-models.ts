@@ -1,4 +1,4 @@
-import type { IndexOptions } from '@flotilla/transaction';
+import type { WholeIndexOptions } from '@flotilla/transaction';
 
 /** A value of the profile `indexes`. */
 export interface User {
@@ -11,7 +11,7 @@ export interface User {
 /** An index, and what it has to hold. */
 export interface IndexModel {
   readonly name: string;
-  readonly options: IndexOptions<User>;
+  readonly options: WholeIndexOptions<User>;
   /** The distinct fields of a user's rows, as texts that sort in the order of the index. */
   rowsOf(user: User): readonly string[];
 }
