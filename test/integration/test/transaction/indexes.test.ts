@@ -140,3 +140,16 @@ test('an index is refused while the cluster has a store of an earlier version', 
   });
   expect(await cluster.run(users.indexes())).toEqual([]);
 });
+
+test('only a plain index is created while the cluster has a store of release 0.4', async () => {
+  await using cluster = await TestCluster.start(1);
+  const ofRelease4 = { hasCollections: true, hasIndexes: true, hasHistoryFamily: true };
+  cluster.scheduler.putStore({ id: 99, address: 'old:7410', state: 0, ...ofRelease4 });
+  const users = cluster.createTransactionClient('client').collection('users');
+  await expect(cluster.run(users.createIndex('email', { on: 'email', where: { gone: null } }))).rejects.toMatchObject({
+    code: 'unsupported',
+    message: expect.stringMatching(/^indexes with .* need release 0\.5 .* store 99 at old:7410$/),
+  });
+  await cluster.run(users.createIndex('email', { on: { path: 'email', ignoreCase: false }, where: {} }));
+  expect(await cluster.run(users.indexes())).toEqual([{ name: 'email', on: ['email'], unique: false, state: 'ready' }]);
+});
