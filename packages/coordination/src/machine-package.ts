@@ -6,6 +6,6 @@ export { followAccess } from './machine/follow-access.ts';
 export { freesSpace } from './machine/frees-space.ts';
 export type { CoordinationMachineConfig } from './machine/machine-config.ts';
 export { type MachineRecordPair, recordsOfDump } from './machine/machine-restore.ts';
-export { machineRange } from './machine/record-key.ts';
+export { machineRange, parseRecordKey } from './machine/record-key.ts';
 export { isReadOnlyTransaction } from './machine/request-check.ts';
 export { RevisionLeap } from './machine/revision-leap.ts';

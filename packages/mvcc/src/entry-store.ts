@@ -1,5 +1,6 @@
 import { type flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { clearingRule } from '@flotilla/txn-format';
+import { CommitReads } from './archive/commit-reads.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
 import type { StoreSweepers } from './entries/store-sweepers.ts';
 import type { SchemaVersions } from './indexes/schema-versions.ts';
@@ -17,6 +18,8 @@ const clearedPerRequest = 1_024;
 export class EntryStore {
   /** Pushes changes to watches. */
   readonly feeds: StoreFeeds;
+  /** Gives an archive the changes of all keys. */
+  readonly commits: CommitReads;
   /** @deprecated The store does not listen here. Kept for programs written against 0.4, which hear of each region that the store begins to lead. */
   onLeading: (context: kvrpcpb.Context) => void = () => {};
   /** @deprecated As `onLeading`, for the regions that the store no longer leads. */
@@ -41,6 +44,7 @@ export class EntryStore {
     this.#writer = writer;
     this.#reads = reads;
     this.#changes = new ChangeReads(steps);
+    this.commits = new CommitReads(steps, this.#changes);
     this.feeds = new StoreFeeds(steps);
     this.#sweepers = sweepers;
   }

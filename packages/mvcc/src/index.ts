@@ -6,7 +6,7 @@ export type { ClusterTime } from './memory/region-knowledge.ts';
 export { dropSavedDeadRanges } from './memory/saved-tombstone-runs.ts';
 export type { WatermarkSource } from './nearby/nearby-reads.ts';
 export { createRaftRegionStorage } from './raft-region-storage.ts';
-export { type FamilyRecords, toBackupLayout } from './records/backup-records.ts';
+export { type FamilyRecords, isLockRecord, recordsOfPut, toBackupLayout } from './records/backup-records.ts';
 export { decodeHead, type Head, versionIn } from './records/head-record.ts';
 export { decodeLock, encodeLock, type Lock, type LockKind } from './records/lock-record.ts';
 export {

@@ -137,6 +137,7 @@ export {
   clusterVersionOf,
   currentVersion,
   directoryFormatOf,
+  firstVersionOf,
   lowestAdmittedVersion,
   reachableVersionOf,
   readyVersionOf,

@@ -83,6 +83,7 @@ export { createSchedulerService, type SchedulerServiceOptions } from './schedule
 export { createSchedulingService, type SchedulingServiceOptions } from './scheduler/scheduling-service.ts';
 export { createWaitNotice } from './scheduler/wait-notice.ts';
 export { type AdminServiceOptions, createAdminService, storeStatus } from './store/admin-service.ts';
+export { type ArchiveHandlers, createArchiveService } from './store/archive-service.ts';
 export { createBackupService } from './store/backup-service.ts';
 export { createCommandProtocol } from './store/command-protocol.ts';
 export { createCommandService } from './store/command-service.ts';

@@ -24,7 +24,7 @@ export { FirstReads } from './first-reads.ts';
 export { HeartBeats } from './heart-beats.ts';
 export { historyStart } from './history-start.ts';
 export { LeaderTimestamps, type WriteName } from './leader-timestamps.ts';
-export { byTransaction, LockResolver } from './lock-resolver.ts';
+export { byTransaction, isBadLock, LockResolver, type Locks } from './lock-resolver.ts';
 export { yieldTo } from './lock-wait.ts';
 export { NearbyReplicas } from './nearby/nearby-replicas.ts';
 export { getNearby, NearbyReader } from './nearby-reader.ts';

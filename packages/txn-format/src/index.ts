@@ -45,6 +45,7 @@ export {
   versionKeyOf,
   versionOf,
 } from './key-encoding.ts';
+export { type KeyCommit, packCommits, unpackCommits } from './packed-commits.ts';
 export { queueCollectionPrefix } from './queue-name.ts';
 export { type Moment, momentOf, mostMsBetween, renewalPeriodMs, renewalsPerRead } from './staleness.ts';
 export { dateOfSeconds, decodeStructured, isStructured, structuredMark } from './structured-content.ts';

@@ -183,6 +183,7 @@ class CoordinationMachine implements RegionMachine {
         this.#host.reader,
         this.#store.compactRevision,
         this.#ticksInCall === undefined ? undefined : this.#whenWritten(),
+        dump.afterRevision,
       );
     if (query.length > 0) return this.#answerHere(query);
     return this.#watches.subscribe(payload);

@@ -1,20 +1,21 @@
-import { authpb, coordinationpb } from '@flotilla/protocol';
+import { authpb, coordinationpb, mvccpb } from '@flotilla/protocol';
 import type { MachineReader, MachineSubscription } from '@flotilla/raftstore';
-import { machineRange, parseRecordKey } from './record-key.ts';
+import type { MachineRecordPair } from './machine-restore.ts';
+import { accountsRange, leaseKey, machineRange, parseRecordKey, revisionKey, stateKey } from './record-key.ts';
 
 /** Bytes of a piece, about. */
 const pieceBytes = 512 * 1024;
 
-/** Everything that the machine keeps, as it is in the database when the first piece is asked for. */
+/** Everything that the machine keeps, or what has changed after a revision, as it is in the database when the first piece is asked for. */
 export class MachineDump implements MachineSubscription {
   readonly needsNoLeader = true;
   readonly #pieces: AsyncGenerator<Uint8Array>;
   readonly #written: Promise<void> | undefined;
 
   /** `written` is given while readers see revisions that the database lacks, and resolves when it has them. */
-  constructor(reader: MachineReader, compactRevision: number, written?: Promise<void>) {
+  constructor(reader: MachineReader, compactRevision: number, written?: Promise<void>, afterRevision?: number) {
     this.#written = written;
-    this.#pieces = piecesOf(reader, BigInt(compactRevision));
+    this.#pieces = piecesOf(reader, BigInt(compactRevision), afterRevision);
   }
 
   async next(): Promise<Uint8Array | undefined> {
@@ -54,10 +55,18 @@ class PieceDraft {
   }
 }
 
-async function* piecesOf(reader: MachineReader, compactRevision: bigint): AsyncGenerator<Uint8Array> {
+async function* piecesOf(
+  reader: MachineReader,
+  knownCompactRevision: bigint,
+  afterRevision: number | undefined,
+): AsyncGenerator<Uint8Array> {
+  let compactRevision = knownCompactRevision;
   let draft = new PieceDraft();
-  for await (const pairs of reader.iterate(machineRange)) {
+  for await (const pairs of afterRevision === undefined ? reader.iterate(machineRange) : since(reader, afterRevision)) {
     for (const { key, value } of pairs) {
+      // A compaction may have come before the records were read.
+      if (Buffer.compare(key, stateKey) === 0)
+        compactRevision = coordinationpb.MachineRecord.decode(value).compactRevision;
       draft.add(key, value);
       if (draft.bytes < pieceBytes) continue;
       yield draft.encode(compactRevision, false);
@@ -65,4 +74,23 @@ async function* piecesOf(reader: MachineReader, compactRevision: bigint): AsyncG
     }
   }
   yield draft.encode(compactRevision, true);
+}
+
+/** The records of the accounts, of the changes after a revision, and of the leases that those name. */
+async function* since(reader: MachineReader, revision: number): AsyncGenerator<readonly MachineRecordPair[]> {
+  yield* reader.iterate(accountsRange);
+  const named = new Set([0n]);
+  const later = { start: revisionKey({ revision: revision + 1, sub: 0 }), end: machineRange.end };
+  for await (const pairs of reader.iterate(later)) {
+    const leases: MachineRecordPair[] = [];
+    for (const { key, value } of pairs) {
+      const id = parseRecordKey(key)?.type === 'revision' ? mvccpb.KeyValue.decode(value).lease : 0n;
+      if (named.has(id)) continue;
+      named.add(id);
+      // The lease may have ended after these changes were read. Without a lease, its keys would never expire after a restore.
+      const record = reader.getSync(leaseKey(id)) ?? coordinationpb.LeaseRecord.encode({ id, ttl: 1n, grantIndex: 0 });
+      leases.push({ key: leaseKey(id), value: record });
+    }
+    yield [...leases, ...pairs];
+  }
 }

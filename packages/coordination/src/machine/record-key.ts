@@ -17,6 +17,12 @@ export const historyRange = {
   end: Uint8Array.of(0x6d, revisionLetter + 1),
 };
 
+/** The keys of all records of accounts. */
+export const accountsRange = {
+  start: Uint8Array.of(0x6d, accountLetter),
+  end: Uint8Array.of(0x6d, accountLetter + 1),
+};
+
 /** The key of the state that cannot be derived from other records. */
 export const stateKey: Uint8Array = Uint8Array.of(0x6d, stateLetter);
 

@@ -1,15 +1,15 @@
-import { maxTimestamp } from '@flotilla/txn-format';
+import { earlierOf, maxTimestamp } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import type { EntryEvent } from '../records/record-changes.ts';
 import { CommitList } from './commit-list.ts';
-import type { NameRange } from './earliest-changes.ts';
+import type { NameRange, RecentChange } from './earliest-changes.ts';
 import type { HistoryIndex } from './history-index.ts';
 import { IntervalTree } from './interval-tree.ts';
 
 type Wake = (latest: bigint) => void;
 
 /**
- * What the leader of one region remembers of its collections for watchers: the keys of the latest commits, and while somebody watches,
+ * What the leader of one region remembers for watchers and an archive: the keys of the latest commits, and while somebody watches,
  * the open locks. Older commits are found in the records themselves.
  */
 export class RecentChanges {
@@ -20,6 +20,8 @@ export class RecentChanges {
   /** When the region was last asked for changes, in monotonic milliseconds. */
   watchedAtMs = 0;
   readonly commits: CommitList;
+  /** Set once `commits` also has what earlier leaders committed after this timestamp. */
+  recalledAfter: bigint | undefined;
   /** What passes over the records have found. */
   readonly indexes: Set<HistoryIndex> = new Set();
   /** Hears of each write that has ended, while the region has subscriptions. */
@@ -45,6 +47,16 @@ export class RecentChanges {
         this.#loading = undefined;
       });
     return this.#loading;
+  }
+
+  /** Takes in all applied commits after a timestamp. The list may have some of them already. */
+  recall(after: bigint, found: readonly RecentChange[]): void {
+    this.recalledAfter = after;
+    this.commits.forgottenUpTo = earlierOf(this.commits.forgottenUpTo, after);
+    for (const { commit, name } of found) {
+      this.commits.add(name, commit);
+      this.commits.trimWatched();
+    }
   }
 
   /** Stops following locks. */

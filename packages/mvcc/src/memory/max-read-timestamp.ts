@@ -51,6 +51,11 @@ export class MaxReadTimestamp {
     return holder !== undefined && isSeenAt(holder, version) ? holder.released() : undefined;
   }
 
+  /** The `keyText` of the keys for which `beforeKey` would wait. */
+  namesPendingUpTo(version: bigint): string[] {
+    return this.#latches.firsts().flatMap((holder) => (isSeenAt(holder, version) ? holder.names : []));
+  }
+
   /** As `beforeKey`, for a range; an empty end is the end of all keys. */
   beforeRange(start: Uint8Array, end: Uint8Array, version: bigint): Promise<unknown> | undefined {
     const from = keyText(start);

@@ -30,7 +30,7 @@ export interface Histories extends VersionLocations {
 }
 
 /** Values up to this many bytes live in lock and write records, which saves a record of their own. */
-const maxInlineValueBytes = 1024;
+export const maxInlineValueBytes = 1024;
 
 const committedKinds: Readonly<Record<LockKind, Write['kind']>> = {
   put: 'put',
@@ -171,7 +171,7 @@ export class KeyRecords {
     const record = encodeLock(isInline ? lock : { ...lock, value: undefined });
     changes.put('lock', this.clusterKey, record);
     changes.locked.push(this.name);
-    if (this.isEntry && isData(committedKinds[lock.kind])) {
+    if (isData(committedKinds[lock.kind])) {
       changes.entries.push({ type: 'locked', name: this.name, start: lock.start });
     }
     if (!this.#versions.hasHead) return;
@@ -231,7 +231,11 @@ export class KeyRecords {
   /** The kind of a commit's record. The deletion of an absent entry is no change, and watchers must not hear of one. */
   #noteCommit(changes: RecordChanges, lock: Pick<Lock, 'kind' | 'start' | 'value'>, commit: bigint): Write['kind'] {
     const kind = committedKinds[lock.kind];
-    if (!this.isEntry || !isData(kind)) return kind;
+    if (!isData(kind)) return kind;
+    if (!this.isEntry) {
+      changes.entries.push({ type: 'changed', name: this.name, commit, expiresAtMs: undefined });
+      return kind;
+    }
     if (kind === 'delete' && this.newestDataUpTo(commit)?.write.kind !== 'put') return 'lock';
     this.#noteEntry(changes, commit, kind === 'put' ? this.valueOf(lock) : undefined);
     return kind;
@@ -248,7 +252,7 @@ export class KeyRecords {
     assert(this.lock !== undefined, 'only a lock that is there is ended');
     changes.delete('lock', this.clusterKey);
     changes.unlocked.push(this.name);
-    if (this.isEntry) changes.entries.push({ type: 'unlocked', name: this.name });
+    changes.entries.push({ type: 'unlocked', name: this.name });
   }
 
   /** Ends a lock that leaves no version. Where garbage collection would not find a head without versions, the head goes too. */

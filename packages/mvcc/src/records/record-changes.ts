@@ -2,7 +2,7 @@ import type { StoredFamily } from '@flotilla/engine';
 import type { RecordChange } from '../region-storage.ts';
 import type { KeyState } from './key-state.ts';
 
-/** A step in the life of an entry of a collection. `name` is the `keyText`. */
+/** A step in the life of a key, which watches of collections and an archive hear of. `name` is the `keyText`. */
 export type EntryEvent =
   | { readonly type: 'locked'; readonly name: string; readonly start: bigint }
   | { readonly type: 'unlocked'; readonly name: string }
@@ -19,7 +19,7 @@ export class RecordChanges {
   /** The state in which the changes leave keys, where it is known without a further read. `name` is the `keyText`. */
   readonly states: (KeyState & { readonly name: string })[] = [];
 
-  /** What the changes do to entries of collections. */
+  /** What the changes do to keys. */
   readonly entries: EntryEvent[] = [];
 
   /** The `keyText` of the keys whose lock the changes write, and of those whose lock they remove. */

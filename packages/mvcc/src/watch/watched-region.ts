@@ -1,6 +1,6 @@
 // What reads of changes and feeds both need of a region's leader.
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
-import { entriesPrefix, isEntryKey, keyText } from '@flotilla/region';
+import { keyText } from '@flotilla/region';
 import { maxTimestamp } from '@flotilla/txn-format';
 import type { NameRange } from '../commits/earliest-changes.ts';
 import { holdsKey } from '../region-door.ts';
@@ -22,15 +22,14 @@ export async function beginWatching(steps: RegionSteps, context: kvrpcpb.Context
   await recent.followLocks(async () => {
     // The latches are those of the whole store.
     const latched = steps.latches.names().filter((name) => holdsKey(view.value, Buffer.from(name, 'latin1')));
-    const query = { maxVersion: maxTimestamp, startKey: entriesPrefix, limit: Number.POSITIVE_INFINITY };
+    const query = { maxVersion: maxTimestamp, limit: Number.POSITIVE_INFINITY };
     const found = await steps.withSnapshot({ context }, kvrpcpb.ScanLocksResponse.create, (snapshot) =>
       scanLocks(snapshot, query),
     );
     if (found.regionError !== undefined) return undefined;
-    const locked = found.locks.filter(({ key }) => isEntryKey(key));
     return [
       ...latched.map((name) => [name, 0n] as const),
-      ...locked.map(({ key, lockVersion }) => [keyText(key), lockVersion] as const),
+      ...found.locks.map(({ key, lockVersion }) => [keyText(key), lockVersion] as const),
     ];
   });
 }
@@ -45,7 +44,9 @@ export function watchedView(steps: RegionSteps, context: kvrpcpb.Context): Regio
 /** Whether the leader remembers every commit after a timestamp. */
 export function remembers({ knowledge }: RegionSteps, view: RegionView, after: bigint): boolean {
   const { began, recent } = knowledge.memory(view);
-  return knowledge.knowsReads(view) && after >= began && after >= recent.commits.forgottenUpTo;
+  return (
+    knowledge.knowsReads(view) && after >= (recent.recalledAfter ?? began) && after >= recent.commits.forgottenUpTo
+  );
 }
 
 /** The range of a request. */

@@ -36,6 +36,8 @@ const firstVersions = {
   wideCommits: 4,
   /** Contending transactions reserve their keys at the leaders. An earlier store lacks the call. */
   reservations: 4,
+  /** An archive reads the commits of all keys from the leaders. An earlier store lacks the calls. */
+  archive: 5,
   /** A client may ask leaders to fetch timestamps. A store of 0.4 refuses that without harm, but an earlier one would misread it. */
   leaderTimestamps: 4,
   /** An earlier store would let clients of release 0.4 write beside such an index, and would build it without rows. */

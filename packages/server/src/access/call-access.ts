@@ -106,6 +106,16 @@ const tables = [
     kvAwaitChange: storeCall(transaction.awaitChange),
     kvSteerFeed: storeCall(transaction.steerFeed),
   }),
+  rulesOf(flotillapb.Commits, {
+    readCommits: storeCall(transaction.readCommits, admin),
+    surveyCommits: storeCall(transaction.surveyCommits, admin),
+  }),
+  rulesOf(flotillapb.Archives, {
+    startArchive: call(order, cluster.startArchive),
+    stopArchive: call(order, cluster.ofArchive),
+    flushArchive: call(admin, cluster.ofArchive),
+    getArchive: call(monitor, cluster.ofArchive),
+  }),
   rulesOf(flotillapb.Feeds, { readFeed: storeCall(transaction.readFeed) }),
   rulesOf(flotillapb.RawBatch, { rawBatchWrite: storeCall(store.rawBatchWrite) }),
   rulesOf(flotillapb.Machines, {
@@ -171,6 +181,7 @@ export const largeAnswers: ReadonlySet<string> = new Set(
     schedulerpb.Scheduler.scanRegions,
     flotillapb.Transactions.kvReadNearby,
     ...[flotillapb.Transactions.kvReadChanges, flotillapb.Transactions.kvPessimisticLock],
+    flotillapb.Commits.readCommits,
     // A failed condition is answered with the value.
     flotillapb.Transactions.kvWriteEntry,
   ].map(({ path }) => path),

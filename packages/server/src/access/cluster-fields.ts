@@ -1,7 +1,7 @@
 // The fields of the calls that look at a cluster or change it. They name no users' data, so the permission is the whole call's.
-import type { flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
-import { bound, boundedByHandler, compared, flag, list, message, upTo, valid } from './field-rules.ts';
-import { epoch, peer } from './store-fields.ts';
+import type { flotillapb, kvrpcpb, metapb, schedulerpb } from '@flotilla/protocol';
+import { bound, boundedByHandler, compared, flag, list, message, type Rule, upTo, valid } from './field-rules.ts';
+import { epoch, peer, context as regionContext } from './store-fields.ts';
 
 /** A name, or the value of a setting or label. The scheduler checks its meaning. */
 const text = upTo(4_096);
@@ -11,6 +11,8 @@ const maxItems = 65_536;
 const header = message<schedulerpb.RequestHeader, unknown>({ clusterId: compared });
 const labels = list(maxItems, message<flotillapb.Label, unknown>({ key: text, value: text }));
 const ids = list<number, unknown>(maxItems, compared);
+
+const context: Rule<kvrpcpb.Context> = regionContext;
 
 const ofRegion = { header, regionId: compared };
 const ofStore = { header, storeId: compared };
@@ -81,4 +83,6 @@ export const clusterFields = {
   storeHistory: { sinceMs: compared, maxHeatRegions: boundedByHandler, copyOf: compared },
   holdWrites: { holdMs: boundedByHandler },
   takeCut: { ...ofCut, regionIds: ids },
+  ofArchive: { context },
+  startArchive: { context, url: text, keepMs: boundedByHandler, keyFile: text, allowsOutage: flag },
 };

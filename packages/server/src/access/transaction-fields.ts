@@ -1,6 +1,6 @@
 // The fields of the calls of transactions and collections. The store acts on the keys in a lock with its own rights, so a user may put
 // only such keys there as the user may write.
-import { kvrpcpb } from '@flotilla/protocol';
+import { type flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { indexCatalogKey, isEntryKey, isReservedRange } from '@flotilla/region';
 import { leaderTimestamp, maxTimestamp } from '@flotilla/transaction/store';
 import { also, bound, boundedByHandler, compared, flag, list, message, type Rule, upTo, valid } from './field-rules.ts';
@@ -292,6 +292,20 @@ export const transactionFields = {
       ...{ regionId: compared, logIndex: boundedByHandler, withPrevious: flag },
     }),
   }),
+
+  readCommits: message<flotillapb.ReadCommitsRequest>({
+    context,
+    startKey: bound,
+    endKey: bound,
+    passLocks,
+    after: compared,
+    firstAfter: compared,
+    upTo: timestamp,
+    logRegionId: compared,
+    logIndex: boundedByHandler,
+  }),
+
+  surveyCommits: message<flotillapb.SurveyCommitsRequest>({ after: compared, upTo: timestamp }),
 
   readFeed: message<kvrpcpb.FeedRequest>({ feed: ownFeed }),
 

@@ -30,6 +30,8 @@ export interface LocalNode {
   readonly kvEngine: Engine;
   readonly schedulerClient: SchedulerClient;
   readonly localStore: Required<LocalStoreCalls>;
+  /** Makes the database the successor of those that a backup came from: its timestamps go on after `timestampMs`. */
+  inherit?(timestampMs: number, formerClusterIds: readonly number[]): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -85,6 +87,7 @@ async function openParts(
     kvEngine: storage.kvEngine,
     schedulerClient,
     localStore: createLocalStore(store),
+    inherit: (timestampMs, formerClusterIds) => core.inherit(timestampMs, { formerClusterIds, givenUpClusterIds: [] }),
     close() {
       isClosing ??= close();
       return isClosing;

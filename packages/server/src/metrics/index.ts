@@ -1,3 +1,4 @@
+export { registerArchiveMetrics } from './archive-metrics.ts';
 export { registerQueueMetrics } from './queue-metrics.ts';
 export { registerStoreMetrics } from './store-metrics.ts';
 export { registerTransactionMetrics } from './transaction-metrics.ts';

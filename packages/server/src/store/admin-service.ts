@@ -18,6 +18,8 @@ export interface AdminServiceOptions {
   readonly history?: ((request: flotillapb.StoreHistoryRequest) => flotillapb.StoreHistoryResponse) | undefined;
   /** Returns what the node knows of damage to its data. */
   readonly damage?: (() => flotillapb.DamageReport) | undefined;
+  /** Returns the status of the cluster's archive, if this node writes it. */
+  readonly archive?: (() => flotillapb.ArchiveStatus | undefined) | undefined;
   /** Whether the node has begun to stop. */
   readonly isStopping?: (() => boolean) | undefined;
   readonly config: ServerConfig;
@@ -48,6 +50,7 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
       storeStatus: serveUnary(status, context, async () => ({
         ...storeStatus(options),
         links: links(),
+        archive: options.archive?.(),
         isStopping: options.isStopping?.() ?? false,
       })),
       regionHash: serveUnary(hash, context, (request) => regionHash(options.store, request)),

@@ -31,7 +31,7 @@ export function storeHandlers(
       return request.areRecords === true && transactions ? afterRestoring(written, request, transactions) : written;
     }),
     entry(flotillapb.Machines.call, (request) => machines.call(request)),
-    ...(transactions === undefined ? [] : transactionHandlers(transactions, config)),
+    ...(transactions === undefined ? [] : transactionHandlers(transactions, config, store)),
   ]);
 }
 

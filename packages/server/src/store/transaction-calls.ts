@@ -1,4 +1,5 @@
 import { errorpb, flotillapb, kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
+import type { RaftStoreHandle } from '@flotilla/raftstore';
 import { RequestError } from '@flotilla/rpc';
 import type { TransactionStore, VerifiedResolution } from '@flotilla/transaction/store';
 import { type GuardedCall, guardedCalls } from '../access/call-access.ts';
@@ -6,18 +7,19 @@ import { checkBounds } from '../access/field-rules.ts';
 import { withoutForeignKeys } from '../access/foreign-keys.ts';
 import { type Sender, senderOf } from '../access/sender.ts';
 import type { ServerConfig } from '../config.ts';
+import { surveyCommits } from './commit-survey.ts';
 import { feedUserOf, steerFeed } from './feed-calls.ts';
 
 type Handler = (request: never) => Promise<unknown>;
 
 /** Takes the handler of a method, whose fields are checked before. `sender` is a user who may do only what was granted. */
-type Serve = <Request extends { readonly context: kvrpcpb.Context | undefined }, Response extends object>(
+type Serve = <Request extends object, Response extends object>(
   method: MethodDefinition<Request, Response>,
   handle: (request: Request, sender: Sender | undefined) => Promise<Response>,
 ) => void;
 
 const { TinyKv } = tinykvpb;
-const { Transactions } = flotillapb;
+const { Commits, Transactions } = flotillapb;
 
 /**
  * The timestamps of these calls reach only records of keys that the sender may write, so an estimate of the scheduler's time is good enough
@@ -38,7 +40,11 @@ const maxWaitMs = 10_000;
  *
  * @throws {RequestError} as a rejection, with code `invalidArgument`, for input that is out of its limits.
  */
-export function transactionHandlers(store: TransactionStore, config: ServerConfig): ReadonlyMap<string, Handler> {
+export function transactionHandlers(
+  store: TransactionStore,
+  config: ServerConfig,
+  replicas: Pick<RaftStoreHandle, 'status'>,
+): ReadonlyMap<string, Handler> {
   const handlers = new Map<string, Handler>();
   const serve: Serve = (method, handle) => {
     type Request = Parameters<typeof handle>[0];
@@ -49,7 +55,7 @@ export function transactionHandlers(store: TransactionStore, config: ServerConfi
       handle(request, sender).then(
         sender && ((response) => withoutForeignKeys(response, request, sender)),
         (error: unknown) => {
-          const regionError = store.refusalFor(error, request.context);
+          const regionError = store.refusalFor(error, (request as { readonly context?: kvrpcpb.Context }).context);
           if (regionError === undefined) throw error;
           return refusal(regionError);
         },
@@ -78,6 +84,8 @@ export function transactionHandlers(store: TransactionStore, config: ServerConfi
   };
   serveDataCalls(serve, store);
   serveResolutionCalls(serve, store, config);
+  serve(Commits.readCommits, (request) => store.entries.commits.read(request));
+  serve(Commits.surveyCommits, async (request) => surveyCommits(replicas, store, request));
   handlers.set(Transactions.kvSteerFeed.path, (request) => steerFeed(store, config, request));
   return handlers;
 }

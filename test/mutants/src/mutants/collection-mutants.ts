@@ -14,7 +14,7 @@ export const collectionMutants: readonly Mutant[] = [
     id: 'change-lost-at-split',
     description: 'after a split or an election a leader takes its own memory for the whole history',
     profile,
-    edits: [{ module: 'mvcc/watch/watched-region', find: 'after >= began', replace: 'true' }],
+    edits: [{ module: 'mvcc/watch/watched-region', find: 'after >= (recent.recalledAfter ?? began)', replace: 'true' }],
   },
   {
     id: 'change-repeated-after-election',
