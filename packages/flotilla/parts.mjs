@@ -10,7 +10,7 @@ export const home = dirname(fileURLToPath(import.meta.url));
 /** Names of entries that are not those of their packages. */
 const entryNames = { 'test-harness': 'test' };
 /** Packages without an entry. What users may import of them is exported by other entries, so the rest is free to change. */
-const internalPackages = ['txn-format', 'mvcc', 'txn-client', 'collection', 'queue', 'embedded'];
+const internalPackages = ['txn-format', 'mvcc', 'txn-client', 'collection', 'queue', 'archive', 'embedded'];
 /** The programs that are libraries too, and so have entries. */
 const importedPrograms = ['storage-node'];
 /** Versions that users get although a part asks for less: newer ones want a newer Node. */
@@ -20,6 +20,7 @@ const pinned = { '@types/node': '~20.19.0' };
  * need its types. The audit finds all of them among the dependencies of the parts.
  */
 const notInstalled = [
+  'aws4fetch',
   'cborg',
   'croner',
   'fastify',

@@ -1,8 +1,9 @@
+import type { ClusterRecords } from '@flotilla/archive';
+import type { ArchiveCalls } from '@flotilla/archive/calls';
 import type { BackupSource, Pair, RegionHashReport, StoreReport } from '@flotilla/client';
 import type { flotillapb } from '@flotilla/protocol';
 import type { OperatorClient, RegionWithLeader } from '@flotilla/scheduler-client';
 import type { IndexingClient, WholeQueueCalls } from '@flotilla/transaction';
-import type { ClusterRecords } from './backup/cluster-records.ts';
 import type { RecordLimits } from './load/record-line.ts';
 
 /** A range of keys; an empty `end` is the end of all keys. */
@@ -76,5 +77,7 @@ export interface ClusterConnection extends DataAccess {
   backupSource(signal: AbortSignal): Promise<BackupSource>;
   /** The raw records that underlie keys, transactions and coordination. Connected on first use. */
   records(): Promise<ClusterRecords>;
+  /** The calls that start and stop an archive. The caller disposes of them. */
+  archiveCalls(): Promise<ArchiveCalls>;
   close(): Promise<void>;
 }

@@ -1,8 +1,8 @@
+import type { ClusterRecords } from '@flotilla/archive';
 import { createRawClient, type WholeRawClient } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
 import type { OperatorClient, RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
 import type { IndexingClient, WholeQueueCalls } from '@flotilla/transaction';
-import type { ClusterRecords } from './backup/cluster-records.ts';
 import type { ClusterConnection } from './cluster-connection.ts';
 import { CommandError } from './command-context.ts';
 import { exitCode } from './exit-code.ts';
@@ -63,10 +63,11 @@ export function connectionOver(
       takeCut: (signal) => bulkClient().takeCut({ signal, timeoutMs: Math.max(timeoutMs, cutTimeoutMs) }),
     }),
     records: async () => {
-      const { ClusterRecords } = await import('./backup/cluster-records.ts');
+      const { ClusterRecords } = await import('@flotilla/archive/records');
       records ??= new ClusterRecords(reach);
       return records;
     },
+    archiveCalls: async () => new (await import('@flotilla/archive/calls')).ArchiveCalls(reach),
     close: async () => {
       await (await administration?.catch(() => undefined))?.close();
       await records?.close();

@@ -1,3 +1,4 @@
+import type { BackupError, BackupErrorCode } from '@flotilla/archive';
 import { HalfRestoredError } from '@flotilla/client';
 import { FileWriteError } from '@flotilla/runtime';
 import { CommanderError } from 'commander';
@@ -43,6 +44,18 @@ const exitCodeOfCode = new Map<string, ExitCode>([
   ['unsupported', exitCode.notDone],
 ]);
 
+/** By the codes of `BackupError`, whose messages are complete, and which bring their own hints. */
+const exitCodeOfBackupError: Readonly<Record<BackupErrorCode, ExitCode>> = {
+  invalidSetting: exitCode.usage,
+  wrongKey: exitCode.usage,
+  archiveUnavailable: exitCode.unavailable,
+  archiveDenied: exitCode.notPermitted,
+  archiveInUse: exitCode.notDone,
+  backupDamaged: exitCode.badData,
+  noSuchTime: exitCode.notDone,
+  restoreRefused: exitCode.notDone,
+};
+
 const hintOfExitCode = new Map<ExitCode, string>([
   [exitCode.unavailable, '`flotilla status` shows which stores answer'],
   [exitCode.outcomeUnknown, 'the write may or may not have been applied: read the key before trying again'],
@@ -65,6 +78,10 @@ export function describeFailure(error: unknown, isOnDirectory = false): FailureR
     };
   }
   if (!(error instanceof Error)) return { message: String(error), exitCode: exitCode.internal };
+  if (error.name === 'BackupError') {
+    const { code, hint, message } = error as BackupError;
+    return { message, exitCode: exitCodeOfBackupError[code] ?? exitCode.internal, hint };
+  }
   const code = isDenied(error) ? exitCode.notPermitted : exitCodeOfCode.get(codeOf(error) ?? '');
   if (code === undefined) return { message: withCauses(error), exitCode: exitCode.internal };
   const hint = isOnDirectory && code === exitCode.unavailable ? holderHint : hintOfExitCode.get(code);

@@ -1,4 +1,4 @@
+export { BackupError, type BackupFile, openBackup } from '@flotilla/archive';
 export { BackupWriter } from '@flotilla/client';
-export { type BackupFile, openBackup } from './backup/backup-file.ts';
 export { CommandError } from './command-context.ts';
 export { beginSuccessor, leapRevisions, type SuccessorOptions } from './recover/successor.ts';

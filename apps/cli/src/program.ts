@@ -1,6 +1,7 @@
 import { userNamePattern } from '@flotilla/security';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { addAccountCommands } from './account/account-program.ts';
+import { addArchiveCommands, keyFileOption } from './archive/archive-program.ts';
 import { addCertificateCommands } from './certificate/certificate-program.ts';
 import { inOption } from './collection/collection-option.ts';
 import { addCollectionCommands } from './collection/collection-program.ts';
@@ -15,6 +16,7 @@ import { addDiscoveryCommands } from './discovery/discovery-program.ts';
 import { withEncoding } from './encoding-options.ts';
 import { exitCode } from './exit-code.ts';
 import { wholeNumber } from './option-number.ts';
+import { atOption } from './option-time.ts';
 import { addQueueCommands } from './queue/queue-program.ts';
 import { addRegionCommands, addStoreCommands } from './region/region-program.ts';
 import { addSchedulingCommands } from './scheduling/scheduling-program.ts';
@@ -51,6 +53,7 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
   addQueueCommands(program, run);
   addDirectoryOption(program.commands);
   program.commandsGroup('Commands for backups and recovery:');
+  addArchiveCommands(program, run);
   addBackups(program, run);
   addCheck(program, run);
   program.commandsGroup('Commands for the cluster:');
@@ -251,9 +254,15 @@ function addBackups(program: Command, run: Run): void {
     .action(runs(run, async () => (await import('./command/backup.ts')).backup, 'file'));
   program
     .command('restore')
-    .description('bring a backup into a new cluster, of any size; run again after a stop, it goes on')
-    .argument('<file>', 'a file of `flotilla backup`, a pipe, or - for standard input')
-    .option('--check', 'only read the file, and tell whether it is whole')
+    .description('bring a backup or an archive into a new cluster, of any size; run again after a stop, it goes on')
+    .argument(
+      '<file>',
+      'a file of `flotilla backup`, a pipe, - for standard input, or an archive: a directory or s3://bucket/prefix',
+    )
+    .option('--check', 'only read the source, and tell whether it is whole')
+    .addOption(atOption('restore the data as they were at this time', Date.now))
+    .addOption(keyFileOption())
+    .addOption(directoryOption('make this new directory for open(), instead of filling a cluster'))
     .action(runs(run, async () => (await import('./command/restore.ts')).restore, 'file'));
   program
     .command('recover')

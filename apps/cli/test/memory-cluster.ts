@@ -1,3 +1,4 @@
+import type { ClusterRecords } from '@flotilla/archive';
 import {
   type BackupSource,
   type BatchFailure,
@@ -10,7 +11,6 @@ import {
 import type { flotillapb } from '@flotilla/protocol';
 import type { RegionWithLeader } from '@flotilla/scheduler-client';
 import type { IndexingClient, WholeQueueCalls } from '@flotilla/transaction';
-import type { ClusterRecords } from '../src/backup/cluster-records.ts';
 import type { ClusterConnection, ClusterOperators, KeyRange } from '../src/cluster-connection.ts';
 import { MemoryOperators } from './memory-operators.ts';
 
@@ -106,6 +106,10 @@ export class MemoryCluster implements ClusterConnection {
 
   backupSource(): Promise<BackupSource> {
     throw new Error('this cluster has no stores');
+  }
+
+  async archiveCalls(): Promise<never> {
+    throw new Error('a cluster in memory has no archive');
   }
 
   async records(): Promise<ClusterRecords> {

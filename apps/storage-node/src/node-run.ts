@@ -68,6 +68,7 @@ export interface RunOptions {
   /** Gives up starting. */
   readonly signal: AbortSignal;
   readonly onWait?: WaitListener | undefined;
+  readonly onArchiveWarning?: ((text: string) => void) | undefined;
   readonly probe: ReadinessProbe;
   readonly healing: HealingState;
   /** The metrics of the process, whose collection cannot be stopped and so is begun only once. */
@@ -261,7 +262,7 @@ async function openDirectory(context: StartContext, members: RememberedMembers):
 
 function runOf(
   context: StartContext & { readonly host: SchedulerHost },
-  { store, transactions, failed }: ServingStore,
+  { archive, store, transactions, failed }: ServingStore,
   data: EngineReader,
   link: SchedulerLink,
   addresses: Omit<NodeAddresses, 'scheduler'>,
@@ -286,7 +287,7 @@ function runOf(
     addresses: { ...addresses, scheduler: link.address },
     ended: watch.ended,
     stop() {
-      stopping ??= stop(context, hasFailed ? undefined : store);
+      stopping ??= stop(context, hasFailed ? undefined : store, archive);
       return stopping;
     },
   };
@@ -299,10 +300,13 @@ function runOf(
 async function stop(
   { config, runtime, cleanup, host, probe }: StartContext & { readonly host: SchedulerHost },
   store: RaftStore | undefined,
+  archive: ServingStore['archive'],
 ): Promise<void> {
   probe.phase = 'stopping';
   if (store !== undefined && config.shutdownTimeoutMs > 0) {
     using deadline = new Deadline(runtime, { timeoutMs: config.shutdownTimeoutMs });
+    // This node may be the last, or the only one.
+    await archive.finish(config.shutdownTimeoutMs / 3);
     await Promise.all([store.transferLeadershipAway(deadline.signal), host.member?.handOver()]);
   }
   await cleanup.run();

@@ -15,7 +15,14 @@ import { tlsLimitsOf } from './tls-limits.ts';
 
 type SupervisorOptions = Pick<
   RunOptions,
-  'version' | 'playground' | 'withoutHttp' | 'withoutSchedulerPort' | 'onWait' | 'holdsAllData' | 'forceNewCluster'
+  | 'version'
+  | 'playground'
+  | 'withoutHttp'
+  | 'withoutSchedulerPort'
+  | 'onWait'
+  | 'onArchiveWarning'
+  | 'holdsAllData'
+  | 'forceNewCluster'
 > & {
   readonly signal?: AbortSignal | undefined;
 };

@@ -1,3 +1,4 @@
+import type { ArchiveKeeper } from '@flotilla/archive/keeper';
 import { createMachineClient } from '@flotilla/client';
 import type { StoreHistory } from '@flotilla/console';
 import { createCoordinationMachine, followAccess, machineRange, recordsOfDump } from '@flotilla/coordination/machine';
@@ -12,6 +13,7 @@ import {
   type CallObserver,
   type ClusterAddresses,
   createAdminService,
+  createArchiveService,
   createBackupService,
   createCommandProtocol,
   createCommandService,
@@ -45,6 +47,7 @@ import { toPartError } from './healing/damage-of-error.ts';
 import { coordinationHeapBytes } from './heap-share.ts';
 import { retentionOf } from './history-retention.ts';
 import { updateMarker } from './marker.ts';
+import { keepArchive } from './node-archive.ts';
 import { NodeError } from './node-error.ts';
 import { labelsOfNode } from './node-labels.ts';
 import type { ReadinessProbe } from './readiness-probe.ts';
@@ -60,6 +63,7 @@ export interface ServingStore {
   readonly store: RaftStore;
   /** The store's transaction layer, shared by all callers. */
   readonly transactions: TransactionStore;
+  readonly archive: ArchiveKeeper;
   /** The store as it is known to the scheduler. */
   readonly description: metapb.Store;
   /** Unix time in milliseconds. */
@@ -97,6 +101,7 @@ export interface StoreParts {
   /** The place of the node's member of the scheduler, whose database is on the same disk. */
   readonly host?: Pick<SchedulerHost, 'member'> | undefined;
   readonly onWait?: WaitListener | undefined;
+  readonly onArchiveWarning?: ((text: string) => void) | undefined;
   /** Gives up waiting for the scheduler. */
   readonly signal: AbortSignal;
 }
@@ -163,8 +168,17 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   });
   cleanup.push('the transactions', async () => transactions.close());
   registerTransactionMetrics(parts.registry, transactions);
-  await serve(parts, { store, transactions }, describe, startTimeMs);
-  return { store, transactions, description: describe(), startTimeMs, failed, damage: () => parts.damageOf(store) };
+  const archive = keepArchive(parts, store, transactions);
+  await serve(parts, { store, transactions, archive }, describe, startTimeMs);
+  return {
+    store,
+    transactions,
+    archive,
+    description: describe(),
+    startTimeMs,
+    failed,
+    damage: () => parts.damageOf(store),
+  };
 }
 
 /** The options of a raft store that follow from the node's configuration and its directory. */
@@ -223,7 +237,7 @@ async function firstDataOf({ config, directory, scheduler, signal }: StoreParts)
 
 async function serve(
   parts: StoreParts,
-  { store, transactions }: Pick<ServingStore, 'store' | 'transactions'>,
+  { archive, store, transactions }: Pick<ServingStore, 'archive' | 'store' | 'transactions'>,
   describe: () => metapb.Store,
   startTimeMs: number,
 ): Promise<void> {
@@ -236,6 +250,7 @@ async function serve(
     createMachineService(common),
     createTransactionService(common),
     createBackupService(common),
+    createArchiveService(common, archive),
     createAdminService({
       ...common,
       describe,
@@ -243,6 +258,7 @@ async function serve(
       version,
       history: (request) => history.read(request),
       damage: () => parts.damageOf(store),
+      archive: () => archive.status(),
       isStopping: () => parts.probe.phase === 'stopping',
     }),
   ];

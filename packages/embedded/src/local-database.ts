@@ -1,10 +1,15 @@
 import type { LocalStore } from '@flotilla/client';
 import { createCoordinationMachine } from '@flotilla/coordination/machine';
+import { flotillapb } from '@flotilla/protocol';
 import { createSystemRuntime, keepProcessAlive, type Runtime, silentLogger } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { openLocalNode } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
+import type { TransactionClient } from '@flotilla/transaction';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
+import type { LocalArchive, LocalArchiveOptions } from './local-archive.ts';
+
+type Collector = Pick<TransactionClient<unknown>, 'collect'>;
 
 /** The store and the scheduler of a cluster of one, as their clients need them. */
 export interface LocalDatabase {
@@ -14,6 +19,16 @@ export interface LocalDatabase {
   readonly runtime: Runtime;
   /** The metrics of the store, in Prometheus's text format. */
   metrics(): Promise<string>;
+  /**
+   * Begins to write an archive, until the database closes. With `isChecked` this waits for the target's first answer.
+   *
+   * @throws {BackupError} if that shows a mistake. The database is closed then.
+   */
+  startArchive(options: LocalArchiveOptions, isChecked: boolean): Promise<void>;
+  /** A collector that leaves old versions alone until the archive has read the changes from before the opening. */
+  behindArchive(collector: Collector): Collector;
+  /** Makes the database the successor of those that a backup came from. */
+  inherit(timestampMs: number, formerClusterIds: readonly number[]): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -31,17 +46,50 @@ export async function openLocalDatabase(directory: string | undefined): Promise<
     runtime,
     localStore: () => localStore,
   });
-  const localStore: LocalStore = { ...createLocalStore(store, undefined, transactions, runtime), isAlone: true };
+  const calls = createLocalStore(store, undefined, transactions, runtime);
+  let archive: LocalArchive | undefined;
+  const localStore: LocalStore = {
+    ...calls,
+    call: (path, request) => calls.call(path, request) ?? archive?.call(path) ?? withoutArchive(path),
+    isAlone: true,
+  };
+  const closeNode = (): Promise<void> => {
+    transactions.close();
+    return node.close();
+  };
+  const startArchive = async (options: LocalArchiveOptions, isChecked: boolean): Promise<void> => {
+    try {
+      const { LocalArchive } = await import('./local-archive.ts');
+      archive = await LocalArchive.begin(store, { runtime, schedulerClient, localStore }, options);
+      if (isChecked) await archive.whenStarted();
+    } catch (error) {
+      await archive?.close({ completes: false });
+      await closeNode();
+      throw error;
+    }
+  };
   return {
     schedulerClient,
     localStore,
     runtime,
-    metrics: async () => (await import('./store-metrics.ts')).storeMetrics(store, transactions),
-    close() {
-      transactions.close();
-      return keepingAlive(runtime, node.close());
-    },
+    metrics: async () =>
+      (await import('./store-metrics.ts')).storeMetrics(store, transactions, archive?.status.bind(archive)),
+    startArchive: (options, isChecked) => keepingAlive(runtime, startArchive(options, isChecked)),
+    behindArchive: (collector) => ({
+      async collect(lifetimeMs, signal) {
+        await archive?.whenCaughtUp();
+        return collector.collect(lifetimeMs, signal);
+      },
+    }),
+    inherit: async (timestampMs, formerClusterIds) => node.inherit?.(timestampMs, formerClusterIds),
+    close: () => keepingAlive(runtime, archive === undefined ? closeNode() : archive.close().then(closeNode)),
   };
+}
+
+function withoutArchive(path: string): Promise<flotillapb.ArchiveResponse> | undefined {
+  return path === flotillapb.Archives.getArchive.path
+    ? Promise.resolve(flotillapb.ArchiveResponse.create())
+    : undefined;
 }
 
 /** Keeps the process alive until work has ended that may be waiting for nothing but the node's timers. */

@@ -1,13 +1,15 @@
-import { registerStoreMetrics, registerTransactionMetrics } from '@flotilla/server/metrics';
+import { registerArchiveMetrics, registerStoreMetrics, registerTransactionMetrics } from '@flotilla/server/metrics';
 import { Registry } from 'prom-client';
 
-/** The metrics of a store and of its transactions, in Prometheus's text format. */
+/** The metrics of a store, of its transactions and of its archive, in Prometheus's text format. */
 export function storeMetrics(
   store: Parameters<typeof registerStoreMetrics>[1],
   transactions: Parameters<typeof registerTransactionMetrics>[1],
+  archive: Parameters<typeof registerArchiveMetrics>[1] | undefined,
 ): Promise<string> {
   const registry = new Registry();
   registerStoreMetrics(registry, store);
   registerTransactionMetrics(registry, transactions);
+  if (archive !== undefined) registerArchiveMetrics(registry, archive);
   return registry.metrics();
 }

@@ -109,3 +109,17 @@ groups:
           severity: warning
         annotations:
           summary: A job has waited for more than ten minutes. The queue's workers are down or too few. `flotilla queue list` shows the counts.
+      - alert: FlotillaArchiveBehind
+        expr: max(flotilla_archive_lag_seconds) > 60
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The archive lacks more than a minute of writes, and will get a gap once their old versions are collected. `flotilla archive status` tells why.
+      - alert: FlotillaArchiveFailing
+        expr: max(flotilla_archive_failing) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A step of the archive keeps failing, such as a full backup or the removal of old files. `flotilla archive status` tells why.

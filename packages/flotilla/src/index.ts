@@ -49,10 +49,12 @@ export {
   type WholeQueue,
   type WorkOptions,
 } from '@flotilla/transaction';
+export type { ArchiveOptions } from './archive-options.ts';
 export type { BackupOptions } from './backup.ts';
 export { type ConnectOptions, connect } from './connect.ts';
 export type { ByteView, CallOptions, Database, DeletePrefixOptions, Pair, ScanRange, TextOrBytes } from './database.ts';
 export { NotTextError } from './not-text-error.ts';
 export { type OpenOptions, open } from './open.ts';
 export type { ReadyOptions } from './ready.ts';
+export { type RestoreOptions, type RestoreProgress, type RestoreResult, restore } from './restore.ts';
 export type { ManualTransaction, Snapshot, Transaction } from './transaction-types.ts';

@@ -2,12 +2,18 @@ import { openLocalDatabase, ownerOtherThanRoot, startLocalGarbageCollection } fr
 import { EngineError } from '@flotilla/engine';
 import { createSystemRuntime, hasCode, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
+import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver } from './database-over.ts';
 
 /** Opens a cluster of one inside this process, in a directory or in memory. */
-export async function openAlone(directory: string | undefined, timeoutMs: number): Promise<Database> {
+export async function openAlone(
+  directory: string | undefined,
+  timeoutMs: number,
+  archive?: DatabaseArchive,
+): Promise<Database> {
   if (directory !== undefined) await warnOfOwner(directory);
   const local = await openLocalDatabase(directory).catch(adviseSharing);
+  if (archive !== undefined) await local.startArchive(archive, true);
   const { localStore, schedulerClient } = local;
   const runtime = createSystemRuntime({ logger: silentLogger });
   let stopGarbageCollection: (() => void) | undefined;
@@ -16,7 +22,11 @@ export async function openAlone(directory: string | undefined, timeoutMs: number
     timeoutMs,
     storeMetrics: local.metrics,
     onTransact(client) {
-      stopGarbageCollection ??= startLocalGarbageCollection(client, schedulerClient, local.runtime);
+      stopGarbageCollection ??= startLocalGarbageCollection(
+        local.behindArchive(client),
+        schedulerClient,
+        local.runtime,
+      );
     },
     close() {
       // From now on none begins.

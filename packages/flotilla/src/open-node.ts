@@ -1,5 +1,6 @@
 import { createSystemRuntime, notLoadedError, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
+import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver } from './database-over.ts';
 import { NodeWait, type WaitLimits } from './node-wait.ts';
 
@@ -27,6 +28,7 @@ export async function openNode(
   dataDir: string,
   options: NodeOptions & WaitLimits,
   timeoutMs: number,
+  archive?: DatabaseArchive,
 ): Promise<Database> {
   const { advertise, certs, http, insecure = false, join, listen } = options;
   const { resolveStorageNodeConfig, startStorageNode } = await loadUnbundled('@flotilla/storage-node');
@@ -43,16 +45,22 @@ export async function openNode(
     withoutSchedulerPort: true,
     signal: wait.signal,
     onWait: (waitsFor) => wait.begin(waitsFor),
+    onArchiveWarning: (text) => process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_ARCHIVE_BEHIND' }),
   });
   if (wait.signal.aborted) await node.close();
   wait.signal.throwIfAborted();
+  const close = (): Promise<void> => node.close();
+  await archive?.startInCluster(node.clientParts, options.signal, close);
   // A program need not have a logger, and its calls would fail without telling why.
   void node.failed.then(({ message }) => {
     const text = `The node of ${dataDir} has stopped: ${message}`;
     process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_NODE_STOPPED' });
     return node.close().catch(() => {});
   });
-  return databaseOver(node.clientParts, { timeoutMs, close: () => node.close() });
+  return databaseOver(node.clientParts, {
+    timeoutMs,
+    close: archive?.completedBefore(node.clientParts, close) ?? close,
+  });
 }
 
 /** Bundlers do not follow a name that is an argument. The node has threads, pages and native code, which no bundle can hold. */

@@ -1,6 +1,7 @@
 import { openSharedDirectory } from '@flotilla/embedded/shared';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
+import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver } from './database-over.ts';
 import type { WaitLimits } from './node-wait.ts';
 
@@ -12,6 +13,7 @@ export async function openShared(
   path: string,
   options: WaitLimits & { readonly hold?: boolean | undefined },
   timeoutMs: number,
+  archive?: DatabaseArchive,
 ): Promise<Database> {
   const { hold = true, signal } = options;
   const runtime = createSystemRuntime({ logger: silentLogger });
@@ -19,11 +21,14 @@ export async function openShared(
   const directory = await openSharedDirectory(path, {
     role: hold ? 'peer' : 'client',
     runtime,
+    archive,
     signal,
     timeoutMs,
     openTimeoutMs: hold ? timeoutMs : (options.timeoutMs ?? Number.POSITIVE_INFINITY),
   }).finally(() => warning?.cancel());
-  return databaseOver(directory.reach, { timeoutMs, storeMetrics: directory.metrics, close: directory.close });
+  await archive?.checkHolder(directory.reach);
+  const close = archive?.completedBefore(directory.reach, directory.close) ?? directory.close;
+  return databaseOver(directory.reach, { timeoutMs, storeMetrics: directory.metrics, close });
 }
 
 function warnOfWait(path: string): void {

@@ -1,5 +1,6 @@
 import { CancelledError, resolveRawClientConfig } from '@flotilla/client';
 import { optionCheck } from '@flotilla/runtime';
+import type { ArchiveOptions } from './archive-options.ts';
 import type { Database } from './database.ts';
 import { directoryOf } from './directory-argument.ts';
 import { type NodeOptions, openNode } from './open-node.ts';
@@ -21,6 +22,11 @@ export interface OpenOptions extends NodeOptions {
    * calls wait until another process holds the directory. Defaults to `true`.
    */
   readonly hold?: boolean | undefined;
+  /**
+   * Backs the database up continuously, so that `restore` brings back any second within `keep`. A text or a URL stands for `{ url }`. A
+   * target that is down stops nothing, and gives a warning of the process.
+   */
+  readonly archive?: string | URL | ArchiveOptions | undefined;
   /** Gives up opening. It has no effect on a database that is open. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -31,6 +37,7 @@ const checkOptions = optionCheck<OpenOptions>('open', {
   signal: true,
   shared: true,
   hold: true,
+  archive: true,
   listen: true,
   ...needingListen,
 });
@@ -47,7 +54,8 @@ const checkOptions = optionCheck<OpenOptions>('open', {
  * nothing can be served.
  * @throws {NodeError} or {StorageNodeConfigError} of `flotilla/storage-node` instead, with `listen`.
  * @throws {ClientError} `deadlineExceeded` or `cancelled`, with the nodes or the holder that were waited for. Directory and ports are free again then.
- * @throws {TypeError} for an option of a node without `listen`, and for `listen` or `shared` without a directory.
+ * @throws {FlotillaError} with a code of backups, such as `archiveInUse`, for an `archive` that cannot be used.
+ * @throws {TypeError} for an option of a node without `listen`, and for `listen`, `shared` or `archive` without a directory.
  */
 export async function open(directory?: string | URL, options: OpenOptions = {}): Promise<Database> {
   const path = directoryOf(directory);
@@ -68,23 +76,27 @@ async function openDatabase(directory: string | undefined, options: OpenOptions,
   if (!hold && !shared)
     throw new TypeError("hold: false needs shared, as in open('./data', { shared: true, hold: false })");
   if (listen === undefined) refuseNodeOptions(options);
+  const archive =
+    options.archive === undefined
+      ? undefined
+      : (await import('./database-archive.ts')).archiveOf(options.archive, directory, timeoutMs);
   if (shared) {
     if (listen !== undefined)
       throw new TypeError('shared cannot be combined with listen; other processes connect to a node');
     if (directory === undefined)
       throw new TypeError("shared needs a directory, as in open('./data', { shared: true })");
     const { openShared } = await import('./open-shared.ts');
-    return openShared(directory, options, timeoutMs);
+    return openShared(directory, options, timeoutMs, archive);
   }
   if (listen === undefined) {
     // A program that only connects does not load the engine.
     const { openAlone } = await import('./open-alone.ts');
-    return openAlone(directory, timeoutMs);
+    return openAlone(directory, timeoutMs, archive);
   }
   if (directory === undefined) {
     throw new TypeError("listen needs a directory, as in open('./data', { listen }): a node cannot live in memory");
   }
-  return openNode(directory, options, timeoutMs);
+  return openNode(directory, options, timeoutMs, archive);
 }
 
 function refuseNodeOptions(options: NodeOptions): void {

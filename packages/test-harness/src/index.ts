@@ -90,4 +90,5 @@ export {
   type ProcessClusterOptions,
 } from './processes/process-cluster.ts';
 export { type ProcessEnd, type ProcessOptions, ProcessUnderTest } from './processes/process-under-test.ts';
+export { S3Server } from './processes/s3-server.ts';
 export { HopelessError, waitUntil } from './processes/wait-until.ts';

@@ -4,8 +4,8 @@
  */
 export const knownCircles: Readonly<Record<string, readonly (readonly string[])[]>> = {
   'apps/cli/src': [
-    ['backup', 'cluster-connection.ts', 'command-context.ts', 'failure.ts', 'load'],
     ['check', 'recover'],
+    ['cluster-connection.ts', 'command-context.ts', 'failure.ts', 'load'],
     ['collection', 'command', 'with-keys.ts'],
   ],
   'apps/storage-node/src': [

@@ -10,7 +10,7 @@ const forbidden: readonly (readonly [RegExp, string])[] = [
 /**
  * The files that may use real time, randomness and the process directly. Among them, the simulated world lets real promises settle between
  * its events, and threads that share a database have to notice each other's end. The holder of a shared directory hands it over when
- * its process has nothing left to do.
+ * its process has nothing left to do. An archive is completed then too, and is reached with the variables of the process.
  */
 const edges = [
   'packages/runtime/src/system-timers.ts',
@@ -21,6 +21,8 @@ const edges = [
   'packages/runtime/src/simulated-world.ts',
   'packages/engine/src/shared-databases.ts',
   'packages/embedded/src/shared/shared-directory.ts',
+  'packages/embedded/src/local-archive.ts',
+  'packages/embedded/src/restore-directory.ts',
 ];
 
 /** Seams: packages reach time, randomness and the process only through injected dependencies. */

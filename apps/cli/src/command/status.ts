@@ -7,6 +7,7 @@ import {
   type ToleranceFacts,
   unlessUnimplemented,
 } from '@flotilla/scheduler-client';
+import { archiveJson, archiveLine, archiveProblemsOf } from '../archive/archive-status.ts';
 import { type Command, type CommandContext, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { groupBy } from '../group-by.ts';
@@ -34,14 +35,18 @@ export const status: Command<Record<string, never>> = async (context) => {
       );
       const operators = await connection.operators(interrupt);
       const hotSpots = hotSpotsOf(await unlessUnimplemented(operators.listStores(interrupt), []));
+      const archive = overview.stores.flatMap(
+        ({ report }) => (report.type === 'answered' && report.status.archive) || [],
+      )[0];
       return {
+        archive,
         hotSpots,
         overview,
-        problems: problemsOf(overview, facts.maxReplicas ?? 0),
+        problems: [...problemsOf(overview, facts.maxReplicas ?? 0), ...(archive ? archiveProblemsOf(archive) : [])],
         tolerance: judgeTolerance(facts),
       };
     });
-  const { hotSpots, overview, problems, tolerance } = await explainingLostMajority(context, read).catch(
+  const { archive, hotSpots, overview, problems, tolerance } = await explainingLostMajority(context, read).catch(
     async (error: unknown) => {
       if (error instanceof LostMajorityError) await reportMembers(context, error);
       throw error;
@@ -49,11 +54,19 @@ export const status: Command<Record<string, never>> = async (context) => {
   );
   const clusterVersion = versionStatusOf(overview.stores.map(({ report }) => report));
   if (options.json) {
-    const json = { ...jsonOf(overview), clusterVersion, ...toleranceJson(tolerance), problems, hotSpots };
+    const json = {
+      ...jsonOf(overview),
+      clusterVersion,
+      ...toleranceJson(tolerance),
+      problems,
+      hotSpots,
+      archive: archive && archiveJson(archive),
+    };
     await terminal.write(`${JSON.stringify(json)}\n`);
   } else {
     for (const page of renderStatus(overview, terminal)) await terminal.write(page);
     await terminal.write(renderVersion(clusterVersion));
+    if (archive !== undefined) await terminal.write(archiveLine(archive));
     await terminal.write(renderTolerance(tolerance, terminal));
     for (const { message } of hotSpots)
       await terminal.write(`${terminal.style('output', 'yellow', 'NOTE:')} ${message}\n`);

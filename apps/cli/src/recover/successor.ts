@@ -1,3 +1,4 @@
+import { isForWholeCluster, type SchedulerSettings } from '@flotilla/archive';
 import { machineRange, RevisionLeap } from '@flotilla/coordination/machine';
 import { dataKey, dataRange, type Engine, userKey } from '@flotilla/engine';
 import type { raft_serverpb } from '@flotilla/protocol';
@@ -12,7 +13,6 @@ import {
   type SchedulerType,
 } from '@flotilla/scheduler';
 import { dropSavedDeadRanges } from '@flotilla/transaction/store';
-import { isForWholeCluster, type SchedulerSettings } from '../backup/scheduler-settings.ts';
 
 /** The data of a store that is not running, two empty databases, and what the new cluster takes over from the old one. */
 export interface SuccessorOptions extends SchedulerSettings {

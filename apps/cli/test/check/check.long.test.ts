@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { cp, mkdir, mkdtemp, readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { openBackup } from '@flotilla/archive';
 import { createRawClient, type RawClient } from '@flotilla/client';
 import {
   type CoordinationBackend,
@@ -27,7 +28,6 @@ import { createLocalStore } from '@flotilla/server/local-store';
 import { clusterKeyOf, createTransactionClient, type KeyCollection, versionKeyOf } from '@flotilla/transaction';
 import { openTransactionStore } from '@flotilla/transaction/store';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { openBackup } from '../../src/backup/backup-file.ts';
 import { CommandBench } from '../run-command.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger });

@@ -37,7 +37,7 @@ export class ServerTransport implements Holder {
     this.#onRelief = onRelief;
     // With a client of its own, since the other processes may be the only ones that write.
     const collector = createTransactionClient({ schedulerClient, localStore, runtime: local.runtime });
-    const stop = startLocalGarbageCollection(collector, schedulerClient, local.runtime);
+    const stop = startLocalGarbageCollection(local.behindArchive(collector), schedulerClient, local.runtime);
     this.#stopCollecting = () => {
       stop();
       return collector.close();
@@ -46,11 +46,19 @@ export class ServerTransport implements Holder {
 
   /**
    * A holder with `onRelief` is a stand-in: it serves no process that may hold the directory itself, and calls `onRelief` when one comes.
+   * `prepare` runs before anything is served or collected, and closes the database if it fails.
    *
    * @throws {EngineError} with code `engineLocked` while another process has the directory.
    */
-  static async open(directory: string, runtime: Runtime, onRelief?: () => void): Promise<ServerTransport> {
-    const transport = new ServerTransport(await openLocalDatabase(directory), runtime, onRelief);
+  static async open(
+    directory: string,
+    runtime: Runtime,
+    onRelief?: () => void,
+    prepare?: (local: LocalDatabase) => Promise<void>,
+  ): Promise<ServerTransport> {
+    const local = await openLocalDatabase(directory);
+    await prepare?.(local);
+    const transport = new ServerTransport(local, runtime, onRelief);
     try {
       await transport.#listen(directory, 'frames');
       await transport.#listen(directory, 'v8');

@@ -11,6 +11,8 @@ import {
 import { EngineError } from '@flotilla/engine';
 import { Deadline, hasCode, type Runtime, retryPauseMs, untilAborted } from '@flotilla/runtime';
 import { ownerOtherThanRoot } from '../directory-owner.ts';
+import type { LocalArchiveOptions } from '../local-archive.ts';
+import type { LocalDatabase } from '../local-database.ts';
 import { ClientTransport } from './client-transport.ts';
 import { type DirectoryTransport, TransportLostError } from './directory-transport.ts';
 import type { SchedulerCall } from './question.ts';
@@ -35,6 +37,8 @@ export interface SharingOptions {
   readonly openTimeoutMs: number;
   /** The default timeout of calls, which also limits later searches. */
   readonly timeoutMs: number;
+  /** The archive that this process writes whenever it holds the directory. */
+  readonly archive?: LocalArchiveOptions | undefined;
 }
 
 const pauses = { retryInitialMs: 10, retryMaxMs: 200 };
@@ -56,6 +60,7 @@ export class SharedDirectory implements LocalStore {
   readonly #path: string;
   readonly #runtime: Runtime;
   readonly #timeoutMs: number;
+  readonly #archive: LocalArchiveOptions | undefined;
   readonly #closing = new AbortController();
   #role: SharingRole;
   /** The owner of the database, for whose sake this process of root's is a client. */
@@ -66,7 +71,8 @@ export class SharedDirectory implements LocalStore {
   #finding: Promise<DirectoryTransport> | undefined;
   #leaving: Promise<void> | undefined;
 
-  private constructor(path: string, { role, runtime, timeoutMs }: SharingOptions, owner: number | undefined) {
+  private constructor(path: string, { archive, role, runtime, timeoutMs }: SharingOptions, owner: number | undefined) {
+    this.#archive = archive;
     this.#path = path;
     this.#runtime = runtime;
     this.#timeoutMs = timeoutMs;
@@ -79,6 +85,7 @@ export class SharedDirectory implements LocalStore {
     const directory = new SharedDirectory(path, options, owner);
     // By the time of a takeover, a deployment may have replaced the files of this version.
     if (directory.#role === 'peer') await loadServer();
+    if (directory.#role === 'peer' && options.archive !== undefined) await import('../local-archive.ts');
     await directory.#find(options.openTimeoutMs, options.signal);
     return directory;
   }
@@ -206,7 +213,12 @@ export class SharedDirectory implements LocalStore {
     if (this.storeId !== 0 && !existsSync(this.#path)) throw this.#replaced();
     const { ServerTransport } = await loadServer();
     try {
-      return await ServerTransport.open(this.#path, this.#runtime, this.#role === 'standIn' ? this.#yield : undefined);
+      return await ServerTransport.open(
+        this.#path,
+        this.#runtime,
+        this.#role === 'standIn' ? this.#yield : undefined,
+        this.#startArchive,
+      );
     } catch (error) {
       if (hasCode(error, 'engineLocked')) return undefined;
       throw error;
@@ -238,6 +250,11 @@ export class SharedDirectory implements LocalStore {
     this.#transport = undefined;
     if (this.#role === 'peer') this.#find().catch(() => {});
   }
+
+  /** A takeover neither waits for the archive's target nor fails for its sake, since the other processes wait for the takeover. */
+  readonly #startArchive = async (local: LocalDatabase): Promise<void> => {
+    if (this.#archive !== undefined) await local.startArchive(this.#archive, this.storeId === 0);
+  };
 
   /** A stand-in makes room for a peer. */
   readonly #yield = (): void => {

@@ -37,6 +37,10 @@ export function errorParts(): Record<string, string> {
       open: ['unavailable', 'cancelled', 'closed', 'unknown'],
       passing: ['notBootstrapped'],
     }),
+    backup: table(
+      ['code', 'meaning'],
+      meaningsIn('packages/archive/src/backup-error.ts').map(([name, meaning]) => [code(name), meaning]),
+    ),
     engine: table(
       ['code', 'meaning'],
       meaningsIn('packages/engine/src/engine-error.ts').map(([name, meaning]) => [code(name), meaning]),

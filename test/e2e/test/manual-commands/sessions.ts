@@ -43,6 +43,9 @@ const followerOf = (region: string) =>
   `$(flotilla region show ${region} --json | pick 'it.peers.find((peer) => peer.id !== it.leader.id).storeId')`;
 const isWell: OwnStep = { own: 'flotilla status --json | pick it.problems.length', prints: /^0$/, isRepeated: true };
 
+/** The manual's bucket is a directory here. */
+const inDirectory = { fill: { 's3://bucket/shop': '$PWD/archive' } };
+
 function from(page: string, start = '', typing: Omit<PageStep, 'page' | 'start'> = {}): PageStep {
   return { page, start, ...typing };
 }
@@ -85,6 +88,15 @@ const oneNode: Session = {
     ),
     next('queues.md', 'flotilla queue jobs', { prints: /bounced/, isRepeated: true }),
     from('queues.md', 'flotilla queue'),
+    next('backup.md', 'npx flotilla archive start', inDirectory),
+    next('backup.md', 'npx flotilla archive status', { prints: /full backup of/, isRepeated: true }),
+    next('backup.md', 'npx flotilla archive stop'),
+    next('backup.md', 'npx flotilla archive list', { ...inDirectory, prints: /^restorable/ }),
+    next('backup.md', 'npx flotilla archive verify', { ...inDirectory, prints: /the archive is whole/ }),
+    from('backup.md', 'npx flotilla restore s3:', { fill: { ...inDirectory.fill, '20m': '0s' } }),
+    next('backup.md', 'npx flotilla --scheduler new-db1:7410 restore s3:', {
+      fill: { ...inDirectory.fill, '--scheduler new-db1:7410 restore': 'restore --check' },
+    }),
     next('backup.md', 'npx flotilla backup'),
     stop,
     { own: 'mv monday.backup cluster.backup' },

@@ -12,7 +12,7 @@ import { withMergedChunks } from './merged-chunks.mjs';
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
 /** The libraries that go into bundles. Apart from the index of rxjs, all others are loaded from where npm has installed them. */
-const bundledLibraries = /^(cborg|croner|long|protobufjs|pure-rand|snappyjs|tinyqueue|tslib|zod)($|\/)/;
+const bundledLibraries = /^(aws4fetch|cborg|croner|long|protobufjs|pure-rand|snappyjs|tinyqueue|tslib|zod)($|\/)/;
 /** Every `import.meta.url`, except where a module looks for a library or for a file beside the bundle. */
 const ownAddress = /(?<!new URL\('\.\/[^']*', (?:String\()?)import\.meta\.url(?!\)\('[^.])/g;
 

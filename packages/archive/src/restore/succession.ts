@@ -1,17 +1,14 @@
 import type { flotillapb } from '@flotilla/protocol';
-import type { Clock } from '@flotilla/runtime';
+import { type Clock, formatDuration } from '@flotilla/runtime';
 import { timestampAfterLoss } from '@flotilla/scheduler';
-import { unlessUnimplemented } from '@flotilla/scheduler-client';
-import type { ClusterOperators } from '../cluster-connection.ts';
-import { CommandError } from '../command-context.ts';
-import { exitCode } from '../exit-code.ts';
-import { shortDuration } from '../load/progress.ts';
+import { type OperatorClient, unlessUnimplemented } from '@flotilla/scheduler-client';
+import { BackupError } from '../backup-error.ts';
 import type { ClusterRecords } from './cluster-records.ts';
 
 /** A backup, and the cluster that it is restored into. */
 export interface SuccessionOptions {
   readonly header: flotillapb.BackupHeader;
-  readonly operators: Pick<ClusterOperators, 'inherit'>;
+  readonly operators: Pick<OperatorClient, 'inherit'>;
   readonly records: Pick<ClusterRecords, 'timestampMs'>;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -32,15 +29,15 @@ export class Succession {
     return timestampAfterLoss({ timestampMs: header.timestampMs, atMs: header.timeMs }, clock.wallMs());
   }
 
-  /** Lets timestamps leap, before any data come. @throws {CommandError} if an earlier version's clock is behind the backup. */
+  /** Lets timestamps leap, before any data come. @throws {BackupError} if an earlier version's clock is behind the backup. */
   async begin(): Promise<void> {
     const { header, operators, records, signal } = this.#options;
     const inheriting = operators.inherit(this.timestampMs, [], signal).then(() => true);
     this.#isOffered = await unlessUnimplemented(inheriting, false);
     const behindMs = header.timestampMs - (await records.timestampMs(signal));
     if (behindMs < 0) return;
-    const text = `the scheduler's clock is ${shortDuration(behindMs / 1_000)} behind the backup`;
-    throw new CommandError(text, exitCode.notDone, {
+    const text = `the scheduler's clock is ${formatDuration(behindMs)} behind the backup`;
+    throw new BackupError('restoreRefused', text, {
       hint: 'upgrade the new cluster, which then goes on from the time of the backup',
     });
   }

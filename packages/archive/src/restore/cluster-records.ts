@@ -10,6 +10,8 @@ import {
 import type { ClusterReach } from '@flotilla/client/routing';
 import { coordinationpb } from '@flotilla/protocol';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
+import { archiveRecordKey } from '../archive-record.ts';
+import { isMachineRecord } from '../machine-records.ts';
 
 /** A state machine's answer to records that a restore sent it; `absent` in a cluster without coordination. */
 export type MachineOutcome = 'taken' | 'complete' | 'absent' | 'notNew';
@@ -69,6 +71,10 @@ export class ClusterRecords {
     }
   }
 
+  async hasHadArchive(signal: AbortSignal): Promise<boolean> {
+    return (await this.#client.get(archiveRecordKey, { signal })) !== undefined;
+  }
+
   async put(columnFamily: string, pairs: readonly Pair[], signal: AbortSignal): Promise<void> {
     await this.#client.putMany(pairs, { areRecords: true, columnFamily, signal });
   }
@@ -101,10 +107,8 @@ export class ClusterRecords {
 
 /** Whether a record may be in a cluster that nothing was written to. The state machine checks its own records. */
 function isOfNewCluster(key: Uint8Array): boolean {
-  return isMachineRecord(key) || [restoreMarkKey, safePointKey].some((own) => Buffer.compare(own, key) === 0);
-}
-
-/** Whether a record belongs to the coordination machine, which alone writes it. */
-export function isMachineRecord(key: Uint8Array): boolean {
-  return key[0] === machineStart[0];
+  return (
+    isMachineRecord(key) ||
+    [restoreMarkKey, archiveRecordKey, safePointKey].some((own) => Buffer.compare(own, key) === 0)
+  );
 }

@@ -1,6 +1,5 @@
 import { flotillapb } from '@flotilla/protocol';
-import { unlessUnimplemented } from '@flotilla/scheduler-client';
-import type { ClusterOperators } from '../cluster-connection.ts';
+import { type OperatorClient, unlessUnimplemented } from '@flotilla/scheduler-client';
 
 /** What operators have told a scheduler, as far as it means something in another cluster. */
 export interface SchedulerSettings {
@@ -10,7 +9,7 @@ export interface SchedulerSettings {
 
 /** The part of the scheduler's administration that settings are read and changed by. */
 export type SettingCalls = Pick<
-  ClusterOperators,
+  OperatorClient,
   'listSettings' | 'changeSettings' | 'listSchedulers' | 'changeScheduler'
 >;
 

@@ -5,7 +5,7 @@ import { BackupWriter, backupFormat } from '@flotilla/client';
 import { flotillapb } from '@flotilla/protocol';
 import { writeWholeFile } from '@flotilla/runtime';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openBackup } from '../../src/backup/backup-file.ts';
+import { openBackup } from '../src/restore/backup-file.ts';
 
 const header = flotillapb.BackupHeader.create({ format: backupFormat, id: Buffer.from('id'), clusterId: 7 });
 const pageOf = (text: string): flotillapb.CutPage =>

@@ -4,9 +4,7 @@ import { createHash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import { backupFormat, backupFraming } from '@flotilla/client';
 import { flotillapb, WireError } from '@flotilla/protocol';
-import { CommandError } from '../command-context.ts';
-import { exitCode } from '../exit-code.ts';
-import { describeFailure } from '../failure.ts';
+import { BackupError } from '../backup-error.ts';
 import { ByteSource, chunksOf } from './byte-source.ts';
 
 const { BackupBlock } = flotillapb;
@@ -23,23 +21,23 @@ export interface BackupFile {
    * Its pages, in the order in which they were written, and after each how many bytes have been read. Ends only if the file is whole
    * and as it was written.
    *
-   * @throws {CommandError} that says what is wrong, and where.
+   * @throws {BackupError} that says what is wrong, and where.
    */
   pages(): AsyncIterable<{ readonly page: flotillapb.CutPage; readonly offset: number }>;
   close(): Promise<void>;
 }
 
-/** Opens a backup and reads its header. @throws {CommandError} when it cannot be read, or is none. */
+/** Opens a backup and reads its header. @throws {BackupError} when it cannot be read, or is none. */
 export async function openBackup(path: string): Promise<BackupFile> {
   let file: FileHandle;
   try {
     file = await open(path, 'r');
   } catch (cause) {
-    throw new CommandError(`cannot read ${path}: ${describeFailure(cause).message}`, exitCode.usage, { cause });
+    throw new BackupError('invalidSetting', `cannot read ${path}: ${(cause as Error).message}`, { cause });
   }
   try {
     const found = await file.stat();
-    if (found.isDirectory()) throw new CommandError(`cannot read ${path}: it is a directory`, exitCode.usage);
+    if (found.isDirectory()) throw new BackupError('invalidSetting', `cannot read ${path}: it is a directory`);
     const streamed = await streamBackup(path, chunksOf(file, !found.isFile()));
     const close = (): Promise<void> => file.close();
     if (!found.isFile()) return { ...streamed, close };
@@ -51,7 +49,7 @@ export async function openBackup(path: string): Promise<BackupFile> {
   }
 }
 
-/** Reads the header of a backup that comes as a stream. `name` is for messages. @throws {CommandError} when it is none. */
+/** Reads the header of a backup that comes as a stream. `name` is for messages. @throws {BackupError} when it is none. */
 export async function streamBackup(name: string, chunks: AsyncIterable<Uint8Array>): Promise<BackupFile> {
   const blocks = blocksOf(name, new ByteSource(chunks));
   const first = await blocks.next();
@@ -59,7 +57,7 @@ export async function streamBackup(name: string, chunks: AsyncIterable<Uint8Arra
   if (header === undefined) throw damaged(name, firstLine.length, 'it has no header');
   if (header.format > backupFormat) {
     const text = `${name} is of a later version: its format is ${header.format}, this version reads ${backupFormat}`;
-    throw new CommandError(text, exitCode.badData);
+    throw new BackupError('backupDamaged', text);
   }
   return { header, bytes: undefined, pages: () => pagesOf(blocks), close: async () => {} };
 }
@@ -77,7 +75,7 @@ async function* blocksOf(path: string, source: ByteSource) {
   if (!start.equals(firstLine)) {
     const isGzip = start[0] === 0x1f && start[1] === 0x8b;
     const advice = isGzip ? { hint: 'the file is compressed: gunzip < FILE | flotilla restore -' } : {};
-    throw new CommandError(`${path} is not a backup of Flotilla`, exitCode.badData, advice);
+    throw new BackupError('backupDamaged', `${path} is not a backup of Flotilla`, advice);
   }
   hash.update(start);
   let checksum = 0;
@@ -88,7 +86,7 @@ async function* blocksOf(path: string, source: ByteSource) {
     if (length > maxBlockBytes) throw damaged(path, offset, 'a block has an impossible length');
     if (frame.length < frameBytes || payload.length < length) {
       const text = `${path} is not whole: it ends at byte ${offset + frame.length + payload.length}, in the middle`;
-      throw new CommandError(text, exitCode.badData, { hint: 'the backup was cut off, or copied only in part' });
+      throw new BackupError('backupDamaged', text, { hint: 'the backup was cut off, or copied only in part' });
     }
     checksum = checksumOf(frame, payload, checksum);
     if (checksum !== frame.readUInt32BE(4)) throw damaged(path, offset, 'a checksum is wrong');
@@ -112,8 +110,8 @@ function decode(path: string, offset: number, payload: Buffer): flotillapb.Backu
   }
 }
 
-function damaged(path: string, offset: number, what: string): CommandError {
-  return new CommandError(`${path} is damaged: ${what}, at byte ${offset}`, exitCode.badData, {
+function damaged(path: string, offset: number, what: string): BackupError {
+  return new BackupError('backupDamaged', `${path} is damaged: ${what}, at byte ${offset}`, {
     hint: 'nothing can be restored from it; take another backup',
   });
 }

@@ -1,0 +1,64 @@
+import { type ArchiveCalls, checkedSettings, defaultKeepMs } from '@flotilla/archive/calls';
+import { type Command, type CommandContext, printResult, withConnection } from '../command-context.ts';
+import { exitCode } from '../exit-code.ts';
+import { archiveJson, archiveLine, archiveProblemsOf } from './archive-status.ts';
+
+/** Arguments of `archive start`. */
+export interface StartArguments {
+  readonly archive: string;
+  readonly keep?: number | undefined;
+  readonly keyFile?: string | undefined;
+}
+
+/** The nodes try the target before they answer. */
+const leastStartMs = 30_000;
+/** The nodes give up on a target that fails. This limit is for a first full backup that goes on and on. */
+const leastStopMs = 600_000;
+
+/** `archive start ARCHIVE`: ends once a node has reached the target, so that a mistake shows at once. */
+export const startArchive: Command<StartArguments> = async (context, { archive, keep = defaultKeepMs, keyFile }) => {
+  const { interrupt: signal, options } = context;
+  const settings = checkedSettings({ url: archive, keepMs: keep, keyFile });
+  const timeoutMs = Math.max(options.timeoutMs, leastStartMs);
+  const status = await withCalls(context, (calls) => calls.start(settings, { signal, timeoutMs }));
+  return printResult(context, status && archiveJson(status), status === undefined ? '' : archiveLine(status));
+};
+
+/** `archive stop`: stops also if the target is down, and says then what the archive lacks. */
+export const stopArchive: Command<Record<string, never>> = async (context) => {
+  const { interrupt: signal, options, terminal } = context;
+  const status = await withCalls(context, async (calls) => {
+    // A cluster that does not answer is not waited for as long as an upload is.
+    const before = await calls.status({ signal, timeoutMs: options.timeoutMs });
+    return before && ((await calls.stop({ signal, timeoutMs: Math.max(options.timeoutMs, leastStopMs) })) ?? before);
+  });
+  if (status === undefined) return printResult(context, { stopped: null }, 'the cluster has no archive\n');
+  const { problem, url } = status;
+  if (problem !== '' && !options.json) terminal.writeError(`warning: ${problem}\n`);
+  return printResult(
+    context,
+    { stopped: url, problem: problem || null },
+    `stopped the archive ${url}; its files stay\n`,
+  );
+};
+
+/** `archive status`. */
+export const archiveStatus: Command<Record<string, never>> = async (context) => {
+  const { interrupt: signal, options, terminal } = context;
+  const status = await withCalls(context, (calls) => calls.status({ signal, timeoutMs: options.timeoutMs }));
+  if (status === undefined) {
+    await printResult(context, null, 'no archive is being written\n');
+    return exitCode.notFound;
+  }
+  const problems = archiveProblemsOf(status);
+  const warnings = problems.map((problem) => `${terminal.style('output', ['red', 'bold'], 'WARNING:')} ${problem}\n`);
+  await printResult(context, archiveJson(status), archiveLine(status) + warnings.join(''));
+  return problems.length === 0 ? exitCode.ok : exitCode.notDone;
+};
+
+function withCalls<Result>(context: CommandContext, work: (calls: ArchiveCalls) => Promise<Result>): Promise<Result> {
+  return withConnection(context, async (connection) => {
+    using calls = await connection.archiveCalls();
+    return await work(calls);
+  });
+}

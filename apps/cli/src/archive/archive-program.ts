@@ -1,0 +1,53 @@
+import { type Command, Option } from 'commander';
+import { type Run, runs } from '../command-action.ts';
+import { directoryOption } from '../directory-option.ts';
+import { durationMs } from '../option-time.ts';
+
+const place = 'a directory, or s3://bucket/prefix';
+
+/** The option `--key-file` of the commands that read an archive. */
+export function keyFileOption(): Option {
+  return new Option('--key-file <path>', 'the key file of an encrypted archive');
+}
+
+/** Adds `archive` and its commands. */
+export function addArchiveCommands(program: Command, run: Run): void {
+  const writing = () => import('./archive-commands.ts');
+  const reading = () => import('./listing-commands.ts');
+  const archive = program
+    .command('archive')
+    .description('back a cluster up continuously, so that it can be restored to any second');
+  archive
+    .command('start')
+    .description('have the nodes write full backups and all changes to an archive; the cluster remembers it')
+    .argument('<archive>', 's3://bucket/prefix, or a directory that every node has mounted')
+    .option('--keep <duration>', 'how far back every moment can be restored, such as 12h; default: 7d', durationMs)
+    .option('--key-file <path>', 'encrypt with this file of random bytes, which every node has under this path')
+    .addHelpText('after', startHelp)
+    .action(runs(run, async () => (await writing()).startArchive, 'archive'));
+  archive
+    .command('stop')
+    .description('write the last changes, and stop; the files of the archive stay')
+    .action(runs(run, async () => (await writing()).stopArchive));
+  archive
+    .command('status')
+    .description('show the archive and its lag; ends with 1 if there is none, and with 73 while it fails')
+    .addOption(directoryOption('ask the program that shares this directory, instead of a cluster'))
+    .action(runs(run, async () => (await writing()).archiveStatus));
+  archive
+    .command('list')
+    .description('show the times that can be restored, and the gaps between them')
+    .argument('<archive>', place)
+    .addOption(keyFileOption())
+    .action(runs(run, async () => (await reading()).list, 'archive'));
+  archive
+    .command('verify')
+    .description('read and check every file; ends with 65 if one is missing or damaged')
+    .argument('<archive>', place)
+    .addOption(keyFileOption())
+    .action(runs(run, async () => (await reading()).verify, 'archive'));
+}
+
+const startHelp = `
+The nodes reach S3 with their own variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,
+AWS_SESSION_TOKEN, AWS_REGION and AWS_ENDPOINT_URL. Run the command again to change --keep.`;

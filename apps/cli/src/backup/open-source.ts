@@ -1,0 +1,28 @@
+import { openSource, type ReadOptions, type RestoreSource } from '@flotilla/archive';
+import { type CommandContext, CommandError } from '../command-context.ts';
+import { exitCode } from '../exit-code.ts';
+
+/** The arguments by which a command names a backup, or an archive at some moment. */
+export interface SourceArguments {
+  /** A file, a pipe, `-` for standard input, the directory of an archive, or `s3://bucket/prefix`. */
+  readonly file: string;
+  readonly at?: Date | undefined;
+  readonly keyFile?: string | undefined;
+}
+
+/** Opens whatever a restore reads, as the records of a backup. The caller closes it. @throws {BackupError} or {CommandError}. */
+export function openRestoreSource(
+  context: CommandContext,
+  { at, file, keyFile }: SourceArguments,
+): Promise<RestoreSource> {
+  const { terminal } = context;
+  const isInput = file === '-' || file === '/dev/stdin';
+  if (isInput && terminal.isInputTty) throw new CommandError('a backup is not read from a terminal', exitCode.usage);
+  const source = isInput ? { name: 'standard input', chunks: terminal.input } : file;
+  return openSource(source, { ...readOptionsOf(context, keyFile), atMs: at?.getTime() });
+}
+
+/** A command reads an archive with the credentials of its own environment. */
+export function readOptionsOf({ interrupt, runtime }: CommandContext, keyFile: string | undefined): ReadOptions {
+  return { keyFile, environment: process.env, runtime, signal: interrupt };
+}

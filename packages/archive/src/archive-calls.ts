@@ -1,0 +1,76 @@
+// The calls by which a program or a command reaches the writer of a database's archive.
+import { type CallOptions, resolveRawClientConfig } from '@flotilla/client';
+import { type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
+import { flotillapb, type kvrpcpb, type MethodDefinition } from '@flotilla/protocol';
+import { archiveRecordKey } from './archive-record.ts';
+import type { ArchiveSettings } from './archive-settings.ts';
+import { BackupError, type BackupErrorCode } from './backup-error.ts';
+
+export { type ArchiveSettings, checkedSettings, defaultKeepMs, type Environment } from './archive-settings.ts';
+export { BackupError } from './backup-error.ts';
+
+const { Archives } = flotillapb;
+/** The writer answers when it has tried the target, which may take a while. */
+const attemptTimeoutMs = 60_000;
+
+/** Starts, stops and asks about the archive of a cluster. Calls reject with a `BackupError` or a `ClientError`. */
+export class ArchiveCalls implements Disposable {
+  readonly #routing: Routing;
+
+  constructor(reach: ClusterReach) {
+    const config = resolveRawClientConfig({ attemptTimeoutMs, requestTimeoutMs: attemptTimeoutMs });
+    this.#routing = createRouting({ ...reach, config });
+  }
+
+  /** With `allowsOutage`, the archive is started although its target does not answer. */
+  start(
+    { keepMs, keyFile = '', url }: ArchiveSettings,
+    options: CallOptions & { readonly allowsOutage?: boolean },
+  ): Promise<flotillapb.ArchiveStatus | undefined> {
+    const { allowsOutage = false, signal, timeoutMs } = options;
+    const build = (context: kvrpcpb.Context) => ({ context, url, keepMs, keyFile, allowsOutage });
+    return this.#call('start the archive', Archives.startArchive, build, { signal, timeoutMs });
+  }
+
+  /** Resolves with the last status of the archive, if there was one. */
+  stop(options: CallOptions): Promise<flotillapb.ArchiveStatus | undefined> {
+    return this.#call('stop the archive', Archives.stopArchive, (context) => ({ context }), options);
+  }
+
+  /** Resolves once the archive has all writes that were acknowledged before the call. */
+  flush(options: CallOptions): Promise<flotillapb.ArchiveStatus | undefined> {
+    return this.#call('complete the archive', Archives.flushArchive, (context) => ({ context }), options);
+  }
+
+  status(options: CallOptions): Promise<flotillapb.ArchiveStatus | undefined> {
+    return this.#call('ask about the archive', Archives.getArchive, (context) => ({ context }), options);
+  }
+
+  [Symbol.dispose](): void {
+    this.#routing.close();
+  }
+
+  async #call<Request>(
+    name: string,
+    method: MethodDefinition<Request, flotillapb.ArchiveResponse>,
+    build: (context: kvrpcpb.Context) => Request,
+    options: CallOptions,
+  ): Promise<flotillapb.ArchiveStatus | undefined> {
+    const request = { name, key: archiveRecordKey, isWrite: false, readPreference: 'leader', method, build } as const;
+    const { response } = await this.#routing.caller.call(request, options);
+    if (response.errorCode !== '') throw new BackupError(response.errorCode as BackupErrorCode, response.error);
+    return response.status;
+  }
+}
+
+/** The answer to a call of `flotillapb.Archives` that does `work`. */
+export async function answerOf(
+  work: () => Promise<flotillapb.ArchiveStatus | undefined>,
+): Promise<flotillapb.ArchiveResponse> {
+  try {
+    return flotillapb.ArchiveResponse.create({ status: await work() });
+  } catch (error) {
+    const errorCode: BackupErrorCode = error instanceof BackupError ? error.code : 'archiveUnavailable';
+    return flotillapb.ArchiveResponse.create({ errorCode, error: (error as Error).message });
+  }
+}

@@ -1,0 +1,223 @@
+// The store that leads the region with the record of the archive is the cluster's writer. Every node has a keeper, which starts a writer
+// when its store begins to lead there, and serves the calls that start and stop the archive. The writer's code is loaded only then.
+import { errorpb, flotillapb } from '@flotilla/protocol';
+import type { RaftStore } from '@flotilla/raftstore';
+import { Deadline, type Runtime, Semaphore, type TimerHandle } from '@flotilla/runtime';
+import { clusterVersionOf, firstVersionOf, releaseOf, type SchedulerClient } from '@flotilla/scheduler-client';
+import { answerOf } from './archive-calls.ts';
+import { type ArchiveSettings, checkedRemoteSettings } from './archive-settings.ts';
+import { BackupError } from './backup-error.ts';
+import type { ArchiveWriter, ArchiveWriterOptions, WriterSurroundings } from './write/archive-writer.ts';
+import { Ledger, type LedgerStore } from './write/ledger.ts';
+
+/** The dependencies of a keeper. */
+export interface ArchiveKeeperOptions {
+  readonly store: LedgerStore & Pick<RaftStore, 'storeId' | 'leadershipChanges' | 'regionChanges'>;
+  readonly runtime: Runtime;
+  readonly schedulerClient: Pick<SchedulerClient, 'getAllStores'>;
+  /** No archive may lie in it. */
+  readonly dataDirectory?: string | undefined;
+  /** Called for each writer. */
+  readonly surroundings: () => WriterSurroundings;
+}
+
+type Answer = Promise<flotillapb.ArchiveResponse>;
+type Status = flotillapb.ArchiveStatus | undefined;
+
+/** Changes of regions come in bursts, and one look serves a burst. */
+const lookAfterMs = 100;
+/** The time for each of the two steps of a start. */
+const startTimeoutMs = 12_000;
+/** How long `stop` and `flush` wait for a target that fails. */
+const patienceMs = 5_000;
+
+/** Runs the writer of a cluster's archive on one node, whenever it is that node's turn. */
+export class ArchiveKeeper {
+  readonly #options: ArchiveKeeperOptions;
+  /** Whatever starts or ends a writer takes its turn here. */
+  readonly #turns = new Semaphore(1);
+  /** A call may outlast its caller's attempt. The next attempt joins it. */
+  readonly #calls = new Map<string, Answer>();
+  readonly #closing = new AbortController();
+  readonly #subscriptions: readonly { unsubscribe(): void }[];
+  #ledger: Ledger | undefined;
+  #writer: ArchiveWriter | undefined;
+  #timer: TimerHandle | undefined;
+
+  constructor(options: ArchiveKeeperOptions) {
+    const { leadershipChanges, regionChanges } = options.store;
+    this.#options = options;
+    this.#subscriptions = [leadershipChanges.subscribe(this.#lookSoon), regionChanges.subscribe(this.#lookSoon)];
+    this.#lookSoon();
+  }
+
+  /** `undefined` unless the cluster has an archive, and it is this node's turn. */
+  status(): Status {
+    const { clock } = this.#options.runtime;
+    const { storeId } = this.#options.store;
+    const order = this.#ledger?.record.order;
+    if (this.#ledger?.isHeld !== true || order === undefined) return undefined;
+    if (this.#writer !== undefined) return { ...this.#writer.status(), storeId };
+    const { keepMs, keyFile, url } = order;
+    const lagMs = Math.max(0, Math.round(clock.wallMs() - this.#ledger.takenMs));
+    const isInherited = order.clusterId !== this.#ledger.clusterId;
+    const problem = isInherited
+      ? 'the archive was started in the cluster that this one was recovered from; start or stop it here'
+      : '';
+    return flotillapb.ArchiveStatus.create({
+      url,
+      keepMs,
+      isEncrypted: keyFile !== undefined,
+      lagMs,
+      problem,
+      storeId,
+    });
+  }
+
+  startArchive({ allowsOutage, keepMs, keyFile, url }: flotillapb.StartArchiveRequest): Answer {
+    const given = { url, keepMs, keyFile: keyFile === '' ? undefined : keyFile };
+    return this.#inTurn(JSON.stringify([given, allowsOutage]), (ledger) =>
+      this.#start(ledger, checkedRemoteSettings(given, this.#options.dataDirectory), allowsOutage),
+    );
+  }
+
+  stopArchive(): Answer {
+    return this.#inTurn('stop', (ledger) => this.#stop(ledger));
+  }
+
+  flushArchive(): Answer {
+    return this.#asLeader(async () => {
+      await this.#writer?.complete('restorable', { patienceMs, signal: this.#closing.signal });
+      return this.status();
+    });
+  }
+
+  getArchive(): Answer {
+    return this.#asLeader(async () => this.status());
+  }
+
+  /** Gives the writer up to `timeoutMs` for the changes that are left, because the node is about to stop. Never rejects. */
+  async finish(timeoutMs: number): Promise<void> {
+    using deadline = new Deadline(this.#options.runtime, { timeoutMs });
+    await this.#writer?.complete('changes', { patienceMs: 0, signal: deadline.signal }).catch(() => {});
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort(new Error('the node is closing'));
+    this.#timer?.cancel();
+    for (const subscription of this.#subscriptions) subscription.unsubscribe();
+    // This also ends the wait of a start that has the turn.
+    await this.#writer?.close();
+    await this.#turns.run(undefined, () => this.#endWriter());
+  }
+
+  readonly #lookSoon = (): void => {
+    if (this.#closing.signal.aborted) return;
+    const { logger, timers } = this.#options.runtime;
+    this.#timer ??= timers.after(lookAfterMs, () => {
+      this.#timer = undefined;
+      this.#turns
+        .run(undefined, () => this.#look())
+        .catch((error: unknown) => logger.error('the writer of the archive could not be started', { error }));
+    });
+  };
+
+  /** Starts or ends the writer, as the store's role and the record demand. */
+  async #look(): Promise<void> {
+    const { runtime, store } = this.#options;
+    if (this.#ledger?.isHeld !== true) {
+      await this.#endWriter();
+      const taken = this.#closing.signal.aborted
+        ? undefined
+        : Ledger.take(store, { isAlone: false, clock: runtime.clock });
+      if (taken === 'notYet') this.#lookSoon();
+      this.#ledger = taken === 'notYet' ? undefined : taken;
+    }
+    const ledger = this.#ledger;
+    const order = ledger?.record.order;
+    if (ledger === undefined || order?.clusterId !== ledger.clusterId || this.#writer !== undefined) return;
+    await this.#beginWriter({ ledger, settings: order, beginsAnew: 'never' });
+  }
+
+  async #start(ledger: Ledger, settings: ArchiveSettings, allowsOutage: boolean): Promise<Status> {
+    const { clusterId, record } = ledger;
+    if (record.order?.clusterId === clusterId && record.order.url !== settings.url) {
+      throw new BackupError(
+        'archiveInUse',
+        `the cluster writes to the archive ${record.order.url}; stop that one first`,
+      );
+    }
+    const needed = firstVersionOf('archive');
+    if (clusterVersionOf(await this.#options.schedulerClient.getAllStores()) < needed) {
+      throw new BackupError(
+        'invalidSetting',
+        `an archive needs release ${releaseOf(needed)} on every node; flotilla status shows their releases`,
+      );
+    }
+    const running = this.#writer;
+    const isSame = running?.settings.keepMs === settings.keepMs && running.settings.keyFile === settings.keyFile;
+    try {
+      if (!isSame || running.status().problem !== '') {
+        await this.#endWriter();
+        const writer = await this.#beginWriter({ ledger, settings, beginsAnew: 'atFirst' });
+        await writer.whenStarted({ allowsOutage, timeoutMs: startTimeoutMs });
+      }
+    } catch (error) {
+      // The archive goes on as it was ordered before, if it was.
+      await this.#endWriter();
+      this.#lookSoon();
+      throw error;
+    }
+    await ledger.save({ order: { ...settings, clusterId } });
+    return this.status();
+  }
+
+  async #stop(ledger: Ledger): Promise<Status> {
+    const completing = this.#writer?.complete('final', { patienceMs, signal: this.#closing.signal });
+    const problem = await completing?.then(
+      () => undefined,
+      (error: Error) => error.message,
+    );
+    const status = this.status();
+    await this.#endWriter();
+    await ledger.save({ order: undefined });
+    return status && { ...status, problem: problem ?? '' };
+  }
+
+  async #beginWriter(options: Omit<ArchiveWriterOptions, keyof WriterSurroundings>): Promise<ArchiveWriter> {
+    const { ArchiveWriter } = await import('./write/archive-writer.ts');
+    this.#closing.signal.throwIfAborted();
+    this.#writer = new ArchiveWriter({ ...this.#options.surroundings(), ...options });
+    return this.#writer;
+  }
+
+  async #endWriter(): Promise<void> {
+    await this.#writer?.close();
+    this.#writer = undefined;
+  }
+
+  #inTurn(name: string, work: (ledger: Ledger) => Promise<Status>): Answer {
+    const answer =
+      this.#calls.get(name) ??
+      this.#turns
+        .run(undefined, async () => {
+          await this.#look();
+          return this.#asLeader(work);
+        })
+        .finally(() => this.#calls.delete(name));
+    this.#calls.set(name, answer);
+    return answer;
+  }
+
+  /** A store that does not lead, before the work or after it, sends the caller on. */
+  async #asLeader(work: (ledger: Ledger) => Promise<Status>): Answer {
+    const ledger = this.#ledger;
+    const answer = ledger?.isHeld === true ? await answerOf(() => work(ledger)) : undefined;
+    if (answer !== undefined && ledger?.isHeld === true && !this.#closing.signal.aborted) return answer;
+    const regionError = errorpb.Error.create({
+      message: 'this store does not write the archive',
+      notLeader: errorpb.NotLeader.create(),
+    });
+    return flotillapb.ArchiveResponse.create({ regionError });
+  }
+}

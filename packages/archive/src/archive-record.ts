@@ -1,0 +1,55 @@
+// What a database keeps about its archives, as JSON in one record of its own.
+import type { ArchiveSettings } from './archive-settings.ts';
+import { decodeJson, encodeJson, type Mark } from './format/file-content.ts';
+
+/** No client's keys begin with its letter, and only an administrator may name it. */
+export const archiveRecordKey: Buffer = Buffer.from('b archive');
+
+/** Where the next writer of an archive goes on. */
+export interface Position {
+  /** The archive has everything up to this mark. The mark itself need not be in the archive, if nothing has changed since the one before. */
+  readonly mark: Mark;
+  /** By region, an entry of its raft log behind which all later commits lie. */
+  readonly logIndexes: Readonly<Record<number, number>>;
+}
+
+/** What a database knows of one archive. */
+export interface KnownArchive {
+  readonly archiveId: string;
+  /** Where the archive was last seen; empty in a restored database. */
+  readonly url: string;
+  /** The last file of changes that the database knows to be there; 0 and empty for none. */
+  readonly sequence: number;
+  readonly fileId: string;
+  /** The files that the database may have sent as the next one. Each is noted here before it is sent. */
+  readonly nextIds: readonly string[];
+  /** The database that this one was restored or recovered from, until this one has written a file. */
+  readonly formerClusterId?: number | undefined;
+  /** Absent if the next writer has to begin a new chain. */
+  readonly position?: Position | undefined;
+}
+
+/** The content of the record. */
+export interface ArchiveRecord {
+  /** The database that wrote the record. A copy of the record in a restored database has the former one's id. */
+  readonly clusterId: number;
+  /** The archive that an administrator has started, and in which cluster. */
+  readonly order?: (ArchiveSettings & { readonly clusterId: number }) | undefined;
+  /** The latest first. */
+  readonly archives: readonly KnownArchive[];
+}
+
+/** The record's value. */
+export function encodeRecord(record: ArchiveRecord): Uint8Array {
+  return encodeJson(record);
+}
+
+/** The inverse of `encodeRecord`; `undefined` for a value that is absent or no such record. */
+export function decodeRecord(value: Uint8Array | undefined): ArchiveRecord | undefined {
+  try {
+    const record = value && decodeJson<ArchiveRecord>(value);
+    return Array.isArray(record?.archives) ? record : undefined;
+  } catch {
+    return undefined;
+  }
+}

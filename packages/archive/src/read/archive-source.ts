@@ -1,0 +1,129 @@
+import { createHash } from 'node:crypto';
+import type { flotillapb } from '@flotilla/protocol';
+import { physicalOf } from '@flotilla/txn-format';
+import type { ArchiveFiles } from '../archive-files.ts';
+import { archiveRecordKey, encodeRecord } from '../archive-record.ts';
+import { BackupError } from '../backup-error.ts';
+import { damagedFile } from '../format/envelope.ts';
+import type { ChangeFile, Manifest } from '../format/file-content.ts';
+import { baseSequenceOf, changeFileOf, partFileOf } from '../format/file-names.ts';
+import { type BackupFile, streamBackup } from '../restore/backup-file.ts';
+import type { RestoreSource } from '../restore/restore-source.ts';
+import type { ArchiveCatalog } from './archive-catalog.ts';
+import { isDamage } from './last-file.ts';
+import { MomentRecords } from './moment-records.ts';
+import { readAhead } from './read-ahead.ts';
+import { leadOf, planRestore, type RestorePlan, timeText } from './restore-plan.ts';
+
+const partsAtOnce = 3;
+/** Small files cost a request each and little memory, large ones the reverse. */
+const smallFileBytes = 256 * 1024;
+const filesAtOnce = { small: 32, large: 4 };
+
+/** An archive at a Unix time, or with `Infinity` at its latest, as the records of a backup. @throws {BackupError} */
+export async function openArchiveAt(catalog: ArchiveCatalog, atMs: number): Promise<RestoreSource> {
+  while (true) {
+    const plan = await planRestore(catalog, atMs);
+    const full = await catalog.noting(openFullBackup(catalog.files, plan.manifest, 1));
+    if (full !== undefined) return sourceOf(catalog, atMs, plan, full.header);
+  }
+}
+
+/** A full backup's parts, as the backup that they were cut from. */
+export function openFullBackup(
+  files: ArchiveFiles,
+  { name, parts }: Manifest,
+  width = partsAtOnce,
+): Promise<BackupFile> {
+  const chunks = readAhead(parts, width, (part) => files.read(partFileOf(name, part)));
+  return streamBackup(`the full backup ${name} of ${files.url}`, chunks);
+}
+
+function sourceOf(
+  catalog: ArchiveCatalog,
+  atMs: number,
+  plan: RestorePlan,
+  ofFull: flotillapb.BackupHeader,
+): RestoreSource {
+  const { last, manifest, timeMs, upTo } = plan;
+  const leadMs = Math.max(physicalOf(upTo) - timeMs, leadOf((catalog.head ?? last).mark));
+  return {
+    header: {
+      ...ofFull,
+      // A restore that was stopped goes on only with the same records.
+      id: createHash('sha256').update(`${manifest.name} ${timeMs}`).digest().subarray(0, 16),
+      timeMs,
+      timestampMs: timeMs + leadMs + 1,
+    },
+    bytes: manifest.bytes + last.changeBytes - manifest.base.changeBytes,
+    isArchive: true,
+    notes: notesOf(plan),
+    pages: () => pagesOf(catalog, plan),
+    async alternativeAfter(error) {
+      if (!isDamage(error) || catalog.damage.has(error.file)) throw error;
+      catalog.damage.set(error.file, error);
+      return openArchiveAt(catalog, atMs);
+    },
+    close: async () => {},
+  };
+}
+
+function notesOf({ last, leavesChangesOut, manifest, timeMs }: RestorePlan): string[] {
+  const notes: string[] = [];
+  if (manifest.rawDigest !== '' || last.hasRawKeys) {
+    notes.push(`raw keys have no versions, so they are as of the full backup of ${timeText(manifest.from.timeMs)}`);
+  }
+  if (leavesChangesOut) {
+    notes.push(
+      `the writes after ${timeText(timeMs)} are lost, since the archive has a gap there and its next full backup was not completed`,
+    );
+  }
+  return notes;
+}
+
+async function* pagesOf(catalog: ArchiveCatalog, plan: RestorePlan): ReturnType<BackupFile['pages']> {
+  const { last, manifest } = plan;
+  const records = new MomentRecords(plan);
+  let offset = 0;
+  for await (const { blocks, header } of changesBackwards(catalog.files, plan)) {
+    for (const block of blocks.toReversed()) records.takeBlock(block);
+    offset = Math.min(last.changeBytes - header.changeBytes, last.changeBytes - manifest.base.changeBytes);
+    for (const page of records.takePages(false)) yield { page, offset };
+  }
+  records.add('default', archiveRecordKey, successorRecord(catalog, plan));
+  offset = last.changeBytes - manifest.base.changeBytes;
+  for (const page of records.takePages(true)) yield { page, offset };
+  const full = await openFullBackup(catalog.files, manifest);
+  for await (const read of full.pages()) {
+    const page = records.filter(read.page);
+    if (page.pairs.length > 0) yield { page, offset: offset + read.offset };
+  }
+}
+
+async function* changesBackwards(files: ArchiveFiles, { last, manifest }: RestorePlan): AsyncGenerator<ChangeFile> {
+  const count = last.sequence - baseSequenceOf(manifest.name) + 1;
+  const isSmall = (last.changeBytes - manifest.base.changeBytes) / count < smallFileBytes;
+  const read = (back: number) => files.readChanges(last.sequence - back);
+  let expectedId = last.id;
+  for await (const file of readAhead(count, isSmall ? filesAtOnce.small : filesAtOnce.large, read)) {
+    const { id, previousId, sequence } = file.header;
+    if (id !== expectedId)
+      throw damagedFile(
+        { name: changeFileOf(sequence), url: files.url },
+        'it is not the file that the next one follows',
+      );
+    expectedId = previousId;
+    yield file;
+  }
+}
+
+/** Lets the restored database go on with the archive, unless the former one does. */
+function successorRecord({ head, lastSequence }: ArchiveCatalog, { last }: RestorePlan): Uint8Array {
+  const { archiveId, clusterId, id } = head ?? last;
+  if (archiveId !== last.archiveId)
+    throw new BackupError('backupDamaged', 'the files of two archives lie in one place');
+  return encodeRecord({
+    clusterId,
+    archives: [{ archiveId, url: '', sequence: lastSequence, fileId: id, nextIds: [] }],
+  });
+}

@@ -1,0 +1,224 @@
+import { backoffMs, Semaphore } from '@flotilla/runtime';
+import type { ChangeFileHeader, Manifest } from '../format/file-content.ts';
+import { fullBackupName } from '../format/file-names.ts';
+import { unlessDamaged } from '../read/last-file.ts';
+import { drawId } from './archive-claim.ts';
+import { OvertakenError } from './change-log.ts';
+import { type BackupParts, writeFullBackup } from './full-backup.ts';
+import { readRawDigest } from './raw-digest.ts';
+import { removeOldFiles, removeParts } from './retention.ts';
+import { Wakeup } from './wakeup.ts';
+
+/** `urgent` holds a closing database up, since one that is never open for long would otherwise never get a full backup. */
+type Need = 'none' | 'due' | 'urgent';
+
+/** Each attempt holds the database's writes for a moment, and may have read much before it fails. */
+const failurePauses = { backoffInitialMs: 500, backoffMaxMs: 300_000 };
+/** Full backups that are due by size take a twentieth of the time at most. */
+const pausePerDuration = 20;
+
+/** Decides when a session makes a full backup, and when it removes old files. */
+export class BackupSchedule {
+  readonly #parts: BackupParts;
+  readonly #backups = new Semaphore(1);
+  readonly #changed: Wakeup;
+  readonly #manifests = new Map<string, Manifest>();
+  /** The backups that this session has begun, and not given up. */
+  readonly #own = new Set<string>();
+  /** The latest full backup that is whole; `unknown` until the archive was looked at. */
+  #latest: Manifest | undefined | 'unknown' = 'unknown';
+  #isBackingUp = false;
+  /** Monotonic times. */
+  #restUntilMs = Number.NEGATIVE_INFINITY;
+  #rawLookAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: BackupParts) {
+    this.#parts = parts;
+    this.#changed = new Wakeup(parts.runtime.timers);
+  }
+
+  /** The latest full backup that the present changes follow. */
+  get current(): Manifest | undefined | 'unknown' {
+    const latest = this.#latest;
+    return latest === 'unknown' || latest?.chain === this.#parts.log.head?.chain ? latest : undefined;
+  }
+
+  get isBackingUp(): boolean {
+    return this.#isBackingUp;
+  }
+
+  /** Makes full backups until the session ends. @throws {OvertakenError} */
+  async runBackups(): Promise<never> {
+    const { limits, runtime, signal } = this.#parts;
+    for (let failures = 0; ; ) {
+      failures = (await this.#attempt('backup', () => this.#backUpIfNeeded(false))) ? 0 : failures + 1;
+      await runtime.timers.sleep(
+        failures > 0 ? backoffMs(failures, failurePauses, runtime.random) : limits.roundMs,
+        signal,
+      );
+    }
+  }
+
+  /** Removes old files until the session ends, and notices if the latest full backup has gone. @throws {OvertakenError} */
+  async runRetention(): Promise<never> {
+    const { keepMs, limits, log, runtime, signal } = this.#parts;
+    const everyMs = Math.min(limits.retentionEveryMs, keepMs / 4);
+    for (let failures = 0; ; ) {
+      await this.#changed.until(signal, () => this.#latest !== 'unknown');
+      const isDone = await this.#attempt('retention', async () => {
+        await log.confirm();
+        const names = await this.#look();
+        await removeOldFiles(this.#parts, {
+          names,
+          isOwn: (name) => this.#own.has(name),
+          whole: (name) => this.#whole(name),
+          manifestOf: (name) => this.#manifestOf(name),
+        });
+      });
+      failures = isDone ? 0 : failures + 1;
+      await runtime.timers.sleep(isDone ? everyMs : Math.min(everyMs, backoffMs(failures, failurePauses)), signal);
+    }
+  }
+
+  /** Makes the full backup that a database needs before it closes, if it needs one. Resolves when the archive can be restored to now. */
+  async finish(): Promise<void> {
+    const { log, signal } = this.#parts;
+    await this.#changed.until(signal, () => this.#latest !== 'unknown');
+    await log.drained();
+    if (!this.#isSmall() && this.#need() !== 'urgent') return;
+    while (!(await this.#attempt('backup', () => this.#backUpIfNeeded(true)))) {
+      await this.#parts.runtime.timers.sleep(failurePauses.backoffInitialMs, signal);
+    }
+  }
+
+  async #attempt(task: 'backup' | 'retention', work: () => Promise<void>): Promise<boolean> {
+    const { progress, signal } = this.#parts;
+    try {
+      await work();
+      progress.succeed(task);
+      return true;
+    } catch (error) {
+      if (signal.aborted || error instanceof OvertakenError) throw error;
+      progress.fail(task, error);
+      return false;
+    }
+  }
+
+  #backUpIfNeeded(isClosing: boolean): Promise<void> {
+    return this.#backups.run(undefined, async () => {
+      // A target that does not take the changes would only make the stores keep their snapshots.
+      await this.#parts.log.drained();
+      if (this.#latest === 'unknown') await this.#look();
+      if (this.current !== undefined) this.#parts.onBackupBegun();
+      if (this.#need() !== 'none' || (await this.#haveRawKeysChanged(isClosing))) await this.#backUp();
+    });
+  }
+
+  async #backUp(): Promise<void> {
+    const { files, limits, log, rounds, runtime } = this.#parts;
+    const base = log.head as ChangeFileHeader;
+    const name = fullBackupName(base.markSequence, drawId(runtime.random));
+    const beganMs = runtime.clock.monotonicMs();
+    this.#own.add(name);
+    this.#isBackingUp = true;
+    try {
+      this.#latest = await writeFullBackup(this.#parts, name, base);
+    } catch (error) {
+      // The manifest may be there although its upload seemed to fail. Otherwise the parts go now, or with the next old files.
+      this.#own.delete(name);
+      await files
+        .fullBackups()
+        .then((names) => (names.includes(name) ? undefined : removeParts(files, name)))
+        .catch(() => {});
+      throw error;
+    } finally {
+      this.#isBackingUp = false;
+    }
+    const nowMs = runtime.clock.monotonicMs();
+    this.#restUntilMs = nowMs + Math.max(limits.leastPauseMs, pausePerDuration * (nowMs - beganMs));
+    // A file names the backup, so that readers can tell if its manifest goes missing.
+    log.noteFullBackup(name, base.chain);
+    await rounds.complete('wanted');
+  }
+
+  #need(): Need {
+    const { limits, log, runtime } = this.#parts;
+    const { current } = this;
+    if (current === undefined || current === 'unknown') return 'urgent';
+    const weight =
+      this.#changeBytes(current) +
+      limits.bytesPerFile * ((log.head as ChangeFileHeader).changeFiles - current.base.changeFiles);
+    const bySize =
+      runtime.clock.monotonicMs() < this.#restUntilMs ? 0 : weight / Math.max(current.bytes, limits.leastChangeBytes);
+    const byAge = weight === 0 ? 0 : this.#periodsSince(current);
+    if (Math.max(bySize, byAge) < 1) return 'none';
+    return bySize >= 4 || byAge >= 2 ? 'urgent' : 'due';
+  }
+
+  /** Raw keys cause no changes, so they are compared with the backup: once in a period, and in a small database when it closes. */
+  async #haveRawKeysChanged(isClosing: boolean): Promise<boolean> {
+    const { database, limits, log, runtime, signal } = this.#parts;
+    const current = this.current as Manifest;
+    const nowMs = runtime.clock.monotonicMs();
+    const isDue = this.#periodsSince(current) >= 1 && nowMs >= this.#rawLookAtMs;
+    if ((log.head?.hasRawKeys !== true && current.rawDigest === '') || !(isDue || isClosing)) return false;
+    const digest = await readRawDigest(
+      database.records,
+      isDue ? Number.POSITIVE_INFINITY : limits.smallBackupBytes,
+      signal,
+    );
+    if (digest !== undefined && digest !== current.rawDigest) return true;
+    if (isDue) this.#rawLookAtMs = nowMs + this.#periodMs;
+    return false;
+  }
+
+  #isSmall(): boolean {
+    const { current } = this;
+    return (
+      typeof current === 'object' && current.bytes + this.#changeBytes(current) <= this.#parts.limits.smallBackupBytes
+    );
+  }
+
+  #changeBytes({ base }: Manifest): number {
+    return (this.#parts.log.head as ChangeFileHeader).changeBytes - base.changeBytes;
+  }
+
+  get #periodMs(): number {
+    return Math.min(this.#parts.limits.fullBackupEveryMs, this.#parts.keepMs);
+  }
+
+  #periodsSince({ from }: Manifest): number {
+    return (this.#parts.runtime.clock.wallMs() - from.timeMs) / this.#periodMs;
+  }
+
+  /** Finds the latest full backup that is whole. Resolves with the names of all. */
+  async #look(): Promise<string[]> {
+    const { files, log } = this.#parts;
+    const before = this.#latest;
+    const names = await files.fullBackups();
+    for (const name of this.#manifests.keys()) if (!names.includes(name)) this.#manifests.delete(name);
+    let latest: Manifest | undefined;
+    for (const name of names.toReversed()) {
+      const manifest = await this.#manifestOf(name);
+      if (manifest !== undefined && manifest.chain !== log.head?.chain) break;
+      latest = await this.#whole(name);
+      if (latest !== undefined) break;
+    }
+    // A backup that was completed meanwhile is later than all that were listed.
+    if (this.#latest === before) this.#latest = latest;
+    this.#changed.wake();
+    return names;
+  }
+
+  /** The manifest, if it can be read and all its parts are there. */
+  async #whole(name: string): Promise<Manifest | undefined> {
+    const manifest = await this.#manifestOf(name);
+    return manifest && (await this.#parts.files.missingPartsOf(manifest)).length === 0 ? manifest : undefined;
+  }
+
+  async #manifestOf(name: string): Promise<Manifest | undefined> {
+    const manifest = this.#manifests.get(name) ?? (await unlessDamaged(this.#parts.files.readManifest(name)));
+    if (manifest !== undefined) this.#manifests.set(name, manifest);
+    return manifest;
+  }
+}

@@ -1,0 +1,202 @@
+// Each second, a round takes a timestamp and reads what was committed up to there, from all regions. So a mark is a snapshot of the whole
+// database, and no transaction is torn at it. A round keeps nothing of regions for the next one but hints.
+import { HalfRestoredError, restoreMarkKey } from '@flotilla/client';
+import { machineRange } from '@flotilla/coordination/machine';
+import type { KeyRange } from '@flotilla/region';
+import { backoffMs, untilAborted } from '@flotilla/runtime';
+import { timestampCallsOf } from '@flotilla/scheduler-client';
+import { maxTimestamp, physicalOf, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
+import type { Position } from '../archive-record.ts';
+import type { Mark } from '../format/file-content.ts';
+import type { ArchivedDatabase } from './archived-database.ts';
+import type { ChangeLog, MarkReason, StoredMark } from './change-log.ts';
+import { CommitReader, HistoryGoneError } from './commit-reader.ts';
+import { LogPositions } from './log-positions.ts';
+import { MachineReader, type Revisions } from './machine-reader.ts';
+import { hasRawKeys, rawRange } from './raw-digest.ts';
+import { type LedRegion, RegionSurvey, rangesOutside, stateOf } from './region-survey.ts';
+import { retryPauses, type SessionParts } from './session-parts.ts';
+import { Wakeup } from './wakeup.ts';
+
+/** A wish for a round that begins after it. */
+interface Wish {
+  readonly reason: MarkReason | undefined;
+  whenStored?: () => Promise<StoredMark | undefined>;
+}
+
+type Ending = NonNullable<Wish['whenStored']>;
+
+const transactionRange: KeyRange = { startKey: transactionKeyStart, endKey: transactionKeyEnd };
+const coordinationRange: KeyRange = { startKey: machineRange.start, endKey: machineRange.end };
+const leastIdleNoteMs = 2_000;
+
+/** Reads the changes of a database into a `ChangeLog`, for one session. */
+export class ChangeRounds {
+  readonly #parts: SessionParts;
+  readonly #database: ArchivedDatabase;
+  readonly #log: ChangeLog;
+  readonly #survey: RegionSurvey;
+  readonly #commits: CommitReader;
+  readonly #machine: MachineReader;
+  readonly #changed: Wakeup;
+  #wishes: Wish[] = [];
+  /** Everything up to here is in the log; `undefined` until a chain has begun. */
+  #mark: Mark | undefined;
+  /** For `#mark`. */
+  #positions = new LogPositions();
+  /** The `stateOf` coordination's and of the raw keys before they were last read. */
+  #machineState: string | undefined;
+  #rawState: string | undefined;
+  /** The monotonic time at which a quiet database gets its next round. */
+  #idleNoteAtMs = 0;
+
+  constructor(parts: SessionParts, database: ArchivedDatabase, log: ChangeLog) {
+    const { limits, runtime, signal } = parts;
+    this.#parts = parts;
+    this.#database = database;
+    this.#log = log;
+    this.#survey = new RegionSurvey(database.schedulerClient, database.routing.channels, limits.surveyTimeoutMs);
+    this.#commits = new CommitReader(database.routing, database.timestamps, runtime);
+    this.#machine = new MachineReader(database.machine, runtime, signal);
+    this.#changed = new Wakeup(runtime.timers);
+  }
+
+  /** Resolves once the archive has everything that was acknowledged before the call. With a reason it also gets a mark after the call. */
+  async complete(reason?: MarkReason): Promise<StoredMark | undefined> {
+    const wish: Wish = { reason };
+    this.#wishes.push(wish);
+    this.#changed.wake();
+    await this.#changed.until(this.#parts.signal, () => wish.whenStored !== undefined);
+    return wish.whenStored?.();
+  }
+
+  /** Goes on from a position, or begins a new chain, until the session ends. `onRound` hears the end of each round, whatever its outcome. */
+  async run(from: Position | undefined, onRound: () => void): Promise<never> {
+    const { limits, progress, runtime, signal } = this.#parts;
+    this.#mark = from?.mark;
+    this.#positions = LogPositions.fromIndexes(from?.logIndexes ?? {});
+    for (let failures = 0; ; ) {
+      const beganMs = runtime.clock.monotonicMs();
+      const wishes = [...this.#wishes];
+      try {
+        const whenStored = await this.#step(wishes);
+        for (const wish of wishes) if (whenStored !== undefined) wish.whenStored = whenStored;
+        this.#wishes = this.#wishes.filter((wish) => wish.whenStored === undefined);
+        this.#changed.wake();
+        progress.succeed('round');
+        failures = 0;
+      } catch (error) {
+        signal.throwIfAborted();
+        progress.fail('round', error);
+        failures += 1;
+      }
+      onRound();
+      const restMs = limits.roundMs - (runtime.clock.monotonicMs() - beganMs);
+      if (failures > 0) await runtime.timers.sleep(backoffMs(failures, retryPauses, runtime.random), signal);
+      else if (this.#wishes.length === 0 && restMs > 0) await this.#changed.wait(signal, restMs);
+    }
+  }
+
+  async #step(wishes: readonly Wish[]): Promise<Ending | undefined> {
+    try {
+      if (this.#mark !== undefined) return await this.#round(this.#mark, wishes);
+    } catch (error) {
+      if (!(error instanceof HistoryGoneError)) throw error;
+      this.#parts.runtime.logger.warn(
+        'the archive has fallen behind the versions that are kept, and begins with a new full backup',
+      );
+      this.#mark = undefined;
+    }
+    return this.#beginChain();
+  }
+
+  /** Resolves with `undefined` if there was no need for a round. */
+  async #round(before: Mark, wishes: readonly Wish[]): Promise<Ending | undefined> {
+    const { runtime, signal } = this.#parts;
+    const after = before.timestamp;
+    const lookedMs = runtime.clock.wallMs();
+    // This survey promises nothing, and so needs no timestamp, which would cost an idle scheduler a write to its disk.
+    const led = await this.#survey.take({ after, upTo: 0n }, signal);
+    const hasNewRawKeys = await this.#findsRawKeys(led);
+    const reason =
+      wishes.findLast((wish) => wish.reason !== undefined)?.reason ?? (hasNewRawKeys ? 'wanted' : undefined);
+    const machineState = stateOf(coordinationRange, led);
+    const isMachineQuiet = machineState !== undefined && machineState === this.#machineState;
+    const isQuiet = isMachineQuiet && changedRanges(led).length === 0 && wishes.length === 0 && reason === undefined;
+    const isNoteDue = runtime.clock.monotonicMs() >= this.#idleNoteAtMs;
+    if (isQuiet && !isNoteDue) {
+      this.#log.noteQuiet(lookedMs);
+      return undefined;
+    }
+    // Coordination comes first, so that a mark stands behind no change that was made after its time.
+    const revisions = isMachineQuiet ? before : await this.#machine.read(before, (block) => this.#log.add(block));
+    const mark = await this.#takeMark(revisions);
+    const upTo = mark.timestamp;
+    const ranges = changedRanges(await this.#survey.take({ after, upTo }, signal));
+    const take = (packed: Uint8Array) => this.#log.add({ type: 'commits', packed });
+    await this.#commits.read(ranges, { after, upTo, positions: this.#positions, signal, take });
+    this.#machineState = machineState;
+    if (hasNewRawKeys) this.#log.noteRawKeys();
+    const ending = this.#end(mark, led, reason);
+    if (isNoteDue) await this.#noteIdle(mark);
+    return ending;
+  }
+
+  /** The first mark of a chain needs no changes before it, but no lock may be left of them: the full backup that follows would drop it. */
+  async #beginChain(): Promise<Ending> {
+    const { signal } = this.#parts;
+    if ((await this.#database.records.get(restoreMarkKey, { signal })) !== undefined) throw new HalfRestoredError();
+    const settle = (upTo: bigint) => {
+      const round = { after: maxTimestamp, upTo, positions: new LogPositions(), signal, take: async () => {} };
+      return this.#commits.read([transactionRange], round);
+    };
+    // This makes the leaders remember their commits, so that the first round needs no pass over their regions.
+    await settle(await untilAborted(this.#database.timestamps.next(), signal));
+    const led = await this.#survey.take({ after: maxTimestamp, upTo: 0n }, signal);
+    const mark = await this.#takeMark(await this.#machine.revisions());
+    await settle(mark.timestamp);
+    return this.#end(mark, led, 'chainStart');
+  }
+
+  /** `led` was surveyed before the mark was taken. */
+  #end(mark: Mark, led: readonly LedRegion[], reason: MarkReason | undefined): Ending {
+    this.#mark = mark;
+    this.#positions = this.#positions.advancedBy(led, rangesOutside(transactionRange, led).length === 0);
+    const logIndexes = this.#positions.toIndexes(this.#parts.limits.savedLogPositions);
+    return this.#log.endRound({ mark, logIndexes }, reason);
+  }
+
+  async #takeMark({ accountsRevision, revision }: Revisions): Promise<Mark> {
+    const { runtime, signal } = this.#parts;
+    const askedMs = Math.floor(runtime.clock.wallMs());
+    const timestamp = await untilAborted(this.#database.timestamps.next(), signal);
+    // Mostly the timestamp has the time of the clock, and tells best when it was given out.
+    const timeMs = Math.max(askedMs, Math.min(physicalOf(timestamp), Math.floor(runtime.clock.wallMs())));
+    return { timestamp, timeMs, revision, accountsRevision };
+  }
+
+  /** Saves the position, and plans the next time, which has to come well within the lifetime of old versions. */
+  async #noteIdle({ timestamp }: Mark): Promise<void> {
+    const { limits, runtime, signal } = this.#parts;
+    await this.#log.savePosition();
+    const safePointMs = await timestampCallsOf(this.#database.schedulerClient).getGcSafePoint(signal);
+    const pauseMs = Math.max(leastIdleNoteMs, (physicalOf(timestamp) - safePointMs) / 4);
+    this.#idleNoteAtMs = runtime.clock.monotonicMs() + Math.min(pauseMs, limits.idleNoteMs);
+  }
+
+  /** A restore has to say that raw keys are those of the full backup, also if that backup has none. */
+  async #findsRawKeys(led: readonly LedRegion[]): Promise<boolean> {
+    const state = stateOf(rawRange, led);
+    if (!this.#log.lacksRawNote || (state !== undefined && state === this.#rawState)) return false;
+    if (await hasRawKeys(this.#database.records, this.#parts.signal)) return true;
+    this.#rawState = state;
+    return false;
+  }
+}
+
+function changedRanges(led: readonly LedRegion[]): KeyRange[] {
+  return rangesOutside(
+    transactionRange,
+    led.filter(({ isQuiet }) => isQuiet),
+  );
+}

@@ -1,0 +1,23 @@
+import type { Runtime } from '@flotilla/runtime';
+import type { ArchiveFiles } from '../archive-files.ts';
+import type { ArchiveLimits } from '../archive-limits.ts';
+import type { Ledger } from './ledger.ts';
+import type { Progress } from './progress.ts';
+
+/** What the tasks of one session of a writer share. */
+export interface SessionParts {
+  /** Makes each call once. The tasks repeat what has failed. */
+  readonly files: ArchiveFiles;
+  /** Outlasts a short outage, for work that is costly to begin again. */
+  readonly patientFiles: ArchiveFiles;
+  readonly ledger: Ledger;
+  readonly keepMs: number;
+  readonly limits: ArchiveLimits;
+  readonly progress: Progress;
+  readonly runtime: Runtime;
+  /** Aborts at the end of the session. */
+  readonly signal: AbortSignal;
+}
+
+/** The pauses before a task that has failed is tried again. */
+export const retryPauses = { backoffInitialMs: 200, backoffMaxMs: 2_000 };

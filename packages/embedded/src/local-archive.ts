@@ -1,0 +1,121 @@
+import { ArchiveWriter, Ledger } from '@flotilla/archive';
+import { type ArchiveSettings, answerOf } from '@flotilla/archive/calls';
+import type { ClusterReach } from '@flotilla/client/routing';
+import { flotillapb } from '@flotilla/protocol';
+import { keepProcessAlive, type Runtime } from '@flotilla/runtime';
+import type { LocalNode } from '@flotilla/server/local-node';
+import { firstValueFrom } from 'rxjs';
+
+/** The archive of a database in this process. */
+export interface LocalArchiveOptions {
+  readonly settings: ArchiveSettings;
+  /** How long opening and closing wait for a target that does not answer. */
+  readonly timeoutMs: number;
+}
+
+const { Archives } = flotillapb;
+const lookEveryMs = 5;
+
+/** The archives of this process. One listener serves them all. */
+const archives = new Set<LocalArchive>();
+/** Whether the work that the process has just run out of was that of the listener itself. */
+let isExiting = false;
+
+/** A script that has not closed its database leaves a complete archive too. */
+function completeAll(): void {
+  isExiting = !isExiting;
+  if (isExiting) for (const archive of archives) void archive.complete('restorable');
+}
+
+/** Runs the writer of an archive for a cluster of one, and turns its troubles into warnings of the process. */
+export class LocalArchive {
+  readonly #writer: ArchiveWriter;
+  readonly #runtime: Runtime;
+  readonly #timeoutMs: number;
+  /** Whether the latest wait for the target was in vain. */
+  #hasGivenUp = false;
+
+  private constructor(writer: ArchiveWriter, runtime: Runtime, timeoutMs: number) {
+    this.#writer = writer;
+    this.#runtime = runtime;
+    this.#timeoutMs = timeoutMs;
+    if (archives.size === 0) process.on('beforeExit', completeAll);
+    archives.add(this);
+  }
+
+  static async begin(
+    store: LocalNode['store'],
+    reach: ClusterReach,
+    options: LocalArchiveOptions,
+  ): Promise<LocalArchive> {
+    const { runtime } = reach;
+    const take = () => Ledger.take(store, { isAlone: true, clock: runtime.clock });
+    let ledger = take();
+    for (; !(ledger instanceof Ledger); ledger = take()) {
+      const health = await firstValueFrom(store.health);
+      if (health.status === 'failed') throw health.error;
+      await runtime.timers.sleep(lookEveryMs);
+    }
+    const writer = new ArchiveWriter({
+      settings: options.settings,
+      ledger,
+      reach,
+      beginsAnew: 'always',
+      environment: process.env,
+      warn: (text) => warn('FLOTILLA_ARCHIVE_BEHIND', text),
+    });
+    return new LocalArchive(writer, runtime, options.timeoutMs);
+  }
+
+  /** @throws {BackupError} for a mistake in the settings, or an archive of another database. A target that is down gives a warning. */
+  whenStarted(): Promise<void> {
+    return this.#writer.whenStarted({ allowsOutage: true, timeoutMs: this.#timeoutMs });
+  }
+
+  whenCaughtUp(): Promise<void> {
+    return this.#writer.whenCaughtUp();
+  }
+
+  status(): flotillapb.ArchiveStatus {
+    return this.#writer.status();
+  }
+
+  /** Answers the calls of the processes that share the directory; `undefined` for any other call. */
+  call(path: string): Promise<flotillapb.ArchiveResponse> | undefined {
+    if (path === Archives.getArchive.path) return answerOf(async () => this.status());
+    if (path !== Archives.flushArchive.path) return undefined;
+    return answerOf(() => this.#complete('restorable').then(() => this.status()));
+  }
+
+  /** Brings the archive up to date, or warns that it is not. */
+  async complete(extent: 'restorable' | 'final'): Promise<void> {
+    const keeper = keepProcessAlive(this.#runtime.timers);
+    try {
+      await this.#complete(extent);
+    } catch (error) {
+      const { message } = error as Error;
+      warn('FLOTILLA_ARCHIVE_INCOMPLETE', `${message.charAt(0).toUpperCase()}${message.slice(1)}`);
+    } finally {
+      keeper.cancel();
+    }
+  }
+
+  /** Completes the archive unless told otherwise, and stops. */
+  async close({ completes = true } = {}): Promise<void> {
+    if (archives.delete(this) && archives.size === 0) process.off('beforeExit', completeAll);
+    // The processes of a shared directory wait for this one, which has just waited for the target on their behalf.
+    const isHopeless = this.#hasGivenUp && this.status().problem !== '';
+    if (completes && !isHopeless) await this.complete('final');
+    await this.#writer.close();
+  }
+
+  async #complete(extent: 'restorable' | 'final'): Promise<void> {
+    this.#hasGivenUp = true;
+    await this.#writer.complete(extent, { patienceMs: this.#timeoutMs });
+    this.#hasGivenUp = false;
+  }
+}
+
+function warn(code: string, text: string): void {
+  process.emitWarning(text, { type: 'FlotillaWarning', code });
+}

@@ -1,0 +1,93 @@
+import { CancelledError } from '@flotilla/client';
+import { createSystemRuntime, optionCheck, parseTime, silentLogger } from '@flotilla/runtime';
+import { directoryOf } from './directory-argument.ts';
+
+/** How far a restore has come. */
+export interface RestoreProgress {
+  readonly records: number;
+  readonly bytes: number;
+  /** An estimate of the whole size; `undefined` for a pipe. */
+  readonly totalBytes: number | undefined;
+}
+
+/** Which moment is restored, and how the restore is followed and stopped. */
+export interface RestoreOptions {
+  /**
+   * A moment of an archive: a `Date`, an ISO time with its zone, or a duration ago such as `'20m'`. Defaults to the latest. A backup's
+   * file has one moment, and takes none.
+   */
+  readonly at?: Date | string | undefined;
+  /** The key file of an encrypted archive. */
+  readonly keyFile?: string | undefined;
+  /** Gives the restore up; the directory is left as it was. */
+  readonly signal?: AbortSignal | undefined;
+  readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
+}
+
+/** What a restore has brought back. */
+export interface RestoreResult {
+  /** The moment that the database shows. It is earlier than `at` if the archive has nothing later. */
+  readonly at: Date;
+  /** The records of all kinds of keys. */
+  readonly records: number;
+  /** What is not as of that moment, such as raw keys. Each note is also a warning of the process. */
+  readonly notes: readonly string[];
+}
+
+const checkOptions = optionCheck<RestoreOptions>('restore', {
+  at: true,
+  keyFile: true,
+  signal: true,
+  onProgress: true,
+});
+
+/**
+ * Makes the directory of a database, for `open`, from an archive or from the file of a backup. The directory must be absent or empty, and
+ * the database appears there once it is whole.
+ *
+ * @param source `s3://bucket/prefix`, the directory of an archive, or the file of a backup.
+ * @throws {FlotillaError} with a code of backups, such as `noSuchTime`, `backupDamaged` or `restoreRefused`; or `cancelled`.
+ * @throws {TypeError} or {RangeError} for an argument that is none of the above.
+ */
+export async function restore(
+  source: string | URL,
+  directory: string | URL,
+  options: RestoreOptions = {},
+): Promise<RestoreResult> {
+  checkOptions(options);
+  const { at, keyFile, onProgress, signal: caller } = options;
+  if (typeof source !== 'string' && !(source instanceof URL)) {
+    throw new TypeError("the source must be a path or a URL, as in restore('s3://bucket/shop', './data')");
+  }
+  const path = directoryOf(directory);
+  if (path === undefined) throw new TypeError("restore needs a directory, as in restore('s3://bucket/shop', './data')");
+  if (keyFile !== undefined && typeof keyFile !== 'string') throw new TypeError('keyFile must be a path');
+  const runtime = createSystemRuntime({ logger: silentLogger });
+  const atMs = at === undefined ? undefined : timeOf(at, runtime.clock.wallMs());
+  const signal = caller ?? new AbortController().signal;
+  // A program that only connects does not load the engine.
+  const { restoreFrom } = await import('@flotilla/embedded/restore');
+  try {
+    const restored = await restoreFrom(String(source), path, { atMs, keyFile, onProgress, runtime, signal });
+    const { header, notes } = restored.source;
+    for (const note of notes) {
+      process.emitWarning(`In the restored database, ${note}`, {
+        type: 'FlotillaWarning',
+        code: 'FLOTILLA_RESTORE_NOTE',
+      });
+    }
+    return { at: new Date(header.timeMs), records: restored.contents.pairs, notes };
+  } catch (error) {
+    throw signal.aborted
+      ? new CancelledError('the caller gave up; nothing was restored', { cause: signal.reason })
+      : error;
+  }
+}
+
+function timeOf(at: Date | string, nowMs: number): number {
+  const timeMs = typeof at === 'string' ? parseTime(at, nowMs).getTime() : (at as Partial<Date> | null)?.getTime?.();
+  if (timeMs !== undefined && Number.isFinite(timeMs)) return timeMs;
+  throw new TypeError(
+    "at must be a valid Date, a time such as '2027-01-05T14:03:00Z', or a duration ago such as '20m'",
+  );
+}
