@@ -43,6 +43,7 @@ import { checkIndex } from './indexes/index-check.ts';
 import { createIndex, dropIndex, listIndexes } from './indexes/index-management.ts';
 import { IndexView } from './indexes/index-view.ts';
 import { clearAnyEntries, writeAnyEntry } from './indexes/indexed-writes.ts';
+import { lookUpLatest } from './indexes/unique-lookup.ts';
 import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewrite.ts';
 import { CollectionWatch } from './watch/collection-watch.ts';
 import type { ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';
@@ -171,7 +172,8 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     checkOptions('batch', options, callOptions);
     const stored = await storedWrites(this.#shape, writes);
     const bytes = stored.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
-    const { committed } = await this.#deps.transact(
+    const reads = stored.some(({ ifVersion, keepsExpiry }) => ifVersion !== undefined || keepsExpiry);
+    const { committed } = await (reads ? this.#deps.transact : this.#deps.transactWithoutSnapshot)(
       async (tx) => {
         await applyBatch(tx.entries(), this.#shape, stored);
         return tx;
@@ -270,8 +272,13 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     const { indexes, snapshotReader } = this.#deps;
     return new IndexView(this.#shape, name, {
       options: readOptions,
-      reader: (options) => nearbyPairsOf(this.#deps, this.#shape.prefix, options) ?? snapshotReader(options),
-      uniqueIndexes: indexes.uniqueIndexes,
+      reader: (options, first) =>
+        nearbyPairsOf(this.#deps, this.#shape.prefix, options) ?? snapshotReader(options, first),
+      knownIndexes: indexes.knownIndexes,
+      latest: (known, key, fields, options) =>
+        options?.maxStaleMs === undefined
+          ? withinTime(this.#deps, options, (time) => lookUpLatest(this.#deps, known, key, fields, time))
+          : undefined,
       admit: (limits, weight, work) => this.#admit(limits, weight, work),
     });
   }
@@ -365,7 +372,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
         ifStartTs: pair?.startTs ?? 0n,
       };
       const passOn = place.beginWrite();
-      const { answer, startTs } = await withinTime(deps, time, () => writeAnyEntry(deps, write, time));
+      const { answer, startTs } = await withinTime(deps, time, () => writeAnyEntry(deps, write, time, { pair }));
       if (!answer.isConditionFailed) {
         // Only the leader knows when a new expiry comes, and whether it has come already.
         const isKnown = !value || (stamped(value, 0) === value && expiryOf(value) === (pair && expiryOf(pair.value)));

@@ -37,6 +37,8 @@ export const defaultTransactionLimits = {
   keysPerScan: 4_096,
   /** A scan ends early, and says so, once its pairs are as large as this. */
   bytesPerScan: 4 * mib,
+  /** The entries and the catalog that a lookup gets with its rows, which holds up the thread; 0 turns that off. */
+  followedRows: 257,
   /** The commits in a block of a `CommitList`. */
   commitsPerBlock: 256,
   /** The most bytes of the blocks of a watched region. */

@@ -1,8 +1,9 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { isEntryKey } from '@flotilla/region';
-import { leaderTimestamp } from '@flotilla/txn-format';
+import { isEntryKey, successorOf } from '@flotilla/region';
+import { leaderTimestamp, targetsOfRows } from '@flotilla/txn-format';
 import { ConfirmedSnapshots } from './confirmed-snapshots.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
+import { followRows } from './indexes/followed-rows.ts';
 import { enterRegion } from './region-door.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import type { RegionView } from './region-storage.ts';
@@ -38,8 +39,8 @@ export class SnapshotReads {
       seen = steps.storage.view(context);
     }
     if (seen.type === 'refused') return create({ regionError: seen.error });
-    const isConfirmed = seen.value.confirmAtOnce?.() === true;
-    const confirming = isConfirmed ? undefined : this.#confirmed.confirm(context, seen.value, request.version);
+    const needsNoQuorum = request.isUnconfirmed === true || seen.value.confirmAtOnce?.() === true;
+    const confirming = needsNoQuorum ? undefined : this.#confirmed.confirm(context, seen.value, request.version);
     if (confirming !== undefined) {
       const regionError = await confirming;
       if (regionError !== undefined) return create({ regionError });
@@ -51,7 +52,8 @@ export class SnapshotReads {
     const response =
       readKey(request, steps.scopeOf(view.value)) ??
       (await steps.withSnapshot(request, create, (snapshot, safePoint) => readFarBack(request, snapshot, safePoint)));
-    if (!isEntryKey(request.key) || !steps.hasExpired(response.value)) return response;
+    if (!isEntryKey(request.key) || !steps.hasExpired(response.value))
+      return request.withEntry === true ? this.#withEntry(request, response) : response;
     const refusal = await this.#writer.expire(context, [request.key]);
     return create(refusal === undefined ? { notFound: true } : { regionError: refusal });
   }
@@ -97,7 +99,19 @@ export class SnapshotReads {
       });
     if (memoryBefore?.tombstones.takeLearned() === true && hasHistoryFamily) this.#saveTombstoneRuns(context);
     const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, expired);
-    return regionError === undefined ? response : create({ regionError });
+    if (regionError !== undefined) return create({ regionError });
+    const { withCatalog = false, withEntries = false } = request;
+    if ((!withCatalog && !withEntries) || response.regionError !== undefined) return response;
+    const rows = withEntries ? response.pairs.slice(0, steps.limits.followedRows) : [];
+    const keys = targetsOfRows({ start: startKey, end: endKey }, rows, withCatalog);
+    return { ...response, followed: followRows(steps, context, keys, version) };
+  }
+
+  #withEntry(request: kvrpcpb.WholeGetRequest, row: kvrpcpb.GetResponse): kvrpcpb.GetResponse {
+    if (row.error !== undefined || row.regionError !== undefined) return row;
+    const { key, version } = request;
+    const keys = targetsOfRows({ start: key, end: successorOf(key) }, [row], row.notFound);
+    return { ...row, followed: followRows(this.#steps, contextOf(request), keys, version) };
   }
 
   /** Begins a snapshot for the client. Its timestamp is fetched after the call and before the confirmation, as a client's own would be. */

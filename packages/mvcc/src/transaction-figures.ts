@@ -62,6 +62,8 @@ export function createShortcutHits() {
     reservations: 0,
     /** Gets that `ConfirmedSnapshots` spared a quorum of their own. */
     confirmedSnapshots: 0,
+    /** Entries and catalogs that lookups got with their rows. */
+    followedRows: 0,
     /** Regions that garbage collection passed over, because nothing was written there since the last pass. */
     cleanRegions: 0,
     /** Garbage collections that passed the history alone. */
@@ -113,7 +115,7 @@ export class TransactionCounts {
 
   /** A request was refused for what it found on a key. */
   failed(error: kvrpcpb.KeyError | undefined): void {
-    if (error?.conflict !== undefined) this.add('conflicts');
+    if (error?.conflict !== undefined && error.isNotAsPresumed !== true) this.add('conflicts');
     if (error?.locked !== undefined) this.add('lockedKeysMet');
   }
 }

@@ -2,7 +2,7 @@ import { DamageError } from '@flotilla/engine';
 import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
-import { clusterKeyOf, leaderTimestamp, stamped } from '@flotilla/txn-format';
+import { clusterKeyOf, laterOf, leaderTimestamp, stamped } from '@flotilla/txn-format';
 import { BackgroundScans } from './background-scans.ts';
 import { type ClusterFeatures, featuresOf, type HistoryFamilySource } from './cluster-features.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
@@ -23,7 +23,7 @@ import { SnapshotReads } from './snapshot-reads.ts';
 import { commit, commitEach, resolveKey } from './steps/commit.ts';
 import { checkSecondaryLocks, heartBeat } from './steps/liveness.ts';
 import { pessimisticLock, pessimisticRollback } from './steps/pessimistic.ts';
-import { lockToAwait, prewrite } from './steps/prewrite.ts';
+import { lockToAwait, type PrewriteFacts, prewrite } from './steps/prewrite.ts';
 import { batchRollback } from './steps/rollback.ts';
 import { findChange, findChangedKey } from './steps/scan.ts';
 import { scanLocks } from './steps/scan-locks.ts';
@@ -178,8 +178,8 @@ export class TransactionStore {
         if (request.maxCommitTs > 0n) this.#steps.knowledge.doubtReadsFrom(request.maxCommitTs);
       },
       decide: (scope, view) => {
-        const maxReadTs = this.#steps.knowledge.knowsReads(view) ? this.#steps.maxReadTs.value : undefined;
-        const outcome = prewrite(withExpiries(request, this.#steps.nowMs()), scope, maxReadTs);
+        const facts = this.#factsFor(request, view);
+        const outcome = prewrite(withExpiries(request, facts.nowMs), scope, facts);
         computed = outcome.computed;
         lock = lockToAwait(request, outcome.response, scope);
         return outcome.response;
@@ -194,6 +194,18 @@ export class TransactionStore {
     if (lock !== undefined) return this.#prewriteBehind(lock, asked);
     this.#reservations.end(keys);
     return response;
+  }
+
+  #factsFor({ hasNoSnapshot, isRepeated, startVersion }: kvrpcpb.PrewriteRequest, view: RegionView): PrewriteFacts {
+    const { knowledge, maxReadTs } = this.#steps;
+    const memory = knowledge.memory(view);
+    // The first copy may still come, and then has to find this one's commit.
+    if (isRepeated === true) memory.repeatedUpTo = laterOf(memory.repeatedUpTo, startVersion);
+    return {
+      maxReadTs: knowledge.knowsReads(view) ? maxReadTs.value : undefined,
+      nowMs: this.#steps.nowMs(),
+      mayBeApplied: hasNoSnapshot !== true || startVersion <= knowledge.mayBeAppliedUpTo(view),
+    };
   }
 
   async #prewriteBehind(
@@ -425,7 +437,7 @@ export class TransactionStore {
   }
 }
 
-/** A conflict is a commit or rollback that has been applied, and is never taken back. */
+/** A conflict is a commit or rollback that has been applied, and is never taken back. After a wrong presumption the client reads. */
 function hasOnlyConflicts({ errors }: kvrpcpb.PrewriteResponse): boolean {
   return errors.length > 0 && errors.every(({ conflict }) => conflict !== undefined);
 }

@@ -1,7 +1,7 @@
 // A leader establishes a watermark in the way in which a snapshot is read:
 //
 //   1. It takes a timestamp from the scheduler, and raises the max read timestamp to it. Later writes commit beyond that timestamp.
-//   2. It waits for the writes under way that may commit up to there, and for a quorum to confirm that the store still leads.
+//   2. It waits for the writes under way that may commit up to there, and meanwhile for a quorum to confirm that the store still leads.
 //
 // From then on the region's data have each commit up to the timestamp, or a lock in its place. Watches and nearby reads both rest on this.
 import { errorpb, type kvrpcpb } from '@flotilla/protocol';
@@ -23,7 +23,8 @@ export async function establishWatermark(
   const upTo = await steps.time?.timestamp().catch(() => undefined);
   if (upTo === undefined) return { type: 'refused', error: noTimestamp };
   steps.maxReadTs.raise(upTo);
+  const confirming = steps.storage.confirm(context);
   await steps.maxReadTs.beforeRange(range.startKey, range.endKey, upTo);
-  const refusal = await steps.storage.confirm(context);
+  const refusal = await confirming;
   return refusal === undefined ? { type: 'done', value: upTo } : { type: 'refused', error: refusal };
 }

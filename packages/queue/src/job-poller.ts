@@ -1,5 +1,6 @@
 import { type Collection, versionBehind } from '@flotilla/collection';
 import type { TimerHandle } from '@flotilla/runtime';
+import { type JobOffer, offerOf } from './job-offer.ts';
 import { QueueClock } from './queue-clock.ts';
 import { limits } from './queue-limits.ts';
 import { dueMsAt, firstOrdinaryPlace, prefixOf } from './queue-records.ts';
@@ -40,6 +41,15 @@ export class JobPoller {
   #poison: 'none' | 'possible' | 'noted' = 'none';
   /** The last round that left nothing: it has seen the jobs up to this version, from this place on. */
   #caughtUp = { version: '', from: '' };
+  /** By the database's time, until when no job is due but those that were noted since the last round began. */
+  #emptyUntilMs = Number.NEGATIVE_INFINITY;
+  /** How many places were noted since the last round began, and the watch's change for the first of them. */
+  #notes = 0;
+  #firstPut: Parameters<typeof offerOf>[0] | undefined;
+  /** What `#emptyUntilMs` will be if the round under way takes its offer. */
+  #emptyAfterOfferMs: number | undefined;
+  /** Whether the next round has to look for what an alarm was set for. */
+  #hasAlarmRung = false;
   #watch: AbortController | undefined;
   #changesBehind = 0;
   #isScanning = false;
@@ -52,11 +62,24 @@ export class JobPoller {
     this.#listener = listener;
   }
 
-  beginRound(): Poll {
+  /** The job that is next in the queue, if it is the only one and the watch has brought it. */
+  get offer(): JobOffer | undefined {
+    const put = this.#notes === 1 && this.#poison === 'none' && !this.#hasAlarmRung ? this.#firstPut : undefined;
+    const offer = put !== undefined && put.version > this.#caughtUp.version ? offerOf(put) : undefined;
+    return offer !== undefined && QueueClock.msOf(offer.commit) < this.#emptyUntilMs ? offer : undefined;
+  }
+
+  /** A round that takes the offer looks at nothing else. */
+  beginRound(takesOffer: boolean): Poll {
+    this.#emptyAfterOfferMs = takesOffer ? this.#emptyUntilMs : undefined;
+    this.#emptyUntilMs = Number.NEGATIVE_INFINITY;
+    this.#hasAlarmRung = false;
+    this.#notes = 0;
+    this.#firstPut = undefined;
     if (this.#noted !== undefined && this.#noted < this.#from) this.#from = this.#noted;
     this.#noted = undefined;
     if (this.#poison === 'noted') this.#poison = 'possible';
-    const looksAtLeases = this.#clock.localMs() >= this.#lookAtMs && !this.#closing.signal.aborted;
+    const looksAtLeases = !takesOffer && this.#clock.localMs() >= this.#lookAtMs && !this.#closing.signal.aborted;
     return { from: this.#from, looksAtLeases, mayFindPoisonJob: this.#poison !== 'none' };
   }
 
@@ -64,8 +87,10 @@ export class JobPoller {
     if (this.#closing.signal.aborted) return;
     const { backlog, leaseEndMs, lowestPlace, rateEndMs, start } = result;
     const nowMs = QueueClock.msOf(start);
+    this.#emptyUntilMs = this.#emptyAfterOfferMs ?? Number.NEGATIVE_INFINITY;
     if (backlog?.hasMore === true) this.#listener.onJobs();
     else if (backlog !== undefined) {
+      this.#emptyUntilMs = backlog.nextDueMs ?? Number.POSITIVE_INFINITY;
       this.#caughtUp = { version: versionBehind(start), from: this.#from };
       this.#changesBehind = 0;
       if (this.#watch === undefined) void this.#follow(this.#caughtUp.version);
@@ -100,6 +125,7 @@ export class JobPoller {
   }
 
   #note(place: string, nowMs: number): void {
+    this.#notes += 1;
     if (this.#noted === undefined || place < this.#noted) this.#noted = place;
     const leftMs = dueMsAt(place) - nowMs;
     if (leftMs > 0) this.#wakeIn(leftMs);
@@ -118,6 +144,7 @@ export class JobPoller {
     this.#alarm?.timer.cancel();
     const timer = this.#clock.at(atMs, () => {
       this.#alarm = undefined;
+      this.#hasAlarmRung = true;
       this.#listener.onJobs();
     });
     this.#alarm = { atMs, timer };
@@ -133,12 +160,15 @@ export class JobPoller {
         if (change.type !== 'put') continue;
         const { key, version } = change;
         const isSeen = version <= this.#caughtUp.version && key >= prefixOf.due + this.#caughtUp.from;
-        if (!isSeen) this.#noteKey(key, QueueClock.msOfVersion(version));
+        if (isSeen) continue;
+        if (this.#notes === 0 && key.startsWith(prefixOf.due)) this.#firstPut = change;
+        this.#noteKey(key, QueueClock.msOfVersion(version));
       }
       this.#listener.onJobs();
     } catch (error) {
       this.#fail(error);
     }
+    this.#firstPut = undefined;
     this.#watch = undefined;
   }
 

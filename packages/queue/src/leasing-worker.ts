@@ -10,11 +10,13 @@ import {
 } from '@flotilla/runtime';
 import { TransactionError } from '@flotilla/txn-client';
 import { HandlerContext } from './handler-context.ts';
+import { type ClockReading, type JobOffer, localMsBefore } from './job-offer.ts';
 import { JobPoller } from './job-poller.ts';
 import { JobRunner } from './job-runner.ts';
 import { OwnLease } from './own-lease.ts';
 import type { QueueWorker, RunningJob } from './queue-calls.ts';
 import type { QueueClock } from './queue-clock.ts';
+import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
 import { idAt } from './queue-records.ts';
 import type { QueueStore } from './queue-store.ts';
@@ -57,6 +59,8 @@ export class LeasingWorker<Value> implements QueueWorker {
   #scanLimit = limits.maxScanLimit;
   #jobsPerRecord = 1;
   #roundMs = 1;
+  /** From the last round that had a timestamp of its own. */
+  #clockReading: ClockReading | undefined;
   #wake = (): void => {};
 
   constructor(store: QueueStore<Value>, handler: (job: RunningJob<Value>) => unknown, settings: WorkSettings<Value>) {
@@ -165,11 +169,15 @@ export class LeasingWorker<Value> implements QueueWorker {
   async #round(mayTake: boolean): Promise<void> {
     const permit = mayTake ? await this.#store.acquire() : undefined;
     const startMs = this.#clock.localMs();
-    const plan = this.#plan(mayTake);
+    const offered = mayTake ? this.#offered(startMs) : undefined;
+    const plan = this.#plan(mayTake, offered?.offer);
+    const play = (edit: QueueEdit) => playRound(edit, plan);
     if (plan.slots + plan.prefetch > 0) this.#mayFindJobs = false;
     let result: RoundResult;
     try {
-      result = await this.#store.edit((edit) => playRound(edit, plan), { attempts: 1 });
+      result = await (offered === undefined
+        ? this.#store.edit(play, { attempts: 1 })
+        : this.#store.editForOffer(offered.offer, (edit) => this.#lease.mainKey(edit), play));
     } catch (error) {
       const isUnknown = error instanceof TransactionError && error.code === 'outcomeUnknown';
       if (isUnknown) this.#inDoubt = new Set([...(this.#inDoubt ?? []), ...plan.outcomes.keys()]);
@@ -182,13 +190,24 @@ export class LeasingWorker<Value> implements QueueWorker {
         : Math.min(limits.maxScanLimit, this.#scanLimit + limits.minScanLimit);
     }
     this.#roundMs = this.#clock.localMs() - startMs;
-    this.#takeIn(plan, result, startMs);
+    if (offered === undefined) this.#clockReading = { timestamp: result.start, localMs: startMs };
+    this.#takeIn(plan, result, offered?.sinceMs ?? startMs);
   }
 
-  #plan(mayTake: boolean): RoundPlan {
+  /** The job that an idle worker can take without a read, and the local time from which its lease would count. */
+  #offered(nowMs: number): { readonly offer: JobOffer; readonly sinceMs: number } | undefined {
+    const { leaseMs, rate } = this.#settings;
+    const isIdle = this.#lease.size === 0 && this.#inDoubt === undefined && this.#runner.freeSlots > 0;
+    const offer = isIdle && rate === undefined ? this.#poller.offer : undefined;
+    if (offer === undefined || this.#clockReading === undefined || !this.#store.takesOffers) return undefined;
+    const sinceMs = localMsBefore(offer, this.#clockReading, nowMs, leaseMs);
+    return sinceMs === undefined ? undefined : { offer, sinceMs };
+  }
+
+  #plan(mayTake: boolean, offer: JobOffer | undefined): RoundPlan {
     const runner = this.#runner;
     const { attempts, concurrency, leaseMs, rate } = this.#settings;
-    const { from, looksAtLeases, mayFindPoisonJob } = this.#poller.beginRound();
+    const { from, looksAtLeases, mayFindPoisonJob } = this.#poller.beginRound(offer !== undefined);
     const slots = mayTake ? runner.freeSlots : 0;
     const prefetch = mayTake ? runner.wantedPrefetch : 0;
     assert(slots === 0 || runner.firstWaitingClaim === undefined, 'no job waits while a slot is free', { slots });
@@ -204,12 +223,14 @@ export class LeasingWorker<Value> implements QueueWorker {
       renews: this.#renews,
       isUncertain: this.#inDoubt !== undefined,
       looksAtLeases,
+      offer,
       from,
       slots,
       prefetch,
       wantsPoisonJob: mayFindPoisonJob && slots > 0 && !runner.runsPoisonJob,
       portion: Math.max(slots + prefetch, runner.prefetch),
-      blocks: mayTake && this.#clock.localMs() < this.#shardsUntilMs ? blocksFor(this.#shards) : 1,
+      blocks:
+        mayTake && offer === undefined && this.#clock.localMs() < this.#shardsUntilMs ? blocksFor(this.#shards) : 1,
       scanLimit: this.#scanLimit,
       jobsPerRecord: this.#jobsPerRecord,
       random: this.#store.runtime.random,

@@ -37,7 +37,7 @@ export interface QueueCollections {
 export class QueueEdit {
   readonly records: TransactionCollection<string>;
   readonly values: TransactionCollection<Uint8Array>;
-  /** The timestamp of the transaction's start, which is "now" for all its steps. */
+  /** The timestamp of the transaction's start, which names what it makes. It is also "now" for all steps, unless another time is given. */
   readonly start: bigint;
   readonly nowMs: number;
   /** The lowest place at which the transaction has put a job, poison jobs aside. */
@@ -50,12 +50,12 @@ export class QueueEdit {
   /** The jobs for `due/`, which are written together so that they can share bundles. */
   readonly #arrivals: DueJob[] = [];
 
-  constructor(collections: QueueCollections, tx: WholeTransaction<unknown>) {
+  constructor(collections: QueueCollections, tx: WholeTransaction<unknown>, now?: bigint) {
     this.records = tx.in(collections.records);
     this.values = tx.in(collections.values);
     tx.beforeCommit(this.#finish);
     this.start = tx.snapshotVersion as bigint;
-    this.nowMs = QueueClock.msOf(this.start);
+    this.nowMs = QueueClock.msOf(now ?? this.start);
     this.#collections = collections;
     this.#tx = tx;
   }

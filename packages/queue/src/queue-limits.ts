@@ -51,6 +51,7 @@ export const limits = {
   minScanLimit: 8,
   maxScanLimit: 1_024, // The most records that a round reads, and the most jobs that it takes.
   maxTakenBytes: 32 * 1024 * 1024, // The values that a round reads for free slots, beyond the first.
+  maxClockReadingLeases: 6, // A round without a timestamp counts on from a reading of the clocks that is at most so many leases old.
   conflictsWithoutPause: 2,
   deathsOfPoisonJob: 2, // A job is not taken for poison before so many workers in a row have died with it.
   maxPoisonCrowd: 16, // Jobs that were lost among more than these are not taken for poison before their attempts are used up.

@@ -14,7 +14,8 @@ import {
 } from '@flotilla/collection';
 import type { Runtime } from '@flotilla/runtime';
 import { type RetryPermit, weightOf } from '@flotilla/txn-client';
-import { queueCollectionPrefix } from '@flotilla/txn-format';
+import { queueCollectionPrefix, storedValue } from '@flotilla/txn-format';
+import type { JobOffer } from './job-offer.ts';
 import type { QueueActivity } from './queue-activity.ts';
 import { QueueClock } from './queue-clock.ts';
 import { foldCounts } from './queue-counts.ts';
@@ -31,7 +32,7 @@ type EditOptions = CollectionCallOptions & { readonly attempts?: number };
 const keysPerJob = 3;
 
 /** What the queues of one client share. */
-export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime' | 'retryQueue'> {
+export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime' | 'retryQueue' | 'leaderTimestamps'> {
   readonly activity: QueueActivity;
   readonly collection: WholeCollectionFactory;
   readonly transact: <Result>(
@@ -39,6 +40,7 @@ export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime
     options: EditOptions,
     weight?: number,
   ) => Promise<Result>;
+  readonly transactWithoutSnapshot: QueueDependencies['transact'];
 }
 
 /** One client's way to the records of one queue. */
@@ -81,6 +83,27 @@ export class QueueStore<Value> implements QueueCollections {
   /** Runs steps in a transaction of their own. */
   edit<Result>(steps: (edit: QueueEdit) => Result | Promise<Result>, options: EditOptions = {}): Promise<Result> {
     return this.#deps.transact(async (tx) => steps(new QueueEdit(this, tx)), options);
+  }
+
+  /** Whether the stores check presumptions, as `editForOffer` needs. */
+  get takesOffers(): boolean {
+    return this.#deps.leaderTimestamps.areOffered;
+  }
+
+  /** Runs steps once, which have to write the offer's record and the key of a lease that does not exist. They may read only these two. */
+  editForOffer<Result>(
+    offer: JobOffer,
+    leaseKey: (edit: QueueEdit) => string,
+    steps: (edit: QueueEdit) => Promise<Result>,
+  ): Promise<Result> {
+    const run = (tx: WholeTransaction<unknown>): Promise<Result> => {
+      const edit = new QueueEdit(this, tx, offer.commit);
+      const key = this.shape.storedKey(prefixOf.due + offer.record.place);
+      tx.presume(key, { key, value: storedValue(offer.text, undefined), commitTs: offer.commit });
+      tx.presume(this.shape.storedKey(leaseKey(edit)), undefined);
+      return steps(edit);
+    };
+    return this.#deps.transactWithoutSnapshot(run, { attempts: 1 });
   }
 
   /** @throws {TransactionError} with code `invalidArgument` for a value that is missing, or of another kind. */

@@ -2,7 +2,8 @@
 // takes further jobs, and returns those of dead workers. It goes by the stored lease and not by what the worker believes. So a round
 // whose outcome is unknown does no harm: the next one ignores what was recorded already, and puts back what the worker has never heard of.
 import { endBundles, type Fate } from './held-bundles.ts';
-import { type Backlog, type ChoicePlan, readCandidates, takeJobs } from './job-choice.ts';
+import { type Backlog, type Candidates, type ChoicePlan, readCandidates, takeJobs } from './job-choice.ts';
+import type { JobOffer } from './job-offer.ts';
 import { scanLeases } from './lease-records.ts';
 import { type LeaseLook, putReplacement, returnLostJobs } from './lost-jobs.ts';
 import type { LeaseRecords, OwnLease } from './own-lease.ts';
@@ -35,6 +36,8 @@ export interface RoundPlan extends ChoicePlan {
   readonly isUncertain: boolean;
   /** Whether the round returns the jobs of dead workers. */
   readonly looksAtLeases: boolean;
+  /** The one job that the round takes, without a look at the queue. */
+  readonly offer: JobOffer | undefined;
 }
 
 /** A job that a round has taken. `content` is `undefined` if somebody has deleted the value from the queue's collection. */
@@ -45,6 +48,7 @@ export interface TakenJob {
 
 /** What a round has done. */
 export interface RoundResult extends LeaseLook {
+  /** The round's "now". */
   readonly start: bigint;
   readonly records: LeaseRecords;
   /** The claims that those records had before the round. */
@@ -53,7 +57,7 @@ export interface RoundResult extends LeaseLook {
   readonly replaced: ReadonlySet<number>;
   readonly taken: readonly TakenJob[];
   readonly isRenewed: boolean;
-  /** `undefined` if the round was to take nothing. */
+  /** `undefined` if the round has not looked at the queue. */
   readonly backlog: Backlog | undefined;
   /** `undefined` if the round has read a single block. */
   readonly shards: Shards | undefined;
@@ -70,7 +74,7 @@ export async function playRound(edit: QueueEdit, wish: RoundPlan): Promise<Round
   const plan = window === undefined ? wish : { ...wish, slots: Math.min(wish.slots, window.room) };
   const [{ others, own }, candidates, shards] = await Promise.all([
     readRoundLeases(edit, plan),
-    plan.slots + plan.prefetch > 0 ? readCandidates(edit, plan) : undefined,
+    candidatesOf(edit, plan),
     plan.blocks > 1 ? readShards(edit, mainKey) : undefined,
   ]);
   const { found, hasChanged, kept, replaced } = await settleClaims(edit, own, plan);
@@ -81,13 +85,13 @@ export async function playRound(edit: QueueEdit, wish: RoundPlan): Promise<Round
   window?.write(chosen.length, edit.nowMs + plan.leaseMs);
   const isRenewed = plan.renews || hasChanged || chosen.length > 0;
   return {
-    start: edit.start,
+    start: plan.offer?.commit ?? edit.start,
     records: isRenewed ? plan.lease.write(edit, { kept, chosen, begun: plan.begun, slots: plan.slots }) : own,
     found,
     replaced,
     taken: chosen.map((held, at) => ({ held, content: contents[at] })),
     isRenewed,
-    backlog: choice?.backlog,
+    backlog: plan.offer === undefined ? choice?.backlog : undefined,
     shards,
     rateEndMs: window?.room === 0 ? window.growsAtMs : undefined,
     leaseEndMs: look.leaseEndMs,
@@ -95,6 +99,11 @@ export async function playRound(edit: QueueEdit, wish: RoundPlan): Promise<Round
     lowestPlace: edit.lowestPlace,
     hasPutPoisonJob: edit.hasPutPoisonJob,
   };
+}
+
+function candidatesOf(edit: QueueEdit, plan: RoundPlan): Promise<Candidates> | Candidates | undefined {
+  if (plan.offer !== undefined) return { due: [plan.offer.record], next: undefined, poison: undefined };
+  return plan.slots + plan.prefetch > 0 ? readCandidates(edit, plan) : undefined;
 }
 
 async function readRoundLeases(edit: QueueEdit, plan: RoundPlan) {

@@ -126,6 +126,8 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
     const indexes = new IndexKeeper(() => this.#transactions.deps);
     const transactions = new TransactionRunner(options, codec, indexes);
     const asideQueue = new RetryQueue(runtime.timers, maxHoldMs);
+    const transactWithoutSnapshot: QueueDependencies['transact'] = (body, options, weight) =>
+      transactions.run(body, options, { weight, beginsWithoutSnapshot: true });
     this.#transactions = transactions;
     this.#schedulerClient = schedulerClient;
     this.#entries = {
@@ -136,7 +138,8 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       feeds: new ChangeFeeds(transactions.deps, transactions.channels),
       transact: (body, options, weight) => transactions.run(body, options, { weight }),
       transactAside: (body, options) => transactions.run(body, options, { retryQueue: asideQueue }),
-      snapshotReader: (options) => transactions.snapshot(options),
+      transactWithoutSnapshot,
+      snapshotReader: (options, first) => transactions.snapshot(options, undefined, first),
       indexes,
     };
     this.#queues = {
@@ -144,6 +147,8 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       retryQueue: transactions.retryQueue,
       activity: new QueueActivity(),
       collection: this.collection,
+      leaderTimestamps: transactions.deps.leaderTimestamps,
+      transactWithoutSnapshot,
       transact: (body, options, weight) => transactions.run(body, options, { weight }),
     };
   }

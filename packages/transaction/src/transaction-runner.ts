@@ -5,7 +5,7 @@ import { type CollectionCalls, WholeSnapshot, WholeTransaction } from '@flotilla
 import type { Queue, TransactionQueue } from '@flotilla/queue';
 import { optionCheck, TransientMap } from '@flotilla/runtime';
 import { ClusterVersionTracker } from '@flotilla/scheduler-client';
-import type { ClientDependencies, IndexUpkeep, Transaction } from '@flotilla/txn-client';
+import type { ClientDependencies, FirstScan, IndexUpkeep, Transaction } from '@flotilla/txn-client';
 import {
   admit,
   type BeginOptions,
@@ -75,6 +75,8 @@ export interface RunPlan {
   readonly isOfProgram?: boolean;
   /** Where the retries wait; in the client's queue unless given. */
   readonly retryQueue?: RetryQueue;
+  /** Whether the first run goes without a snapshot, where it can. */
+  readonly beginsWithoutSnapshot?: boolean;
 }
 
 /** A transaction of the program mostly reads and then writes. */
@@ -165,14 +167,11 @@ export class TransactionRunner<Data> {
     }
     const { signal, timeoutMs } = options;
     const time = new CallTime(this.deps, { signal, timeoutMs });
-    const retryQueue = plan.retryQueue ?? this.retryQueue;
-    if (plan.weight === undefined) return await this.#repeat(body, options, attempts, time, retryQueue);
+    if (plan.weight === undefined) return await this.#repeat(body, options, attempts, time, plan);
     return await admit(this.deps, time, plan.weight, (admitted) => {
       this.#checkOpen();
       const run: typeof body = plan.isOfProgram === true ? (tx) => admitted.runFunction(body, tx) : body;
-      // The client's own transactions tell nothing of where the program's next one will read.
-      const firstReads = plan.isOfProgram === true ? this.#firstReads : undefined;
-      return this.#repeat(run, options, attempts, time, retryQueue, admitted, firstReads);
+      return this.#repeat(run, options, attempts, time, plan, admitted);
     });
   }
 
@@ -182,17 +181,23 @@ export class TransactionRunner<Data> {
     options: TransactionOptions,
     attempts: number,
     time: CallTime,
-    retryQueue: RetryQueue,
+    plan: RunPlan,
     admitted?: AdmittedCall,
-    firstReads?: FirstReads,
   ): Promise<Result> {
     const { isolation } = options;
+    const retryQueue = plan.retryQueue ?? this.retryQueue;
+    // The client's own transactions tell nothing of where the program's next one will read.
+    const firstReads = plan.isOfProgram === true ? this.#firstReads : undefined;
     const reservation = new Reservation(this.#contention, this.deps);
     let retries: Retries | undefined;
     try {
       for (let attempt = 1; ; attempt += 1) {
         const call = attempt === 1 ? time : time.renewed();
-        const tx = await this.#begin(options, attempt, attempt < attempts, admitted, call, reservation, firstReads);
+        // Only a run with a snapshot reserves its keys.
+        const isNamed = attempt === 1 && plan.beginsWithoutSnapshot === true && !reservation.isWanted;
+        const tx =
+          (isNamed ? this.#beginWithoutSnapshot(options, call) : undefined) ??
+          (await this.#begin(options, attempt, attempt < attempts, admitted, call, reservation, firstReads));
         try {
           if (retries !== undefined && retries.keysAhead.length > 0) await tx.lockAhead(retries.keysAhead);
           const result = await body(tx);
@@ -238,8 +243,12 @@ export class TransactionRunner<Data> {
     return admit(this.deps, new CallTime(this.deps, options), 1, (admitted) => this.snapshot(options, admitted));
   }
 
-  /** `admitted` hears of the snapshot's reads. */
-  async snapshot(options: SnapshotOptions = {}, admitted?: AdmittedCall): Promise<WholeSnapshot<Data>> {
+  /** `admitted` hears of the snapshot's reads. A snapshot of the present begins with the scan `first`, if that is given. */
+  async snapshot(
+    options: SnapshotOptions = {},
+    admitted?: AdmittedCall,
+    first?: FirstScan,
+  ): Promise<WholeSnapshot<Data>> {
     checkOptionsOf.snapshot(options);
     const { agoMs = 0, maxStaleMs, signal, timeoutMs } = options;
     this.#checkOpen();
@@ -257,6 +266,10 @@ export class TransactionRunner<Data> {
     if (nearby !== undefined) {
       await nearby.snapshot.take(time).catch(rethrow);
       return this.#snapshotOf(nearby, limits, admitted);
+    }
+    if (first !== undefined) {
+      const reader = await SnapshotReader.forScan(first.range, first.pairs, this.deps, time).catch(rethrow);
+      return this.#snapshotOf(reader, limits, admitted);
     }
     const now = await time.timestamp(this.deps.timestamps).catch(rethrow);
     const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
@@ -300,6 +313,18 @@ export class TransactionRunner<Data> {
 
   #checkOpen(): void {
     if (this.#isClosed) throw new TransactionError('closed', 'the client is closed');
+  }
+
+  #beginWithoutSnapshot(
+    options: BeginOptions,
+    call: CallTime,
+  ): (WholeTransaction<Data> & WholeCollectionCalls) | undefined {
+    const name = this.deps.leaderTimestamps.takeName();
+    if (name === undefined) return undefined;
+    const { start, startMs } = name;
+    const beginning = { start, startMs, hasNoSnapshot: true, attempt: 1, call, isRepeatable: false };
+    const transaction = new WholeTransaction(this.home, beginning, options, this.#codec, this.deps);
+    return transaction as WholeTransaction<Data> & WholeCollectionCalls;
   }
 
   /** `call` and `reservation` are given for the runs of a closure. */

@@ -1,5 +1,6 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
+import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import type { HeartBeats } from './heart-beats.ts';
@@ -19,11 +20,27 @@ export interface OwnWrites {
   set(key: Uint8Array, value: Uint8Array | undefined): void;
 }
 
+/** The states that a transaction presumes in the place of reading them. See `presumptions.ts`. */
+export interface PresumedStates {
+  /** `pair` is `undefined` for an absent key. A pair is known by its commit timestamp, and without one by its value, which is not empty. */
+  add(key: Uint8Array, pair: BytePair | undefined): void;
+  get(key: Uint8Array): { readonly pair: BytePair | undefined } | undefined;
+}
+
+/** How a commit learns the states that its writes replace. */
+export interface CommitBasis {
+  readonly reader: { getPair(key: Uint8Array, time: CallTime): Promise<BytePair | undefined> };
+  /** Takes what is presumed in the place of a read; `undefined` where everything has to be read. */
+  readonly presumptions: PresumedStates | undefined;
+  /** Whether the writes have rows already that rest on presumptions, each of which has to be decided again. */
+  readonly hasPresumedRows: boolean;
+}
+
 /** What a commit needs to keep the indexes of collections true. */
 export interface IndexUpkeep {
   /** Adds the rows of indexes to a transaction's writes; `undefined` if none of its collections is known to have an index. */
-  addRows(writes: OwnWrites, version: bigint, time: CallTime): Promise<KeptSchemaVersions> | undefined;
-  /** Reads the indexes for whose sake a store has refused a write. Resolves with false for any other failure. */
+  addRows(writes: OwnWrites, basis: () => CommitBasis, time: CallTime): Promise<KeptSchemaVersions> | undefined;
+  /** Reads the indexes for whose sake a store has refused a write. Resolves with false for any other failure, which it may take note of. */
   learnFrom(error: unknown, time: CallTime): Promise<boolean>;
 }
 

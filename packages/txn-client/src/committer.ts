@@ -55,7 +55,7 @@ export class Committer {
    */
   async run(time: CallTime): Promise<void> {
     const { leaderTimestamps, requests, timestamps } = this.#deps;
-    const { commitsAtStart, isSecondTry, mutations, start } = this.#plan;
+    const { commitsAtStart, hasSnapshot, isPresuming, isSecondTry, mutations, start } = this.#plan;
     const maxItems = batchLimitOf(mutations, this.#deps.clusterVersion);
     const batching = requests.batchByRegion(mutations, sizeOf, time, maxItems);
     const groups = batching instanceof Promise ? await batching : batching;
@@ -72,7 +72,9 @@ export class Committer {
     // With an earliest commit, however early, readers may push the transaction ahead instead of waiting for it.
     const isComputed = isAsync || mayCommitAtOnce;
     let minCommitTs = start + 1n;
-    if (isComputed && !commitsAtStart)
+    // A store that would ignore presumptions refuses this value.
+    if (isPresuming || !hasSnapshot) minCommitTs = leaderTimestamp;
+    else if (isComputed && !commitsAtStart)
       minCommitTs = leaderTimestamps.areOffered ? leaderTimestamp : await time.timestamp(timestamps);
     const prewriter = new Prewriter(this.#plan, { isAsync, mayCommitAtOnce, minCommitTs }, this.#deps, time);
     try {

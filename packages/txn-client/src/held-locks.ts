@@ -4,6 +4,7 @@ import { assert } from '@flotilla/runtime';
 import { clusterKeyOf } from '@flotilla/txn-format';
 import type { ClientDependencies, KeptSchemaVersions } from './client-dependencies.ts';
 import { HeartBeat } from './heart-beat.ts';
+import type { Presumptions } from './presumptions.ts';
 import type { RoutableMutation } from './prewriter.ts';
 import { undo } from './undo.ts';
 import type { WriteBuffer } from './write-buffer.ts';
@@ -90,12 +91,17 @@ export class HeldLocks {
   }
 
   /** Begins a prewrite, and returns its mutations in the order of their keys. Without a lock, the smallest key becomes the primary key. */
-  beginPrewrite(schemaVersions: KeptSchemaVersions | undefined): {
+  beginPrewrite(
+    schemaVersions: KeptSchemaVersions | undefined,
+    presumptions: Presumptions | undefined,
+  ): {
     primary: Uint8Array;
     mutations: RoutableMutation[];
   } {
     assert(this.#stage !== 'givenUp', 'no prewrite follows a rollback', { start: this.#start });
-    const mutations = this.#names().map((name) => this.#mutationOf(name, schemaVersions?.get(name)));
+    const mutations = this.#names().map((name) =>
+      this.#mutationOf(name, schemaVersions?.get(name), presumptions?.fieldOf(name)),
+    );
     const [first] = mutations;
     assert(first !== undefined, 'a commit has something to write', { start: this.#start });
     this.#stage = 'prewritten';
@@ -146,13 +152,17 @@ export class HeldLocks {
     return this.#writes.byKey.get(name)?.key ?? (this.#forUpdate.get(name) as Uint8Array);
   }
 
-  #mutationOf(name: string, indexGeneration: bigint | undefined): RoutableMutation {
+  #mutationOf(
+    name: string,
+    indexGeneration: bigint | undefined,
+    presumed: kvrpcpb.PresumedState | undefined,
+  ): RoutableMutation {
     const write = this.#writes.byKey.get(name);
     const key = write?.key ?? this.#keyOf(name);
     const op = write === undefined ? Op.Lock : write.value === undefined ? Op.Del : Op.Put;
     const value = write?.value ?? noBytes;
     const pessimistic = this.#forUpdate.has(name);
-    const mutation = kvrpcpb.Mutation.create({ op, key, value, pessimistic, indexGeneration });
+    const mutation = kvrpcpb.Mutation.create({ op, key, value, pessimistic, indexGeneration, presumed });
     return { mutation, clusterKey: clusterKeyOf(key) };
   }
 }

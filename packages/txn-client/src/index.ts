@@ -2,7 +2,14 @@ export { weightOf } from '@flotilla/client/routing';
 export { admit } from './admit.ts';
 export { type BeginOptions, checkBeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 export { CallTime } from './call-time.ts';
-export type { ClientDependencies, IndexUpkeep, KeptSchemaVersions, OwnWrites } from './client-dependencies.ts';
+export type {
+  ClientDependencies,
+  CommitBasis,
+  IndexUpkeep,
+  KeptSchemaVersions,
+  OwnWrites,
+  PresumedStates,
+} from './client-dependencies.ts';
 export {
   defaultTransactionConfig,
   resolveTransactionConfig,
@@ -28,6 +35,7 @@ export { byTransaction, isBadLock, LockResolver, type Locks } from './lock-resol
 export { yieldTo } from './lock-wait.ts';
 export { NearbyReplicas } from './nearby/nearby-replicas.ts';
 export { getNearby, NearbyReader } from './nearby-reader.ts';
+export { maxPresumedValueBytes, PresumptionError } from './presumptions.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 export { RegionRequests } from './region-requests.ts';
 export { requireFeature } from './required-feature.ts';
@@ -37,7 +45,8 @@ export { Retries } from './retries.ts';
 export { type RetryPermit, RetryQueue } from './retry-queue.ts';
 export { SecondaryCommits } from './secondary-commits.ts';
 export { SnapshotHold } from './snapshot-hold.ts';
-export { type BytePair, type ByteRange, SnapshotReader } from './snapshot-reader.ts';
+export type { BytePair } from './byte-pair.ts';
+export { type ByteRange, type FirstScan, SnapshotReader } from './snapshot-reader.ts';
 export { TimestampSource } from './timestamp-source.ts';
 export { ClientTransaction } from './transaction.ts';
 export type { EntryAccess, PairReader, Transaction, TransactionBody } from './transaction-calls.ts';

@@ -64,13 +64,19 @@ export class LeaderTimestamps {
 
   /** A name for a write whose timestamp the leader fetches; `undefined` if the write has to bring its own. */
   takeName(): WriteName | undefined {
-    if (!this.areOffered) return undefined;
+    const stock = this.hasName ? this.#stock : undefined;
+    if (stock === undefined) return undefined;
+    stock.left -= 1;
+    return { start: stock.next++, startMs: stock.askedAtMs };
+  }
+
+  /** Whether `takeName` would give a name. If not, names are fetched for later calls. */
+  get hasName(): boolean {
+    if (!this.areOffered) return false;
     const stock = this.#stock;
     const ageMs = this.#nowMs - (stock?.askedAtMs ?? Number.NEGATIVE_INFINITY);
     if (stock === undefined || stock.left <= namesPerStock / 2 || ageMs > renewAfterMs) void this.#renew();
-    if (stock === undefined || stock.left === 0 || ageMs > maxNameAgeMs) return undefined;
-    stock.left -= 1;
-    return { start: stock.next++, startMs: stock.askedAtMs };
+    return stock !== undefined && stock.left > 0 && ageMs <= maxNameAgeMs;
   }
 
   /** Gives up the stock, because a store has found one of its names too old. */

@@ -6,6 +6,7 @@ import { BatchWaits } from './batch-waits.ts';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction } from './lock-resolver.ts';
+import { PresumptionError } from './presumptions.ts';
 import { type GroupAnswer, type Routable, without } from './region-requests.ts';
 import type { Reservation } from './reservation.ts';
 import { eachBatch } from './side-by-side.ts';
@@ -28,6 +29,10 @@ export interface CommitPlan {
   readonly mutations: readonly RoutableMutation[];
   /** Whether the transaction began and commits within one call, without waiting: then it may commit as of its start. */
   readonly commitsAtStart: boolean;
+  /** False if the start only names the transaction. */
+  readonly hasSnapshot: boolean;
+  /** Whether mutations presume the states of their keys. */
+  readonly isPresuming: boolean;
   /** Whether the transaction is run again after a conflict. */
   readonly isRepeatable: boolean;
   /** Whether keys may be locked already: for update, or by an earlier try of the commit. */
@@ -123,7 +128,7 @@ export class Prewriter {
         answer = await requests.group(open, request, time.options);
       } catch (error) {
         if (this.#mode.minCommitTs === leaderTimestamp && this.#deps.leaderTimestamps.noteRefusal(error)) {
-          await this.#doWithoutLeader(time);
+          await this.#doWithoutLeader(open, time);
           continue;
         }
         if (!(error instanceof DamagedDataError) || this.hasLostAnswer) throw error;
@@ -133,12 +138,11 @@ export class Prewriter {
       }
       const { items, response } = answer;
       if (response.lacksTimestamp === true) {
-        await this.#doWithoutLeader(time);
+        await this.#doWithoutLeader(open, time);
         continue;
       }
       if (response.errors.length > 0) {
-        const { mayHaveLocks, mutations } = this.#plan;
-        await this.#makeWay(response.errors, mayHaveLocks || items.length < mutations.length, time);
+        await this.#makeWay(response.errors, this.#mayHaveLocksBeside(items), time);
         continue;
       }
       if (response.onePcCommitTs > 0n) this.#committedAt = response.onePcCommitTs;
@@ -149,7 +153,9 @@ export class Prewriter {
   }
 
   /** Fetches the timestamp that a leader has not. */
-  async #doWithoutLeader(time: CallTime): Promise<void> {
+  async #doWithoutLeader(items: readonly RoutableMutation[], time: CallTime): Promise<void> {
+    const { hasSnapshot, isPresuming } = this.#plan;
+    if (isPresuming || !hasSnapshot) throw this.#giveUp(new PresumptionError(), this.#mayHaveLocksBeside(items));
     try {
       this.#minCommitTs = await time.timestamp(this.#deps.timestamps);
     } catch (error) {
@@ -159,8 +165,22 @@ export class Prewriter {
     }
   }
 
+  #mayHaveLocksBeside(items: readonly RoutableMutation[]): boolean {
+    return this.#plan.mayHaveLocks || items.length < this.#plan.mutations.length;
+  }
+
+  /**
+   * Ends the prewrite after a refusal that another copy of the request need not meet, and that proves nothing of an earlier try. So the
+   * refusal is certain only if every request of the transaction was answered, in its only try.
+   */
+  #giveUp(error: TransactionError, mayHaveLocks: boolean): TransactionError {
+    this.hasLostAnswer ||= this.#plan.isSecondTry;
+    if (!this.hasLostAnswer) this.leftByConflict = mayHaveLocks ? 'locks' : 'nothing';
+    return this.#waits.lose(error);
+  }
+
   #request(items: readonly RoutableMutation[], context: kvrpcpb.Context, time: CallTime): kvrpcpb.PrewriteRequest {
-    const { commitsAtStart, mutations, primary, start, ttlMs } = this.#plan;
+    const { commitsAtStart, hasSnapshot, mutations, primary, start, ttlMs } = this.#plan;
     const { isAsync, mayCommitAtOnce } = this.#mode;
     const sent: kvrpcpb.Mutation[] = [];
     for (const { mutation } of items) sent.push(mutation);
@@ -183,13 +203,23 @@ export class Prewriter {
       secondaries,
       tryOnePc: mayCommitAtOnce && items.length === mutations.length,
       // A wait until the deadline would leave the outcome unknown.
-      waitMs: commitsAtStart ? Math.floor(Math.min(this.#deps.maxWaitMs, time.waitLeftMs / 2)) : 0,
+      waitMs: commitsAtStart || !hasSnapshot ? Math.floor(Math.min(this.#deps.maxWaitMs, time.waitLeftMs / 2)) : 0,
+      hasNoSnapshot: hasSnapshot ? undefined : true,
+      isRepeated: hasSnapshot ? undefined : this.hasLostAnswer,
     });
   }
 
   /** Waits for the locks that block the prewrite, unless there is another error, which waiting would not clear. */
   async #makeWay(errors: readonly kvrpcpb.KeyError[], mayHaveLocks: boolean, time: CallTime): Promise<void> {
-    const lost = errors.find(({ conflict }) => conflict !== undefined);
+    const misfit = errors.find(({ isNotAsPresumed }) => isNotAsPresumed === true)?.conflict;
+    const [{ indexedCollection }] = errors as readonly [kvrpcpb.KeyError];
+    // Without a snapshot the transaction waits for nobody. Its caller goes on with one that has.
+    if (!this.#plan.hasSnapshot && !indexedCollection) {
+      if (errors.some(({ abort }) => abort !== '')) this.#deps.leaderTimestamps.dropNames();
+      throw this.#giveUp(new PresumptionError(misfit?.key), mayHaveLocks);
+    }
+    const lost = errors.find(({ conflict, isNotAsPresumed }) => conflict !== undefined && isNotAsPresumed !== true);
+    if (lost === undefined && misfit !== undefined) throw this.#giveUp(new PresumptionError(misfit.key), mayHaveLocks);
     if (lost !== undefined) {
       this.leftByConflict = mayHaveLocks ? 'locks' : 'nothing';
       throw this.#waits.lose(refusalOf(lost));

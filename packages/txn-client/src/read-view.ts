@@ -4,7 +4,8 @@ import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
 import type { ReadSet, ScanProgress } from './read-set.ts';
-import type { BytePair, ByteRange, SnapshotReader } from './snapshot-reader.ts';
+import type { BytePair } from './byte-pair.ts';
+import type { ByteRange, SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 import { type BufferedWrite, checkKeySize, type WriteBuffer } from './write-buffer.ts';
 
@@ -132,11 +133,22 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   /** Reads keys as they are stored. */
   async readPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
-    const lookups = keys.map((key) => ({ key, own: this.#options.writes?.get(key) }));
+    const { reads, time: timeOfCall, writes } = this.#options;
     const pairs = new Array<BytePair | undefined>(keys.length);
-    const time = this.#options.time();
-    await runBounded(lookups, maxReadsUnderWay, async (lookup, position) => {
-      pairs[position] = await this.#readPair(lookup, time.renewed());
+    const lookups: (Lookup & { readonly position: number })[] = [];
+    for (const [position, key] of keys.entries()) {
+      const own = writes?.get(key);
+      const pair = own === undefined ? this.#reader.takeFollowed(key) : undefined;
+      if (pair === undefined) lookups.push({ key, own, position });
+      else {
+        reads?.addKey(key);
+        pairs[position] = pair;
+      }
+    }
+    const time = timeOfCall();
+    if (lookups.length === 0) return pairs;
+    await runBounded(lookups, maxReadsUnderWay, async (lookup) => {
+      pairs[lookup.position] = await this.#readPair(lookup, time.renewed());
     });
     return pairs;
   }

@@ -1,22 +1,21 @@
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
-import { compareKeys, isReservedKey, isReservedRange, keyBefore, successorOf } from '@flotilla/region';
+import { compareKeys, isReservedKey, isReservedRange, keyBefore, keyText, successorOf } from '@flotilla/region';
 import { nextTurn } from '@flotilla/runtime';
-import { clusterKeyOf, leaderTimestamp, transactionKeyEnd, transactionKeyStart, userKeyOf } from '@flotilla/txn-format';
+import {
+  clusterKeyOf,
+  leaderTimestamp,
+  targetsOfRows,
+  transactionKeyEnd,
+  transactionKeyStart,
+  userKeyOf,
+} from '@flotilla/txn-format';
+import type { BytePair } from './byte-pair.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
 import { asLockWait, awaitUnlock, lockTimeout } from './lock-wait.ts';
 import { requireFeature } from './required-feature.ts';
 import { TransactionError } from './transaction-error.ts';
-
-/** One pair as bytes. */
-export interface BytePair {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-  /** The timestamps of the write that made an entry of a collection. A transaction's own writes have none. */
-  readonly commitTs?: bigint | undefined;
-  readonly startTs?: bigint | undefined;
-}
 
 /** Which keys a scan passes; an absent bound is open. */
 export interface ByteRange {
@@ -26,8 +25,17 @@ export interface ByteRange {
   readonly isReverse: boolean;
   /** Leaves the values out. */
   readonly keysOnly?: boolean | undefined;
+  /** For rows of an index: the caller will get their entries next, and the collection's catalog. */
+  readonly withEntries?: boolean | undefined;
+  readonly withCatalog?: boolean | undefined;
   /** A key counts as present, without a value, if its lock is in the way for this long or cannot be asked about. */
   readonly maxLockWaitMs?: number | undefined;
+}
+
+/** The scan with which a snapshot's caller will begin: its range, and the pairs that its first request asks for. */
+export interface FirstScan {
+  readonly range: ByteRange;
+  readonly pairs: number;
 }
 
 /** The rest of a scan, in keys of the cluster. */
@@ -61,7 +69,10 @@ export class SnapshotReader {
   readonly #version: bigint;
   readonly #passLocks = new Set<bigint>();
   /** The first page of a scan, which has come with the timestamp. */
-  #firstPage: { readonly range: ByteRange; readonly limit: number; readonly answer: ScanAnswer } | undefined;
+  #firstPage: { readonly page: ScanPage; readonly answer: ScanAnswer } | undefined;
+  /** The keys that have come with the rows of an index, and those that are on their way, by their `keyText`. Each serves one read. */
+  #followed: Map<string, BytePair> | undefined;
+  #coming: Map<string, Promise<BytePair | undefined>> | undefined;
 
   constructor(version: bigint, deps: ClientDependencies) {
     this.#version = version;
@@ -86,7 +97,9 @@ export class SnapshotReader {
       });
       if (answer?.response.version !== undefined) {
         const reader = new SnapshotReader(answer.response.version, deps);
-        reader.#firstPage = { range, limit: page.limit, answer };
+        reader.#keepFollowed(answer.response);
+        reader.#followTheRest(range, answer.response, time);
+        reader.#firstPage = { page, answer: { ...answer, response: { ...answer.response, followed: undefined } } };
         return reader;
       }
     }
@@ -104,6 +117,9 @@ export class SnapshotReader {
 
   /** As `get`, with the timestamps of an entry. */
   async getPair(key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
+    const name = this.#coming === undefined ? '' : keyText(key);
+    const coming = this.#coming?.get(name);
+    if (coming !== undefined && this.#coming?.delete(name)) return coming;
     this.firstKey ??= key;
     if (isReservedKey(key)) await requireFeature(this.#deps.clusterVersion, 'collections', time);
     let passed: Set<bigint> | undefined;
@@ -134,7 +150,7 @@ export class SnapshotReader {
     const { scanAheadAfterPairs = defaultScanAheadAfterPairs, scanPagePairs } = this.#deps.config;
     let taken = 0;
     let ahead: Promise<ScanAnswer | undefined> | undefined;
-    if (this.#firstPage?.range === range && this.#firstPage.limit === limit) {
+    if (this.#firstPage !== undefined && asksTheSame(this.#firstPage.page, { range, start, end, limit, passed })) {
       ahead = Promise.resolve(this.#firstPage.answer);
       this.#firstPage = undefined;
     }
@@ -182,9 +198,43 @@ export class SnapshotReader {
     );
   }
 
+  /** The result of a get that need not be sent, because the key has come with the rows of an index. */
+  takeFollowed(key: Uint8Array): BytePair | undefined {
+    if (this.#followed === undefined || this.#followed.size === 0) return undefined;
+    const name = keyText(key);
+    const followed = this.#followed.get(name);
+    this.#followed.delete(name);
+    return followed;
+  }
+
   /** The locks that do not block, for requests that read in other ways. */
   get passLocks(): readonly bigint[] {
     return [...this.#passLocks];
+  }
+
+  #keepFollowed({ followed }: kvrpcpb.ScanResponse): void {
+    if (followed === undefined) return;
+    this.#followed ??= new Map();
+    for (const pair of followed.pairs) this.#followed.set(keyText(pair.key), pair);
+  }
+
+  /** Asks at once for the catalog and the entries that other regions hold, which the caller would ask for one after the other. */
+  #followTheRest(
+    { end, start, withCatalog, withEntries }: ByteRange,
+    { pairs }: kvrpcpb.ScanResponse,
+    time: CallTime,
+  ): void {
+    if (withCatalog !== true || withEntries !== true || end === undefined) return;
+    if ((this.#followed?.size ?? 0) > pairs.length) return;
+    this.#coming = new Map();
+    for (const key of targetsOfRows({ start, end }, pairs, true)) {
+      const name = keyText(key);
+      if (this.#followed?.has(name) === true || this.#coming.has(name)) continue;
+      const reading = this.getPair(key, time);
+      // A failure is for the get that takes this one's place.
+      reading.catch(() => {});
+      this.#coming.set(name, reading);
+    }
   }
 
   async #pass(locks: Locks, time: CallTime, passed: Set<bigint>): Promise<void> {
@@ -234,6 +284,7 @@ export class SnapshotReader {
       const errors = response.pairs.filter(({ error }) => error !== undefined).flatMap(({ error }) => error ?? []);
       if (errors.length === 0 || !(await isSettled(errors))) {
         const { isCut, pairs, resumeKey } = response;
+        this.#keepFollowed(response);
         if (resumeKey.length > 0) return { pairs, region, last: resumeKey };
         return { pairs, region, last: pairs.length < limit && !isCut ? undefined : pairs.at(-1)?.key };
       }
@@ -255,6 +306,8 @@ export class SnapshotReader {
         reverse,
         mayStop: true,
         keysOnly: range.keysOnly === true,
+        withEntries: range.withEntries,
+        withCatalog: range.withCatalog,
       });
     };
     for (let routed = reverse ? keyBefore(end) : start; ; ) {
@@ -273,6 +326,12 @@ function firstPageOf(range: ByteRange, firstPairs: number, { config }: ClientDep
     limit: Math.min(firstPairs, config.scanPagePairs),
     passed: new Set(),
   };
+}
+
+function asksTheSame(one: ScanPage, other: ScanPage): boolean {
+  const isAlike = one.range.isReverse === other.range.isReverse && one.range.keysOnly === other.range.keysOnly;
+  const hasSameBounds = compareKeys(one.start, other.start) === 0 && compareKeys(one.end, other.end) === 0;
+  return isAlike && hasSameBounds && one.limit === other.limit;
 }
 
 const noKey = new Uint8Array(0);

@@ -3,18 +3,20 @@ import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { assert, optionCheck } from '@flotilla/runtime';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import { CallTime } from './call-time.ts';
-import type { ClientDependencies, KeptSchemaVersions } from './client-dependencies.ts';
+import type { ClientDependencies, CommitBasis, KeptSchemaVersions } from './client-dependencies.ts';
 import { Committer } from './committer.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
 import { HeldLocks } from './held-locks.ts';
 import { lockAhead } from './lock-ahead.ts';
 import { yieldTo } from './lock-wait.ts';
+import { PresumedReader, PresumptionError, Presumptions } from './presumptions.ts';
 import { refusalOf } from './prewriter.ts';
 import { ReadSet } from './read-set.ts';
 import { ownScanOptions, type Pair, type ScanOptions, ViewReader } from './read-view.ts';
 import { requireFeature } from './required-feature.ts';
 import type { Reservation } from './reservation.ts';
+import type { BytePair } from './byte-pair.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import type { EntryAccess, Transaction } from './transaction-calls.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
@@ -27,6 +29,8 @@ export interface Beginning {
   readonly start: bigint;
   /** The monotonic time at which the start timestamp was asked for. */
   readonly startMs: number;
+  /** Whether `start` only names the transaction, and may be older than its call. See `presumptions.ts`. */
+  readonly hasNoSnapshot?: boolean | undefined;
   readonly attempt: number;
   /** The time of the one call that runs the whole transaction; `undefined` for a transaction that is ended by hand. */
   readonly call: CallTime | undefined;
@@ -73,6 +77,16 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #schemaVersions: KeptSchemaVersions | undefined;
   /** How often rows were added after a prewrite. The primary lock may lack them in its list of keys, so then only its commit decides. */
   #lateRounds = 0;
+  /** Made when they are first needed. */
+  #presumptions: Presumptions | undefined;
+  /**
+   * - `forRows`: only the upkeep of indexes may presume. After a wrong presumption it reads, and the commit goes on.
+   * - `byCaller`: the writes themselves rest on presumptions, so that a wrong one is a conflict.
+   * - `never`: everything is read.
+   * - `noLonger`: the same, after rows were added by presumptions.
+   */
+  #presumes: 'forRows' | 'byCaller' | 'never' | 'noLonger' = 'forRows';
+  readonly #hasSnapshot: boolean;
   /** Steps that read and write just before the commit. */
   #lastSteps: Set<() => Promise<void>> | undefined;
   /** Made at the first read of a snapshot. */
@@ -96,6 +110,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#reservation = begin.reservation;
     this.#admitted = begin.admitted;
     this.#version = begin.start;
+    this.#hasSnapshot = begin.hasNoSnapshot !== true;
+    if (!this.#hasSnapshot) this.#presumes = 'byCaller';
     this.#options = options;
     this.#codec = codec;
     this.#deps = deps;
@@ -167,6 +183,22 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#refuseFixed();
     this.#lastSteps ??= new Set();
     this.#lastSteps.add(step);
+  }
+
+  /**
+   * Presumes the state of a key that the transaction will write, in the place of a read. If the key is in another state, the commit has a
+   * conflict. This is for the client's own layers, and needs `leaderTimestamps` to be offered.
+   */
+  presume(key: Uint8Array, pair: BytePair | undefined): void {
+    this.#use();
+    this.#refuseFixed();
+    this.#presumes = 'byCaller';
+    this.#presumed.add(key, pair);
+  }
+
+  /** Has the upkeep of indexes read everything, because presumptions have just failed. */
+  forgoPresumptions(): void {
+    if (this.#presumes === 'forRows') this.#presumes = 'never';
   }
 
   fence(holder: FenceHolder): void {
@@ -251,11 +283,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       return;
     }
     if (time.remainingMs === 0) throw time.explain(time.late('the time was over before its commit could begin'));
-    const commitsAtStart = this.#call !== undefined && this.#deps.timestamps.isJustGiven(start);
+    const commitsAtStart = this.#hasSnapshot && this.#call !== undefined && this.#deps.timestamps.isJustGiven(start);
     this.#enter({ type: 'committing' });
     const isSecondTry = !locks.isOpen;
     const mayHaveLocks = isSecondTry || locks.hasKeysForUpdate;
-    const { mutations, primary } = locks.beginPrewrite(this.#schemaVersions);
+    const { mutations, primary } = locks.beginPrewrite(this.#schemaVersions, this.#presumptions);
     // A transaction without writes needs no validation: it is serialized at its snapshot.
     const reads = this.#writes.size > 0 ? this.#checked : undefined;
     const validate =
@@ -268,6 +300,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       primary,
       mutations,
       commitsAtStart,
+      hasSnapshot: this.#hasSnapshot,
+      isPresuming: (this.#presumptions?.size ?? 0) > 0,
       isRepeatable: this.#isRepeatable,
       isSecondTry,
       mayHaveLocks,
@@ -279,7 +313,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     try {
       await committer.run(time);
     } catch (cause) {
-      const error = await this.#failureOfCommit(cause, time);
+      const error = await this.#failureOfCommit(cause, committer.leftByConflict === 'nothing', time);
       if (error === undefined) {
         this.#enter({ type: 'active' });
         return this.commit();
@@ -337,7 +371,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   get #view(): ViewReader<Data> {
-    this.#reader ??= new ViewReader(new SnapshotReader(this.#version, this.#deps), this.#codec, {
+    this.#reader ??= new ViewReader(this.#newReader(), this.#codec, {
       config: this.#deps.config,
       time: () => this.#time(),
       writes: this.#writes,
@@ -345,6 +379,17 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       guard: (work) => this.#guard(work),
     });
     return this.#reader;
+  }
+
+  get #presumed(): Presumptions {
+    this.#presumptions ??= new Presumptions();
+    return this.#presumptions;
+  }
+
+  #newReader(): SnapshotReader {
+    return this.#hasSnapshot
+      ? new SnapshotReader(this.#version, this.#deps)
+      : new PresumedReader(this.#presumed, this.#deps);
   }
 
   /** @throws {TransactionError} when the transaction has ended, with its error if it has failed. */
@@ -391,6 +436,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       }
       await this.#pendingWrites;
       await requireFeature(this.#deps.clusterVersion, 'collections', time);
+      // A key that is not written has no mutation that could carry its presumption, and a fence is read in a snapshot.
+      const isUnchecked = this.#presumes === 'byCaller' && !this.#presumed.areAmong(this.#writes.byKey);
+      if (isUnchecked || (!this.#hasSnapshot && this.#fences.length > 0)) throw new PresumptionError();
       for (const fence of this.#locks.isOpen ? this.#fences : []) {
         // Without writes nothing is checked at the commit, so the fence is read as it is now.
         const version = this.#writes.size === 0 ? await time.timestamp(this.#deps.timestamps) : this.#version;
@@ -417,20 +465,41 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   #addRows(time: CallTime): Promise<void> | undefined {
-    return this.#deps.indexes.addRows(this.#writes, this.#version, time)?.then((schemaVersions) => {
-      this.#schemaVersions = schemaVersions;
-    });
+    return this.#deps.indexes
+      .addRows(this.#writes, () => this.#basis(), time)
+      ?.then((schemaVersions) => {
+        this.#schemaVersions = schemaVersions;
+      });
   }
 
-  /** The error with which a commit ends; `undefined` if it has met indexes that it did not know, and now has their rows. */
-  async #failureOfCommit(cause: unknown, time: CallTime): Promise<TransactionError | undefined> {
+  #basis(): CommitBasis {
+    const isAllowed = this.#presumes === 'forRows' || this.#presumes === 'byCaller';
+    // A store checks no presumption of a key that is locked already.
+    const mayPresume = isAllowed && !this.#locks.hasKeysForUpdate && this.#deps.leaderTimestamps.areOffered;
+    return {
+      reader: this.#newReader(),
+      presumptions: mayPresume ? this.#presumed : undefined,
+      hasPresumedRows: this.#presumes === 'noLonger',
+    };
+  }
+
+  /**
+   * The error with which a commit ends; `undefined` if it now has the right rows, after it has met indexes that it did not know or has
+   * presumed wrongly. A row that was locked by the failed try has passed its check, and so is one of the right rows.
+   */
+  async #failureOfCommit(cause: unknown, hasNoLocks: boolean, time: CallTime): Promise<TransactionError | undefined> {
     try {
-      if (!(await this.#deps.indexes.learnFrom(cause, time))) return toTransactionError(cause);
+      const hasNewIndexes = await this.#deps.indexes.learnFrom(cause, time);
+      if (!hasNewIndexes && !(cause instanceof PresumptionError && this.#presumes === 'forRows'))
+        return toTransactionError(cause);
       // A new run leaves no rows of a dropped index behind.
-      if ((this.#schemaVersions !== undefined && this.#isRepeatable) || this.#lateRounds === maxLateRounds) {
+      const runsAgain = this.#presumes === 'byCaller' || (this.#schemaVersions !== undefined && this.#isRepeatable);
+      if ((hasNewIndexes && runsAgain) || this.#lateRounds === maxLateRounds) {
         return new TransactionError('conflict', 'the indexes of a collection have changed');
       }
-      this.#lateRounds += 1;
+      if (hasNewIndexes || !hasNoLocks) this.#lateRounds += 1;
+      if (this.#presumes === 'forRows') this.#presumes = this.#presumed.size > 0 ? 'noLonger' : 'never';
+      this.#presumed.clear();
       this.#schemaVersions = undefined;
       await this.#addRows(time);
       return undefined;

@@ -32,6 +32,7 @@ export {
   type StoredPair,
 } from './indexes/index-rows.ts';
 export { type RowRange, RowSelection } from './indexes/row-selection.ts';
+export { targetsOfRows } from './indexes/row-targets.ts';
 export {
   clusterKeyOf,
   encodeKey,

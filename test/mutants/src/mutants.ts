@@ -18,6 +18,7 @@ import { queueMutants } from './mutants/queue-mutants.ts';
 import { readMutants } from './mutants/read-mutants.ts';
 import { recoveryMutants } from './mutants/recovery-mutants.ts';
 import { regionMutants } from './mutants/region-mutants.ts';
+import { roundTripMutants } from './mutants/round-trip-mutants.ts';
 import { schedulingMutants } from './mutants/scheduling-mutants.ts';
 import { shortcutMutants } from './mutants/shortcut-mutants.ts';
 import { storageMutants } from './mutants/storage-mutants.ts';
@@ -39,6 +40,7 @@ export const mutants: readonly Mutant[] = [
   ...collectionMutants,
   ...hostileMutants,
   ...indexMutants,
+  ...roundTripMutants,
   ...nearbyMutants,
   ...queueMutants,
   ...applicationMutants,

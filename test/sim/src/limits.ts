@@ -48,6 +48,7 @@ const transaction: Record<keyof TransactionLimits, Choices> = {
   pageBytes: { tiny: [100, 400], loadsDisk: true },
   keysPerScan: { tiny: [1, 4], loadsDisk: true },
   bytesPerScan: { tiny: [1, 400], loadsDisk: true },
+  followedRows: { off: 0, tiny: [1, 3], isRare: true },
   commitsPerBlock: { tiny: [1, 2, 6] },
   watchedCommitBytes: { off: 0, tiny: [200, 800] },
   unwatchedCommits: { tiny: [1, 3] },

@@ -8,6 +8,7 @@ import { runEtcdSuite } from './etcd/suite.ts';
 import { runFreshSuite } from './fresh/suite.ts';
 import { runIdleSuite } from './idle/suite.ts';
 import { runIdleRegionsSuite } from './idle-regions/suite.ts';
+import { runIndexesSuite } from './indexes/suite.ts';
 import { runLargeSuite } from './large/suite.ts';
 import { runLatencySuite } from './latency/suite.ts';
 import { runOverviewSuite } from './overview/suite.ts';
@@ -33,6 +34,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['fresh', runFreshSuite],
   ['idle', runIdleSuite],
   ['idle-regions', runIdleRegionsSuite],
+  ['indexes', runIndexesSuite],
   ['large', runLargeSuite],
   ['latency', runLatencySuite],
   ['overview', runOverviewSuite],

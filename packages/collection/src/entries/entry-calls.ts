@@ -17,9 +17,15 @@ export interface WrittenEntry {
   readonly startTs: bigint;
 }
 
-/** Reads the latest state of a key, which needs no timestamp. */
-export function readEntry(deps: ClientDependencies, key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
-  const build = (context: kvrpcpb.Context) => kvrpcpb.GetRequest.create({ context, key, version: maxTimestamp });
+/** Reads the latest state of a key, which needs no timestamp. An unconfirmed read may be stale, and is good only for a presumption. */
+export function readEntry(
+  deps: ClientDependencies,
+  key: Uint8Array,
+  time: CallTime,
+  isUnconfirmed?: true,
+): Promise<BytePair | undefined> {
+  const build = (context: kvrpcpb.Context) =>
+    kvrpcpb.GetRequest.create({ context, key, version: maxTimestamp, isUnconfirmed });
   const asked = deps.requests.byClusterKey('get', clusterKeyOf(key), tinykvpb.TinyKv.kvGet, build, time.options);
   return asked.then(({ response: { commitTs, error, notFound, startTs, value } }) => {
     if (error !== undefined) return freshReader(deps, time).then((reader) => reader.getPair(key, time));

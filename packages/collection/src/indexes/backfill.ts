@@ -47,7 +47,8 @@ export async function backfillStep(
       const value = stored[at]?.value;
       return { before: value === undefined ? [] : [{ ...row, value }], after: [row] };
     });
-    return { type: 'rows', writes: await rowWrites(rows, changes, (keys) => tx.readPairs(keys)), next, arrayFields };
+    const source = { read: (keys: readonly Uint8Array[]) => tx.readPairs(keys), presumptions: tx.presumedRows };
+    return { type: 'rows', writes: await rowWrites(rows, changes, source), next, arrayFields };
   } catch (error) {
     return { type: 'failure', failure: failureOf(rows.index, error) };
   }

@@ -18,6 +18,7 @@ import type {
   ClientTransaction,
   EntryAccess,
   PairReader,
+  PresumedStates,
 } from '@flotilla/txn-client';
 import { byTransaction, maxReadsUnderWay, yieldTo } from '@flotilla/txn-client';
 import {
@@ -58,6 +59,7 @@ export class ReadBudgetError extends Error {
 
 /** Has room for a row twice and for its entry, each as large as a value can be. */
 const readBudgetBytes = 32 * 1024 * 1024;
+const stepsThatReadAfterConflict = 16;
 /** A store refuses a longer key. */
 const maxStoredKeyBytes = 8 * 1024 + 16;
 
@@ -67,6 +69,8 @@ export class ConfinedCollection {
   readonly #deps: ConfinedDependencies;
   readonly #options: CollectionCallOptions;
   readonly #readsAtOnce: number;
+  /** The transactions that are still to read rows, in the place of presuming them. */
+  #stepsThatRead = 0;
 
   /** `options` limit each call. `readsAtOnce` bounds the values that are under way, whose sizes the collection's writers choose. */
   constructor(
@@ -89,7 +93,13 @@ export class ConfinedCollection {
 
   /** Runs `body` in a transaction, again after a conflict. */
   transact(body: (tx: ConfinedTransaction) => Promise<void>): Promise<void> {
-    return this.#deps.transact((tx) => body(new ConfinedTransaction(this.name, tx, this.#readsAtOnce)), this.#options);
+    const run = (tx: ClientTransaction<unknown>): Promise<void> => {
+      // A second run shows that writers are at work among the same rows, and so will be in the next steps.
+      this.#stepsThatRead = tx.attempt > 1 ? stepsThatReadAfterConflict : Math.max(0, this.#stepsThatRead - 1);
+      const mayPresume = this.#stepsThatRead === 0 && this.#deps.leaderTimestamps.areOffered;
+      return body(new ConfinedTransaction(this.name, tx, this.#readsAtOnce, mayPresume));
+    };
+    return this.#deps.transact(run, this.#options);
   }
 
   /**
@@ -141,6 +151,8 @@ export class ConfinedTransaction {
   readonly attempt: number;
   /** The schema version to use if the transaction adds or removes an index. */
   readonly nextSchemaVersion: string;
+  /** Takes the presumed states of rows that the transaction will write; `undefined` if it has to read them. */
+  readonly presumedRows: Pick<PresumedStates, 'add'> | undefined;
   readonly #collection: string;
   readonly #access: EntryAccess;
   readonly #entriesPrefix: Uint8Array;
@@ -148,7 +160,12 @@ export class ConfinedTransaction {
   readonly #readsAtOnce: number;
   #readBytes = 0;
 
-  constructor(collection: string, tx: ClientTransaction<unknown>, readsAtOnce: number) {
+  constructor(collection: string, tx: ClientTransaction<unknown>, readsAtOnce: number, mayPresume: boolean) {
+    const add = (key: Uint8Array, pair: BytePair | undefined): void => {
+      assert(hasPrefix(key, this.#rowsPrefix), "a schema change presumes only its collection's rows");
+      tx.presume(key, pair);
+    };
+    this.presumedRows = mayPresume ? { add } : undefined;
     this.attempt = tx.attempt;
     this.nextSchemaVersion = String(tx.snapshotVersion);
     this.#collection = collection;

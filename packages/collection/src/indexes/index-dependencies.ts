@@ -1,4 +1,4 @@
-import type { ClientDependencies, ClientTransaction, PairReader } from '@flotilla/txn-client';
+import type { ClientDependencies, ClientTransaction, FirstScan, PairReader } from '@flotilla/txn-client';
 import type { CollectionCallOptions as Options } from '../call-options.ts';
 import type { IndexKeeper } from './index-keeper.ts';
 
@@ -12,7 +12,9 @@ export interface IndexDependencies extends ClientDependencies {
   ) => Promise<Result>;
   /** As `transact`, but retries wait in a queue of their own, since the caller may hold a permit of the client's queue. */
   readonly transactAside: IndexDependencies['transact'];
+  /** As `transact`, but the first run has no snapshot if the client has a name for it. That run has a conflict if it reads. */
+  readonly transactWithoutSnapshot: IndexDependencies['transact'];
   /** A reader of a new snapshot, whose versions are kept while it is used. */
-  readonly snapshotReader: (options: Options) => Promise<PairReader>;
+  readonly snapshotReader: (options: Options, first?: FirstScan) => Promise<PairReader>;
   readonly indexes: IndexKeeper;
 }

@@ -5,21 +5,32 @@ import type {
   BufferedWrite,
   CallTime,
   ClientDependencies,
+  CommitBasis,
   IndexUpkeep,
   KeptSchemaVersions,
   OwnWrites,
 } from '@flotilla/txn-client';
-import { type BytePair, maxReadsUnderWay, SnapshotReader, TransactionError } from '@flotilla/txn-client';
+import {
+  type BytePair,
+  maxReadsUnderWay,
+  PresumptionError,
+  TransactionError,
+} from '@flotilla/txn-client';
 import { decodeCatalog, type IndexCatalog, IndexRows, indexedEntry, stamped } from '@flotilla/txn-format';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { freshReader } from '../entries/timed-call.ts';
 import { type ReadPairs, type RowChange, rowWrites } from './row-writes.ts';
+import type { KnownIndex } from './unique-lookup.ts';
 
 /** The indexes of a collection as a client has last read them. */
 interface Kept {
   readonly schemaVersion: bigint;
   readonly indexes: readonly IndexRows[];
+  /** How many more writes have to find their entries new before the client presumes that again. */
+  doubt: number;
 }
+
+const doubtAfterOverwrite = 3;
 
 /**
  * Adds the rows of indexes to the transactions of one client. The client takes a collection to have no indexes until a store refuses a
@@ -27,7 +38,7 @@ interface Kept {
  */
 export class IndexKeeper implements IndexUpkeep {
   /** For the client's lookups, by collection and name. */
-  readonly uniqueIndexes = new Map<string, IndexRows>();
+  readonly knownIndexes = new Map<string, KnownIndex>();
   readonly #deps: () => ClientDependencies;
   /** Only the collections that have indexes. */
   readonly #kept = new Map<string, Kept>();
@@ -38,7 +49,18 @@ export class IndexKeeper implements IndexUpkeep {
 
   /** Whether a stored key belongs to a collection that is known to have indexes. */
   covers(key: Uint8Array): boolean {
-    return this.#kept.size > 0 && this.#kept.has(splitEntryKey(key)?.name ?? '');
+    return this.#keptFor(key) !== undefined;
+  }
+
+  /** Whether the client's latest puts to the collection of a stored key have all made new entries. */
+  expectsNewEntry(key: Uint8Array): boolean {
+    return this.#keptFor(key)?.doubt === 0;
+  }
+
+  /** Takes in whether a put has found its entry new. */
+  noteFormer(key: Uint8Array, isNew: boolean): void {
+    const kept = this.#keptFor(key);
+    if (kept !== undefined) kept.doubt = isNew ? Math.max(0, kept.doubt - 1) : doubtAfterOverwrite;
   }
 
   /** Takes in a catalog that was just read. */
@@ -46,17 +68,18 @@ export class IndexKeeper implements IndexUpkeep {
     if (indexes.length === 0) this.#kept.delete(collection);
     else if (this.#kept.get(collection)?.schemaVersion !== BigInt(generation)) {
       const rows = indexes.map((index) => new IndexRows(collection, index));
-      this.#kept.set(collection, { schemaVersion: BigInt(generation), indexes: rows });
+      this.#kept.set(collection, { schemaVersion: BigInt(generation), indexes: rows, doubt: 0 });
     }
   }
 
   async learnFrom(error: unknown, time: CallTime): Promise<boolean> {
+    if (error instanceof PresumptionError && error.key !== undefined) this.noteFormer(error.key, false);
     const collection = mismatchIn(error);
     if (collection !== undefined) await this.#read(collection, time);
     return collection !== undefined;
   }
 
-  addRows(writes: OwnWrites, version: bigint, time: CallTime): Promise<KeptSchemaVersions> | undefined {
+  addRows(writes: OwnWrites, basisOf: () => CommitBasis, time: CallTime): Promise<KeptSchemaVersions> | undefined {
     if (this.#kept.size === 0) return undefined;
     const byCollection = new Map<string, BufferedWrite[]>();
     for (const write of writes.byKey.values()) {
@@ -64,8 +87,8 @@ export class IndexKeeper implements IndexUpkeep {
       if (this.#kept.has(name) && byCollection.get(name)?.push(write) === undefined) byCollection.set(name, [write]);
     }
     if (byCollection.size === 0) return undefined;
-    const reader = new SnapshotReader(version, this.#deps());
-    const planning = [...byCollection].map(([name, own]) => this.#plan(name, own, reader, time));
+    const basis = basisOf();
+    const planning = [...byCollection].map(([name, own]) => this.#plan(name, own, basis, time));
     return Promise.all(planning).then((plans) => {
       const schemaVersions = new Map<string, bigint>();
       for (const { entries, schemaVersion, rows } of plans) {
@@ -83,17 +106,21 @@ export class IndexKeeper implements IndexUpkeep {
     return (await this.#deps().requests.single('clock', key, kvReadClock, build, time.options)).nowMs;
   }
 
+  #keptFor(key: Uint8Array): Kept | undefined {
+    return this.#kept.size === 0 ? undefined : this.#kept.get(splitEntryKey(key)?.name ?? '');
+  }
+
   async #read(collection: string, time: CallTime): Promise<void> {
     const reader = await freshReader(this.#deps(), time);
     this.note(collection, decodeCatalog(await reader.get(indexCatalogKey(collection), time)));
   }
 
   /** The writes to one collection with their rows. */
-  async #plan(collection: string, own: readonly BufferedWrite[], reader: SnapshotReader, time: CallTime) {
+  async #plan(collection: string, own: readonly BufferedWrite[], basis: CommitBasis, time: CallTime) {
     while (true) {
       const { schemaVersion = 0n, indexes = [] } = this.#kept.get(collection) ?? {};
       try {
-        return { schemaVersion, ...(await this.#withRows(indexes, own, reader, time)) };
+        return { schemaVersion, ...(await this.#withRows(indexes, own, basis, time)) };
       } catch (error) {
         if (!(error instanceof TransactionError && ['duplicate', 'invalidArgument'].includes(error.code))) throw error;
         // No store has seen this write, and so none has told that the index in its way is gone.
@@ -103,19 +130,11 @@ export class IndexKeeper implements IndexUpkeep {
     }
   }
 
-  async #withRows(
-    indexes: readonly IndexRows[],
-    own: readonly BufferedWrite[],
-    reader: SnapshotReader,
-    time: CallTime,
-  ) {
-    const formerRows = new Array<readonly RowChange['before'][]>(own.length);
-    const readFormer = async ({ key }: BufferedWrite, at: number): Promise<void> => {
-      const pair = await reader.getPair(key, time.renewed());
-      const entry = pair && indexedEntry(pair);
-      formerRows[at] = indexes.map((rows) => rows.rowsOf(entry));
-    };
-    const [entries] = await Promise.all([this.#withExpiries(own, time), runBounded(own, maxReadsUnderWay, readFormer)]);
+  async #withRows(indexes: readonly IndexRows[], own: readonly BufferedWrite[], basis: CommitBasis, time: CallTime) {
+    const [entries, formerRows] = await Promise.all([
+      this.#withExpiries(own, time),
+      this.#formerRows(indexes, own, basis, time),
+    ]);
     const changes = indexes.map((): RowChange[] => []);
     for (const [at, { key, value }] of entries.entries()) {
       const entry = value && indexedEntry({ key, value });
@@ -123,9 +142,45 @@ export class IndexKeeper implements IndexUpkeep {
         changes[place]?.push({ before: formerRows[at]?.[place] ?? [], after: rows.rowsOf(entry) });
       }
     }
-    const read = readerOver(entries, reader, time);
-    const rows = await Promise.all(indexes.map((index, place) => rowWrites(index, changes[place] ?? [], read)));
+    const { hasPresumedRows: writesKeptRows, presumptions, reader } = basis;
+    const source = { read: readerOver(entries, reader, time), presumptions, writesKeptRows };
+    const rows = await Promise.all(indexes.map((index, place) => rowWrites(index, changes[place] ?? [], source)));
     return { entries, rows: rows.flat() };
+  }
+
+  /** For each write and index, the rows of the entry that the write replaces. There are none for an absent entry. */
+  async #formerRows(
+    indexes: readonly IndexRows[],
+    own: readonly BufferedWrite[],
+    { presumptions, reader }: CommitBasis,
+    time: CallTime,
+  ): Promise<(RowChange['before'][] | undefined)[]> {
+    const [{ key: firstKey }] = own as readonly [BufferedWrite];
+    const rowsOf = (pair: BytePair | undefined) => {
+      const entry = pair && indexedEntry(pair);
+      return entry && indexes.map((rows) => rows.rowsOf(entry));
+    };
+    const unknown: number[] = [];
+    let expectsNew: boolean | undefined;
+    const formerRows = own.map(({ key, value }, at) => {
+      const presumed = presumptions?.get(key);
+      if (presumed !== undefined) return rowsOf(presumed.pair);
+      expectsNew ??= this.expectsNewEntry(firstKey);
+      if (presumptions !== undefined && value !== undefined && expectsNew) presumptions.add(key, undefined);
+      else unknown.push(at);
+      return undefined;
+    });
+    if (unknown.length === 0) return formerRows;
+    await runBounded(unknown, maxReadsUnderWay, async (at) => {
+      formerRows[at] = rowsOf(await reader.getPair((own[at] as BufferedWrite).key, time.renewed()));
+    });
+    const puts = unknown.filter((at) => own[at]?.value !== undefined);
+    if (puts.length > 0)
+      this.noteFormer(
+        firstKey,
+        puts.every((at) => formerRows[at] === undefined),
+      );
+    return formerRows;
   }
 
   /** Turns times to live into expiries here, by a leader's clock, because an entry's rows have to know its expiry. */
@@ -138,7 +193,7 @@ export class IndexKeeper implements IndexUpkeep {
 }
 
 /** Reads a snapshot together with a transaction's writes of entries. */
-function readerOver(entries: readonly BufferedWrite[], reader: SnapshotReader, time: CallTime): ReadPairs {
+function readerOver(entries: readonly BufferedWrite[], reader: CommitBasis['reader'], time: CallTime): ReadPairs {
   let own: Map<string, BufferedWrite> | undefined;
   return async (keys) => {
     own ??= new Map(entries.map((write) => [keyText(write.key), write]));

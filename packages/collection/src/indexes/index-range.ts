@@ -42,7 +42,7 @@ export function withoutEquals<Key>(range: WholeIndexRange<Key>): WholeIndexRange
  * @throws {TransactionError} with code `invalidArgument`.
  */
 export async function rowRange<Key>(
-  reader: PairReader,
+  reader: Pick<PairReader, 'readPairs'>,
   rows: IndexRows,
   shape: CollectionShape<unknown, Key>,
   { after, end, prefix, start }: WholeIndexRange<Key>,

@@ -1,7 +1,7 @@
 import { weightOfRange } from '@flotilla/client/routing';
 import { compareKeys, indexCatalogKey, prefixEnd, successorOf } from '@flotilla/region';
 import { rangeFlawOf } from '@flotilla/runtime';
-import type { BytePair, PairReader } from '@flotilla/txn-client';
+import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, IndexRows, RowSelection } from '@flotilla/txn-format';
 import {
@@ -22,14 +22,23 @@ import { checkIndexName } from './index-management.ts';
 import { fieldsIn, isRange, rowRange, withoutEquals } from './index-range.ts';
 import { checkedFields } from './index-row.ts';
 import { ownRowsOf } from './own-rows.ts';
+import type { KnownIndex, Lookup } from './unique-lookup.ts';
 
 /** Where the lookups of an index read. */
 export interface LookupSource {
   /** The names of the options that a call takes. */
   readonly options: object;
-  readonly reader: (options: ReadOptions) => PairReader | Promise<PairReader>;
-  /** The unique indexes that the client has looked up in, if the reader has no writes of its own. */
-  readonly uniqueIndexes?: Map<string, IndexRows>;
+  /** A source of new snapshots may begin one with the first scan. */
+  readonly reader: (options: ReadOptions, first?: FirstScan) => PairReader | Promise<PairReader>;
+  /** The indexes that the client has looked up in, if each lookup has a new snapshot. */
+  readonly knownIndexes?: Map<string, KnownIndex>;
+  /** Looks up in a unique index without a snapshot, as `lookUpLatest` does. */
+  readonly latest?: (
+    known: KnownIndex,
+    key: Uint8Array,
+    fields: readonly unknown[],
+    options: ReadOptions | undefined,
+  ) => Promise<Lookup | undefined> | undefined;
   /** Admits a lookup that is a call of its own, and no step of a transaction or a snapshot. */
   readonly admit?: <Result>(
     limits: CollectionCallOptions,
@@ -54,8 +63,12 @@ const scanOptions = { ...countOptions, limit: true, reverse: true };
  * @throws {TransactionError} with code `invalidArgument` if there is none, and `unavailable` while it is being built.
  */
 export async function readyIndex(reader: PairReader, collection: string, name: string): Promise<IndexRows> {
-  const [stored] = await reader.readPairs([indexCatalogKey(collection)]);
-  const { indexes } = decodeCatalog(stored?.value);
+  const [catalog] = await reader.readPairs([indexCatalogKey(collection)]);
+  return readyIndexIn(catalog, collection, name);
+}
+
+function readyIndexIn(catalog: BytePair | undefined, collection: string, name: string): IndexRows {
+  const { indexes } = decodeCatalog(catalog?.value);
   const index = indexes.find((one) => one.name === name);
   if (index?.isReady === true) return new IndexRows(collection, index);
   if (index !== undefined) {
@@ -102,6 +115,15 @@ async function uniqueEntry(reader: PairReader, rows: IndexRows, call: string, fi
   return (await entriesOfRows(reader, rows, found, selection)).at(0);
 }
 
+/** The first scan of a lookup that gives up to `limit` entries. */
+function scanForEntries(range: StoredRange, limit: number): FirstScan & { readonly range: StoredRange } {
+  const pairs = Number.isFinite(limit) ? Math.min(limit, maxPageRows) : firstPageRows;
+  return { range: { start: range.start, end: range.end, isReverse: range.isReverse, withEntries: true }, pairs };
+}
+
+/** Stands in for a snapshot that has not begun. Hardly any bound needs one. */
+const noSnapshot = { readPairs: () => Promise.reject(invalid('the bounds need a snapshot')) };
+
 /** The first argument of a call. A field that is `undefined` by mistake must not select everybody's entries. */
 function givenIn(call: string, args: readonly unknown[]): unknown {
   if (args.length === 0) return {};
@@ -114,6 +136,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   readonly #shape: CollectionShape<Value, Key>;
   readonly #name: string;
   readonly #source: LookupSource;
+  readonly #knownAs: string;
 
   /** @throws {TransactionError} with code `invalidArgument` for what is no name. */
   constructor(shape: CollectionShape<Value, Key>, name: string, source: LookupSource) {
@@ -121,6 +144,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     this.#shape = shape;
     this.#name = name;
     this.#source = source;
+    this.#knownAs = `${name.length} ${name}${shape.name}`;
   }
 
   async get(fields: WholeIndexValue, options?: Options): Promise<Value | undefined> {
@@ -140,7 +164,13 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   }
 
   async #count(args: readonly [given?: unknown, options?: Options | undefined]): Promise<number> {
-    const { fields, range, reader, rows } = await this.#open('count', givenIn('count', args), countOptions, args[1]);
+    const { fields, range, reader, rows } = await this.#open(
+      'count',
+      givenIn('count', args),
+      countOptions,
+      args[1],
+      (all) => ({ range: all, pairs: countedPerPage }),
+    );
     const selection = new RowSelection(rows, range, fields);
     let count = 0;
     for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
@@ -180,7 +210,9 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     pager: Pager<Value, Key>,
   ): AsyncGenerator<PlacedPair> {
     const known = { ...scanOptions, ...pageOptions };
-    const { fields, range, reader, rows } = await this.#open('page', given, known, options);
+    const { fields, range, reader, rows } = await this.#open('page', given, known, options, (all, _limit, { prefix }) =>
+      scanForEntries(pager.rest(prefix, all), pager.scanLimit),
+    );
     yield* this.#entries(reader, rows, range, fields, pager.scanLimit, pager.rest(rows.prefix, range));
   }
 
@@ -211,6 +243,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
       givenIn('scan', args),
       scanOptions,
       args[1],
+      scanForEntries,
     );
     for await (const pair of this.#entries(reader, rows, range, fields, limit)) {
       if (signal?.aborted === true)
@@ -221,37 +254,80 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
 
   async #find(call: string, given: WholeIndexValue, options: Options | undefined): Promise<BytePair | undefined> {
     const fields = fieldsIn(given);
-    const { uniqueIndexes } = this.#source;
-    const knownAs = JSON.stringify([this.#shape.name, this.#name]);
-    const known = uniqueIndexes?.get(knownAs);
+    const bounds = { prefix: fields as WholeIndexValue };
     checkOptions(call, options, this.#source.options);
-    const reader = await this.#source.reader({ ...options });
+    const known = this.#source.knownIndexes?.get(this.#knownAs);
+    const isLikeKnown = known?.rows.kinds.length === fields.length && known.rows.canHold(fields);
+    const unique = isLikeKnown && known.rows.index.unique ? known.rows : undefined;
+    if (known !== undefined && unique?.variantOf(fields) === '') {
+      const key = unique.keyOf(checkedFields(unique, call, fields));
+      const limits = options as ReadOptions | undefined;
+      const latest = unique.fits({ key }) ? await this.#source.latest?.(known, key, fields, limits) : undefined;
+      if (latest !== undefined) return latest.pair;
+    }
+    const planned =
+      isLikeKnown && unique === undefined
+        ? await this.#plan(bounds, false, call, (all) => scanForEntries(all, 1))
+        : undefined;
+    const reader = await this.#source.reader({ ...options }, planned?.first);
     // A hit needs no look at the catalog: the rows of a dropped index are gone before `dropIndex` resolves, and before a namesake is built.
-    const isLikeKnown = known?.kinds.length === fields.length && known.canHold(fields);
-    const hit = isLikeKnown ? await uniqueEntry(reader, known, call, fields) : undefined;
+    const hit = unique && (await uniqueEntry(reader, unique, call, fields));
     if (hit !== undefined) return hit;
-    const rows = await readyIndex(reader, this.#shape.name, this.#name);
-    const range = await rowRange(
-      reader,
-      rows,
-      this.#shape as CollectionShape<unknown, Key>,
-      { prefix: fields as WholeIndexValue },
-      false,
-      call,
-    );
-    const { name, on, unique } = rows.index;
+    const rows = await this.#readyIndex(reader);
+    const range = await rowRange(reader, rows, this.#shape as CollectionShape<unknown, Key>, bounds, false, call);
+    const { id, name, on } = rows.index;
     if (fields.length < on.length) {
       throw invalid(`${call}: index ${shown(name)} has the fields ${shown(on)}, got ${shown(given)}; scan takes fewer`);
     }
-    if (unique) uniqueIndexes?.set(knownAs, rows);
-    else uniqueIndexes?.delete(knownAs);
-    if (rows.index.id === known?.index.id || !rows.fits({ key: range.start })) return undefined;
-    if (unique && ownRowsOf(reader.ownWrites, rows) === undefined) return uniqueEntry(reader, rows, call, fields);
+    if (id === unique?.index.id || !rows.fits({ key: range.start })) return undefined;
+    if (rows.index.unique && ownRowsOf(reader.ownWrites, rows) === undefined)
+      return uniqueEntry(reader, rows, call, fields);
     for await (const pair of this.#entries(reader, rows, range, fields, 1)) return pair;
     return undefined;
   }
 
-  async #open(call: string, given: unknown, known: object, options: Options | undefined) {
+  /** The index in a snapshot. A catalog that the client has read before is not decoded again. */
+  async #readyIndex(reader: PairReader): Promise<IndexRows> {
+    const { knownIndexes } = this.#source;
+    const [catalog] = await reader.readPairs([indexCatalogKey(this.#shape.name)]);
+    const known = knownIndexes?.get(this.#knownAs);
+    if (known !== undefined && catalog !== undefined && known.catalogCommit === catalog.commitTs) return known.rows;
+    knownIndexes?.delete(this.#knownAs);
+    const rows = readyIndexIn(catalog, this.#shape.name, this.#name);
+    knownIndexes?.set(this.#knownAs, { rows, catalogCommit: catalog?.commitTs });
+    return rows;
+  }
+
+  /**
+   * The range and the first scan of a lookup, if the index is still as the client knows it. The snapshot's catalog decides that later, and
+   * so it also decides whether the bounds are wrong.
+   */
+  async #plan(
+    bounds: IndexRange<Key>,
+    isReverse: boolean,
+    prefixField: string,
+    firstOf: (range: StoredRange, rows: IndexRows) => FirstScan,
+  ) {
+    const rows = this.#source.knownIndexes?.get(this.#knownAs)?.rows;
+    if (rows === undefined) return undefined;
+    try {
+      const shape = this.#shape as CollectionShape<unknown, Key>;
+      const range = await rowRange(noSnapshot, rows, shape, bounds, isReverse, prefixField);
+      const { pairs, range: scanned } = firstOf(range, rows);
+      return { rows, range, first: { pairs, range: { ...scanned, withCatalog: true } } };
+    } catch (error) {
+      if (error instanceof TransactionError) return undefined;
+      throw error;
+    }
+  }
+
+  async #open(
+    call: string,
+    given: unknown,
+    known: object,
+    options: Options | undefined,
+    firstOf: (range: StoredRange, limit: number, rows: IndexRows) => FirstScan,
+  ) {
     const names = { ...known, ...this.#source.options };
     if (isRange(given)) checkRange(call, given, names);
     const bounds: WholeIndexScan<Key> & ReadOptions = isRange(given)
@@ -261,17 +337,17 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     checkOptions(call, options, this.#source.options);
     const limit = checkedLimit(bounds);
     const limits = { maxStaleMs: bounds.maxStaleMs, signal: bounds.signal, timeoutMs: bounds.timeoutMs, ...options };
-    const reader = await this.#source.reader(limits);
-    const rows = await readyIndex(reader, this.#shape.name, this.#name);
+    const isReverse = bounds.reverse === true;
+    const prefixField = isRange(given) ? (asked === bounds ? 'prefix' : 'equals') : call;
+    // A transaction's reader is taken at once, so that it sees the writes as they are at the call.
+    const planned =
+      this.#source.knownIndexes &&
+      (await this.#plan(asked, isReverse, prefixField, (all, known) => firstOf(all, limit, known)));
+    const reader = await this.#source.reader(limits, planned?.first);
+    const rows = await this.#readyIndex(reader);
     const shape = this.#shape as CollectionShape<unknown, Key>;
-    const range = await rowRange(
-      reader,
-      rows,
-      shape,
-      asked,
-      bounds.reverse === true,
-      isRange(given) ? (asked === bounds ? 'prefix' : 'equals') : call,
-    );
+    const range =
+      planned?.rows === rows ? planned.range : await rowRange(reader, rows, shape, asked, isReverse, prefixField);
     // A string by itself is the beginning of a field, and any other prefix has whole fields.
     const fields = asked.prefix === undefined || typeof asked.prefix === 'string' ? [] : fieldsIn(asked.prefix);
     return { fields, limit, range, reader, rows, signal: limits.signal };
@@ -288,9 +364,9 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   ): AsyncGenerator<PlacedPair> {
     let left = limit;
     if (left === 0) return;
-    const first = Number.isFinite(limit) ? Math.min(limit, maxPageRows) : firstPageRows;
+    const first = scanForEntries(rest, limit);
     const selection = new RowSelection(rows, range, fields);
-    for await (const page of this.#rowPages(reader, rows, rest, first, maxPageRows)) {
+    for await (const page of this.#rowPages(reader, rows, first.range, first.pairs, maxPageRows)) {
       for (const pair of await entriesOfRows(reader, rows, page, selection)) {
         yield pair;
         left -= 1;
@@ -313,7 +389,8 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
         if (merged.push(next) >= first) yield merged.splice(0);
       }
     }
-    for await (const page of pagesOf(reader, range, first, most)) {
+    // Rows wait here while the caller works, and entries that had come with them could expire meanwhile.
+    for await (const page of pagesOf(reader, { ...range, withEntries: undefined }, first, most)) {
       for (const row of page) {
         yield* upTo(row);
         if (!own.hasWritten(rows.entryKeyOf(row.value))) merged.push(row);

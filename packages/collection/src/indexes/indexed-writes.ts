@@ -4,21 +4,28 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import type { BytePair, CallTime } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
-import { ruleOf, stamped } from '@flotilla/txn-format';
-import { type CollectionCallOptions, invalid } from '../call-options.ts';
+import type { Ruling } from '@flotilla/txn-format';
+import type { CollectionCallOptions } from '../call-options.ts';
 import type { StoredRange } from '../entries/collection-shape.ts';
 import { type EntryWrite, type WrittenEntry, writeEntry } from '../entries/entry-calls.ts';
 import { visitEntries } from '../entries/entry-ranges.ts';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { withinTime } from '../entries/timed-call.ts';
+import type { LeftEntry } from '../entries/update-lines.ts';
 import { writeFencesOf } from '../entries/write-fence.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
+import { outcomeOf, rulingOn, timeFor, writeByPresumption } from './presumed-write.ts';
 
 const clearedPerTransaction = 256;
 
-/** As `writeEntry`, for a collection with or without indexes. */
-export function writeAnyEntry(deps: IndexDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
-  const transact = () => writeInTransaction(deps, write, time);
+/** As `writeEntry`, for a collection with or without indexes. `seen` is the entry as the caller has just read it. */
+export function writeAnyEntry(
+  deps: IndexDependencies,
+  write: EntryWrite,
+  time: CallTime,
+  seen?: LeftEntry,
+): Promise<WrittenEntry> {
+  const transact = () => writeInTransaction(deps, write, time, seen);
   if (deps.indexes.covers(write.key) || writeFencesOf(deps).length > 0) return transact();
   return writeEntry(deps, write, time).catch(async (error: unknown) => {
     if (!(await deps.indexes.learnFrom(error, time))) throw error;
@@ -60,38 +67,38 @@ export async function clearAnyEntries(
 }
 
 /** Applies the rule that a leader has for the write. */
-async function writeInTransaction(deps: IndexDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
+async function writeInTransaction(
+  deps: IndexDependencies,
+  write: EntryWrite,
+  time: CallTime,
+  seen: LeftEntry | undefined,
+): Promise<WrittenEntry> {
   const request = kvrpcpb.WriteEntryRequest.create(write);
+  const mayPresume = deps.leaderTimestamps.hasName && writeFencesOf(deps).length === 0;
+  const written = mayPresume ? await writeByPresumption(deps, request, time, seen) : undefined;
+  if (written !== undefined) return written;
   const { hasCondition, key, op, value } = request;
   const isBlind = op === kvrpcpb.EntryOp.PutEntry && !hasCondition;
   const running = deps.transactAside(
     async (tx) => {
       const entries = tx.entries();
-      if (isBlind) {
-        entries.write(key, value);
-        return { tx, isWritten: true };
+      if (mayPresume) tx.forgoPresumptions();
+      let ruling: Ruling = { write: value };
+      if (!isBlind) {
+        const reading = (await entries.reader()).readPairs([key]);
+        const [[pair], nowMs] = await Promise.all([reading, timeFor(deps, request, time)]);
+        ruling = rulingOn(request, pair, nowMs);
       }
-      // A read gives no expired entry, so the rule needs the time only for a time to live.
-      const [[pair], nowMs] = await Promise.all([
-        (await entries.reader()).readPairs([key]),
-        stamped(value, 0) === value ? 0 : deps.indexes.leaderTimeMs(key, time),
-      ]);
-      const stored = pair && { value: pair.value, commit: pair.commitTs ?? 0n, start: pair.startTs ?? 0n };
-      const { answer, write: effect } = ruleOf(request)(() => stored, nowMs);
-      if (answer?.error !== undefined) throw invalid(`increment: ${answer.error.abort}`);
+      const { write: effect } = ruling;
       if (effect !== undefined) entries.write(key, typeof effect === 'string' ? undefined : effect);
-      return { tx, answer, isWritten: effect !== undefined };
+      return { tx, ruling };
     },
     { signal: time.options.signal, timeoutMs: Math.max(1, time.remainingMs), attempts: Number.MAX_SAFE_INTEGER },
   );
-  const { answer, isWritten, tx } = await running.catch((error: unknown) => {
+  const { ruling, tx } = await running.catch((error: unknown) => {
     // For a single write, `conflict` means a condition that has failed.
     if (!(error instanceof TransactionError && error.isRetryable)) throw error;
     throw new TransactionError('lockTimeout', `others kept changing the key: ${error.message}`, { cause: error });
   });
-  const { commit = 0n, start = 0n } = tx.committed ?? {};
-  return {
-    answer: kvrpcpb.WriteEntryResponse.create({ ...answer, commitTs: isWritten ? commit : 0n }),
-    startTs: start,
-  };
+  return outcomeOf(ruling, ruling.write === undefined ? undefined : tx.committed);
 }

@@ -1,7 +1,7 @@
 // Which rows a transaction writes for its changes of entries. It takes no locks: two transactions that disagree about a row both
 // write that row, so one of them meets a write conflict. That goes for two writers of one unique value, and for a writer and a build.
 import { compareKeys, keyText } from '@flotilla/region';
-import type { BufferedWrite, BytePair } from '@flotilla/txn-client';
+import { type BufferedWrite, type BytePair, maxPresumedValueBytes, type PresumedStates } from '@flotilla/txn-client';
 import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
 import { shown } from '../call-options.ts';
 import { DuplicateError } from './duplicate-error.ts';
@@ -16,15 +16,25 @@ export interface RowChange {
   readonly after: readonly Row[];
 }
 
+/** How the writer of rows learns what is stored. */
+export interface RowSource {
+  /** Sees the transaction's snapshot with its own writes of entries. */
+  readonly read: ReadPairs;
+  /** With these, the places of a unique index are presumed to hold the former rows of the changed entries, and no others. */
+  readonly presumptions?: Pick<PresumedStates, 'add'> | undefined;
+  /** Whether a row that stays as it is counts as added. */
+  readonly writesKeptRows?: boolean | undefined;
+}
+
 /**
- * The writes of rows for changes of different entries. `read` sees the transaction's snapshot with its own writes of entries.
+ * The writes of rows for changes of different entries.
  *
  * @throws {TransactionError} with code `duplicate`, or `invalidArgument` for an entry whose rows break a limit.
  */
 export async function rowWrites(
   rows: IndexRows,
   changes: readonly RowChange[],
-  read: ReadPairs,
+  source: RowSource,
 ): Promise<BufferedWrite[]> {
   const removed: Row[] = [];
   const added: Row[] = [];
@@ -35,14 +45,44 @@ export async function rowWrites(
       const name = nameOf(row);
       const kept = former.get(name);
       former.delete(name);
-      if (kept === undefined || compareKeys(kept.value, row.value) !== 0) added.push(row);
+      if (kept === undefined || source.writesKeptRows === true || compareKeys(kept.value, row.value) !== 0)
+        added.push(row);
     }
     if (added.length > addedBefore) checkRows(rows, after);
     // An entry from before the index may have a row that is too long to exist. The build fails on it, unless it has changed by then.
     for (const row of former.values()) if (rows.fits(row)) removed.push(row);
   }
-  if (rows.index.unique) return uniqueWrites(rows, removed, added, read);
-  return [...removed.map(({ key }) => ({ key, value: undefined })), ...added];
+  if (!rows.index.unique) return [...removed.map(({ key }) => ({ key, value: undefined })), ...added];
+  const touched = [...added, ...removed];
+  const stored = presumedRows(touched, changes, source) ?? (await storedRows(rows, touched, source));
+  return uniqueWrites(rows, removed, added, stored, source.read);
+}
+
+/** The values at the places of some rows, by the `keyText` of each place. */
+type StoredRows = ReadonlyMap<string, Uint8Array | undefined>;
+
+async function storedRows(rows: IndexRows, touched: readonly Row[], { read }: RowSource): Promise<StoredRows> {
+  const places = touched.flatMap((row) => rows.placesOf(row));
+  const found = await read(places);
+  return new Map(places.map((place, at) => [keyText(place), found[at]?.value]));
+}
+
+/** `undefined` where the rows have to be read. Nobody can guess at which of its two places a row with a variant lies. */
+function presumedRows(
+  touched: readonly Row[],
+  changes: readonly RowChange[],
+  { presumptions }: RowSource,
+): StoredRows | undefined {
+  if (presumptions === undefined) return undefined;
+  const former = changes.flatMap(({ before }) => before);
+  const isOdd = ({ value, variant }: Row) => variant !== '' || value.length > maxPresumedValueBytes;
+  if (touched.some(isOdd) || former.some(isOdd)) return undefined;
+  const stored = new Map(former.map(({ key, value }) => [keyText(key), value]));
+  for (const { key } of touched) {
+    const value = stored.size === 0 ? undefined : stored.get(keyText(key));
+    presumptions.add(key, value && { key, value });
+  }
+  return stored;
 }
 
 /** Differs between rows with different fields. */
@@ -54,11 +94,9 @@ async function uniqueWrites(
   rows: IndexRows,
   removed: readonly Row[],
   added: readonly Row[],
+  stored: StoredRows,
   read: ReadPairs,
 ): Promise<BufferedWrite[]> {
-  const places = [...added, ...removed].flatMap((row) => rows.placesOf(row));
-  const found = await read(places);
-  const stored = new Map(places.map((place, at) => [keyText(place), found[at]?.value]));
   const isOf = (row: Row, rowValue: Uint8Array | undefined): boolean =>
     rowValue !== undefined && compareKeys(rows.entryKeyOf(rowValue), rows.entryKeyOf(row.value)) === 0;
   /** What another entry has stored at a place of this row. */

@@ -24,8 +24,8 @@ export class RecentChanges {
   recalledAfter: bigint | undefined;
   /** What passes over the records have found. */
   readonly indexes: Set<HistoryIndex> = new Set();
-  /** Hears of each write that has ended, while the region has subscriptions. */
-  feed: { hear(events: readonly EntryEvent[]): void } | undefined;
+  /** Is told of each write when it is proposed and when it has ended, while the region has subscriptions. */
+  feed: Record<'foresee' | 'hear', (events: readonly EntryEvent[]) => void> | undefined;
   #loading: Promise<void> | undefined;
   readonly #waiters = new IntervalTree<Wake>();
 
@@ -76,6 +76,7 @@ export class RecentChanges {
     }
     if (this.locks === undefined && this.indexes.size === 0) this.commits.trimUnwatched();
     else this.commits.trimWatched();
+    this.feed?.foresee(events);
   }
 
   /** Wakes those who wait for a write that has ended. A lock wakes them too, since locks alone can commit a transaction. */

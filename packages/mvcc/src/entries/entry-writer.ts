@@ -1,14 +1,6 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import {
-  expiryRule,
-  laterOf,
-  leaderTimestamp,
-  maxTimestamp,
-  type Rule,
-  ruleOf,
-  timestampOf,
-} from '@flotilla/txn-format';
+import { expiryRule, laterOf, leaderTimestamp, type Rule, ruleOf, timestampOf } from '@flotilla/txn-format';
 import { retryableError } from '../key-error.ts';
 import type { HeldKeys } from '../latches.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
@@ -227,7 +219,7 @@ export class EntryWriter {
     const memory = knowledge.memory(view);
     const knowsReads = knowledge.knowsReads(view);
     const maxReadTs = this.#steps.maxReadTs.value;
-    const mayBeAppliedUpTo = knowsReads ? laterOf(memory.began, memory.repeatedUpTo) : maxTimestamp;
+    const mayBeAppliedUpTo = knowledge.mayBeAppliedUpTo(view);
     const step = new EntryStep(scope, { nowMs: this.#steps.nowMs(), maxReadTs, mayBeAppliedUpTo });
     return writes.map((write, at) => {
       if (write.isRepeated) memory.repeatedUpTo = laterOf(memory.repeatedUpTo, write.start);

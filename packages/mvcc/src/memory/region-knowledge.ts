@@ -1,5 +1,5 @@
 import type { Logger, Runtime, Timers } from '@flotilla/runtime';
-import { laterOf } from '@flotilla/txn-format';
+import { laterOf, maxTimestamp } from '@flotilla/txn-format';
 import type { ClusterFeatures } from '../cluster-features.ts';
 import { RecentChanges } from '../commits/recent-changes.ts';
 import type { Latches } from '../latches.ts';
@@ -30,7 +30,7 @@ export interface LeaderMemory {
   readonly recent: RecentChanges;
   /** No earlier leader has committed anything after this timestamp. It counts once the leader `knowsReads`. */
   began: bigint;
-  /** The latest start timestamp among the writes of entries that came as repetitions. */
+  /** The latest start timestamp among the writes without a snapshot that came as repetitions. */
   repeatedUpTo: bigint;
 }
 
@@ -107,6 +107,12 @@ export class RegionKnowledge {
   /** Whether a commit that is computed here lies after everything that was ever read of the region. */
   knowsReads(view: RegionView): boolean {
     return this.#of(view).isComplete;
+  }
+
+  /** A write without a snapshot that is no repetition may have been applied only if its start is not later than this. */
+  mayBeAppliedUpTo(view: RegionView): bigint {
+    const { began, isComplete, repeatedUpTo } = this.#of(view);
+    return isComplete ? laterOf(began, repeatedUpTo) : maxTimestamp;
   }
 
   /** Renews the max read timestamp in the background if it has reached `future`, the latest commit timestamp that a client accepts. */

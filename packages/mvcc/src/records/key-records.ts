@@ -142,9 +142,10 @@ export class KeyRecords {
     return false;
   }
 
-  fateOf(start: bigint): Fate {
+  /** A caller who knows that the transaction is not committed spares the search among all later versions. */
+  fateOf(start: bigint, mayBeCommitted = true): Fate {
     // A commit is later than its start.
-    const commit = this.newest.commit > start ? this.#commitOf(start) : 0n;
+    const commit = mayBeCommitted && this.newest.commit > start ? this.#commitOf(start) : 0n;
     if (commit > 0n) return { type: 'committed', commit };
     if (this.newest.rollback < start) return { type: 'unknown' };
     const there = this.writeAt(start);

@@ -6,12 +6,25 @@ import { collectedError, conflictError, lockedError, maxKeyErrors, retryableErro
 import type { KeyRecords } from '../records/key-records.ts';
 import type { Lock, LockKind } from '../records/lock-record.ts';
 import { lastOfEach, type RequestScope } from '../request-scope.ts';
+import { isAsPresumed } from './presumed-state.ts';
 
 /** The outcome of a prewrite. */
 export interface PrewriteOutcome {
   readonly response: kvrpcpb.WholePrewriteResponse;
   /** The computed timestamp from which on readers have to find the keys locked or changed; 0n when none was computed. */
   readonly computed: bigint;
+}
+
+/** What the leader knows when it decides a prewrite. */
+export interface PrewriteFacts {
+  /**
+   * The largest timestamp at which the region was read: a commit timestamp that is computed here lies after it. Without it, while a new
+   * leader does not know it yet, nothing is computed and the prewrite is an ordinary one.
+   */
+  readonly maxReadTs: bigint | undefined;
+  readonly nowMs: number;
+  /** False if no other copy of the request can have been applied. */
+  readonly mayBeApplied: boolean;
 }
 
 /** How a key's mutation is to be carried out, once no key has an error. */
@@ -37,23 +50,18 @@ type Finding =
 
 const { Op } = kvrpcpb;
 
-/**
- * Locks all keys of a request, with their mutations, or none.
- *
- * `maxReadTs` is the largest timestamp at which the region was read: a commit timestamp that is computed here lies
- * after it. Without it, while a new leader does not know it yet, nothing is computed and the prewrite is an ordinary
- * one.
- */
+/** Locks all keys of a request, with their mutations, or none. */
 export function prewrite(
   request: kvrpcpb.WholePrewriteRequest,
   scope: RequestScope,
-  maxReadTs: bigint | undefined,
+  facts: PrewriteFacts,
 ): PrewriteOutcome {
+  const { maxReadTs } = facts;
   const errors: kvrpcpb.KeyError[] = [];
   const steps: Step[] = [];
   const unchanged: Unchanged[] = [];
   for (const mutation of lastOfEach(request.mutations, ({ key }) => key)) {
-    const finding = examine(mutation, request, scope);
+    const finding = examine(mutation, request, scope, facts);
     if (finding.type === 'error') errors.push(finding.error);
     else if (finding.type === 'unchanged') unchanged.push(finding.unchanged);
     else steps.push(finding.step);
@@ -136,7 +144,12 @@ function commitAtOnce(request: kvrpcpb.WholePrewriteRequest, scope: RequestScope
   return { response: kvrpcpb.PrewriteResponse.create({ onePcCommitTs: latest(found) }), computed };
 }
 
-function examine(mutation: kvrpcpb.WholeMutation, request: kvrpcpb.WholePrewriteRequest, scope: RequestScope): Finding {
+function examine(
+  mutation: kvrpcpb.WholeMutation,
+  request: kvrpcpb.WholePrewriteRequest,
+  scope: RequestScope,
+  facts: PrewriteFacts,
+): Finding {
   const { primaryLock, startVersion: start } = request;
   const { key } = mutation;
   if (start <= scope.safePoint && scope.safePoint > 0n) return failure(collectedError(start, scope.safePoint));
@@ -151,13 +164,18 @@ function examine(mutation: kvrpcpb.WholeMutation, request: kvrpcpb.WholePrewrite
     const isAsync = lock.secondaries !== undefined;
     return { type: 'unchanged', unchanged: { commit: lock.min, isCommitted: false, isAsync } };
   }
-  const fate = records.fateOf(start);
+  const fate = records.fateOf(start, facts.mayBeApplied);
   if (fate.type === 'rolledBack') return failure(conflictError(key, primaryLock, start, start));
   if (fate.type === 'committed') {
     return { type: 'unchanged', unchanged: { commit: fate.commit, isCommitted: true, isAsync: false } };
   }
   const { commit } = records.newest;
-  if (commit > start) return failure(conflictError(key, primaryLock, start, commit));
+  // Either way the transaction's commit will be later than the key's newest.
+  const seenUpTo = request.hasNoSnapshot === true ? laterOf(start, request.minCommitTs - 1n) : start;
+  if (commit > seenUpTo) return failure(conflictError(key, primaryLock, start, commit));
+  if (mutation.presumed !== undefined && !isAsPresumed(records, mutation.presumed, facts.nowMs)) {
+    return failure({ ...conflictError(key, primaryLock, start, commit), isNotAsPresumed: true });
+  }
   return { type: 'step', step: { records, mutation, held: undefined } };
 }
 

@@ -82,6 +82,8 @@ export class RegionFeed {
   /** The latest watermark's position in the log. */
   #logIndex = 0;
   #isRunning = false;
+  /** Whether the round under way has yet to send its commits, and so will deal with each write that ends now. */
+  #isGathering = false;
   /** Whether commits were sent ahead since the last round. Once is enough to make clients ask. */
   #hasSentAhead = false;
   /** Whether the next round is wanted at once, or after `quietGapMs`. */
@@ -127,8 +129,15 @@ export class RegionFeed {
     this.#onEmpty();
   }
 
+  /** Takes in a write that is being proposed. A round that begins now is confirmed while the write is replicated. */
+  foresee(events: readonly EntryEvent[]): void {
+    if (this.#isRunning || this.#due === 'soon') return;
+    if (events.some(({ name, type }) => type === 'changed' && this.#ranges.at(name).length > 0)) this.#plan('soon');
+  }
+
   /** Takes in a write that has ended, whatever its outcome: the records decide. */
   hear(events: readonly EntryEvent[]): void {
+    let isWatched = false;
     for (const event of events) {
       const subscriptions = event.type === 'locked' ? [] : this.#ranges.at(event.name);
       if (subscriptions.length === 0) continue;
@@ -137,9 +146,10 @@ export class RegionFeed {
         if (!this.#hasSentAhead && subscriptions.some(({ client }) => this.#members.get(client)?.spansRegions))
           void this.#sendAhead();
       }
-      this.#plan('soon');
+      isWatched = true;
     }
-    this.#plan('later');
+    if (!isWatched) this.#plan('later');
+    else if (!this.#isGathering) this.#plan('soon');
     if (this.#commits.length > maxCommits) this.#end(noTimestamp);
   }
 
@@ -209,6 +219,7 @@ export class RegionFeed {
     await Promise.resolve();
     this.#due = undefined;
     this.#round += 1;
+    this.#isGathering = true;
     const error = await this.#establish().catch((cause: unknown) => this.#failure(cause));
     this.#isRunning = false;
     this.#hasSentAhead = false;
@@ -246,6 +257,7 @@ export class RegionFeed {
     const { appliedIndex: logIndex = 0, endKey, startKey } = before.value;
     const range = { startKey: userKeyOf(startKey) ?? entriesPrefix, endKey: userKeyOf(endKey) ?? entriesEnd };
     const established = await establishWatermark(steps, context, range);
+    this.#isGathering = false;
     if (established.type === 'refused') return established.error;
     const upTo = established.value;
     const view = this.#own(watchedView(steps, context));

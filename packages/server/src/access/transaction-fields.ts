@@ -91,7 +91,7 @@ const entryRange = {
   endKey: bound,
 };
 
-const mutation = message<kvrpcpb.Mutation, unknown>({
+const mutationFields = message<kvrpcpb.Mutation, unknown>({
   key: writtenKey,
   value,
   op: valid(
@@ -100,7 +100,17 @@ const mutation = message<kvrpcpb.Mutation, unknown>({
   ),
   pessimistic: flag,
   indexGeneration: compared,
+  presumed: message<kvrpcpb.PresumedState, unknown>({ commitTs: compared, value }),
 });
+
+/** Whether a presumption holds tells of the key's value. */
+const mutation: Rule<kvrpcpb.Mutation> = {
+  ...mutationFields,
+  demandsOf(one, request, allows) {
+    const demands = mutationFields.demandsOf(one, request, allows);
+    return one.presumed === undefined ? demands : [...demands, ...readsKeys(area, [one.key])];
+  },
+};
 
 const transactionName = message<kvrpcpb.TxnName, unknown>({ startVersion: compared, primaryLock: keyFromLock });
 
@@ -109,16 +119,28 @@ const feedName = upTo(64);
 const ownFeed: Rule<string> = { ...feedName, demandsOf: () => [usesTransactions] };
 const feedIds = list<number, unknown>(maxKeys, compared);
 
+/** A store follows rows only within a range of one collection's indexes, and whoever may read such a range may read the whole collection. */
+const followsRows = flag;
+
 const entryOps = new Set<number>(Object.values(EntryOp));
 
 /** The rule of each request. */
 export const transactionFields = {
-  get: message<kvrpcpb.GetRequest>({ context, key: readKey, version: timestampOrLatest, passLocks }),
+  get: message<kvrpcpb.GetRequest>({
+    context,
+    key: readKey,
+    version: timestampOrLatest,
+    passLocks,
+    isUnconfirmed: flag,
+    withEntry: followsRows,
+  }),
 
   scan: message<kvrpcpb.ScanRequest>({
     ...{ context, startKey: rangeStart, endKey: bound, limit, passLocks },
     version: orElse(leaderTimestamp, timestampOrLatest),
     ...{ reverse: flag, mayStop: flag, keysOnly: flag },
+    withEntries: followsRows,
+    withCatalog: followsRows,
   }),
 
   prewrite: message<kvrpcpb.PrewriteRequest>({
@@ -131,6 +153,8 @@ export const transactionFields = {
     }),
     ...{ startVersion: timestamp, minCommitTs: timestampOrLeaders, forUpdateTs: timestamp, maxCommitTs: compared },
     ...{ lockTtl, useAsyncCommit: flag, tryOnePc: flag, waitMs: boundedByHandler },
+    hasNoSnapshot: flag,
+    isRepeated: flag,
   }),
 
   commit: message<kvrpcpb.CommitRequest>({

@@ -22,7 +22,8 @@ const silent = [
 const notes = new Map<string, Note<never, never>>([
   ...silent.map(({ path }) => [path, () => {}] as const),
   noteOf(TinyKv.kvPrewrite, () => {}),
-  noteOf(TinyKv.kvGet, (floor, { key, version }, { commitTs = 0n, error }) => {
+  noteOf(TinyKv.kvGet, (floor, { key, version }, { commitTs = 0n, error, followed }) => {
+    for (const pair of followed?.pairs ?? []) floor.noteEntry(pair.key, pair.commitTs ?? 0n);
     if (commitTs > 0n) floor.noteEntry(key, commitTs);
     else if (error === undefined) noteSnapshot(floor, version);
   }),

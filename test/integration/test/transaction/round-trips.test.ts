@@ -50,6 +50,49 @@ const rows: readonly Row[] = [
     worst: 6,
     call: ({ db, notes }) => db.transaction(async (tx) => tx.in(notes).put('n4', raise(await tx.in(notes).get('n4')))),
   },
+  { name: 'a lookup by a unique index', best: 2, worst: 4, call: ({ users }) => users.by('email').get('ada') },
+  { name: 'a lookup that finds nothing', best: 2, worst: 4, call: ({ users }) => users.by('email').get('nobody') },
+  {
+    name: 'a page of 20 by an index',
+    best: 2,
+    worst: 5,
+    call: ({ users }) => drain(users.by('team').scan({ prefix: ['red'], limit: 20 })),
+  },
+  {
+    name: 'a batch of four puts',
+    best: 2,
+    worst: 3,
+    call: ({ notes }) => notes.batch(['a', 'b', 'c', 'd'].map((key) => ({ type: 'put', key, value: { n: 1 } }))),
+  },
+  {
+    name: 'a put with a unique index',
+    best: 2,
+    worst: 3,
+    call: ({ newKey, users }) => users.put(newKey(), { email: newKey() }),
+  },
+  {
+    name: 'a transaction with a get, an indexed put and a job',
+    best: 4,
+    worst: 6,
+    call: ({ db, newKey, notes, users }) =>
+      db.transaction(async (tx) => {
+        await tx.in(notes).get('n4');
+        tx.in(users).put(newKey(), { email: newKey() });
+        tx.in(db.queue('mails')).add('welcome');
+      }),
+  },
+  {
+    name: 'an indexed put that overwrites',
+    best: 3,
+    worst: 4,
+    call: ({ newKey, users }) => users.put('bob', { email: newKey() }),
+  },
+  {
+    name: 'an indexed update',
+    best: 4,
+    worst: 5,
+    call: ({ newKey, users }) => users.update('bob', () => ({ email: newKey() })),
+  },
   { name: 'get with maxStaleMs', best: 1, worst: 1, call: ({ notes }) => notes.get('n1', recent) },
   { name: 'getMany with maxStaleMs', best: 1, worst: 1, call: ({ notes }) => notes.getMany(['n1', 'n5'], recent) },
   { name: 'a page of 20 with maxStaleMs', best: 1, worst: 1, call: ({ notes }) => notes.page({ limit: 20 }, recent) },
@@ -79,5 +122,21 @@ describe.each(['best', 'worst'] as const)('in the %s placement', (placement) => 
   test.each(rows)(`$name waits for $${placement} round trips`, async ({ call, calls = 1, ...wanted }) => {
     const roundTrips = await scene.cluster.roundTripsOf(() => call(scene));
     expect(roundTrips / calls).toBeCloseTo(wanted[placement], 1);
+  });
+
+  const toHandler = { best: 5, worst: 7 }[placement];
+
+  test(`a job reaches its handler after ${toHandler} round trips`, async () => {
+    const { cluster, db } = scene;
+    const queue = db.queue('quick');
+    let onJob = (): void => {};
+    const worker = queue.work(() => onJob());
+    const addAndRun = () =>
+      new Promise<void>((resolve) => {
+        onJob = resolve;
+        void queue.add('job');
+      });
+    expect(await cluster.roundTripsOf(addAndRun, 7)).toBeCloseTo(toHandler, 1);
+    await cluster.run(worker.close());
   });
 });

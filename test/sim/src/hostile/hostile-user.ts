@@ -122,7 +122,14 @@ export class HostileUser {
         this.counts['forged records'] += 1;
     }
     const startKey = indexRowsPrefix(this.#collection);
-    const scan = { startKey, endKey: prefixEnd(startKey), version: await this.#now(), limit: 100 };
+    const scan = {
+      startKey,
+      endKey: prefixEnd(startKey),
+      version: await this.#now(),
+      limit: 100,
+      withEntries: true,
+      withCatalog: true,
+    };
     this.#judged(TinyKv.kvScan.path, scan, await this.#client.send(clusterKeyOf(startKey), TinyKv.kvScan, scan, 100));
   }
 

@@ -71,6 +71,7 @@ class IndexUsers implements SimulationExtension {
       ),
       mortal('builder', 200, (client, random) => workload.manage(client, random)),
       repeat('checker', 300, () => workload.compare(this.#clients[0] as Client)),
+      repeat('looker', 400, () => workload.lookUp(this.#clients.at(-1) as Client, this.#clients[0] as Client)),
       repeat('operator', 1_000, () => this.#regions.reshape()),
     ]);
   }

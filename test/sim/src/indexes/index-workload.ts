@@ -19,12 +19,15 @@ const expectedCodes = new Set([
 
 /** Writes one collection in every way while its indexes come and go, and compares the indexes with the entries of the same snapshot. */
 export class IndexWorkload {
-  readonly counts = { 'indexed writes': 0, duplicates: 0, builds: 0, drops: 0, 'compared indexes': 0 };
+  readonly counts = { 'indexed writes': 0, duplicates: 0, builds: 0, drops: 0, 'compared indexes': 0, lookups: 0 };
   /** The first thing that was wrong. */
   violation: string | undefined;
   readonly #hasTrueClocks: boolean;
   readonly #indexes: readonly IndexModel[];
   #lastEmail = 0;
+  /** `lookUp` has keys and emails of its own. It leaves a key after a failed put, which may yet be applied. */
+  #ownEmail = emails;
+  #ownEntry: { readonly key: string; readonly email: number } | undefined;
 
   constructor(indexes: readonly IndexModel[], hasTrueClocks: boolean) {
     this.#indexes = indexes;
@@ -78,6 +81,36 @@ export class IndexWorkload {
     const { name, options } = this.#indexes[random.integer(0, this.#indexes.length)] as IndexModel;
     if (random.fraction() < 0.3) return this.#attempt('drops', () => users.dropIndex(name));
     return this.#attempt('builds', () => users.createIndex(name, options));
+  }
+
+  /** Gives an entry a new email, and has another client look for that and for the former one. Both have to see the write. */
+  lookUp(writer: Client, reader: Client): Promise<void> {
+    const email = this.#ownEmail++;
+    const { email: former, key: ownKey = `777/${email}` } = this.#ownEntry ?? {};
+    // With this team the user is not deleted softly.
+    const team = (email + 1) % 4;
+    this.#ownEntry = undefined;
+    const users = reader.collection<User>(usersName);
+    const finds = async ({ name }: IndexModel, wanted: number): Promise<boolean> => {
+      if (name === 'email' || name === 'alias')
+        return (await users.by(name).get(name === 'email' ? wanted : `a${wanted}`)) !== undefined;
+      const found = await all(users.by(name).scan({ prefix: [team] }));
+      return found.some(({ key, value }) => key === ownKey && value.email === wanted);
+    };
+    return this.#attempt('lookups', async () => {
+      await writer.collection<User>(usersName).put(ownKey, userOf(email, team));
+      this.#ownEntry = { key: ownKey, email };
+      for (const index of this.#indexes) {
+        await this.#attempt('lookups', async () => {
+          const [hasNew, hasFormer] = await Promise.all([
+            finds(index, email),
+            former !== undefined && finds(index, former),
+          ]);
+          if (!hasNew || hasFormer)
+            this.violation ??= `a lookup in index ${index.name} misses the write of email ${email}`;
+        });
+      }
+    });
   }
 
   /** Compares the indexes that are ready in one snapshot. */

@@ -1,0 +1,41 @@
+// A lookup in a unique index needs no snapshot. An entry that has the fields at some moment of the call is the answer, since no other has
+// them then. And there is no such entry if the row is absent at some moment, provided that the index is ready from before until after.
+import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { indexCatalogKey } from '@flotilla/region';
+import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
+import { clusterKeyOf, type IndexRows, maxTimestamp, RowSelection } from '@flotilla/txn-format';
+import { readEntry } from '../entries/entry-calls.ts';
+
+/** An index that a client has found ready, and the commit timestamp of the catalog that said so. */
+export interface KnownIndex {
+  readonly rows: IndexRows;
+  readonly catalogCommit: bigint | undefined;
+}
+
+/** The outcome of a lookup; `pair` is `undefined` if no entry has the fields. */
+export interface Lookup {
+  readonly pair: BytePair | undefined;
+}
+
+/** Reads the latest row at `key`, which is the only place of `fields`. Resolves with `undefined` where only a snapshot can tell. */
+export async function lookUpLatest(
+  deps: ClientDependencies,
+  { catalogCommit, rows }: KnownIndex,
+  key: Uint8Array,
+  fields: readonly unknown[],
+  time: CallTime,
+): Promise<Lookup | undefined> {
+  const build = (context: kvrpcpb.Context) =>
+    kvrpcpb.GetRequest.create({ context, key, version: maxTimestamp, withEntry: true });
+  const { kvGet } = tinykvpb.TinyKv;
+  const { response } = await deps.requests.byClusterKey('get', clusterKeyOf(key), kvGet, build, time.options);
+  const { error, followed, notFound, value } = response;
+  if (error !== undefined) return undefined;
+  const pair =
+    followed?.pairs[0] ??
+    (await readEntry(deps, notFound ? indexCatalogKey(rows.collection) : rows.entryKeyOf(value), time));
+  if (notFound) return pair !== undefined && pair.commitTs === catalogCommit ? { pair: undefined } : undefined;
+  // The entry may have changed since its row was read.
+  const selection = new RowSelection(rows, { start: key, end: key, isReverse: false }, fields);
+  return selection.gives({ key, value }, pair) ? { pair } : undefined;
+}

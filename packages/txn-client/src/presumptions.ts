@@ -1,0 +1,79 @@
+// A transaction need not read a key that it writes, if it can guess the key's state. The guess travels with the key's mutation, and the
+// store refuses the prewrite unless the key is in that state. From then on the lock keeps it so. A wrong guess costs a refused prewrite.
+//
+// A transaction that guesses all that it would read needs no snapshot. Its start timestamp only names it, and it takes effect at its commit,
+// whose timestamp the leaders fetch.
+import { kvrpcpb } from '@flotilla/protocol';
+import { keyText } from '@flotilla/region';
+import type { ClientDependencies, PresumedStates } from './client-dependencies.ts';
+import type { BytePair } from './byte-pair.ts';
+import { SnapshotReader } from './snapshot-reader.ts';
+import { TransactionError } from './transaction-error.ts';
+
+/** A store compares no longer value. */
+export const maxPresumedValueBytes = 1_024;
+
+/** The transaction cannot go on by its presumptions. `key` is the key that was in another state, if a store has said so. */
+export class PresumptionError extends TransactionError {
+  constructor(key?: Uint8Array) {
+    super('conflict', 'a key was not as the transaction had presumed', { key });
+  }
+}
+
+/** The states that one transaction presumes, by the `keyText` of their keys. */
+export class Presumptions implements PresumedStates {
+  readonly #states = new Map<string, { readonly pair: BytePair | undefined }>();
+
+  get size(): number {
+    return this.#states.size;
+  }
+
+  add(key: Uint8Array, pair: BytePair | undefined): void {
+    this.#states.set(keyText(key), { pair });
+  }
+
+  get(key: Uint8Array): { readonly pair: BytePair | undefined } | undefined {
+    return this.#states.size === 0 ? undefined : this.#states.get(keyText(key));
+  }
+
+  /** Whether a prewrite of these writes would check every presumption. */
+  areAmong(writes: ReadonlyMap<string, unknown>): boolean {
+    for (const name of this.#states.keys()) if (!writes.has(name)) return false;
+    return true;
+  }
+
+  /** The field of a key's mutation. */
+  fieldOf(name: string): kvrpcpb.PresumedState | undefined {
+    const state = this.#states.get(name);
+    if (state === undefined) return undefined;
+    const { pair } = state;
+    if (pair === undefined) return absent;
+    return kvrpcpb.PresumedState.create(pair.commitTs ? { commitTs: pair.commitTs } : { value: pair.value });
+  }
+
+  clear(): void {
+    this.#states.clear();
+  }
+}
+
+const absent = kvrpcpb.PresumedState.create();
+
+/** The reader of a transaction without a snapshot. It knows only what is presumed, and any other read ends the run. */
+export class PresumedReader extends SnapshotReader {
+  readonly #presumptions: Presumptions;
+
+  constructor(presumptions: Presumptions, deps: ClientDependencies) {
+    super(0n, deps);
+    this.#presumptions = presumptions;
+  }
+
+  override async getPair(key: Uint8Array): Promise<BytePair | undefined> {
+    const state = this.#presumptions.get(key);
+    if (state === undefined) throw new PresumptionError();
+    return state.pair;
+  }
+
+  override async *scan(): AsyncGenerator<readonly BytePair[]> {
+    yield await Promise.reject<readonly BytePair[]>(new PresumptionError());
+  }
+}

@@ -1,0 +1,182 @@
+// What has to hold when leaders fetch timestamps and check presumptions, also where they cannot.
+import type { AttemptOutcome } from '@flotilla/client';
+import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
+import { ProtocolClient, TestCluster, userOf } from '@flotilla/test-harness';
+import { clusterKeyOf, type IndexingClient } from '@flotilla/transaction';
+import { leaderTimestamp } from '@flotilla/transaction/store';
+import { expect, test } from 'vitest';
+import { intercepting, lostAnswer } from './faulty-channels.ts';
+
+const { kvGet, kvPrewrite, kvScan } = tinykvpb.TinyKv;
+const keyOf = (key: string) => Buffer.concat([collectionPrefix('users'), Buffer.from(key)]);
+
+async function indexedCluster(regions: number): Promise<TestCluster> {
+  const cluster = await TestCluster.start(1);
+  if (regions > 1) await cluster.orders.split(clusterKeyOf(indexRowsPrefix('users')));
+  const users = cluster.createTransactionClient('owner').collection('users');
+  await cluster.run(users.createIndex('email', { on: 'email', unique: true }));
+  await cluster.run(users.createIndex('team', { on: 'team' }));
+  return cluster;
+}
+
+/** Makes every kind of call that can leave its timestamp to a leader, with right and with wrong presumptions. */
+async function useEverything(db: IndexingClient<Uint8Array>): Promise<void> {
+  const users = db.collection<{ email: string; team: string }>('users');
+  const counters = db.collection<number>('counters');
+  for (const count of [1, 2, 3]) expect(await counters.increment('visits')).toBe(count);
+  for (const key of ['ada', 'bob', 'cy']) await users.put(key, { email: key, team: 'red' });
+  let runs = 0;
+  await db.transaction(async (tx) => {
+    runs += 1;
+    tx.in(users).put('ada', { email: 'ada', team: 'blue' });
+    tx.in(users).put('dan', { email: 'dan', team: 'blue' });
+  });
+  await users.put('bob', { email: 'robert', team: 'red' });
+  await users.batch([{ type: 'put', key: 'eve', value: { email: 'bob', team: 'red' } }]);
+  await expect(users.put('fay', { email: 'cy', team: 'red' })).rejects.toMatchObject({ code: 'duplicate' });
+  await users.delete('cy');
+  const keysOf = async (team: string) =>
+    (await users.by('team').page({ prefix: [team] })).entries.map(({ key }) => key);
+  expect([runs, await keysOf('red'), await keysOf('blue')]).toEqual([1, ['bob', 'eve'], ['ada', 'dan']]);
+  for (const [email, key] of [['bob', 'eve'], ['ada', 'ada'], ['cy']])
+    expect((await users.by('email').getEntry(email!))?.key).toBe(key);
+  for (const name of ['email', 'team']) expect((await users.checkIndex(name)).faults).toEqual([]);
+}
+
+test.each([1, 2])(
+  'wrong presumptions leave whole indexes and run no closure twice, in %i region(s)',
+  async (regions) => {
+    await using cluster = await indexedCluster(regions);
+    await cluster.run(useEverything(cluster.createTransactionClient('client')));
+  },
+);
+
+test('a client brings its own timestamps to a leader that gets none', async () => {
+  await using cluster = await indexedCluster(2);
+  cluster.nodes[0]!.schedulerLink!.hang(false);
+  await cluster.run(useEverything(cluster.createTransactionClient('client')));
+});
+
+test.each(['KvWriteEntry', 'KvPrewrite', 'KvScan'])(
+  'a client goes on after a store of 0.4 has refused its %s',
+  async (method) => {
+    await using cluster = await indexedCluster(2);
+    let refusals = 0;
+    const through = intercepting(method, async (send, _count, request) => {
+      if (!Object.values(request as object).includes(leaderTimestamp)) return send();
+      refusals += 1;
+      return { type: 'refused', isInvalid: true, cause: new Error('version: must be a timestamp of the scheduler') };
+    });
+    await cluster.run(useEverything(cluster.createTransactionClient('client', { through })));
+    expect(refusals).toBeOneOf([1, 2]);
+  },
+);
+
+test('a write with an old name lies outside a snapshot that was taken before its call', async () => {
+  await using cluster = await indexedCluster(1);
+  const db = cluster.createTransactionClient('client');
+  for (const collection of [db.collection('notes'), db.collection('users')]) {
+    await cluster.run(collection.put('first', {}));
+    await cluster.sleep(100);
+    const snapshot = await cluster.run(db.snapshot());
+    const version = await cluster.run(collection.put('second', {}));
+    const [commit, start] = [version.slice(0, 16), version.slice(16)].map((hex) => Number(BigInt(`0x${hex}`) >> 18n));
+    expect(commit! - start!).toBeGreaterThanOrEqual(100);
+    expect(await cluster.run(snapshot.in(collection).get('second'))).toBeUndefined();
+  }
+});
+
+test.each(['committed', 'refused'])(
+  'the late first copy of an indexed put has no effect after the second was %s',
+  async (fate) => {
+    await using cluster = await indexedCluster(1);
+    let isArmed = false;
+    let sendLate: (() => Promise<AttemptOutcome<unknown>>) | undefined;
+    const through = intercepting('KvPrewrite', async (send) => {
+      if (!isArmed || sendLate !== undefined) return send();
+      sendLate = send;
+      return lostAnswer;
+    });
+    const users = cluster.createTransactionClient('client', { through }).collection('users');
+    const others = cluster.createTransactionClient('other').collection('users');
+    await cluster.run(users.put('first', {}));
+    if (fate === 'refused') await cluster.run(others.put('ada', {}));
+    isArmed = true;
+    await cluster.run(users.put('ada', { email: 'ada' }));
+    await cluster.run(others.delete('ada'));
+    expect((await cluster.run(sendLate!())).type).toBe('answered');
+    expect(await cluster.run(others.get('ada'))).toBeUndefined();
+  },
+);
+
+test('a deposed leader serves the snapshots for which it was confirmed, and no later one', async () => {
+  await using cluster = await TestCluster.start(3);
+  const users = cluster.createTransactionClient('client').collection('users');
+  await cluster.run(users.put('ada', 1));
+  const old = await cluster.awaitLeader();
+  const { id: regionId, regionEpoch } = cluster.region;
+  const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer: cluster.orders.peerOn(regionId, old) });
+  const key = keyOf('ada');
+  const ask = <Answer>(path: string, request: object) =>
+    old.calls!.call(path, { ...request, context }) as Promise<Answer>;
+  const begin = kvrpcpb.ScanRequest.create({ startKey: key, endKey: prefixEnd(key), version: leaderTimestamp });
+  const timestamp = async () => (await ask<kvrpcpb.ScanResponse>(kvScan.path, begin)).version!;
+  const get = (version: bigint) => ask<kvrpcpb.GetResponse>(kvGet.path, kvrpcpb.GetRequest.create({ key, version }));
+  const early = await cluster.run(timestamp());
+  await cluster.sleep(20);
+  cluster.network.partition([cluster.nodes.filter((node) => node !== old).map(({ storeId }) => storeId)]);
+  expect((await cluster.run(get(early))).regionError).toBeUndefined();
+  expect((await cluster.run(timestamp().then(get))).regionError).toBeDefined();
+});
+
+test("an update does not begin from a result that is older than the update's call", async () => {
+  await using cluster = await TestCluster.start(1);
+  const seen: unknown[] = [];
+  const note = (value: number | undefined) => seen.push(value) + 10;
+  let late: Promise<unknown> | undefined;
+  const others = cluster.createTransactionClient('other').collection<number>('counters');
+  const through = intercepting('KvWriteEntry', async (send, count) => {
+    const outcome = await send();
+    if (count > 1) return outcome;
+    await others.put('hits', 7);
+    late = counters.update('hits', note);
+    return outcome;
+  });
+  const counters = cluster.createTransactionClient('client', { through }).collection<number>('counters');
+  await cluster.run(counters.update('hits', note));
+  await cluster.run(late!);
+  expect(seen).toEqual([undefined, 7]);
+});
+
+test('neither a presumption nor a row tells a user of another collection', async () => {
+  await using cluster = await indexedCluster(1);
+  await cluster.run(cluster.createTransactionClient('owner').collection('users').put('ada', { email: 'a' }));
+  const guest = new ProtocolClient(cluster, 'guest', userOf(cluster, 'guests'));
+  const key = Buffer.concat([indexRowsPrefix('guests'), Buffer.from('row')]);
+  const { version } = answerOf(
+    await cluster.run(
+      guest.send(clusterKeyOf(key), kvScan, { startKey: key, endKey: prefixEnd(key), version: leaderTimestamp }),
+    ),
+  );
+  const write = (mutation: Partial<kvrpcpb.Mutation>) => {
+    const fields = {
+      mutations: [kvrpcpb.Mutation.create(mutation)],
+      primaryLock: key,
+      startVersion: version!,
+      tryOnePc: true,
+    };
+    return cluster.run(guest.send(clusterKeyOf(key), kvPrewrite, fields));
+  };
+  expect((await write({ key: keyOf('ada'), presumed: kvrpcpb.PresumedState.create() })).type).toBe('refused');
+  expect(answerOf(await write({ key, value: Buffer.concat([Buffer.of(0), keyOf('ada')]) })).errors).toEqual([]);
+  const found = answerOf(
+    await cluster.run(guest.send(clusterKeyOf(key), kvGet, { key, version: 2n ** 64n - 1n, withEntry: true })),
+  );
+  expect(found).toMatchObject({ notFound: false, followed: undefined });
+});
+
+function answerOf<Response>(outcome: AttemptOutcome<Response>): Response {
+  if (outcome.type !== 'answered') throw outcome.cause;
+  return outcome.response;
+}

@@ -1,0 +1,44 @@
+import type { Mutant } from '../mutant.ts';
+
+/** Bugs in the steps that save round trips: timestamps that leaders fetch, presumptions, and lookups that a store follows. */
+export const roundTripMutants: readonly Mutant[] = [
+  {
+    id: 'write-committed-at-its-name',
+    description: 'a leader commits a single write after its old name, and not after a fresh timestamp',
+    profile: 'collections',
+    edits: [
+      { module: 'mvcc/entries/entry-writer', find: 'laterOf(fresh, nameTs)', replace: 'nameTs' },
+      { module: 'mvcc/entries/entry-writer', find: 'maxReadTs > write.calledAt + maxComputedLead', replace: 'false' },
+    ],
+  },
+  {
+    id: 'presumed-entry-believed',
+    description: 'a store takes an entry or a row for absent because a prewrite presumes so',
+    profile: 'indexes',
+    edits: [{ module: 'mvcc/steps/prewrite', find: 'mutation.presumed !== undefined &&', replace: 'false &&' }],
+  },
+  {
+    id: 'offered-job-taken-twice',
+    description: 'a worker takes the job that its watch has brought, although another worker was first',
+    profile: 'queues',
+    edits: [{ module: 'mvcc/steps/prewrite', find: 'mutation.presumed !== undefined &&', replace: 'false &&' }],
+  },
+  {
+    id: 'miss-trusts-dropped-index',
+    description: 'a lookup that finds no row does not check that its index still exists',
+    profile: 'indexes',
+    edits: [{ module: 'collection/indexes/unique-lookup', find: 'pair.commitTs === catalogCommit', replace: 'true' }],
+  },
+  {
+    id: 'followed-entry-from-the-future',
+    description: "a store follows a snapshot's rows to the latest entries",
+    profile: 'indexes',
+    edits: [
+      {
+        module: 'mvcc/indexes/followed-rows',
+        find: '{ key, version, passLocks',
+        replace: '{ key, version: 2n ** 64n - 1n, passLocks',
+      },
+    ],
+  },
+];
