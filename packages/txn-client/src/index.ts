@@ -1,6 +1,7 @@
 export { weightOf } from '@flotilla/client/routing';
 export { admit } from './admit.ts';
 export { type BeginOptions, checkBeginOptions, checkMs, type LockOptions } from './begin-options.ts';
+export type { BytePair } from './byte-pair.ts';
 export { CallTime } from './call-time.ts';
 export type {
   ClientDependencies,
@@ -45,7 +46,6 @@ export { Retries } from './retries.ts';
 export { type RetryPermit, RetryQueue } from './retry-queue.ts';
 export { SecondaryCommits } from './secondary-commits.ts';
 export { SnapshotHold } from './snapshot-hold.ts';
-export type { BytePair } from './byte-pair.ts';
 export { type ByteRange, type FirstScan, SnapshotReader } from './snapshot-reader.ts';
 export { TimestampSource } from './timestamp-source.ts';
 export { ClientTransaction } from './transaction.ts';

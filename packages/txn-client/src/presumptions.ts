@@ -5,8 +5,8 @@
 // whose timestamp the leaders fetch.
 import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import type { ClientDependencies, PresumedStates } from './client-dependencies.ts';
 import type { BytePair } from './byte-pair.ts';
+import type { ClientDependencies, PresumedStates } from './client-dependencies.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 

@@ -1,10 +1,10 @@
 import { compareKeys, isReservedKey, isReservedRange, prefixEnd } from '@flotilla/region';
 import { optionCheck, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
+import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
 import type { ReadSet, ScanProgress } from './read-set.ts';
-import type { BytePair } from './byte-pair.ts';
 import type { ByteRange, SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 import { type BufferedWrite, checkKeySize, type WriteBuffer } from './write-buffer.ts';

@@ -2,6 +2,7 @@ import { clusterUsage, UsageError } from './cluster/options.ts';
 import { collectionsUsage } from './collections/suite.ts';
 import { embeddedUsage } from './embedded/suite.ts';
 import { idleUsage } from './idle/options.ts';
+import { indexesUsage } from './indexes/suite.ts';
 import { largeUsage } from './large/options.ts';
 import { latencyUsage } from './latency/suite.ts';
 import { queueUsage } from './queue/suite.ts';
@@ -11,7 +12,7 @@ import { suites } from './suites.ts';
 const args = process.argv.slice(2);
 const isNamed = args[0] !== undefined && !args[0].startsWith('-');
 const suite = suites.get(isNamed ? (args[0] ?? '') : 'cluster');
-const usage = `usage: npm run bench -- [SUITE] [options]\nsuites: ${[...suites.keys()].join(', ')}\n\n${clusterUsage}\n\n${collectionsUsage}\n\n${embeddedUsage}\n\n${idleUsage}\n\n${largeUsage}\n\n${latencyUsage}\n\n${queueUsage}\n\n${scaleUsage}\n`;
+const usage = `usage: npm run bench -- [SUITE] [options]\nsuites: ${[...suites.keys()].join(', ')}\n\n${clusterUsage}\n\n${collectionsUsage}\n\n${embeddedUsage}\n\n${idleUsage}\n\n${indexesUsage}\n\n${largeUsage}\n\n${latencyUsage}\n\n${queueUsage}\n\n${scaleUsage}\n`;
 
 if (args.includes('--help')) process.stdout.write(usage);
 else if (suite === undefined) refuse(usage);

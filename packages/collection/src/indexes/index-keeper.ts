@@ -10,12 +10,7 @@ import type {
   KeptSchemaVersions,
   OwnWrites,
 } from '@flotilla/txn-client';
-import {
-  type BytePair,
-  maxReadsUnderWay,
-  PresumptionError,
-  TransactionError,
-} from '@flotilla/txn-client';
+import { type BytePair, maxReadsUnderWay, PresumptionError, TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, type IndexCatalog, IndexRows, indexedEntry, stamped } from '@flotilla/txn-format';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { freshReader } from '../entries/timed-call.ts';

@@ -303,7 +303,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
    * so it also decides whether the bounds are wrong.
    */
   async #plan(
-    bounds: IndexRange<Key>,
+    bounds: WholeIndexRange<Key>,
     isReverse: boolean,
     prefixField: string,
     firstOf: (range: StoredRange, rows: IndexRows) => FirstScan,

@@ -100,7 +100,11 @@ export class HostileUser {
   /** A nearby read that is valid, but for the range of an honest client. Drawn one by one, its fields hardly ever agree. */
   async #scanNearby({ key: startKey }: Sighting): Promise<void> {
     const scan = kvrpcpb.ScanRequest.create({ context: this.#anyContext(), startKey, endKey: entriesEnd, limit: 10 });
-    await this.#send(Transactions.kvReadNearby as unknown as Method, { maxStaleMs: 1_000, preferredAgeMs: 1_000, scan });
+    await this.#send(Transactions.kvReadNearby as unknown as Method, {
+      maxStaleMs: 1_000,
+      preferredAgeMs: 1_000,
+      scan,
+    });
   }
 
   #askForManyTimestamps(): void {

@@ -55,7 +55,12 @@ export async function runIndexesSuite(print: Print, args: readonly string[]): Pr
     try {
       await comparePuts(print, await openTable(false), await openTable(false), options);
       parts.note(`writing ${options.entries} entries`);
-      await compareReads(print, await openTable(false), project === 'none' ? undefined : await openTable(true), options);
+      await compareReads(
+        print,
+        await openTable(false),
+        project === 'none' ? undefined : await openTable(true),
+        options,
+      );
     } finally {
       for (const table of opened) await table.close();
     }
@@ -79,7 +84,15 @@ async function compareReads(print: Print, own: IndexedTable, sqlite: IndexedTabl
   for (const index of userIndexes.slice(0, 2)) {
     const builds: Costs[] = [];
     for (const table of tables) builds.push([await costOf(() => table.createIndex(index), 0, 1)]);
-    print(lineOf(`createIndex on ${index.on.join(' and ')}, ${entries} entries`, builds[0] as Costs, 'SQLite', builds[1], 15));
+    print(
+      lineOf(
+        `createIndex on ${index.on.join(' and ')}, ${entries} entries`,
+        builds[0] as Costs,
+        'SQLite',
+        builds[1],
+        15,
+      ),
+    );
   }
   // The two calls take different entries, so that neither finds the other's in a cache.
   const readsBy = (call: 'find' | 'get', offset: number) => async (number: number) => {
@@ -96,7 +109,11 @@ async function compareReads(print: Print, own: IndexedTable, sqlite: IndexedTabl
 }
 
 /** Measures each call in each round, after a round that warms up. No call is given a number twice. */
-async function interleaved(calls: readonly ((number: number) => unknown)[], count: number, rounds: number): Promise<Costs[]> {
+async function interleaved(
+  calls: readonly ((number: number) => unknown)[],
+  count: number,
+  rounds: number,
+): Promise<Costs[]> {
   const costs = calls.map((): number[] => []);
   for (let round = 0; round <= rounds; round += 1) {
     for (const [at, call] of calls.entries()) costs[at]?.push(await costOf(call, round * count, count));
@@ -124,7 +141,10 @@ function lineOf(title: string, costs: Costs, baseTitle: string, base: Costs | un
 function optionsOf(args: readonly string[]): Options {
   try {
     const text = { type: 'string' } as const;
-    const { values } = parseArgs({ args: [...args], options: { rounds: text, calls: text, entries: text, peers: text } });
+    const { values } = parseArgs({
+      args: [...args],
+      options: { rounds: text, calls: text, entries: text, peers: text },
+    });
     const { calls = 1_000, entries = 200_000, peers, rounds = 5 } = values;
     const numbers = wholeNumbers({ rounds, calls, entries });
     if (numbers.entries < teams * entriesPerPage) throw new Error(`--entries needs at least ${teams * entriesPerPage}`);
