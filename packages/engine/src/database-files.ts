@@ -21,6 +21,8 @@ const engineNames = [
   'damaged',
   // Where deletes have piled up: reclaim/pile-file.ts.
   'DELETED-RANGES',
+  // How far the scrub has come: integrity/scrub-place.ts.
+  'SCRUBBED',
 ];
 
 /** Whether a name in a database's directory is LevelDB's or the engine's. */

@@ -21,6 +21,7 @@ export type {
   MachineBatch,
   MachineCache,
   MachineLeadership,
+  MachineNotes,
   MachineReader,
   MachineSubscription,
   RegionMachine,

@@ -345,6 +345,7 @@ export class StoreWiring {
       kvEngine,
       logger,
       metrics: this.metrics,
+      random: runtime.random,
       regionIds: () => peers.keys(),
       mayCompare: (regionId) => mayCompare(peers.get(regionId)),
       compare: (regionId) => this.raftWorker.tell(regionId, { type: 'comparisonDue' }),

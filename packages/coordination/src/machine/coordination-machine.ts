@@ -93,6 +93,7 @@ class CoordinationMachine implements RegionMachine {
     });
     this.#upkeep = new Upkeep(config, {
       clock,
+      notes: host.notes,
       store: () => this.#store,
       propose: (command) => this.#propose(command),
     });

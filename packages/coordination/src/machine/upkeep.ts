@@ -1,4 +1,5 @@
 import type { coordinationpb } from '@flotilla/protocol';
+import type { MachineNotes } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 import type { CoordinationMachineConfig } from './machine-config.ts';
 import type { MvccStore } from './mvcc-store.ts';
@@ -7,6 +8,7 @@ import { Retention } from './retention.ts';
 /** The parts of the machine that the upkeep uses. */
 export interface UpkeepHost {
   readonly clock: Runtime['clock'];
+  readonly notes?: MachineNotes | undefined;
   readonly store: () => MvccStore;
   /** Logs a command; resolves once it was applied, or was refused, or nobody knows. Never rejects. */
   propose(command: Partial<coordinationpb.Command>): Promise<void>;
@@ -23,12 +25,12 @@ export class Upkeep {
   constructor(config: Required<CoordinationMachineConfig>, host: UpkeepHost) {
     this.#config = config;
     this.#host = host;
-    this.#retention = new Retention(config);
+    this.#retention = new Retention(config, host.clock, host.notes);
   }
 
   tick(isLeading: boolean): void {
     this.#isLeading = isLeading;
-    this.#retention.note(this.#host.store().revision, this.#host.clock.monotonicMs());
+    this.#retention.note(this.#host.store().revision);
     this.#proceed();
   }
 

@@ -9,6 +9,7 @@ export class DatabasePaths {
   readonly checksums: string;
   readonly damage: string;
   readonly unverified: string;
+  readonly scrubbed: string;
   readonly links: string;
   readonly originals: string;
 
@@ -19,6 +20,7 @@ export class DatabasePaths {
     this.checksums = join(directory, 'CHECKSUMS');
     this.damage = join(directory, 'DAMAGE');
     this.unverified = join(directory, 'UNVERIFIED');
+    this.scrubbed = join(directory, 'SCRUBBED');
     this.links = join(directory, 'verify');
     this.originals = join(directory, 'damaged');
   }

@@ -4,6 +4,7 @@ import type { TableFile } from '../level-format/manifest.ts';
 import type { DatabasePaths } from './database-paths.ts';
 import type { FoundDamage } from './found-damage.ts';
 import { LiveTables } from './live-tables.ts';
+import { ScrubPlace } from './scrub-place.ts';
 import { StrayWrites } from './stray-writes.ts';
 import { checkTable, type TableFault } from './table-check.ts';
 import { linkTables, unlinkTables } from './table-links.ts';
@@ -31,6 +32,7 @@ export class TableWatch {
   /** The tables that are verified once more when a compaction has replaced them. */
   readonly #linked: Map<number, TableFile>;
   readonly #strayWrites: StrayWrites;
+  readonly #place: ScrubPlace;
 
   constructor({ paths, manifestPath, found, replaced, unverified }: TableWatchOptions) {
     this.#paths = paths;
@@ -38,7 +40,8 @@ export class TableWatch {
     this.#strayWrites = new StrayWrites(paths);
     this.#live = new LiveTables(manifestPath);
     this.#live.read();
-    this.#unverified = new UnverifiedTables(paths, unverified, this.#live.lastSequence);
+    this.#place = new ScrubPlace(paths.scrubbed);
+    this.#unverified = new UnverifiedTables(paths, this.#place.beginPass(unverified), this.#live.lastSequence);
     this.#linked = new Map([...replaced, ...unverified].map((table) => [table.number, table]));
   }
 
@@ -67,18 +70,20 @@ export class TableWatch {
       await this.#verifyTable(table, pace);
       this.#unverified.delete(table.number);
       if (!keepsLinks()) await this.#unlink(table);
+      await this.#place.passed(table);
     }
     await rm(this.#paths.unverified, { force: true });
   }
 
   /** Verifies each table that the database has now, unless a compaction comes first. */
   async verifyAll(pace: Pace): Promise<void> {
-    for (const table of [...this.#live.read().values()]) {
+    for (const table of this.#place.beginPass(this.#live.read().values())) {
       const file = this.#paths.table(table.number);
       const faults = await readTable([file], checkTable(table, this.#live.lastSequence), pace);
       if (faults !== undefined) await this.#report(table, faults);
       else if (this.#isLive(table))
         await this.#found.inFile([{ file, reason: 'the file is missing', range: table.range }]);
+      await this.#place.passed(table);
     }
   }
 

@@ -1,3 +1,4 @@
+import type { Random } from '@flotilla/runtime';
 import { defaultConsistencyRates, type RaftStoreConfig, ticksOf } from '../config.ts';
 
 /** Election timeouts until a replica that the store has just loaded, or got, is compared: 30 s by default. */
@@ -15,6 +16,7 @@ interface Turn {
 /** What the schedule needs of a store. */
 export interface ComparisonScheduleOptions {
   readonly config: RaftStoreConfig;
+  readonly random: Random;
   /** The ids of the regions that have a peer here. The iterator has to stay valid while peers come and go. */
   readonly regionIds: () => Iterator<number>;
   /** Whether a comparison of the region makes sense now. */
@@ -26,6 +28,7 @@ export interface ComparisonScheduleOptions {
 /**
  * Decides which region of a store is compared next. Each replica keeps its own time, whoever leads: so a change of leaders repeats nothing,
  * and a follower that was restarted, or missed a comparison, has one soon. Nothing is stored, and a start compares every replica.
+ * It begins at a random one, so that all have their turn even if the store never runs for a whole round.
  */
 export class ComparisonSchedule {
   readonly #options: ComparisonScheduleOptions;
@@ -108,12 +111,22 @@ export class ComparisonSchedule {
       if (next === undefined || next.done === true) {
         if (hasWrapped) break;
         hasWrapped = true;
-        this.#cursor = regionIds();
+        this.#cursor = this.#cursor === undefined ? this.#firstCursor() : regionIds();
       } else if (this.#turnOf(next.value).dueTick <= this.#tick && mayCompare(next.value)) {
         return next.value;
       }
     }
     return undefined;
+  }
+
+  #firstCursor(): Iterator<number> {
+    const { random, regionIds } = this.#options;
+    const count = Array.from({ [Symbol.iterator]: regionIds }).length;
+    const cursor = regionIds();
+    // A round over few regions is short.
+    const skipped = count > looksPerTick ? random.fork('first comparison').integer(0, count) : 0;
+    for (let passed = 0; passed < skipped; passed += 1) cursor.next();
+    return cursor;
   }
 
   #pauseOf({ attempts }: Turn): number {

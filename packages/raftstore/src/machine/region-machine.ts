@@ -47,12 +47,21 @@ export interface MachineCache {
   write(pieces: readonly Uint8Array[]): Promise<void>;
 }
 
+/** A small object of JSON that one replica keeps across restarts. It is not replicated, and may be lost or out of date. No call rejects. */
+export interface MachineNotes {
+  read(): Promise<Readonly<Record<string, unknown>> | undefined>;
+  /** Replaces the object, one call at a time. */
+  write(notes: object): Promise<void>;
+}
+
 /** The services of the store that a replica's machine may use. */
 export interface RegionMachineHost {
   readonly regionId: number;
   readonly reader: MachineReader;
   /** Absent where the database is in memory. */
   readonly cache?: MachineCache | undefined;
+  /** Absent where the database is in memory. */
+  readonly notes?: MachineNotes | undefined;
   /** For what a leader does on its own, such as ending leases; what is applied never depends on it. */
   readonly runtime: Runtime;
   /**

@@ -7,7 +7,8 @@ import { invalidRequest, machineNotHere, serverIsBusy } from '../region-error.ts
 import { CacheFile } from './cache-file.ts';
 import { MachineKinds } from './machine-kinds.ts';
 import { createMachineReader, MachineReplica, type ReplicaSubscription } from './machine-replica.ts';
-import type { RegionMachineKind } from './region-machine.ts';
+import { notesFile } from './notes-file.ts';
+import type { MachineNotes, RegionMachineKind } from './region-machine.ts';
 
 /** The services of the store that its machines use. */
 export interface RegionMachinesOptions {
@@ -53,6 +54,7 @@ export class RegionMachines {
     const replica: MachineReplica = new MachineReplica(kind, {
       regionId: region.id,
       reader: createMachineReader(kvEngine, kind),
+      notes: this.#notesOf(region.id),
       cache: this.#cacheOf(region.id, () => this.get(region.id) === replica),
       runtime,
       propose: (payload) => this.#propose(region, kind, payload),
@@ -88,6 +90,11 @@ export class RegionMachines {
 
   close(): void {
     for (const regionId of [...this.#replicas.keys()]) this.detach(regionId);
+  }
+
+  #notesOf(regionId: number): MachineNotes | undefined {
+    const { path } = this.#options.kvEngine;
+    return path === undefined ? undefined : notesFile(join(path, `machine-${regionId}.notes`));
   }
 
   #cacheOf(regionId: number, isCurrent: () => boolean): CacheFile | undefined {

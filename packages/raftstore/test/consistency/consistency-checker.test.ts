@@ -38,6 +38,7 @@ function createStore(config: Partial<RaftStoreConfig> = {}, regionIds: readonly 
     runtime: world.createRuntime('store'),
     logger,
     metrics,
+    random: world.createRuntime('chance').random,
     regionIds: () => regionIds.values(),
     mayCompare: () => true,
     compare: (regionId) => compared.push(regionId),

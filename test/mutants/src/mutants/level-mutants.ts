@@ -52,7 +52,7 @@ export const levelMutants: readonly Mutant[] = [
     'scrub-reads-nothing',
     'the scrub counts passes without reading a table',
     'table-watch',
-    'of [...this.#live.read().values()]) {',
+    'of this.#place.beginPass(this.#live.read().values())) {',
     'of []) {',
   ),
   planted(
