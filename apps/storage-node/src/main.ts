@@ -16,6 +16,7 @@ import { bannerOf } from './banner.ts';
 import type { StorageNodeConfig } from './config.ts';
 import { type EtcdCommand, etcdArgumentsOf, readEtcdCommand } from './etcd/etcd-command-line.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
+import { keepHeapSmall, ownHeap } from './heap-keeper.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
 import { PlaygroundLink } from './playground-link.ts';
 import { startStorageNode } from './start-storage-node.ts';
@@ -24,7 +25,7 @@ import { storageNodeProgram } from './storage-node-program.ts';
 import { notifierOf } from './systemd/notify-socket.ts';
 import { StartReport } from './systemd/start-report.ts';
 
-// The one module of this program that owns the process: its streams, its signals and its exit code.
+// The one module of this program that owns the process: its streams, its signals, its heap and its exit code.
 
 /** The time allowed for a shutdown in addition to the leadership handover. */
 const closeTimeoutMs = 20_000;
@@ -127,6 +128,7 @@ try {
   });
   void systemd?.follow(started, starting.signal);
   const node = await started;
+  keepHeapSmall(ownHeap, runtime);
   // Test frameworks wait for these words of etcd's.
   if (etcd !== undefined) logger.info('ready to serve client requests', { ...node.addresses, storeId: node.storeId });
   else if (isTty && isPretty) process.stdout.write(bannerOf(node, config, version, hasColour));

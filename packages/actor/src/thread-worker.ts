@@ -1,4 +1,4 @@
-import { Worker } from 'node:worker_threads';
+import { type ResourceLimits, Worker } from 'node:worker_threads';
 import { unreachable } from '@flotilla/runtime';
 import { reviveError } from './plain-error.ts';
 import { SupervisedWorker } from './supervised-worker.ts';
@@ -12,6 +12,8 @@ export interface ThreadWorkerOptions<Task, Result> extends TaskWorkerOptions<Tas
   readonly entry: URL;
   /** Plain data for the handler: paths, limits, a log level. */
   readonly workerData?: unknown;
+  /** Limits of the thread's heap. */
+  readonly resourceLimits?: ResourceLimits | undefined;
 }
 
 /**
@@ -33,8 +35,9 @@ class ThreadHost<Task, Result> implements TaskHost<Task> {
 
   constructor(options: ThreadWorkerOptions<Task, Result>, events: TaskHostEvents<Result>) {
     this.#events = events;
+    const { entry, name, resourceLimits, workerData } = options;
     // Without the flags of this process: loaders and test conditions have no place in a compiled entry.
-    this.#thread = new Worker(options.entry, { name: options.name, workerData: options.workerData, execArgv: [] });
+    this.#thread = new Worker(entry, { name, workerData, resourceLimits, execArgv: [] });
     this.#thread.on('message', (message: FromThread<Result>) => this.#dispatch(message));
     this.#thread.on('messageerror', (cause) => this.#end('threadExited', cause));
     this.#thread.on('error', (cause) => this.#end('threadExited', cause));

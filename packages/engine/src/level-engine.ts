@@ -74,7 +74,8 @@ export class LevelEngine extends ViewEngine {
   /** Notes deletes from now on, so that {@link space} can give their space back. */
   trackDeletes(files: ReclaimFiles): void {
     const read = (keys: Uint8Array[]) => this.#reader.getMany(keys);
-    this.#space = new SpaceReclaimer({ engine: this, level: this.level, files, read });
+    const onEarlyFlush = () => this.#cache?.rewind();
+    this.#space = new SpaceReclaimer({ engine: this, level: this.level, files, read, onEarlyFlush });
   }
 
   override getSync(key: Uint8Array): Uint8Array | undefined {

@@ -66,6 +66,11 @@ export class ValueCache {
     slots[older] = position;
   }
 
+  /** Has new values take the place of those that were kept first, so that a light load uses only a part of the ring. */
+  rewind(): void {
+    if (this.#ring.bytes.length === this.#maxBytes) this.#ring.rewind();
+  }
+
   /** Forgets the keys that a batch changes. */
   forget({ count, operations }: OperationBatch): void {
     if (count > maxForgottenKeys) this.#ring.clear();

@@ -53,6 +53,17 @@ describe('shrinking', () => {
     await again.close();
   });
 
+  test('goes on under a light, steady load', async () => {
+    const log = open();
+    for (let round = 0; round < 12; round += 1) {
+      await put(log, 'only', 3 * sizes.extentBytes);
+      await log.deleteRange({ start: Buffer.from('only'), end: Buffer.from('p') });
+      await log.shrink();
+    }
+    expect(fileBytes()).toBeLessThan(sizes.segmentBytes / 4);
+    await log.close();
+  });
+
   test('loses nothing at a power cut, at whichever step', async () => {
     for (let seed = 1; seed <= 120; seed += 1) {
       const random = createSeededRandom(seed);

@@ -110,7 +110,7 @@ export class RegionSteps {
       limits,
       hits,
     });
-    this.caches = new LeaderCaches(this.knowledge, limits);
+    this.caches = new LeaderCaches(this.knowledge, limits, runtime.clock);
     this.#shared = {
       hooks,
       known: this.caches.known,

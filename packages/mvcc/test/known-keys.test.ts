@@ -63,3 +63,20 @@ test('a write record is given as it was noted until newer ones have overwritten 
   keys.note('39', regionTerm, at(6n));
   expect(kept(39)).toBeUndefined();
 });
+
+test('keys that are not used for two minutes go, although the cache is far from full', () => {
+  let nowMs = 0;
+  const keys = new KnownKeys(limits, { monotonicMs: () => nowMs });
+  keys.note('idle', regionTerm, { ...at(5n), write: Buffer.from('idle') });
+  const passMinute = () => {
+    nowMs += 60_000;
+    for (let count = 0; count < 1_024; count += 1)
+      keys.note('busy', regionTerm, { ...at(6n), write: Buffer.from('busy') });
+  };
+  passMinute();
+  // Its record has made way at the beginning of the ring.
+  expect(keys.writeOf(keys.get('idle', regionTerm)!)).toBeUndefined();
+  passMinute();
+  expect(keys.get('idle', regionTerm)).toBeUndefined();
+  expect(keys.writeOf(keys.get('busy', regionTerm)!)).toEqual(Buffer.from('busy'));
+});

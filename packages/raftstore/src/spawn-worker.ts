@@ -6,6 +6,7 @@ import {
   spawnThreadWorker,
   type TaskWorker,
   type TaskWorkerOptions,
+  type ThreadWorkerOptions,
 } from '@flotilla/actor';
 import type { Engine } from '@flotilla/engine';
 
@@ -23,7 +24,7 @@ type InlinePlace<Resources extends object> = {
 /** Spawns a worker where `place` says. `entry` is the module that the thread runs; `createHandler` makes the handler for this one. */
 export function spawnWorker<Task, Result, ThreadData extends object, Resources extends object>(
   place: WorkerPlace<ThreadData, Resources>,
-  options: TaskWorkerOptions<Task, Result>,
+  options: TaskWorkerOptions<Task, Result> & Pick<ThreadWorkerOptions<Task, Result>, 'resourceLimits'>,
   entry: URL,
   createHandler: (
     place: InlinePlace<Resources>,

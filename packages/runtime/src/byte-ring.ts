@@ -50,6 +50,13 @@ export class ByteRing {
     return copyToBuffer(new Uint8Array(this.#memory, this.offsetOf(position), length));
   }
 
+  /** Has the next entry lie at the buffer's beginning. A ring that does so in time never touches the rest, which then takes no memory. */
+  rewind(): void {
+    const offset = this.offsetOf(this.#end);
+    if (offset > 0) this.#end += this.bytes.length - offset;
+    this.#start = Math.max(this.#start, this.#end - this.bytes.length);
+  }
+
   clear(): void {
     this.#start = this.#end;
   }

@@ -1,5 +1,6 @@
 import { successorOf } from '@flotilla/region';
-import { hasCode } from '@flotilla/runtime';
+import { hasCode, systemClock } from '@flotilla/runtime';
+import { BlockCacheUse } from '../block-cache-use.ts';
 import { emptiedAtClose } from '../emptied-iterator.ts';
 import { rangeOfKey } from '../key-layout.ts';
 import type { KeyRange } from '../key-range.ts';
@@ -42,6 +43,7 @@ export class CheckedLevel implements Level {
   readonly #batches: ReusedBatches;
   readonly #guard: ReadGuard;
   readonly #hasChecksums: boolean;
+  readonly #cacheUse = new BlockCacheUse(systemClock);
 
   constructor(level: ByteLevel, guard: ReadGuard, hasChecksums: boolean) {
     this.location = level.location;
@@ -55,7 +57,8 @@ export class CheckedLevel implements Level {
     if (this.#guard.isWary) this.#guard.check(rangeOfKey(key));
     let stored: Uint8Array | undefined;
     try {
-      stored = this.#level.getSync(key);
+      const options = this.#cacheUse.optionsFor(1);
+      stored = options === undefined ? this.#level.getSync(key) : this.#level.getSync(key, options);
     } catch (error) {
       this.#explain([rangeOfKey(key)], error);
     }
@@ -63,7 +66,10 @@ export class CheckedLevel implements Level {
   }
 
   async getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    const stored = await this.#level.getMany(keys).catch((error) => this.#explain(keys.map(rangeOfKey), error));
+    const options = this.#cacheUse.optionsFor(keys.length) ?? {};
+    const stored = await this.#level
+      .getMany(keys, options)
+      .catch((error) => this.#explain(keys.map(rangeOfKey), error));
     // After the read, because damage may have been found and emptied meanwhile.
     if (this.#guard.isWary) for (const key of keys) this.#guard.check(rangeOfKey(key));
     return stored.map((bytes, position) => bytes && this.#valueOf(keys[position] as Uint8Array, bytes));

@@ -129,7 +129,8 @@ export class LogEngine extends TreeReader<Place> implements Engine {
    * @throws {EngineError} A failure to make room, as on a full disk, leaves the log usable.
    */
   async shrink(signal?: AbortSignal): Promise<void> {
-    const isQuiet = this.#bytesSinceShrink <= this.#sizes.extentBytes;
+    // A log that takes a minute or more to fill a segment gains nothing from whole files that are kept ready.
+    const isQuiet = this.#bytesSinceShrink <= Math.max(this.#sizes.extentBytes, this.#sizes.segmentBytes / 8);
     this.#bytesSinceShrink = 0;
     const mayGoOn = (): boolean =>
       !this.#isClosed && this.#failure === undefined && this.#pins === 0 && signal?.aborted !== true;

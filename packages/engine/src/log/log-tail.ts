@@ -36,7 +36,7 @@ export class LogTail {
     this.#files = files;
     this.#segments = segments;
     this.#sizes = sizes;
-    this.spares = new SpareFiles(files);
+    this.spares = new SpareFiles(files, sizes.segmentBytes / 2);
   }
 
   /** The segment for a record of so many bytes, if it can be written there at once. */

@@ -17,13 +17,16 @@ export class SpareFiles {
   /** Takes the slow work, if the log's owner has a thread for it. The log never waits for this worker before it writes a record. */
   worker: SegmentWorker | undefined;
   readonly #files: SegmentFiles;
+  readonly #smallBytes: number;
   /** A prepared file comes last. */
   readonly #spares: SpareFile[];
   #preparing: Promise<void> | undefined;
   #removing: Promise<unknown> = Promise.resolve();
 
-  constructor(files: SegmentFiles) {
+  /** A file of up to `smallBytes` is removed without the worker: under a light load, it alone would start the worker's thread again and again. */
+  constructor(files: SegmentFiles, smallBytes: number) {
     this.#files = files;
+    this.#smallBytes = smallBytes;
     // What was being made ready, or had served, when the process ended.
     const leftovers = files.names().filter((name) => name.endsWith('.spare') || name.endsWith('.new'));
     this.#spares = leftovers.map((name) => ({ name, file: files.open(name), zeroedTo: 0 }));
@@ -44,7 +47,7 @@ export class SpareFiles {
   /** Keeps a file for reuse, or removes it when there are enough. */
   add(name: string, file: SegmentFile): void {
     if (this.#spares.length + (this.isPreparing ? 1 : 0) < maxSpares) this.#spares.unshift({ name, file, zeroedTo: 0 });
-    else this.#remove(name);
+    else this.#remove(name, file);
   }
 
   /** Has the worker, if there is one, fill a file with so many zeros. After a failure the next segment begins without them. */
@@ -60,7 +63,7 @@ export class SpareFiles {
 
   async removeAll(): Promise<void> {
     await this.#preparing;
-    for (const { name } of this.#spares.splice(0)) this.#remove(name);
+    for (const { file, name } of this.#spares.splice(0)) this.#remove(name, file);
     await this.#removing;
   }
 
@@ -82,9 +85,9 @@ export class SpareFiles {
   }
 
   /** A file that cannot be removed is found again at the next start. */
-  #remove(name: string): void {
+  #remove(name: string, file: SegmentFile): void {
     const remove = async (worker: SegmentWorker | undefined): Promise<void> => {
-      if (worker === undefined) return this.#files.remove(name);
+      if (worker === undefined || file.size <= this.#smallBytes) return this.#files.remove(name);
       const own = this.#handOver(name);
       await worker({ type: 'remove', name: own }).catch(() => this.#files.remove(own));
     };

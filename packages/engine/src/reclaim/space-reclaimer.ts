@@ -5,6 +5,7 @@ import type { KeyRange } from '../key-range.ts';
 import type { Level } from '../level.ts';
 import { keySpaceEnd } from '../view-engine.ts';
 import type { OperationBatch } from '../write-batch.ts';
+import { BufferAge } from './buffer-age.ts';
 import { DeletePiles, type Pile } from './delete-piles.ts';
 import { collectDeletedKeys, sampleDeletes } from './delete-samples.ts';
 import type { ReclaimFiles } from './reclaim-files.ts';
@@ -31,6 +32,8 @@ export interface ReclaimerParts {
   readonly files: ReclaimFiles;
   /** Reads values as LevelDB has them, without the writes that wait. */
   readonly read: (keys: Uint8Array[]) => Promise<(Uint8Array | undefined)[]>;
+  /** Hears that the write buffer was written out early, which happens only under a light load. */
+  readonly onEarlyFlush?: () => void;
 }
 
 /** Notes the deletes of an engine, and compacts the ranges that `reclaim-plan.ts` chooses. */
@@ -38,6 +41,7 @@ export class SpaceReclaimer implements Space {
   readonly #parts: ReclaimerParts;
   readonly #compactor: SliceCompactor;
   readonly #piles = new DeletePiles();
+  readonly #bufferAge = new BufferAge();
   /** The piles of the range that is being compacted. */
   #taken: readonly Pile[] = [];
   #options: ReclaimOptions | undefined;
@@ -113,6 +117,7 @@ export class SpaceReclaimer implements Space {
       try {
         await runtime.timers.sleep(planIntervalMs, signal);
         await this.#inTurn(async () => this.#compactAll(await this.#plan(disk?.isFull === true), options));
+        await this.#inTurn(() => this.#flushSlowBuffer(options));
         lastFailure = undefined;
       } catch (error) {
         const code = error instanceof EngineError ? error.code : 'other';
@@ -127,6 +132,15 @@ export class SpaceReclaimer implements Space {
     const done = this.#working.then(work);
     this.#working = done.catch(() => {});
     return done;
+  }
+
+  /** Has LevelDB write its buffer out early where `BufferAge` says so, unless the disk may lack the room. */
+  async #flushSlowBuffer({ disk, runtime, signal }: ReclaimOptions): Promise<void> {
+    if (!this.#bufferAge.isDue(await this.#parts.files.logs(), runtime.clock.monotonicMs())) return;
+    if ((disk?.availableBytes ?? Number.POSITIVE_INFINITY) < (await this.workingBytes())) return;
+    signal.throwIfAborted();
+    await this.#compactor.flush(runtime.timers);
+    this.#parts.onEarlyFlush?.();
   }
 
   async #plan(isPressed: boolean): Promise<PlacedPile[]> {

@@ -23,7 +23,7 @@ async function open(path?: string, writeBufferBytes = mib) {
 }
 
 /** Starts reclaiming. The returned function lets the pause between two plans end, and resolves when the next pause begins. */
-function reclaim(engine: Engine, disk?: WatchedDisk): () => Promise<void> {
+function reclaim(engine: Engine, disk?: WatchedDisk, clock = system.clock): () => Promise<void> {
   let [wake, onPause] = [() => {}, () => {}];
   const sleep = (delayMs: number): Promise<void> => {
     if (delayMs !== 5_000) return system.timers.sleep(Math.min(delayMs, 2));
@@ -33,7 +33,7 @@ function reclaim(engine: Engine, disk?: WatchedDisk): () => Promise<void> {
     });
   };
   const timers = Object.assign(Object.create(system.timers), { sleep });
-  engine.space!.reclaim({ runtime: { ...system, timers }, disk, signal: new AbortController().signal });
+  engine.space!.reclaim({ runtime: { ...system, clock, timers }, disk, signal: new AbortController().signal });
   return () =>
     new Promise((resolve) => {
       onPause = resolve;
@@ -133,4 +133,20 @@ test('a range that is asked for is compacted, also where values were only overwr
   await engine.space!.compact([{ start: Buffer.from('key/'), end: Buffer.from('key0') }]);
   expect(await mibOf(engine)).toBeLessThan(1.1);
   expect(await engine.scan({ start: Buffer.of() })).toHaveLength(50);
+});
+
+test('a write buffer that fills slowly becomes a table after a minute', async () => {
+  const engine = await open(undefined, 64 * mib);
+  let nowMs = 0;
+  const plan = reclaim(engine, undefined, { ...system.clock, monotonicMs: () => nowMs });
+  const tables = async () => (await readdir(engine.path)).filter((name) => name.endsWith('.ldb')).length;
+  await write(engine, 'a', 0, 450, value);
+  await plan();
+  nowMs = 59_000;
+  await plan();
+  expect(await tables()).toBe(0);
+  nowMs = 60_000;
+  await plan();
+  expect(await tables()).toBe(1);
+  expect(value.equals(engine.getSync(keyOf('a', 7))!)).toBe(true);
 });

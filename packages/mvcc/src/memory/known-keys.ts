@@ -1,4 +1,4 @@
-import { ByteRing, TransientMap } from '@flotilla/runtime';
+import { ByteRing, type Clock, TransientMap } from '@flotilla/runtime';
 import type { TransactionLimits } from '../limits.ts';
 import type { KeyState, KnownKey } from '../records/key-state.ts';
 import type { RegionView } from '../region-storage.ts';
@@ -11,6 +11,9 @@ type Entry = { -readonly [Field in keyof (RegionTerm & KnownKey)]: (RegionTerm &
 
 const maxNameLength = 128;
 const maxLockBytes = 2_048;
+/** A generation ends after this time even if it is not full, so that a light load does not fill the cache with keys that are long unused. */
+const generationMs = 60_000;
+const notesPerLook = 1_024;
 
 /**
  * The state of the keys that this store has locked, committed or read lately, by their `keyText`. Reading that state
@@ -27,9 +30,15 @@ export class KnownKeys {
   readonly #locked = new TransientMap<string, Entry>();
   /** Made on first use. A cache that kept the records' own buffers would keep the 8 KiB of Node's pool behind each of them alive. */
   #writes: ByteRing | undefined;
+  readonly #clock: Pick<Clock, 'monotonicMs'> | undefined;
+  #generationBeganMs: number;
+  #notes = 0;
 
-  constructor(limits: TransactionLimits) {
+  /** Without a clock, only its size ends a generation. */
+  constructor(limits: TransactionLimits, clock?: Pick<Clock, 'monotonicMs'>) {
     this.#limits = limits;
+    this.#clock = clock;
+    this.#generationBeganMs = clock?.monotonicMs() ?? 0;
   }
 
   get(name: string, { regionId, term, version }: RegionTerm): KnownKey | undefined {
@@ -66,6 +75,8 @@ export class KnownKeys {
     const { before, commit, form, lock, rollback, write } = state;
     const { knownKeys, knownLocks, knownWriteBytes } = this.#limits;
     if (name.length > maxNameLength || knownKeys === 0) return;
+    this.#notes = (this.#notes + 1) % notesPerLook;
+    if (this.#notes === 0) this.#endOldGeneration();
     let writePosition = before?.writePosition ?? 0;
     let writeBytes = before?.writeBytes ?? 0;
     if (write !== undefined && write.length <= knownWriteBytes) {
@@ -91,9 +102,21 @@ export class KnownKeys {
       entry.writePosition = writePosition;
       entry.writeBytes = writeBytes;
     } else {
-      if (this.#recent.size >= knownKeys) [this.#older, this.#recent] = [this.#recent, new Map()];
+      if (this.#recent.size >= knownKeys) this.#beginGeneration();
       this.#recent.set(name, { regionId, term, version, commit, rollback, form, lock, writePosition, writeBytes });
     }
+  }
+
+  #endOldGeneration(): void {
+    if (this.#clock === undefined || this.#clock.monotonicMs() - this.#generationBeganMs < generationMs) return;
+    this.#beginGeneration();
+    this.#writes?.rewind();
+  }
+
+  #beginGeneration(): void {
+    this.#older = this.#recent;
+    this.#recent = new Map();
+    this.#generationBeganMs = this.#clock?.monotonicMs() ?? 0;
   }
 
   #find(name: string): Entry | undefined {

@@ -1,3 +1,4 @@
+import type { Clock } from '@flotilla/runtime';
 import type { TransactionLimits } from '../limits.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
 import type { RegionView, WriteOutcome } from '../region-storage.ts';
@@ -20,8 +21,8 @@ export class LeaderCaches {
   readonly searches: CommitSearches = new CommitSearches();
   readonly #knowledge: RegionKnowledge;
 
-  constructor(knowledge: RegionKnowledge, limits: TransactionLimits) {
-    this.known = new KnownKeys(limits);
+  constructor(knowledge: RegionKnowledge, limits: TransactionLimits, clock: Clock) {
+    this.known = new KnownKeys(limits, clock);
     this.#knowledge = knowledge;
   }
 

@@ -7,11 +7,19 @@ import type { SplitCheckResult, SplitCheckTask } from './message.ts';
 /** Where the split-check worker runs. */
 export type SplitCheckWorkerPlace = WorkerPlace<SplitCheckThreadData>;
 
+/** A measurement keeps nothing of what it reads, and the buffers of a page stay until the young generation is full. */
+const resourceLimits = { maxYoungGenerationSizeMb: 6 };
+
 /** Spawns the worker that measures regions and finds where to split them. */
 export function spawnSplitCheckWorker(
   place: SplitCheckWorkerPlace,
   options: TaskWorkerOptions<SplitCheckTask, SplitCheckResult>,
 ): TaskWorker<SplitCheckTask> {
   const entry = new URL('../../dist/split-check-worker/entry.bundle.js', import.meta.url);
-  return spawnWorker(place, options, entry, ({ engine }, guard) => new SplitCheckHandler(guard(engine)));
+  return spawnWorker(
+    place,
+    { ...options, resourceLimits },
+    entry,
+    ({ engine }, guard) => new SplitCheckHandler(guard(engine)),
+  );
 }

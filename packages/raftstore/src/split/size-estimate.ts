@@ -4,9 +4,13 @@ import { Countdown } from '../peer/countdown.ts';
 import type { Reply } from '../reply.ts';
 import { type RegionSize, share } from './region-size.ts';
 
+/** From this size on, a measurement is costly enough to be put off where writes mostly replace data. No such region merges by default. */
+const largeBytes = 24 * 1024 * 1024;
+const leastGrowthShare = 0.25;
+
 /**
  * A replica's estimate of its region's size. The region is worth measuring when its size is unknown, or was found too
- * large, or an eighth of `regionSplitBytes` has been written since, or half of its keys were deleted. Under heavy writes
+ * large, or it has grown by an eighth of `regionSplitBytes` since, or half of its keys were deleted. Under heavy writes
  * the measurement may wait: see `canWait`. With `measuresLazily`, neither a split nor writes below `regionMaxBytes` are a reason.
  */
 export class SizeEstimate {
@@ -21,6 +25,10 @@ export class SizeEstimate {
   #recentBytes = 0;
   /** Keys that this replica, as leader, has had deleted since the last measurement began. */
   #deletedKeys = 0;
+  /** The share of the written bytes by which the region is taken to grow: as between its last two measurements. */
+  #growthShare = 1;
+  /** Bytes written between the beginnings of the last two measurements. */
+  #lastWrittenBytes = 0;
   #isUnderWay = false;
   #needsCheck = false;
   readonly #isLazy: boolean;
@@ -39,10 +47,10 @@ export class SizeEstimate {
     return this.#isLazy && this.#measured === undefined;
   }
 
-  /** The size that was measured last with what was written since; `undefined` while the region was never measured. */
+  /** The size that was measured last with its growth since; `undefined` while the region was never measured. */
   get size(): RegionSize | undefined {
     const size = this.#measured;
-    return size === undefined ? undefined : { bytes: size.bytes + this.#writtenBytes, keys: size.keys };
+    return size === undefined ? undefined : { bytes: size.bytes + this.#grownBytes, keys: size.keys };
   }
 
   /** Whether nothing is known to be left to do: a region that was found too large is not forgotten until it is split. */
@@ -52,6 +60,10 @@ export class SizeEstimate {
 
   get isUnderWay(): boolean {
     return this.#isUnderWay;
+  }
+
+  get #grownBytes(): number {
+    return Math.ceil(this.#writtenBytes * this.#growthShare);
   }
 
   noteWritten(bytes: number): void {
@@ -69,6 +81,7 @@ export class SizeEstimate {
     const { size } = this;
     this.#measured = size === undefined ? undefined : share(size, parts);
     this.#writtenBytes = 0;
+    this.#growthShare = 1;
     this.#needsCheck = !this.#isLazy;
     this.check.hurry();
   }
@@ -90,7 +103,8 @@ export class SizeEstimate {
     if (this.#isUnderWay) return false;
     if (this.#measured === undefined || this.#needsCheck) return true;
     const mayBeTooLarge = this.#measured.bytes + this.#writtenBytes >= this.#maxBytes;
-    if (this.#writtenBytes * 8 >= partBytes && (mayBeTooLarge || !this.#isLazy)) return true;
+    if (mayBeTooLarge ? this.#writtenBytes * 8 >= partBytes : !this.#isLazy && this.#grownBytes * 8 >= partBytes)
+      return true;
     return this.#measured.bytes * 8 >= partBytes && this.#deletedKeys * 2 >= this.#measured.keys;
   }
 
@@ -120,6 +134,7 @@ export class SizeEstimate {
     this.#isUnderWay = true;
     this.#needsCheck = false;
     if (this.needsEstimate) return;
+    this.#lastWrittenBytes = this.#writtenBytes;
     this.#writtenBytes = 0;
     this.#deletedKeys = 0;
   }
@@ -134,7 +149,13 @@ export class SizeEstimate {
   finish(size: RegionSize | undefined, isTooLarge: boolean): void {
     this.#isUnderWay = false;
     if (size === undefined) return;
+    this.#growthShare = this.#growthShareUpTo(size.bytes);
     this.#measured = size;
     this.#needsCheck = isTooLarge;
+  }
+
+  #growthShareUpTo(bytes: number): number {
+    if (this.#measured === undefined || bytes < largeBytes || this.#lastWrittenBytes === 0) return 1;
+    return Math.min(1, Math.max(leastGrowthShare, (bytes - this.#measured.bytes) / this.#lastWrittenBytes));
   }
 }

@@ -94,3 +94,24 @@ describe('SizeEstimate', () => {
     expect(estimate.isWorthMeasuring(partBytes)).toBe(true);
   });
 });
+
+it('measures a large region less often while writes only replace its data, but before it can be too large', () => {
+  const mib = 1024 * 1024;
+  const config = resolveRaftStoreConfig({});
+  const mibUntilWorthIt = (measuredMibs: readonly number[]): number => {
+    const estimate = new SizeEstimate(config);
+    for (const size of measuredMibs) {
+      estimate.noteWritten(12 * mib);
+      estimate.begin();
+      estimate.finish({ bytes: size * mib, keys: 1_000 }, false);
+    }
+    let written = 0;
+    for (; !estimate.isWorthMeasuring(config.regionSplitBytes); written += 1) estimate.noteWritten(mib);
+    return written;
+  };
+  expect(mibUntilWorthIt([50, 50])).toBe(48);
+  expect(mibUntilWorthIt([50, 56])).toBe(24);
+  expect(mibUntilWorthIt([50, 62])).toBe(12);
+  expect(mibUntilWorthIt([10, 10])).toBe(12);
+  expect(mibUntilWorthIt([124, 124])).toBe(20);
+});

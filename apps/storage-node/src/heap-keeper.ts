@@ -1,0 +1,73 @@
+// V8 lets the old generation grow to four times its live objects before it collects, and the dead objects keep their buffers for as long.
+// That suits a heavy load. Under a light one it takes a quarter of an hour, and doubles a node's memory. So a node that has time to
+// spare asks for a collection much sooner.
+import { getHeapSpaceStatistics } from 'node:v8';
+import { measureMemory } from 'node:vm';
+import type { Runtime, TimerHandle } from '@flotilla/runtime';
+
+const lookEveryMs = 5_000;
+/** The old generation may grow by so many bytes, or by this share if that is more. */
+const leastGrowthBytes = 4 * 1024 * 1024;
+const growthShare = 0.1;
+/** A process that uses more of a core is left to V8. */
+const busyCores = 0.5;
+
+/** The heap of a process, and the process's use of the processor. */
+export interface KeptHeap {
+  oldBytes(): number;
+  /** The CPU time of all threads so far. */
+  cpuMs(): number;
+  /** Resolves after the next collection of the old generation, and brings one about if need be. */
+  collect(): Promise<unknown>;
+}
+
+/** The heap of this thread. */
+export const ownHeap: KeptHeap = {
+  oldBytes() {
+    const old = getHeapSpaceStatistics().filter(({ space_name: name }) => !name.startsWith('new_'));
+    return old.reduce((sum, { space_used_size: bytes }) => sum + bytes, 0);
+  },
+  cpuMs() {
+    const { system, user } = process.cpuUsage();
+    return (system + user) / 1_000;
+  },
+  // Of Node's calls, only this one leads to an incremental collection without a flag: V8 begins one within 20 s, unless it does so anyway.
+  // Its first use warns that it is experimental, which would be a stray line in the log.
+  async collect() {
+    const { emitWarning } = process;
+    process.emitWarning = () => {};
+    try {
+      return measureMemory();
+    } finally {
+      process.emitWarning = emitWarning;
+    }
+  },
+};
+
+/** Keeps the heap close to its live objects while the load is light. Only a program that owns its process should do so. */
+export function keepHeapSmall(heap: KeptHeap, { clock, logger, timers }: Runtime): TimerHandle {
+  let leastBytes = Number.POSITIVE_INFINITY;
+  let isCollecting = false;
+  let last = { atMs: clock.monotonicMs(), cpuMs: heap.cpuMs() };
+  const collect = async (): Promise<void> => {
+    isCollecting = true;
+    try {
+      await heap.collect();
+      leastBytes = heap.oldBytes();
+      isCollecting = false;
+    } catch (error) {
+      looks.cancel();
+      logger.debug('this runtime takes no request to collect garbage', { error });
+    }
+  };
+  const looks = timers.every(lookEveryMs, () => {
+    const now = { atMs: clock.monotonicMs(), cpuMs: heap.cpuMs() };
+    const isBusy = now.cpuMs - last.cpuMs > busyCores * (now.atMs - last.atMs);
+    last = now;
+    if (isCollecting) return;
+    const bytes = heap.oldBytes();
+    leastBytes = Math.min(leastBytes, bytes);
+    if (!isBusy && bytes - leastBytes > Math.max(leastGrowthBytes, growthShare * leastBytes)) void collect();
+  });
+  return looks;
+}
