@@ -273,7 +273,8 @@ function runOf(
   context.cleanup.push('the transaction client', () => collector.close());
   registerQueueMetrics(context.registry, collector, runtime, () => hasQueueRecords(data));
   const { versionLifetimeMs = defaultStorageNodeConfig.versionLifetimeMs } = context.config;
-  context.cleanup.push('collection', startVersionCollection(store, collector, versionLifetimeMs, runtime));
+  const collection = { client: collector, schedulerClient: link.client, defaultLifetimeMs: versionLifetimeMs, runtime };
+  context.cleanup.push('collection', startVersionCollection(store, collection));
   let hasFailed = false;
   void failed.then((error) => {
     hasFailed = true;

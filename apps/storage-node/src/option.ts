@@ -78,7 +78,7 @@ const clusterRows: readonly Row[] = [
   ['etcdPeerAllowedCn', '<names>', 'the common names of which a peer certificate must have one'],
   ['etcdPeerAllowedHostname', '<names>', 'the hosts for one of which a peer certificate must be valid'],
   ['etcdPeerAnyAddress', '', 'let a node connect from an address that its peer certificate does not name'],
-  ['versionLifetimeMs', '<ms>', 'how long old versions of transactional keys can be read'],
+  ['versionLifetimeMs', '<ms>', 'how long old versions can be read, unless the setting versionLifetimeSec says'],
 ];
 const etcdRows: readonly Row[] = [
   ['etcdListen', '<urls>', "additional addresses that serve only etcd's clients, such as https://10.0.0.1:2379"],

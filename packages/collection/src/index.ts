@@ -58,6 +58,7 @@ export type {
   WholeIndexScan,
   WholeIndexValue,
 } from './indexes/index-calls.ts';
+export { type IndexCopy, indexCopiesIn } from './indexes/index-copy.ts';
 export { indexAsJson, indexText } from './indexes/index-definition.ts';
 export { IndexKeeper } from './indexes/index-keeper.ts';
 export { indexFieldsOf } from './indexes/index-row.ts';

@@ -32,13 +32,22 @@ export interface LocalDatabase {
   close(): Promise<void>;
 }
 
-/** Starts a cluster of one inside this process, in a directory or in memory. */
-export async function openLocalDatabase(directory: string | undefined): Promise<LocalDatabase> {
+/** Starts a cluster of one inside this process, in a directory or in memory. A `versionLifetimeMs` becomes its scheduler's setting. */
+export async function openLocalDatabase(
+  directory: string | undefined,
+  versionLifetimeMs?: number,
+): Promise<LocalDatabase> {
   const runtime = createSystemRuntime({ logger: silentLogger, unref: true });
   const machines = [createCoordinationMachine()];
   const storeConfig = { maxKeyBytes: maxRecordKeyBytes };
   const node = await keepingAlive(runtime, openLocalNode({ runtime, dataDirectory: directory, machines, storeConfig }));
   const { kvEngine, schedulerClient, store } = node;
+  try {
+    if (versionLifetimeMs !== undefined) await schedulerClient.changeVersionLifetime?.(versionLifetimeMs);
+  } catch (error) {
+    await keepingAlive(runtime, node.close());
+    throw error;
+  }
   const transactions = openTransactionStore({
     store,
     kvEngine,

@@ -4,15 +4,17 @@ import { createSystemRuntime, hasCode, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver } from './database-over.ts';
+import type { LifetimeOption } from './version-lifetime.ts';
 
 /** Opens a cluster of one inside this process, in a directory or in memory. */
 export async function openAlone(
   directory: string | undefined,
+  options: LifetimeOption,
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
   if (directory !== undefined) await warnOfOwner(directory);
-  const local = await openLocalDatabase(directory).catch(adviseSharing);
+  const local = await openLocalDatabase(directory, options.versionLifetimeMs).catch(adviseSharing);
   if (archive !== undefined) await local.startArchive(archive, true);
   const { localStore, schedulerClient } = local;
   const runtime = createSystemRuntime({ logger: silentLogger });

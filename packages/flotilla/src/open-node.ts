@@ -3,6 +3,7 @@ import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver } from './database-over.ts';
 import { NodeWait, type WaitLimits } from './node-wait.ts';
+import { applyLifetime, type LifetimeOption } from './version-lifetime.ts';
 
 /** The options with which `open` runs a storage node inside the program. All others need `listen`. */
 export interface NodeOptions {
@@ -26,7 +27,7 @@ const unused = '127.0.0.1:0';
 /** Starts a storage node on a directory, and gives the database of its cluster. Closing the database ends the node. */
 export async function openNode(
   dataDir: string,
-  options: NodeOptions & WaitLimits,
+  options: NodeOptions & WaitLimits & LifetimeOption,
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
@@ -50,6 +51,7 @@ export async function openNode(
   if (wait.signal.aborted) await node.close();
   wait.signal.throwIfAborted();
   const close = (): Promise<void> => node.close();
+  await applyLifetime(options, node.clientParts.schedulerClient, close);
   await archive?.startInCluster(node.clientParts, options.signal, close);
   // A program need not have a logger, and its calls would fail without telling why.
   void node.failed.then(({ message }) => {

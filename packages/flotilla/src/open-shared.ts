@@ -4,6 +4,7 @@ import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver } from './database-over.ts';
 import type { WaitLimits } from './node-wait.ts';
+import { applyLifetime, type LifetimeOption } from './version-lifetime.ts';
 
 /** A process that has waited this long for a holder gets a warning. */
 const warnAfterMs = 10_000;
@@ -11,7 +12,7 @@ const warnAfterMs = 10_000;
 /** Opens a directory that other processes may have open too. `timeoutMs` is the default timeout of calls. */
 export async function openShared(
   path: string,
-  options: WaitLimits & { readonly hold?: boolean | undefined },
+  options: WaitLimits & LifetimeOption & { readonly hold?: boolean | undefined },
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
@@ -23,9 +24,11 @@ export async function openShared(
     runtime,
     archive,
     signal,
+    versionLifetimeMs: options.versionLifetimeMs,
     timeoutMs,
     openTimeoutMs: hold ? timeoutMs : (options.timeoutMs ?? Number.POSITIVE_INFINITY),
   }).finally(() => warning?.cancel());
+  await applyLifetime(options, directory.reach.schedulerClient, directory.close);
   await archive?.checkHolder(directory.reach);
   const close = archive?.completedBefore(directory.reach, directory.close) ?? directory.close;
   return databaseOver(directory.reach, { timeoutMs, storeMetrics: directory.metrics, close });

@@ -4,9 +4,10 @@ import type { ArchiveOptions } from './archive-options.ts';
 import type { Database } from './database.ts';
 import { directoryOf } from './directory-argument.ts';
 import { type NodeOptions, openNode } from './open-node.ts';
+import { checkLifetime, type LifetimeOption } from './version-lifetime.ts';
 
 /** How a database is opened. */
-export interface OpenOptions extends NodeOptions {
+export interface OpenOptions extends LifetimeOption, NodeOptions {
   /**
    * The default timeout of calls, which defaults to 10,000 ms. If it is given, it is also the longest that `open` waits for other nodes,
    * or with `hold: false` for a holder.
@@ -38,6 +39,7 @@ const checkOptions = optionCheck<OpenOptions>('open', {
   shared: true,
   hold: true,
   archive: true,
+  versionLifetimeMs: true,
   listen: true,
   ...needingListen,
 });
@@ -70,6 +72,7 @@ export async function open(directory?: string | URL, options: OpenOptions = {}):
 async function openDatabase(directory: string | undefined, options: OpenOptions, timeoutMs: number): Promise<Database> {
   // Opening may convert the directory, so a timeout that the clients would refuse is refused first.
   resolveRawClientConfig({ requestTimeoutMs: timeoutMs });
+  checkLifetime(options);
   const { hold = true, listen, shared = false } = options;
   if (typeof shared !== 'boolean') throw new TypeError(`shared must be true or false; got ${typeof shared}`);
   if (typeof hold !== 'boolean') throw new TypeError(`hold must be true or false; got ${typeof hold}`);
@@ -91,7 +94,7 @@ async function openDatabase(directory: string | undefined, options: OpenOptions,
   if (listen === undefined) {
     // A program that only connects does not load the engine.
     const { openAlone } = await import('./open-alone.ts');
-    return openAlone(directory, timeoutMs, archive);
+    return openAlone(directory, options, timeoutMs, archive);
   }
   if (directory === undefined) {
     throw new TypeError("listen needs a directory, as in open('./data', { listen }): a node cannot live in memory");

@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey, successorOf } from '@flotilla/region';
-import { leaderTimestamp, targetsOfRows } from '@flotilla/txn-format';
+import { expiryOf, leaderTimestamp, physicalOf, targetsOfRows } from '@flotilla/txn-format';
 import { ConfirmedSnapshots } from './confirmed-snapshots.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
 import { followRows } from './indexes/followed-rows.ts';
@@ -52,7 +52,7 @@ export class SnapshotReads {
     const response =
       readKey(request, steps.scopeOf(view.value)) ??
       (await steps.withSnapshot(request, create, (snapshot, safePoint) => readFarBack(request, snapshot, safePoint)));
-    if (!isEntryKey(request.key) || !steps.hasExpired(response.value))
+    if (!isEntryKey(request.key) || !this.#hasExpired(response.value, request))
       return request.withEntry === true ? this.#withEntry(request, response) : response;
     const refusal = await this.#writer.expire(context, [request.key]);
     return create(refusal === undefined ? { notFound: true } : { regionError: refusal });
@@ -76,7 +76,7 @@ export class SnapshotReads {
     const hasHistoryFamily = steps.knowledge.features.allows('historyFamily');
     const expired: Uint8Array[] = [];
     const isExpired = (key: Uint8Array, value: Uint8Array): boolean => {
-      return !seesExpired && isEntryKey(key) && steps.hasExpired(value) && expired.push(key) > 0;
+      return !seesExpired && isEntryKey(key) && this.#hasExpired(value, request) && expired.push(key) > 0;
     };
     const response = await steps
       .withSnapshot(request, create, async (snapshot, safePoint, memory) => {
@@ -125,6 +125,11 @@ export class SnapshotReads {
     if (entered.type === 'refused') return create({ regionError: entered.error });
     this.#confirmed.confirmAhead(context, entered.value, version);
     return create({ version });
+  }
+
+  /** A read of the past sees an entry that was alive then. */
+  #hasExpired(value: Uint8Array, { isOfPast, version }: Pick<kvrpcpb.GetRequest, 'isOfPast' | 'version'>): boolean {
+    return this.#steps.hasExpired(value) && (isOfPast !== true || (expiryOf(value) ?? 0) <= physicalOf(version));
   }
 
   /** Nobody waits for this step: without it, the next leader only has to pass the deleted keys once more. */

@@ -61,6 +61,10 @@ export interface SchedulerClient {
   getGcSafePoint?(signal?: AbortSignal): Promise<number>;
   /** Moves the safe point forward; resolves with the one that holds, which never goes back. */
   updateGcSafePoint?(safePoint: number, signal?: AbortSignal): Promise<number>;
+  /** The setting `versionLifetimeSec`, in milliseconds; 0 leaves the lifetime of old versions to whoever collects them. */
+  getVersionLifetime?(signal?: AbortSignal): Promise<number>;
+  /** Changes that setting. */
+  changeVersionLifetime?(lifetimeMs: number, signal?: AbortSignal): Promise<void>;
   putStore(store: metapb.Store, signal?: AbortSignal): Promise<void>;
   /** `undefined` when no such store was ever put. */
   getStore(storeId: number, signal?: AbortSignal): Promise<metapb.Store | undefined>;

@@ -28,6 +28,17 @@ export class LocalSchedulerClient extends InProcessSchedulerClient<SchedulerCore
     return this.reach('updateGcSafePoint', signal).updateGcSafePoint(safePoint);
   }
 
+  async getVersionLifetime(signal?: AbortSignal): Promise<number> {
+    const { versionLifetimeSec = 0 } = this.reach('getVersionLifetime', signal).control.settings;
+    return Math.round(versionLifetimeSec * 1_000);
+  }
+
+  async changeVersionLifetime(lifetimeMs: number, signal?: AbortSignal): Promise<void> {
+    await this.reach('changeVersionLifetime', signal).control.changeSettings({
+      versionLifetimeSec: lifetimeMs / 1_000,
+    });
+  }
+
   async getStore(storeId: number, signal?: AbortSignal): Promise<metapb.Store | undefined> {
     return this.reach('getStore', signal).getStore(storeId)?.store;
   }

@@ -57,7 +57,9 @@ export {
   encodeTuple,
   fieldOfText,
   fieldsOfTexts,
+  type IndexCopy,
   indexAsJson,
+  indexCopiesIn,
   indexFieldsOf,
   indexText,
   structuredText,
@@ -142,3 +144,4 @@ export type {
   TransactionOptions,
   WholeCollectionCalls,
 } from './transaction-runner.ts';
+export { repeatVersionCollection, type VersionCollectionOptions } from './version-collection.ts';

@@ -4,7 +4,7 @@ import type { Home } from '@flotilla/collection';
 import { type CollectionCalls, WholeSnapshot, WholeTransaction } from '@flotilla/collection';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
 import { optionCheck, TransientMap } from '@flotilla/runtime';
-import { ClusterVersionTracker } from '@flotilla/scheduler-client';
+import { ClusterVersionTracker, type SchedulerClient } from '@flotilla/scheduler-client';
 import type { ClientDependencies, FirstScan, IndexUpkeep, Transaction } from '@flotilla/txn-client';
 import {
   admit,
@@ -35,7 +35,7 @@ import {
   TransactionError,
   toTransactionError,
 } from '@flotilla/txn-client';
-import { physicalOf, timestampOf } from '@flotilla/txn-format';
+import { readerAt } from './past-snapshot.ts';
 
 /** The dependencies of a client of transactions. */
 export interface TransactionClientOptions extends ClusterReach {
@@ -54,6 +54,11 @@ export interface TransactionOptions extends BeginOptions {
 export interface SnapshotOptions {
   /** How long ago, in milliseconds; now unless given. */
   readonly agoMs?: number | undefined;
+  /**
+   * A time, in the place of `agoMs`: a `Date`, Unix time in milliseconds, or a text such as `'2027-01-05T14:03:00Z'` or `'20m'`. The
+   * snapshot has all commits up to the end of that millisecond. A time that is no longer kept rejects with the code `snapshotExpired`.
+   */
+  readonly at?: Date | number | string | undefined;
   /** Accepts a state that is up to this many milliseconds old, which the nearest replicas then answer from. */
   readonly maxStaleMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -86,7 +91,13 @@ const begin = { isolation: true, timeoutMs: true, signal: true } as const;
 const checkOptionsOf = {
   transaction: optionCheck<TransactionOptions>('transaction', { ...begin, attempts: true }),
   begin: optionCheck<BeginOptions>('begin', begin),
-  snapshot: optionCheck<SnapshotOptions>('snapshot', { agoMs: true, maxStaleMs: true, signal: true, timeoutMs: true }),
+  snapshot: optionCheck<SnapshotOptions>('snapshot', {
+    agoMs: true,
+    at: true,
+    maxStaleMs: true,
+    signal: true,
+    timeoutMs: true,
+  }),
 };
 
 /** The longest that one retry keeps others of the client waiting. */
@@ -100,6 +111,7 @@ export class TransactionRunner<Data> {
   readonly retryQueue: RetryQueue;
   readonly #codec: DataCodec<Data>;
   readonly #routing: Routing;
+  readonly #schedulerClient: SchedulerClient;
   readonly #hold: SnapshotHold;
   readonly #contention: Contention;
   readonly #firstReads: FirstReads;
@@ -119,6 +131,7 @@ export class TransactionRunner<Data> {
     this.retryQueue = new RetryQueue(runtime.timers, maxHoldMs);
     this.#contention = new Contention(runtime, config.reserveAtConflictPercent);
     this.#routing = routing;
+    this.#schedulerClient = schedulerClient;
     this.channels = routing.channels;
     this.home = {
       clusterId: schedulerClient.clusterId,
@@ -250,14 +263,11 @@ export class TransactionRunner<Data> {
     first?: FirstScan,
   ): Promise<WholeSnapshot<Data>> {
     checkOptionsOf.snapshot(options);
-    const { agoMs = 0, maxStaleMs, signal, timeoutMs } = options;
+    const { agoMs, at, maxStaleMs, signal, timeoutMs } = options;
     this.#checkOpen();
     checkMs('timeoutMs', timeoutMs);
-    if (!Number.isFinite(agoMs) || agoMs < 0) {
-      throw new TransactionError('invalidArgument', `agoMs: must be at least 0, got ${String(agoMs)}`);
-    }
     checkMs('maxStaleMs', maxStaleMs);
-    if (maxStaleMs !== undefined && options.agoMs !== undefined) {
+    if (maxStaleMs !== undefined && (agoMs !== undefined || at !== undefined)) {
       throw new TransactionError('invalidArgument', 'maxStaleMs: cannot be combined with a time of the past');
     }
     const limits = { signal, timeoutMs };
@@ -271,9 +281,8 @@ export class TransactionRunner<Data> {
       const reader = await SnapshotReader.forScan(first.range, first.pairs, this.deps, time).catch(rethrow);
       return this.#snapshotOf(reader, limits, admitted);
     }
-    const now = await time.timestamp(this.deps.timestamps).catch(rethrow);
-    const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
-    return this.#snapshotOf(new SnapshotReader(version, this.deps), limits, admitted);
+    const reader = await readerAt(options, this.deps, this.#schedulerClient, time).catch(rethrow);
+    return this.#snapshotOf(reader, limits, admitted);
   }
 
   #snapshotOf(

@@ -67,6 +67,7 @@ export class SnapshotReader {
   firstKey: Uint8Array | undefined;
   readonly #deps: ClientDependencies;
   readonly #version: bigint;
+  readonly #isOfPast: true | undefined;
   readonly #passLocks = new Set<bigint>();
   /** The first page of a scan, which has come with the timestamp. */
   #firstPage: { readonly page: ScanPage; readonly answer: ScanAnswer } | undefined;
@@ -74,7 +75,9 @@ export class SnapshotReader {
   #followed: Map<string, BytePair> | undefined;
   #coming: Map<string, Promise<BytePair | undefined>> | undefined;
 
-  constructor(version: bigint, deps: ClientDependencies) {
+  /** A reader that `isOfPast` also sees the entries that have expired since its version. */
+  constructor(version: bigint, deps: ClientDependencies, isOfPast?: true) {
+    this.#isOfPast = isOfPast;
     this.#version = version;
     this.#deps = deps;
   }
@@ -124,7 +127,8 @@ export class SnapshotReader {
     if (isReservedKey(key)) await requireFeature(this.#deps.clusterVersion, 'collections', time);
     let passed: Set<bigint> | undefined;
     const build = (context: kvrpcpb.Context) => {
-      return kvrpcpb.GetRequest.create({ context, key, version: this.version, passLocks: [...(passed ?? [])] });
+      const passLocks = [...(passed ?? [])];
+      return kvrpcpb.GetRequest.create({ context, key, version: this.version, passLocks, isOfPast: this.#isOfPast });
     };
     try {
       while (true) {
@@ -308,6 +312,7 @@ export class SnapshotReader {
         keysOnly: range.keysOnly === true,
         withEntries: range.withEntries,
         withCatalog: range.withCatalog,
+        isOfPast: this.#isOfPast,
       });
     };
     for (let routed = reverse ? keyBefore(end) : start; ; ) {

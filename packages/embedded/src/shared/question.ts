@@ -7,6 +7,8 @@ export const schedulerCalls = {
   allocateTimestamps: 1,
   getGcSafePoint: 0,
   updateGcSafePoint: 1,
+  getVersionLifetime: 0,
+  changeVersionLifetime: 1,
   getStore: 1,
   getAllStores: 0,
   getRegion: 1,

@@ -55,8 +55,9 @@ export class ServerTransport implements Holder {
     runtime: Runtime,
     onRelief?: () => void,
     prepare?: (local: LocalDatabase) => Promise<void>,
+    versionLifetimeMs?: number,
   ): Promise<ServerTransport> {
-    const local = await openLocalDatabase(directory);
+    const local = await openLocalDatabase(directory, versionLifetimeMs);
     await prepare?.(local);
     const transport = new ServerTransport(local, runtime, onRelief);
     try {

@@ -39,6 +39,8 @@ export interface SharingOptions {
   readonly timeoutMs: number;
   /** The archive that this process writes whenever it holds the directory. */
   readonly archive?: LocalArchiveOptions | undefined;
+  /** The lifetime of old versions, which is set before any are collected if the opening makes this process the holder. */
+  readonly versionLifetimeMs?: number | undefined;
 }
 
 const pauses = { retryInitialMs: 10, retryMaxMs: 200 };
@@ -61,6 +63,7 @@ export class SharedDirectory implements LocalStore {
   readonly #runtime: Runtime;
   readonly #timeoutMs: number;
   readonly #archive: LocalArchiveOptions | undefined;
+  readonly #versionLifetimeMs: number | undefined;
   readonly #closing = new AbortController();
   #role: SharingRole;
   /** The owner of the database, for whose sake this process of root's is a client. */
@@ -71,7 +74,9 @@ export class SharedDirectory implements LocalStore {
   #finding: Promise<DirectoryTransport> | undefined;
   #leaving: Promise<void> | undefined;
 
-  private constructor(path: string, { archive, role, runtime, timeoutMs }: SharingOptions, owner: number | undefined) {
+  private constructor(path: string, options: SharingOptions, owner: number | undefined) {
+    const { archive, role, runtime, timeoutMs } = options;
+    this.#versionLifetimeMs = options.versionLifetimeMs;
     this.#archive = archive;
     this.#path = path;
     this.#runtime = runtime;
@@ -213,12 +218,10 @@ export class SharedDirectory implements LocalStore {
     if (this.storeId !== 0 && !existsSync(this.#path)) throw this.#replaced();
     const { ServerTransport } = await loadServer();
     try {
-      return await ServerTransport.open(
-        this.#path,
-        this.#runtime,
-        this.#role === 'standIn' ? this.#yield : undefined,
-        this.#startArchive,
-      );
+      const onRelief = this.#role === 'standIn' ? this.#yield : undefined;
+      // By the time of a takeover, another process may have set another lifetime.
+      const lifetimeMs = this.storeId === 0 ? this.#versionLifetimeMs : undefined;
+      return await ServerTransport.open(this.#path, this.#runtime, onRelief, this.#startArchive, lifetimeMs);
     } catch (error) {
       if (hasCode(error, 'engineLocked')) return undefined;
       throw error;

@@ -27,6 +27,8 @@ export function schedulerOf(directory: SharedDirectory): SchedulerClient {
     allocateTimestamps: forwarded('allocateTimestamps'),
     getGcSafePoint: forwarded('getGcSafePoint'),
     updateGcSafePoint: forwarded('updateGcSafePoint'),
+    getVersionLifetime: forwarded('getVersionLifetime'),
+    changeVersionLifetime: forwarded('changeVersionLifetime'),
     getStore: forwarded('getStore'),
     getAllStores: forwarded('getAllStores'),
     getRegion: forwarded('getRegion'),

@@ -1,4 +1,4 @@
-import { type MethodDefinition, type metapb, schedulerpb } from '@flotilla/protocol';
+import { flotillapb, type MethodDefinition, type metapb, schedulerpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { FramePreference } from '@flotilla/rpc/client';
 import type { Links, Runtime } from '@flotilla/runtime';
@@ -7,6 +7,7 @@ import type { BootstrapOutcome, RegionWithLeader, RosterFields, SchedulerClient 
 import { isSchedulerError, SchedulerError } from '../scheduler-error.ts';
 import { checkSplitCount } from '../split-exchange.ts';
 import { checkTimestampCount } from '../timestamp-count.ts';
+import { unlessUnimplemented } from './earlier-version.ts';
 import {
   type GrpcSchedulerClientConfig,
   type ResolvedClientConfig,
@@ -161,6 +162,17 @@ export class GrpcSchedulerClient implements SchedulerClient {
 
   async getGcSafePoint(signal?: AbortSignal): Promise<number> {
     return (await this.#ask(schedulerpb.Scheduler.getGCSafePoint, {}, signal)).safePoint;
+  }
+
+  async getVersionLifetime(signal?: AbortSignal): Promise<number> {
+    const listed = await unlessUnimplemented(this.#ask(flotillapb.Scheduling.listSettings, {}, signal), undefined);
+    const seconds = listed?.settings.find(({ name }) => name === 'versionLifetimeSec')?.value ?? 0;
+    return Math.round(Number(seconds) * 1_000);
+  }
+
+  async changeVersionLifetime(lifetimeMs: number, signal?: AbortSignal): Promise<void> {
+    const settings = [{ key: 'versionLifetimeSec', value: String(lifetimeMs / 1_000) }];
+    await this.#ask(flotillapb.Scheduling.changeSettings, { settings, isDryRun: false }, signal);
   }
 
   async updateGcSafePoint(safePoint: number, signal?: AbortSignal): Promise<number> {

@@ -24,6 +24,8 @@ export type SchedulerCall =
   | { readonly type: 'allocateTimestamps'; readonly count: number }
   | { readonly type: 'getGcSafePoint' }
   | { readonly type: 'updateGcSafePoint'; readonly safePoint: number }
+  | { readonly type: 'getVersionLifetime' }
+  | { readonly type: 'changeVersionLifetime'; readonly lifetimeMs: number }
   | { readonly type: 'putStore'; readonly store: metapb.Store }
   | { readonly type: 'getStore'; readonly storeId: number }
   | { readonly type: 'getAllStores' }

@@ -22,6 +22,10 @@ export async function performCall(
       return timestampCallsOf(client).getGcSafePoint(signal);
     case 'updateGcSafePoint':
       return timestampCallsOf(client).updateGcSafePoint(call.safePoint, signal);
+    case 'getVersionLifetime':
+      return client.getVersionLifetime?.(signal) ?? 0;
+    case 'changeVersionLifetime':
+      return client.changeVersionLifetime?.(call.lifetimeMs, signal);
     case 'putStore':
       return client.putStore(call.store, signal);
     case 'getStore':

@@ -169,6 +169,14 @@ export class ThreadSchedulerClient implements SchedulerClient {
     return this.#calls.make<'updateGcSafePoint'>({ type: 'updateGcSafePoint', safePoint }, signal);
   }
 
+  getVersionLifetime(signal?: AbortSignal): Promise<number> {
+    return this.#calls.make<'getVersionLifetime'>({ type: 'getVersionLifetime' }, signal);
+  }
+
+  changeVersionLifetime(lifetimeMs: number, signal?: AbortSignal): Promise<void> {
+    return this.#calls.make<'changeVersionLifetime'>({ type: 'changeVersionLifetime', lifetimeMs }, signal);
+  }
+
   putStore(store: metapb.Store, signal?: AbortSignal): Promise<void> {
     return this.#calls.make<'putStore'>({ type: 'putStore', store }, signal);
   }

@@ -89,6 +89,14 @@ export class MemberSchedulerClient implements SchedulerClient {
     return this.#call((client) => timestampCallsOf(client).updateGcSafePoint(safePoint, signal));
   }
 
+  getVersionLifetime(signal?: AbortSignal): Promise<number> {
+    return this.#call((client) => client.getVersionLifetime(signal));
+  }
+
+  changeVersionLifetime(lifetimeMs: number, signal?: AbortSignal): Promise<void> {
+    return this.#call((client) => client.changeVersionLifetime(lifetimeMs, signal));
+  }
+
   putStore(store: metapb.Store, signal?: AbortSignal): Promise<void> {
     return this.#call((client) => client.putStore(store, signal));
   }

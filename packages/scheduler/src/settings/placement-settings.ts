@@ -15,8 +15,8 @@ export interface LabelMatch {
 }
 
 /**
- * Everything that decides where replicas and leaders go, with its default. Sizes are in MiB, times in seconds. All of it can be
- * changed while the cluster runs.
+ * Everything that decides where replicas and leaders go, and how long old versions stay, with its default. Sizes are in MiB, times in
+ * seconds. All of it can be changed while the cluster runs.
  */
 const rules = {
   maxReplicas: whole(3, 1, mostReplicas, 'replicas of each region'),
@@ -59,6 +59,12 @@ const rules = {
   removeExtraReplica: flag(true, 'whether replicas beyond maxReplicas are removed'),
   locationReplacement: flag(true, 'whether replicas move to a better location'),
   namespaceRelocation: flag(true, 'whether replicas move to stores of their namespace'),
+  versionLifetimeSec: rule(
+    0,
+    "how long old versions can be read; 0: as the nodes' --version-lifetime-ms says",
+    (value) => value === 0 || (typeof value === 'number' && value >= 10 && value <= 31_536_000),
+    '0, or a number from 10 to 31536000',
+  ) as Rule<number>,
 } as const;
 
 /** The name of a setting. */
@@ -71,8 +77,10 @@ type AllSettings = {
 /** The settings of balance by load. */
 export type LoadSettings = Pick<AllSettings, 'balanceByLoad' | 'splitByLoad' | 'busyCores' | 'loadWindowSec'>;
 
-/** How regions are placed; sizes in MiB, times in seconds. `settingTable` says what each is for. Programs of release 0.4 make them without the `LoadSettings`. */
-export type PlacementSettings = Omit<AllSettings, keyof LoadSettings> & Partial<LoadSettings>;
+/** How regions are placed; sizes in MiB, times in seconds. `settingTable` says what each is for. Programs of release 0.4 make them without the `LaterSettings`. */
+export type PlacementSettings = Omit<AllSettings, keyof LaterSettings> & Partial<LaterSettings>;
+
+type LaterSettings = LoadSettings & Pick<AllSettings, 'versionLifetimeSec'>;
 
 /** One line of the table of settings. */
 export interface SettingEntry {

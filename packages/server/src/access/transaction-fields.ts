@@ -132,10 +132,12 @@ export const transactionFields = {
     version: timestampOrLatest,
     passLocks,
     isUnconfirmed: flag,
+    isOfPast: flag,
     withEntry: followsRows,
   }),
 
   scan: message<kvrpcpb.ScanRequest>({
+    isOfPast: flag,
     ...{ context, startKey: rangeStart, endKey: bound, limit, passLocks },
     version: orElse(leaderTimestamp, timestampOrLatest),
     ...{ reverse: flag, mayStop: flag, keysOnly: flag },

@@ -107,7 +107,7 @@ export const collectionMutants: readonly Mutant[] = [
     id: 'expired-key-returned',
     description: 'a read returns a key that has expired and is not swept yet',
     profile,
-    edits: [{ module: 'mvcc/snapshot-reads', find: '!steps.hasExpired(response.value)', replace: 'true' }],
+    edits: [{ module: 'mvcc/snapshot-reads', find: '!this.#hasExpired(response.value, request)', replace: 'true' }],
   },
   {
     id: 'expiry-forgotten-by-new-leader',

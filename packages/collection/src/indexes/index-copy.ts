@@ -1,0 +1,25 @@
+import { indexCatalogKey } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
+import { type ReadView, ViewReader } from '@flotilla/txn-client';
+import { decodeCatalog, type StoredIndex } from '@flotilla/txn-format';
+import type { WholeIndexOptions } from './index-calls.ts';
+import { infoOfDefinition } from './index-definition.ts';
+
+/** What makes the same index on another collection. */
+export interface IndexCopy {
+  readonly name: string;
+  /** The kind of keys with which to open the collection for `createIndex`. */
+  readonly keys: StoredIndex['keys'];
+  readonly options: WholeIndexOptions;
+}
+
+/** The indexes that a collection has in a snapshot, those that are still being built included. */
+export async function indexCopiesIn(snapshot: ReadView<unknown>, collection: string): Promise<IndexCopy[]> {
+  assert(snapshot instanceof ViewReader, 'a snapshot comes from a client of transactions');
+  const [catalog] = await snapshot.readPairs([indexCatalogKey(collection)]);
+  const { indexes } = decodeCatalog(catalog?.value);
+  return indexes.map((index) => {
+    const { fields, on, ...others } = infoOfDefinition(index);
+    return { name: index.name, keys: index.keys, options: { ...others, on: fields ?? on } };
+  });
+}

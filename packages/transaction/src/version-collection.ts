@@ -1,0 +1,65 @@
+import type { Runtime } from '@flotilla/runtime';
+import type { SchedulerClient } from '@flotilla/scheduler-client';
+import type { TransactionClient } from './transaction-client.ts';
+
+/** Versions are kept at least this long. By then a client has told the cluster of a transaction that still runs: see `holdAfterMs`. */
+const leastLifetimeMs = 10_000;
+/** The longest pause between two looks at the lifetime, and at whether to collect. */
+const maxLookMs = 60_000;
+
+/** Who collects old versions, and which. */
+export interface VersionCollectionOptions {
+  readonly client: Pick<TransactionClient<unknown>, 'collect'>;
+  readonly schedulerClient: Pick<SchedulerClient, 'getGcSafePoint' | 'getVersionLifetime'>;
+  /** The lifetime of old versions while the scheduler's setting is 0. */
+  readonly defaultLifetimeMs: number;
+  /** Whether the work is this process's now. */
+  readonly isResponsible: () => boolean;
+  /** Collects at once if a run is overdue, for a program that may not live until its first look. */
+  readonly catchesUp?: boolean | undefined;
+  readonly runtime: Pick<Runtime, 'clock' | 'logger' | 'timers'>;
+}
+
+/**
+ * Collects old versions twice per lifetime. The first run waits for no whole period, since a process may never run or be responsible for
+ * that long. Each run reads the lifetime first, so a longer one holds at once. Returns a function that stops the runs.
+ */
+export function repeatVersionCollection(options: VersionCollectionOptions): () => Promise<void> {
+  const { client, defaultLifetimeMs, isResponsible, schedulerClient } = options;
+  const { clock, logger, timers } = options.runtime;
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  let lifetimeMs = defaultLifetimeMs;
+  let lastRunMs = Number.NEGATIVE_INFINITY;
+
+  const isOverdue = async (): Promise<boolean> => {
+    const safePointMs = (await schedulerClient.getGcSafePoint?.(signal)) ?? 0;
+    return clock.wallMs() - safePointMs > 1.5 * lifetimeMs;
+  };
+  const look = async (isDue: () => boolean | Promise<boolean>): Promise<void> => {
+    try {
+      lifetimeMs = (await schedulerClient.getVersionLifetime?.(signal)) || defaultLifetimeMs;
+      if (!(await isDue())) return;
+      lastRunMs = clock.monotonicMs();
+      const { skippedRegions } = await client.collect(Math.max(lifetimeMs, leastLifetimeMs), signal);
+      if (skippedRegions > 0) logger.info('old transactions keep versions from being collected', { skippedRegions });
+    } catch (error) {
+      if (!signal.aborted) logger.warn('old versions could not be collected; trying again later', { error });
+    }
+  };
+  const repeat = async (): Promise<void> => {
+    if (options.catchesUp === true) await look(isOverdue);
+    while (!signal.aborted) {
+      const pauseMs = Math.min(lifetimeMs / 2, maxLookMs);
+      await timers.sleep(pauseMs, signal).catch(() => {});
+      if (signal.aborted || !isResponsible()) continue;
+      // A timer may be a little early.
+      await look(() => clock.monotonicMs() - lastRunMs > (lifetimeMs - pauseMs) / 2);
+    }
+  };
+  const repeating = repeat();
+  return () => {
+    stopping.abort(new Error('the database is closing'));
+    return repeating;
+  };
+}
