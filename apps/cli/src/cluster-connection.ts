@@ -54,6 +54,9 @@ export interface KeyAccess {
   scanPages(range: KeyRange, limit: number | undefined, signal?: AbortSignal): AsyncIterable<readonly Pair[]>;
 }
 
+/** The calls of a command that only reads. */
+export type KeyReads = Pick<KeyAccess, 'get' | 'scanPages'>;
+
 /** The keys that a command reads: the raw keys, all collections, or one. */
 export type ReadKeys = 'raw' | 'collections' | { readonly collection: string };
 

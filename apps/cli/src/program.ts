@@ -3,7 +3,7 @@ import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { addAccountCommands } from './account/account-program.ts';
 import { addArchiveCommands, keyFileOption } from './archive/archive-program.ts';
 import { addCertificateCommands } from './certificate/certificate-program.ts';
-import { inOption } from './collection/collection-option.ts';
+import { collectionName, inOption } from './collection/collection-option.ts';
 import { addCollectionCommands } from './collection/collection-program.ts';
 import { addIndexCommands } from './collection/index-program.ts';
 import type { CompletionArguments } from './command/completion.ts';
@@ -157,6 +157,10 @@ Exit codes: 0 done · 1 key not found · 64 wrong usage ·
 75 outcome of a write unknown · 76 lock lost ·
 77 not permitted · 130 interrupted; lock: otherwise those of its command`;
 
+function pastOption(): Option {
+  return atOption('read the collection as it was at this time', Date.now);
+}
+
 function addDataCommands(program: Command, run: Run): void {
   withEncoding(program.command('put'))
     .addOption(inOption())
@@ -167,6 +171,7 @@ function addDataCommands(program: Command, run: Run): void {
     .action(runs(run, async () => (await import('./command/put.ts')).put, 'key', 'value'));
   withEncoding(program.command('get'))
     .addOption(inOption())
+    .addOption(pastOption())
     .addOption(directoryOption())
     .description('print a value as it is stored; exits with 1 when there is none')
     .argument('<key>')
@@ -180,6 +185,7 @@ function addDataCommands(program: Command, run: Run): void {
     .action(runs(run, async () => (await import('./command/delete.ts')).deleteKeys, 'key'));
   withEncoding(program.command('scan'))
     .addOption(inOption())
+    .addOption(pastOption())
     .addOption(directoryOption())
     .description('print pairs in key order, as tab-separated values or with --json as NDJSON')
     .argument('[start]', 'first key (included)')
@@ -235,6 +241,7 @@ function addExport(program: Command, run: Run): void {
   program
     .command('export')
     .addOption(inOption())
+    .addOption(pastOption())
     .addOption(directoryOption())
     .description(
       'write pairs to a file that load reads back, and that spreadsheets open without running anything in it',
@@ -262,7 +269,15 @@ function addBackups(program: Command, run: Run): void {
     .option('--check', 'only read the source, and tell whether it is whole')
     .addOption(atOption('restore the data as they were at this time', Date.now))
     .addOption(keyFileOption())
-    .addOption(directoryOption('make this new directory for open(), instead of filling a cluster'))
+    .addOption(
+      directoryOption(
+        'make this new directory for open(), instead of filling a cluster; with --in, use this existing one',
+      ),
+    )
+    .addOption(inOption('restore only this collection, with its indexes, into a database in use').conflicts('check'))
+    .option('--as <collection>', 'with --in: the name that the collection gets', collectionName)
+    .addOption(new Option('--merge', 'with --in: add the entries that the collection lacks').conflicts('replace'))
+    .option('--replace', 'with --in: overwrite the collection, and delete the entries that the source lacks')
     .action(runs(run, async () => (await import('./command/restore.ts')).restore, 'file'));
   program
     .command('recover')

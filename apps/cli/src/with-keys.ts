@@ -1,6 +1,7 @@
-import type { DataAccess, KeyAccess, ReadKeys } from './cluster-connection.ts';
-import type { InCollection } from './collection/collection-option.ts';
-import { type CommandContext, withConnection } from './command-context.ts';
+import type { DataAccess, KeyAccess, KeyReads, ReadKeys } from './cluster-connection.ts';
+import type { InCollection, ReadPlace } from './collection/collection-option.ts';
+import { type CommandContext, CommandError, withConnection } from './command-context.ts';
+import { exitCode } from './exit-code.ts';
 
 /** The directories of `--data-dir`, unless it names none, or one that a program holds and shares. */
 export async function closedDirectories(context: CommandContext): Promise<readonly string[] | undefined> {
@@ -29,9 +30,22 @@ export function withKeys<T>(context: CommandContext, place: InCollection, work: 
 }
 
 /** As `withKeys`, for work that only reads; see `withDataToRead`. */
-export function withKeysToRead<T>(context: CommandContext, place: InCollection, work: KeyWork<T>): Promise<T> {
-  const read = place.in === undefined ? 'raw' : { collection: place.in };
-  return withDataToRead(context, read, async (data) => work(await keysOf(context, place, data), data));
+export async function withKeysToRead<T>(
+  context: CommandContext,
+  place: ReadPlace,
+  work: (keys: KeyReads, data: DataAccess) => Promise<T>,
+): Promise<T> {
+  const { at, in: name } = place;
+  if (at !== undefined && name === undefined) {
+    throw new CommandError('raw keys have no earlier versions, so --at needs a collection', exitCode.usage, {
+      hint: 'name one with --in',
+    });
+  }
+  return withDataToRead(context, name === undefined ? 'raw' : { collection: name }, async (data) => {
+    if (at === undefined || name === undefined) return work(await keysOf(context, place, data), data);
+    const { withPastKeys } = await import('./collection/past-access.ts');
+    return withPastKeys(context, data, { name, at }, (keys) => work(keys, data));
+  });
 }
 
 async function keysOf(

@@ -21,6 +21,8 @@ export interface ReadOptions {
 export interface SourceOptions extends ReadOptions {
   /** A Unix time; the latest unless given. Only an archive takes one. */
   readonly atMs?: number | undefined;
+  /** Whether a backup is opened whatever `atMs` says, because the caller finds that time among the backup's old versions. */
+  readonly readsVersions?: boolean | undefined;
 }
 
 /** A backup that comes as a stream. `name` is for messages. */
@@ -63,17 +65,17 @@ export async function readCatalog(source: string, options: ReadOptions): Promise
 
 async function ofFile(
   name: string,
-  { atMs, keyFile }: SourceOptions,
+  { atMs, keyFile, readsVersions }: SourceOptions,
   open: () => Promise<BackupFile>,
 ): Promise<RestoreSource> {
   const file = await open();
-  if (atMs === undefined && keyFile === undefined) {
+  const isTimeTaken = atMs === undefined || readsVersions === true;
+  if (isTimeTaken && keyFile === undefined) {
     return { ...file, isArchive: false, notes: [], alternativeAfter: (error) => Promise.reject(error) };
   }
   await file.close();
-  const text =
-    atMs === undefined
-      ? `${name} is a backup, which is not encrypted; only an archive takes a key file`
-      : `${name} is a backup of one moment, ${timeText(file.header.timeMs)}; only an archive takes a time`;
+  const text = isTimeTaken
+    ? `${name} is a backup, which is not encrypted; only an archive takes a key file`
+    : `${name} is a backup of one moment, ${timeText(file.header.timeMs)}; only an archive takes a time`;
   throw new BackupError('invalidSetting', text);
 }

@@ -48,6 +48,7 @@ const outputs: Readonly<Record<string, string>> = {
   'packages/flotilla/docs/coordination.md 4': '127.0.0.1:8080\n1 instance\n',
   'packages/raftstore/README.md 1': 'Endurance\n',
   'packages/flotilla/docs/transactions.md 1': '',
+  'packages/flotilla/docs/undo.md 1': 'Endurance\n',
 };
 
 let project: string;

@@ -1,4 +1,4 @@
-import { openSource, type ReadOptions, type RestoreSource } from '@flotilla/archive';
+import { openSource, type ReadOptions, type RestoreSource, type SourceOptions } from '@flotilla/archive';
 import { type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 
@@ -14,12 +14,13 @@ export interface SourceArguments {
 export function openRestoreSource(
   context: CommandContext,
   { at, file, keyFile }: SourceArguments,
+  { readsVersions }: Pick<SourceOptions, 'readsVersions'> = {},
 ): Promise<RestoreSource> {
   const { terminal } = context;
   const isInput = file === '-' || file === '/dev/stdin';
   if (isInput && terminal.isInputTty) throw new CommandError('a backup is not read from a terminal', exitCode.usage);
   const source = isInput ? { name: 'standard input', chunks: terminal.input } : file;
-  return openSource(source, { ...readOptionsOf(context, keyFile), atMs: at?.getTime() });
+  return openSource(source, { ...readOptionsOf(context, keyFile), atMs: at?.getTime(), readsVersions });
 }
 
 /** A command reads an archive with the credentials of its own environment. */

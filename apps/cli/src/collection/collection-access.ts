@@ -45,7 +45,11 @@ export async function collectionAccess(
   };
 }
 
-function boundsOf({ end, start }: KeyRange): { readonly start: Uint8Array; readonly end: Uint8Array | undefined } {
+/** A range as a collection's calls take it. */
+export function boundsOf({ end, start }: KeyRange): {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array | undefined;
+} {
   return { start, end: end.length === 0 ? undefined : end };
 }
 

@@ -8,6 +8,11 @@ export interface InCollection {
   readonly in?: string | undefined;
 }
 
+/** The options of the commands that can read the past of a collection. */
+export interface ReadPlace extends InCollection {
+  readonly at?: Date | undefined;
+}
+
 /** Reads the name of a collection from the command line. @throws {InvalidArgumentError} */
 export function collectionName(text: string): string {
   if (text !== '' && [...text].length <= maxNameLength) return text;

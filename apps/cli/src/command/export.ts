@@ -2,7 +2,8 @@ import { extname } from 'node:path';
 import type { Pair } from '@flotilla/client';
 import { prefixEnd } from '@flotilla/region';
 import { type FileWrite, isStandardOutput, writeWholeFile } from '@flotilla/runtime';
-import type { InCollection } from '../collection/collection-option.ts';
+import type { ReadPlace } from '../collection/collection-option.ts';
+import { warnOfUnfinished } from '../collection/unfinished-restores.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { counted } from '../load/progress.ts';
@@ -14,7 +15,7 @@ import { jsonPair } from './json-pair.ts';
 export type ExportFormat = 'csv' | 'tsv' | 'ndjson' | 'json';
 
 /** Arguments of `export`. */
-export interface ExportArguments extends InCollection {
+export interface ExportArguments extends ReadPlace {
   /** Path of the file, or `-` for standard output. */
   readonly file: string;
   /** Told from the file's name when absent; CSV where that tells nothing. */
@@ -53,7 +54,9 @@ async function exportTo(
 ): Promise<number> {
   const prefix = Buffer.from(args.prefix ?? '');
   const range = { start: prefix, end: prefixEnd(prefix) };
-  return withKeysToRead(context, args, async (keys) => {
+  return withKeysToRead(context, args, async (keys, data) => {
+    if (args.in !== undefined && args.at === undefined)
+      await warnOfUnfinished(context, await data.transactions(), [args.in]);
     let count = 0;
     await write({ csv: tableHeading(','), tsv: tableHeading('\t'), ndjson: '', json: '[' }[format]);
     for await (const page of keys.scanPages(range, undefined, context.interrupt)) {

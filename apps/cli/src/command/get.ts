@@ -1,4 +1,4 @@
-import type { InCollection } from '../collection/collection-option.ts';
+import type { ReadPlace } from '../collection/collection-option.ts';
 import { structuredDisplay, withStructured } from '../collection/structured-display.ts';
 import type { Command } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -12,7 +12,7 @@ import { jsonPair } from './json-pair.ts';
  * nothing on standard output and exits with 1. If a collection or the transactions have that key,
  * standard error says so. A collection's structured value is printed as Node prints it.
  */
-export const get: Command<{ readonly key: string } & EncodingOptions & InCollection> = async (context, args) => {
+export const get: Command<{ readonly key: string } & EncodingOptions & ReadPlace> = async (context, args) => {
   const { terminal, options } = context;
   const encoding = encodingOf(args);
   const key = keyFromArgument(args.key, encoding);

@@ -7,13 +7,14 @@ import {
   restoreBackup,
 } from '@flotilla/archive';
 import { openRestoreSource, type SourceArguments } from '../backup/open-source.ts';
+import type { CollectionArguments } from '../collection/restore/restore-collection.ts';
 import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { grouped, shortDuration, sizeText } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
 
 /** Arguments of `restore`. */
-export interface RestoreArguments extends SourceArguments {
+export interface RestoreArguments extends SourceArguments, Partial<CollectionArguments> {
   /** Reads the source and connects to nothing. */
   readonly check?: boolean | undefined;
 }
@@ -34,6 +35,14 @@ export const restore: Command<RestoreArguments> = async (context, args) => {
   const beganMs = runtime.clock.monotonicMs();
   const [directory, further] = options.dataDir ?? [];
   if (further !== undefined) throw new CommandError('this command takes one --data-dir', exitCode.usage);
+  if (args.in !== undefined) {
+    const { restoreCollection } = await import('../collection/restore/restore-collection.ts');
+    return restoreCollection(context, { ...args, in: args.in });
+  }
+  for (const name of ['as', 'merge', 'replace'] as const) {
+    if (args[name] !== undefined)
+      throw new CommandError(`--${name} needs --in, the collection to restore`, exitCode.usage);
+  }
   const opened = await openRestoreSource(context, args);
   try {
     let read: Read;

@@ -2,7 +2,7 @@ import type { Pair } from '@flotilla/client';
 import { asBuffer } from '@flotilla/protocol';
 import { prefixEnd } from '@flotilla/region';
 import type { KeyRange } from '../cluster-connection.ts';
-import type { InCollection } from '../collection/collection-option.ts';
+import type { ReadPlace } from '../collection/collection-option.ts';
 import { type StructuredDisplay, structuredDisplay, withStructured } from '../collection/structured-display.ts';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -14,7 +14,7 @@ import { withKeysToRead } from '../with-keys.ts';
 import { jsonPair } from './json-pair.ts';
 
 /** Arguments of `scan`. */
-export interface ScanArguments extends EncodingOptions, InCollection {
+export interface ScanArguments extends EncodingOptions, ReadPlace {
   readonly start?: string | undefined;
   readonly end?: string | undefined;
   readonly prefix?: string | undefined;

@@ -1,15 +1,11 @@
 // Commands read a stopped node through the real store, which alone knows what open locks and expiries mean. A private copy of the node
 // becomes a cluster of one for that.
 import { createRawClient } from '@flotilla/client';
-import { createCoordinationMachine } from '@flotilla/coordination/machine';
 import { embeddedMarkerFields, nodeFormats, writeDirectoryMarker } from '@flotilla/engine';
 import { collectionPrefix, entriesPrefix, type KeyRange, overlap, prefixEnd } from '@flotilla/region';
 import { silentLogger } from '@flotilla/runtime';
 import { timestampAfterLoss } from '@flotilla/scheduler';
-import { openLocalNode } from '@flotilla/server/local-node';
-import { createLocalStore } from '@flotilla/server/local-store';
 import { clusterKeyOf, createTransactionClient } from '@flotilla/transaction';
-import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
 import { identifyDirectory } from '../check/data-directory.ts';
 import { markedDatabases } from '../check/replace-directory.ts';
 import { timeAfterCommits } from '../check/salvage.ts';
@@ -17,6 +13,7 @@ import type { DataAccess, ReadKeys } from '../cluster-connection.ts';
 import type { CommandContext } from '../command-context.ts';
 import { userKeys } from '../key-range-text.ts';
 import { rawAccess } from '../raw-access.ts';
+import { withPrivateStore } from './private-store.ts';
 import { refuseIncomplete } from './range-report.ts';
 import { type Remains, withRemains } from './remains.ts';
 import { beginSuccessor } from './successor.ts';
@@ -73,26 +70,16 @@ async function withCopyOpen<T>(
   dataDirectory: string,
   work: (data: DataAccess) => Promise<T>,
 ): Promise<T> {
-  const runtime = { ...context.runtime, logger: silentLogger };
   const { timeoutMs } = context.options;
-  const node = await openLocalNode({
-    runtime,
-    dataDirectory,
-    machines: [createCoordinationMachine()],
-    storeConfig: { maxKeyBytes: maxRecordKeyBytes },
+  return withPrivateStore(dataDirectory, context.runtime, async (reach) => {
+    const client = createRawClient({ ...reach, config: { requestTimeoutMs: timeoutMs } });
+    const transactions = createTransactionClient({ ...reach, config: { timeoutMs } });
+    try {
+      const raw = rawAccess(reach.schedulerClient.clusterId, client, () => client);
+      return await work({ ...raw, transactions: async () => transactions });
+    } finally {
+      await transactions.close();
+      await client.close();
+    }
   });
-  const { schedulerClient, store } = node;
-  const transactionStore = openTransactionStore({ store, schedulerClient, runtime });
-  const parts = { schedulerClient, runtime, localStore: createLocalStore(store, undefined, transactionStore) };
-  const client = createRawClient({ ...parts, config: { requestTimeoutMs: timeoutMs } });
-  const transactions = createTransactionClient({ ...parts, config: { timeoutMs } });
-  try {
-    const raw = rawAccess(schedulerClient.clusterId, client, () => client);
-    return await work({ ...raw, transactions: async () => transactions });
-  } finally {
-    await transactions.close();
-    await client.close();
-    transactionStore.close();
-    await node.close();
-  }
 }

@@ -97,6 +97,11 @@ const oneNode: Session = {
     next('backup.md', 'npx flotilla --scheduler new-db1:7410 restore s3:', {
       fill: { ...inDirectory.fill, '--scheduler new-db1:7410 restore': 'restore --check' },
     }),
+    from('undo.md', 'npx flotilla get', { fill: { '5m': '0s' } }),
+    from('undo.md', 'npx flotilla scheduler'),
+    { own: 'flotilla backup sunday.backup' },
+    from('undo.md', 'npx flotilla restore'),
+    { own: 'flotilla get 1042 --in orders-before', prints: /Endurance/ },
     next('backup.md', 'npx flotilla backup'),
     stop,
     { own: 'mv monday.backup cluster.backup' },
