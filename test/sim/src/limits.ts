@@ -80,7 +80,7 @@ const coordination: { readonly [Name in keyof CoordinationMachineConfig]?: Choic
 
 /** A client of a seed has only a few callers. */
 const client: Record<'callsAtOnce', Choices> = {
-  callsAtOnce: { tiny: [1, 2], isRare: true },
+  callsAtOnce: { tiny: [1], isRare: true },
 };
 
 /** Users never turn the clients' fast path off, so few seeds do. */

@@ -64,7 +64,7 @@ export const clientMutants: readonly Mutant[] = [
   {
     id: 'admitted-call-counts-as-done',
     description: 'a call that has waited for admission is answered when it begins, and not when it has ended',
-    profile: 'collections',
+    profile: 'nearby',
     edits: [
       {
         module: 'client/admission/admission',
