@@ -1,4 +1,4 @@
-import { weightOf, weightOfRange } from '@flotilla/client/routing';
+import { type AdmittedCall, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { retryPauseMs, runBounded } from '@flotilla/runtime';
@@ -329,23 +329,33 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     return this.#change(key, change, options);
   }
 
-  /** Runs a change after this client's earlier changes of the key. */
-  async #change(key: Uint8Array, change: EntryChange, options: Options | undefined): Promise<ChangedEntry> {
+  #change(key: Uint8Array, change: EntryChange, options: Options | undefined): Promise<ChangedEntry> {
+    return admit(this.#deps, new CallTime(this.#deps, options), 1, (call) => this.#changeInTurn(key, change, options, call));
+  }
+
+  /** Runs a change after this client's earlier changes of the key. Meanwhile the call does not count, so a hot key holds no other key up. */
+  async #changeInTurn(
+    key: Uint8Array,
+    change: EntryChange,
+    options: Options | undefined,
+    call: AdmittedCall,
+  ): Promise<ChangedEntry> {
     const permit = this.#deps.retryQueue.permit();
     const place = this.#deps.updateLines.join(key);
     // The default time counts from the end of the wait, so that any number of this client's updates get through.
     const { signal, timeoutMs } = options ?? {};
-    const time = new CallTime(this.#deps, { signal, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY });
+    const limits = { signal, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY };
+    const time = new CallTime(this.#deps, limits, undefined, call.sinceMs);
     try {
+      call.endStep();
       await time
         .waitFor("this client's earlier updates of the key", () => permit.acquire([key]))
+        .finally(() => call.beginStep())
         .catch((error: TransactionError) => {
           throw error.code === 'cancelled' ? error : new TransactionError('lockTimeout', error.message);
         });
       const rest = timeoutMs === undefined ? new CallTime(this.#deps, options) : time;
-      return await admit(this.#deps, rest, 1, (call) =>
-        this.#swap(key, (pair) => call.runFunction(change, pair), place, rest),
-      );
+      return await this.#swap(key, (pair) => call.runFunction(change, pair), place, rest);
     } finally {
       place.leave();
       permit.release();

@@ -33,6 +33,16 @@ test('writes that wait for a lock do not keep other writes waiting for long', as
   expect(await cluster.run(rows.count())).toBe(8);
 });
 
+test('any number of updates of one key get through, in order, and hold no other key up', async () => {
+  await using cluster = await TestCluster.start(1);
+  const db = cluster.createTransactionClient('client', { config: { timeoutMs: 200 }, routing: { callsAtOnce: 2 } });
+  const counts = db.collection<number>('counts');
+  const raise = (count = 0) => cluster.clock.timers.sleep(20).then(() => count + 1);
+  const updates = Promise.all(Array.from({ length: 20 }, () => counts.update('hot', raise)));
+  await cluster.run(counts.put('cold', 1), 100);
+  expect(await cluster.run(updates)).toEqual(Array.from({ length: 20 }, (_, at) => at + 1));
+});
+
 test('a scan that has waited gives its items in order, and ends with the error of its wait', async () => {
   await using cluster = await TestCluster.start(1);
   const rows = cluster.createTransactionClient('client', { routing: { callsAtOnce: 1 } }).collection('rows');
