@@ -330,7 +330,9 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   }
 
   #change(key: Uint8Array, change: EntryChange, options: Options | undefined): Promise<ChangedEntry> {
-    return admit(this.#deps, new CallTime(this.#deps, options), 1, (call) => this.#changeInTurn(key, change, options, call));
+    return admit(this.#deps, new CallTime(this.#deps, options), 1, (call) =>
+      this.#changeInTurn(key, change, options, call),
+    );
   }
 
   /** Runs a change after this client's earlier changes of the key. Meanwhile the call does not count, so a hot key holds no other key up. */
