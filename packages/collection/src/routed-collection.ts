@@ -348,11 +348,14 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     const { signal, timeoutMs } = options ?? {};
     const limits = { signal, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY };
     const time = new CallTime(this.#deps, limits, undefined, call.sinceMs);
+    const mustWait = this.#deps.retryQueue.isTaken(key);
     try {
-      call.endStep();
+      if (mustWait) call.endStep();
       await time
         .waitFor("this client's earlier updates of the key", () => permit.acquire([key]))
-        .finally(() => call.beginStep())
+        .finally(() => {
+          if (mustWait) call.beginStep();
+        })
         .catch((error: TransactionError) => {
           throw error.code === 'cancelled' ? error : new TransactionError('lockTimeout', error.message);
         });

@@ -41,6 +41,11 @@ export class RetryQueue {
     this.#maxHoldMs = maxHoldMs;
   }
 
+  /** Whether a permit holds the key. */
+  isTaken(key: Uint8Array): boolean {
+    return this.#taken.has(keyText(key));
+  }
+
   permit(): RetryPermit {
     this.#permits += 1;
     const retry: Retry = {
