@@ -10,25 +10,36 @@ export interface ReclaimFiles {
   logs(): Promise<{ readonly newest: number; readonly bytes: number }>;
   /** The bytes of the tables of each level, from level 0 on. */
   levelBytes(): readonly number[];
+  /** The bytes of all table files, also of those that no level has. A large database tells none. */
+  tableFileBytes?(): Promise<number | undefined>;
   /** The piles that the last process left. */
   readonly savedPiles: readonly Pile[];
   savePiles(piles: readonly Pile[]): Promise<void>;
 }
+
+/** Each table costs a call to be measured. */
+const maxMeasuredTables = 64;
 
 /** The files of the LevelDB database in a directory. */
 export async function openReclaimFiles(path: string, levels: LevelSource): Promise<ReclaimFiles> {
   return {
     async logs() {
       const names = (await readdir(path)).filter((name) => /^\d+\.log$/.test(name));
-      // LevelDB may remove a log file at any moment.
-      const files = await Promise.all(names.map((name) => stat(join(path, name)).catch(() => undefined)));
-      return {
-        newest: Math.max(0, ...names.map((name) => Number.parseInt(name, 10))),
-        bytes: files.reduce((sum, file) => sum + (file?.size ?? 0), 0),
-      };
+      const newest = Math.max(0, ...names.map((name) => Number.parseInt(name, 10)));
+      return { newest, bytes: await bytesOf(path, names) };
+    },
+    async tableFileBytes() {
+      const names = (await readdir(path)).filter((name) => name.endsWith('.ldb'));
+      return names.length > maxMeasuredTables ? undefined : bytesOf(path, names);
     },
     levelBytes: () => levels.read()?.bytes ?? [],
     savedPiles: await loadPiles(path),
     savePiles: (piles) => savePiles(path, piles),
   };
+}
+
+async function bytesOf(path: string, names: readonly string[]): Promise<number> {
+  // LevelDB may remove a file at any moment.
+  const files = await Promise.all(names.map((name) => stat(join(path, name)).catch(() => undefined)));
+  return files.reduce((sum, file) => sum + (file?.size ?? 0), 0);
 }

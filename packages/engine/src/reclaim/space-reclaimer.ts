@@ -8,6 +8,7 @@ import type { OperationBatch } from '../write-batch.ts';
 import { BufferAge } from './buffer-age.ts';
 import { DeletePiles, type Pile } from './delete-piles.ts';
 import { collectDeletedKeys, sampleDeletes } from './delete-samples.ts';
+import { LeftTables } from './left-tables.ts';
 import type { ReclaimFiles } from './reclaim-files.ts';
 import { leastGain, type PlacedPile, planReclaim } from './reclaim-plan.ts';
 import { SliceCompactor } from './slice-compactor.ts';
@@ -42,6 +43,7 @@ export class SpaceReclaimer implements Space {
   readonly #compactor: SliceCompactor;
   readonly #piles = new DeletePiles();
   readonly #bufferAge = new BufferAge();
+  readonly #leftTables = new LeftTables();
   /** The piles of the range that is being compacted. */
   #taken: readonly Pile[] = [];
   #options: ReclaimOptions | undefined;
@@ -134,13 +136,15 @@ export class SpaceReclaimer implements Space {
     return done;
   }
 
-  /** Has LevelDB write its buffer out early where `BufferAge` says so, unless the disk may lack the room. */
+  /** Has LevelDB write its buffer out early where `BufferAge` or `LeftTables` says so, unless the disk may lack the room. */
   async #flushSlowBuffer({ disk, runtime, signal }: ReclaimOptions): Promise<void> {
-    if (!this.#bufferAge.isDue(await this.#parts.files.logs(), runtime.clock.monotonicMs())) return;
+    const { files } = this.#parts;
+    const isOld = this.#bufferAge.isDue(await files.logs(), runtime.clock.monotonicMs());
+    if (!isOld && !(await this.#leftTables.areLeft(files))) return;
     if ((disk?.availableBytes ?? Number.POSITIVE_INFINITY) < (await this.workingBytes())) return;
     signal.throwIfAborted();
     await this.#compactor.flush(runtime.timers);
-    this.#parts.onEarlyFlush?.();
+    if (isOld) this.#parts.onEarlyFlush?.();
   }
 
   async #plan(isPressed: boolean): Promise<PlacedPile[]> {

@@ -150,3 +150,14 @@ test('a write buffer that fills slowly becomes a table after a minute', async ()
   expect(await tables()).toBe(1);
   expect(value.equals(engine.getSync(keyOf('a', 7))!)).toBe(true);
 });
+
+test('a table that no level has any more is removed, although nothing is written', async () => {
+  const engine = await open(undefined, 64 * mib);
+  const plan = reclaim(engine);
+  await write(engine, 'a', 0, 5, value);
+  await writeFile(join(engine.path, '000001.ldb'), Buffer.alloc(9 * mib));
+  await plan();
+  expect(await mibOf(engine)).toBeGreaterThan(9);
+  await plan();
+  expect(await mibOf(engine)).toBeLessThan(1);
+});
