@@ -3,7 +3,7 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { retryPauseMs, runBounded } from '@flotilla/runtime';
 import type { BytePair } from '@flotilla/txn-client';
-import { admit, CallTime, maxReadsUnderWay, NearbyReader, TransactionError } from '@flotilla/txn-client';
+import { admit, CallTime, goesNearby, maxReadsUnderWay, NearbyReader, TransactionError } from '@flotilla/txn-client';
 import { entryValue, expiryOf, stamped } from '@flotilla/txn-format';
 import {
   callOptions,
@@ -30,7 +30,7 @@ import { type EntryWrite, readEntry, type WrittenEntry } from './entries/entry-c
 import { checkStep, type EntryChange, incrementing, keepingExpiry, updating } from './entries/entry-change.ts';
 import { scanEntries, visitEntries } from './entries/entry-ranges.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
-import { nearbyPairsOf, nearbyReaderOf, readEntryNearby } from './entries/nearby-reads.ts';
+import { nearbyReaderOf, readEntryNearby } from './entries/nearby-reads.ts';
 import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
 import { admittedCall, freshReader, withinTime } from './entries/timed-call.ts';
@@ -273,10 +273,11 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     return new IndexView(this.#shape, name, {
       options: readOptions,
       reader: (options, first) =>
-        nearbyPairsOf(this.#deps, this.#shape.prefix, options) ?? snapshotReader(options, first),
+        nearbyReaderOf(this.#deps, this.#shape.prefix, options)?.forLookup(options, first) ??
+        snapshotReader(options, first),
       knownIndexes: indexes.knownIndexes,
       latest: (known, key, fields, options) =>
-        options?.maxStaleMs === undefined
+        !goesNearby(this.#deps, options?.maxStaleMs)
           ? withinTime(this.#deps, options, (time) => lookUpLatest(this.#deps, known, key, fields, time))
           : undefined,
       admit: (limits, weight, work) => this.#admit(limits, weight, work),

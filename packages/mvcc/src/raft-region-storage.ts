@@ -121,7 +121,7 @@ function replicaViewOf(
 ): RegionOutcome<ReplicaView> | undefined {
   const outcome = store.replicaView?.(headerOf(context, 0));
   if (outcome?.type !== 'viewed') return outcome;
-  const { appliedIndex, get, isLeader, leader, meter, region, term } = outcome.view;
+  const { appliedIndex, get, isLeader, leader, meter, region, regionAt, term } = outcome.view;
   const { id: regionId, startKey, endKey, regionEpoch } = region;
   const version = regionEpoch?.version ?? 0;
   const openSnapshot = () => {
@@ -139,6 +139,7 @@ function replicaViewOf(
     meter,
     leader,
     isLeader,
+    regionAt,
     openSnapshot,
   };
   return { type: 'done', value };

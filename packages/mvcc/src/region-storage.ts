@@ -35,6 +35,8 @@ export interface ReplicaView extends RegionView {
   /** The leader as far as the replica knows, which may be the replica itself. */
   readonly leader: metapb.Peer | undefined;
   readonly isLeader: boolean;
+  /** The region that holds a key of the cluster, among those of which the store has a replica. */
+  regionAt(key: Uint8Array): metapb.Region | undefined;
   /** The same data for longer; `undefined` when too many snapshots are open. */
   openSnapshot(): RecordSnapshot | undefined;
 }

@@ -22,6 +22,8 @@ export interface ReplicaView {
   readonly isLeader: boolean;
   readonly meter: RequestMeter;
   get(family: StoredFamily, key: Uint8Array): Uint8Array | undefined;
+  /** The region that holds a key, among those of which the store has a replica. */
+  regionAt(key: Uint8Array): metapb.Region | undefined;
   /** The same data for longer, to be closed by the caller; `undefined` when too many snapshots are open. */
   openSnapshot(): RegionSnapshot | undefined;
 }
@@ -44,6 +46,7 @@ export function viewAsReplica(peer: Replica, header: raft_cmdpb.RaftRequestHeade
     isLeader,
     meter: flow.cost,
     get: (family, key) => context.kvEngine.getSync(dataKey(family, key)),
+    regionAt: (key) => context.regions.find(key)?.region,
     openSnapshot: () => context.regionSnapshots.open(region, flow),
   };
   return { type: 'viewed', view };

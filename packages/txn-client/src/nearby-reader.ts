@@ -1,5 +1,6 @@
 import type { CallOptions } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { compareKeys, entriesPrefix, prefixEnd } from '@flotilla/region';
 import { clusterKeyOf } from '@flotilla/txn-format';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
@@ -8,9 +9,12 @@ import type { ReadScope } from './nearby/read-floor.ts';
 import { NearbySnapshot } from './nearby-snapshot.ts';
 import { ViewReader } from './read-view.ts';
 import type { RegionRequests } from './region-requests.ts';
-import { SnapshotReader } from './snapshot-reader.ts';
+import { type FirstScan, SnapshotReader } from './snapshot-reader.ts';
 import type { PairReader } from './transaction-calls.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
+
+/** The rows of indexes lie behind all entries and catalogs. */
+const rowsStart = prefixEnd(entriesPrefix);
 
 /** A reader whose requests go to the nearest replicas. Its version is 0 until the first answer. */
 export class NearbyReader extends SnapshotReader {
@@ -18,6 +22,7 @@ export class NearbyReader extends SnapshotReader {
   /** For the reads that a `SnapshotReader` does not make itself. */
   readonly requests: RegionRequests;
   readonly #deps: ClientDependencies;
+  #isForLookup = false;
 
   private constructor(snapshot: NearbySnapshot, deps: ClientDependencies) {
     const requests = deps.requests.readingFrom((name, key, method, build, options) =>
@@ -40,9 +45,13 @@ export class NearbyReader extends SnapshotReader {
     return this.snapshot.version;
   }
 
-  /** Reads stored keys, and keeps the snapshot's versions while it is used. Each read has the time that `limits` give. */
-  pairs(limits: CallOptions): PairReader {
+  /** The reader of one lookup by an index, which begins with the scan `first` if that is given. Each read has the time that `limits` give. */
+  async forLookup(limits: CallOptions, first: FirstScan | undefined): Promise<PairReader> {
     const deps = this.#deps;
+    const guard = <T>(work: () => Promise<T>) =>
+      work().catch((error: unknown) => Promise.reject(toTransactionError(error)));
+    this.#isForLookup = true;
+    if (first !== undefined) await guard(() => this.readAhead(first, new CallTime(deps, limits)));
     const noteUse = deps.followUse(this);
     return new ViewReader(this, codecOf('bytes'), {
       config: deps.config,
@@ -50,8 +59,12 @@ export class NearbyReader extends SnapshotReader {
         noteUse();
         return new CallTime(deps, limits);
       },
-      guard: (work) => work().catch((error: unknown) => Promise.reject(toTransactionError(error))),
+      guard,
     });
+  }
+
+  protected override leadsToEntry(key: Uint8Array): boolean {
+    return this.#isForLookup && compareKeys(key, rowsStart) >= 0;
   }
 }
 
@@ -68,6 +81,7 @@ export async function getNearby(
   return (await snapshot.readNearby(clusterKeyOf(key), tinykvpb.TinyKv.kvGet, build, time))?.response;
 }
 
-function goesNearby({ nearby }: ClientDependencies, maxStaleMs: number | undefined): maxStaleMs is number {
+/** Whether a read with this option is sent to replicas. */
+export function goesNearby({ nearby }: ClientDependencies, maxStaleMs: number | undefined): maxStaleMs is number {
   return maxStaleMs !== undefined && maxStaleMs >= 1 && nearby.isWorthAsking;
 }

@@ -100,9 +100,7 @@ export class SnapshotReader {
       });
       if (answer?.response.version !== undefined) {
         const reader = new SnapshotReader(answer.response.version, deps);
-        reader.#keepFollowed(answer.response);
-        reader.#followTheRest(range, answer.response, time);
-        reader.#firstPage = { page, answer: { ...answer, response: { ...answer.response, followed: undefined } } };
+        reader.#keepFirstPage(page, answer, time);
         return reader;
       }
     }
@@ -111,6 +109,18 @@ export class SnapshotReader {
 
   get version(): bigint {
     return this.#version;
+  }
+
+  /** Reads the first page of the `scan` that the caller will make, together with the keys that its rows lead to. */
+  protected async readAhead({ pairs, range }: FirstScan, time: CallTime): Promise<void> {
+    const page = firstPageOf(range, pairs, this.#deps);
+    if (page.limit === 0 || compareKeys(page.start, page.end) >= 0) return;
+    this.#keepFirstPage(page, await this.#askForPage(page, time), time);
+  }
+
+  /** Whether a key is a row of an index whose entry the caller will get next. */
+  protected leadsToEntry(_key: Uint8Array): boolean {
+    return false;
   }
 
   /** The value of a key; `undefined` when there is none. */
@@ -126,14 +136,17 @@ export class SnapshotReader {
     this.firstKey ??= key;
     if (isReservedKey(key)) await requireFeature(this.#deps.clusterVersion, 'collections', time);
     let passed: Set<bigint> | undefined;
+    const withEntry = this.leadsToEntry(key) || undefined;
     const build = (context: kvrpcpb.Context) => {
       const passLocks = [...(passed ?? [])];
-      return kvrpcpb.GetRequest.create({ context, key, version: this.version, passLocks, isOfPast: this.#isOfPast });
+      const isOfPast = this.#isOfPast;
+      return kvrpcpb.GetRequest.create({ context, key, version: this.version, passLocks, isOfPast, withEntry });
     };
     try {
       while (true) {
         const answer = await this.#deps.requests.single('get', key, TinyKv.kvGet, build, time.options);
         const { commitTs, error, notFound, startTs, value } = answer;
+        this.#keepFollowed(answer);
         if (error === undefined) return notFound ? undefined : { key, value, commitTs, startTs };
         passed ??= new Set();
         await this.settle([error], time, passed);
@@ -216,7 +229,13 @@ export class SnapshotReader {
     return [...this.#passLocks];
   }
 
-  #keepFollowed({ followed }: kvrpcpb.ScanResponse): void {
+  #keepFirstPage(page: ScanPage, answer: ScanAnswer, time: CallTime): void {
+    this.#keepFollowed(answer.response);
+    this.#followTheRest(page.range, answer.response, time);
+    this.#firstPage = { page, answer: { ...answer, response: { ...answer.response, followed: undefined } } };
+  }
+
+  #keepFollowed({ followed }: Pick<kvrpcpb.ScanResponse, 'followed'>): void {
     if (followed === undefined) return;
     this.#followed ??= new Map();
     for (const pair of followed.pairs) this.#followed.set(keyText(pair.key), pair);

@@ -1,5 +1,5 @@
 // The reads of a collection that allow a stale snapshot. Each function leaves a read without `maxStaleMs` to its ordinary way.
-import type { BytePair, CallTime, ClientDependencies, PairReader } from '@flotilla/txn-client';
+import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
 import { getNearby, NearbyReader } from '@flotilla/txn-client';
 import type { ReadOptions } from '../call-options.ts';
 import { readEntry } from './entry-calls.ts';
@@ -24,13 +24,4 @@ export function nearbyReaderOf(
   options: ReadOptions,
 ): NearbyReader | undefined {
   return NearbyReader.for(deps, options.maxStaleMs, { type: 'collection', key: prefix });
-}
-
-/** The same for the lookups of an index. */
-export function nearbyPairsOf(
-  deps: ClientDependencies,
-  prefix: Uint8Array,
-  options: ReadOptions,
-): PairReader | undefined {
-  return nearbyReaderOf(deps, prefix, options)?.pairs(options);
 }

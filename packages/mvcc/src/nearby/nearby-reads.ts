@@ -1,6 +1,16 @@
 import { DamageError } from '@flotilla/engine';
-import { errorpb, kvrpcpb } from '@flotilla/protocol';
-import { laterOf, momentOf, mostMsBetween, renewalPeriodMs, userKeyOf } from '@flotilla/txn-format';
+import { errorpb, kvrpcpb, type metapb } from '@flotilla/protocol';
+import { successorOf } from '@flotilla/region';
+import {
+  clusterKeyOf,
+  laterOf,
+  momentOf,
+  mostMsBetween,
+  renewalPeriodMs,
+  targetsOfRows,
+  userKeyOf,
+} from '@flotilla/txn-format';
+import { bytesOfPair } from '../key-error.ts';
 import { readSafePoint } from '../records/safe-point-record.ts';
 import { enterReplica, type NamedKeys } from '../region-door.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
@@ -10,7 +20,7 @@ import type { TransactionCounts } from '../transaction-figures.ts';
 import { establishWatermark } from '../watermark-round.ts';
 import { type ReplicaReading, ReplicaRecords } from './replica-records.ts';
 import { ageAt, versionFor } from './replica-version.ts';
-import { maxRoundMs, ReplicaWatermarks } from './replica-watermarks.ts';
+import { maxRoundMs, type ReplicaWatermark, ReplicaWatermarks } from './replica-watermarks.ts';
 
 /** How a follower reaches the leaders on other stores. */
 export interface WatermarkSource {
@@ -104,13 +114,14 @@ export class NearbyReads {
       const watermark = watermarks.usableIn(view);
       const isLastLook = isProbe || watermarks.isStuck || (watermark?.round ?? 0) >= arrival.round;
       if (watermark !== undefined) {
-        // A collection that began after the watermark has written its safe point before it removed anything.
-        const safePoint = laterOf(watermark.safePoint, readSafePoint(view).safePoint);
+        const safePoint = safePointOf(view, watermark);
         const maxAgeMs = isLastLook ? maxStaleMs : Math.min(maxStaleMs, preferredAgeMs);
         const version = versionFor(request, arrival, watermark, { maxAgeMs, safePoint });
         if (version !== undefined) {
-          const leaderNowMs = watermark.nowMs + mostMsBetween(watermark.askedAt, momentOf(runtime.clock));
-          const answer = await this.#readRecords(request, { view, version, safePoint, leaderNowMs });
+          const records = this.#recordsOf({ view, version, safePoint }, watermark);
+          const answer = await this.#readRecords(request, records, (keys) =>
+            this.#follow(keys, view, version, maxStaleMs),
+          );
           return create({ version, watermark: watermark.upTo, ageMs: ageAt(arrival, watermark), hasWaited, ...answer });
         }
         if (isFixed && request.version < safePoint) return create({ needsLeader: true, hasWaited });
@@ -123,11 +134,72 @@ export class NearbyReads {
     }
   }
 
-  async #readRecords(request: kvrpcpb.NearbyReadRequest, reading: ReplicaReading): Promise<Partial<Response>> {
-    const records = new ReplicaRecords(this.#steps, reading);
-    if (request.get !== undefined) return answerIn('get', await records.get(request.get));
-    if (request.scan !== undefined) return answerIn('scan', await records.scan(request.scan));
-    return request.count === undefined ? {} : answerIn('count', await records.count(request.count));
+  #recordsOf(reading: Omit<ReplicaReading, 'leaderNowMs'>, { askedAt, nowMs }: ReplicaWatermark): ReplicaRecords {
+    const leaderNowMs = nowMs + mostMsBetween(askedAt, momentOf(this.#steps.runtime.clock));
+    return new ReplicaRecords(this.#steps, { ...reading, leaderNowMs });
+  }
+
+  async #readRecords(
+    { count, get, scan }: kvrpcpb.NearbyReadRequest,
+    records: ReplicaRecords,
+    follow: (keys: readonly Uint8Array[]) => kvrpcpb.FollowedRows | undefined,
+  ): Promise<Partial<Response>> {
+    if (get !== undefined) {
+      const row = await records.get(get);
+      if (row === undefined || get.withEntry !== true) return answerIn('get', row);
+      const keys = targetsOfRows({ start: get.key, end: successorOf(get.key) }, [row], row.notFound);
+      return { get: { ...row, followed: follow(keys) } };
+    }
+    if (scan === undefined) return count === undefined ? {} : answerIn('count', await records.count(count));
+    const { endKey: end = noKey, startKey: start, withCatalog = false, withEntries = false } = scan;
+    const page = await records.scan(scan);
+    if (page === undefined || !(withCatalog || withEntries)) return answerIn('scan', page);
+    const rows = withEntries ? page.pairs.slice(0, this.#steps.limits.followedRows) : [];
+    return { scan: { ...page, followed: follow(targetsOfRows({ start, end }, rows, withCatalog)) } };
+  }
+
+  /** Reads the keys to which the rows of a lookup lead, in every region that this store can answer for at once. The client asks for the others. */
+  #follow(
+    keys: readonly Uint8Array[],
+    { regionAt }: ReplicaView,
+    version: bigint,
+    maxStaleMs: number,
+  ): kvrpcpb.FollowedRows | undefined {
+    const { bytesPerScan, followedRows } = this.#steps.limits;
+    const byRegion = new Map<metapb.Region, ReplicaRecords | undefined>();
+    const pairs: kvrpcpb.KvPair[] = [];
+    let bytes = 0;
+    for (const key of keys.slice(0, followedRows)) {
+      const region = regionAt(clusterKeyOf(key));
+      if (region === undefined) continue;
+      if (!byRegion.has(region)) byRegion.set(region, this.#recordsAt(region, version, maxStaleMs));
+      const found = byRegion.get(region)?.getAtOnce(key);
+      if (found === undefined || found.notFound) continue;
+      const { commitTs = 0n, startTs = 0n, value } = found;
+      const pair = kvrpcpb.KvPair.create({ key, value, commitTs, startTs });
+      bytes += bytesOfPair(pair);
+      if (bytes > bytesPerScan) break;
+      pairs.push(pair);
+    }
+    return pairs.length === 0 ? undefined : { pairs };
+  }
+
+  /** The records of a region at a timestamp; `undefined` unless the replica has a watermark that reaches it. */
+  #recordsAt(
+    { id: regionId, regionEpoch }: metapb.Region,
+    version: bigint,
+    maxStaleMs: number,
+  ): ReplicaRecords | undefined {
+    const context = kvrpcpb.Context.create({ regionId, regionEpoch });
+    const seen = this.#viewOf(context);
+    if (seen.type === 'refused' || this.#isClosed) return undefined;
+    const view = seen.value;
+    const watermarks = this.#watermarksOf(view, context);
+    watermarks.keepRenewing(renewalPeriodMs(maxStaleMs));
+    const watermark = watermarks.usableIn(view);
+    if (watermark === undefined || watermark.upTo < version) return undefined;
+    const safePoint = safePointOf(view, watermark);
+    return version < safePoint ? undefined : this.#recordsOf({ view, version, safePoint }, watermark);
   }
 
   #watermarksOf({ regionId, version }: ReplicaView, context: kvrpcpb.Context): ReplicaWatermarks {
@@ -171,6 +243,11 @@ export class NearbyReads {
     }
     this.#pruneAt = 2 * this.#regions.size + 64;
   }
+}
+
+/** A garbage collection that began after the watermark has written its safe point before it removed anything. */
+function safePointOf(view: ReplicaView, watermark: ReplicaWatermark): bigint {
+  return laterOf(watermark.safePoint, readSafePoint(view).safePoint);
 }
 
 function answerIn<Field extends keyof Response>(field: Field, answer: Response[Field]): Partial<Response> {

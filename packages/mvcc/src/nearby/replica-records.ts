@@ -37,19 +37,17 @@ export class ReplicaRecords {
   }
 
   async get({ key, passLocks = [] }: kvrpcpb.GetRequest): Promise<kvrpcpb.GetResponse | undefined> {
-    const { safePoint, version, view } = this.#reading;
-    assert(holdsKey(view, key), 'a request reads only keys of its region');
+    const { safePoint, version } = this.#reading;
     const request = { context: undefined, key, version, passLocks };
-    const histories = historiesOf(this.#store);
-    const scope = {
-      safePoint,
-      records: () => new KeyRecords(key, keyText(key), view, histories, undefined),
-      remember: () => {},
-    };
     const response =
-      readKey(request, scope) ?? (await this.#withSnapshot((snapshot) => readFarBack(request, snapshot, safePoint)));
-    if (response === undefined || response.error !== undefined) return undefined;
-    return this.#mayHaveExpired(key, response.value) ? undefined : response;
+      this.#readKey(key, passLocks) ??
+      (await this.#withSnapshot((snapshot) => readFarBack(request, snapshot, safePoint)));
+    return this.#unlessForLeader(key, response);
+  }
+
+  /** As `get`, but gives `undefined` for a key with a long history too. */
+  getAtOnce(key: Uint8Array): kvrpcpb.GetResponse | undefined {
+    return this.#unlessForLeader(key, this.#readKey(key, []));
   }
 
   async scan(given: Partial<kvrpcpb.ScanRequest>): Promise<kvrpcpb.WholeScanResponse | undefined> {
@@ -79,6 +77,18 @@ export class ReplicaRecords {
     const scanned = await this.scan({ startKey, endKey, passLocks, limit, keysOnly: true, mayStop: true });
     if (scanned === undefined) return undefined;
     return kvrpcpb.VisitEntriesResponse.create({ count: scanned.pairs.length, resumeKey: resumeKeyOf(scanned, limit) });
+  }
+
+  #readKey(key: Uint8Array, passLocks: readonly bigint[]): kvrpcpb.GetResponse | undefined {
+    const { safePoint, version, view } = this.#reading;
+    assert(holdsKey(view, key), 'a request reads only keys of its region');
+    const records = () => new KeyRecords(key, keyText(key), view, historiesOf(this.#store), undefined);
+    return readKey({ key, version, passLocks }, { safePoint, records, remember: () => {} });
+  }
+
+  #unlessForLeader(key: Uint8Array, response: kvrpcpb.GetResponse | undefined): kvrpcpb.GetResponse | undefined {
+    if (response === undefined || response.error !== undefined) return undefined;
+    return this.#mayHaveExpired(key, response.value) ? undefined : response;
   }
 
   #mayHaveExpired(key: Uint8Array, value: Uint8Array): boolean {

@@ -121,14 +121,18 @@ test('a replica that is cut off answers until its snapshot is too old, and then 
 test('a client reads its own writes, and its writes of other keys make no read wait', async () => {
   const { cluster, connect } = await start();
   const { answers, db, get, notes, warmUp } = connect('reader');
+  const users = db.collection<{ email: string }>('users');
+  await cluster.run(users.createIndex('email', { on: 'email', unique: true }));
   await warmUp();
   for (let round = 2; round < 6; round += 1) {
     await cluster.run(notes.put('b', round));
     await cluster.run(notes.update('z', () => round));
     await cluster.run(db.transaction(async (tx) => tx.in(db.collection('log')).put(`${round}`, round)));
+    await cluster.run(users.put(`${round % 2}`, { email: `${round}` }));
     expect(await get('a')).toBe(1);
   }
   expect(answers.map(({ hasWaited }) => hasWaited)).toEqual([false, false, false, false]);
+  expect(await cluster.run(users.by('email').get('5', recent))).toEqual({ email: '5' });
   expect(await get('b')).toBe(5);
   await cluster.run(notes.delete('b'));
   expect(await cluster.run(notes.count({}, recent))).toBe(2);

@@ -97,6 +97,19 @@ const rows: readonly Row[] = [
   { name: 'getMany with maxStaleMs', best: 1, worst: 1, call: ({ notes }) => notes.getMany(['n1', 'n5'], recent) },
   { name: 'a page of 20 with maxStaleMs', best: 1, worst: 1, call: ({ notes }) => notes.page({ limit: 20 }, recent) },
   { name: 'count with maxStaleMs', best: 1, worst: 1, call: ({ notes }) => notes.count(recent) },
+  { name: 'a lookup with maxStaleMs', best: 1, worst: 1, call: ({ users }) => users.by('email').get('ada', recent) },
+  {
+    name: 'a lookup with maxStaleMs that finds nothing',
+    best: 1,
+    worst: 1,
+    call: ({ users }) => users.by('email').get('nobody', recent),
+  },
+  {
+    name: 'a page of 20 by an index with maxStaleMs',
+    best: 1,
+    worst: 1,
+    call: ({ users }) => users.by('team').page({ prefix: ['red'], limit: 20 }, recent),
+  },
   {
     name: 'a snapshot with maxStaleMs, and a get of each of two collections',
     best: 1,

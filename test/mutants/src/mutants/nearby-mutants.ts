@@ -71,6 +71,13 @@ export const nearbyMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'replica-follows-beyond-watermark',
+    description:
+      "a replica follows the rows of an index into a region whose watermark has not reached the lookup's snapshot",
+    profile,
+    edits: [{ module: 'mvcc/nearby/nearby-reads', find: ' || watermark.upTo < version', replace: '' }],
+  },
+  {
     id: 'nearby-snapshot-torn',
     description: 'the reads of one call keep the different timestamps that their replicas have chosen',
     profile,

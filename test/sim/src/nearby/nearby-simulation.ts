@@ -1,5 +1,5 @@
 import { eraftpb } from '@flotilla/protocol';
-import { collectionPrefix } from '@flotilla/region';
+import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import type { Random, SimulatedRuntime } from '@flotilla/runtime';
 import { cancelOrders, type TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
@@ -49,10 +49,11 @@ class NearbyUsers implements SimulationExtension {
   async prepare(context: FaultContext): Promise<void> {
     const { cluster, plan } = context;
     const random = cluster.world.random.fork('nearby');
-    this.#workload = new NearbyWorkload(() => cluster.world.nowMs, !plan.active.has('clockJumps'), plan.seed % 4 === 3);
+    this.#workload = new NearbyWorkload(() => cluster.world.nowMs, !plan.active.has('clockJumps'), plan.seed % 4 >= 2);
     if (plan.seed % 2 === 0) {
       await cluster.orders.split(clusterKeyOf(Buffer.concat([collectionPrefix(countersName), Buffer.from('8')])));
     }
+    if (plan.seed % 4 === 2) await cluster.orders.split(clusterKeyOf(indexRowsPrefix(countersName)));
     await cluster.run(this.#workload.fill(this.#connect(cluster), random), limitMs);
     this.#connect(cluster);
     this.#connect(cluster);
@@ -141,7 +142,10 @@ class NearbyUsers implements SimulationExtension {
 
   async #lag({ clock, scheduler }: TestCluster, random: Random): Promise<void> {
     const { leader, region } = oneOf(random, scheduler.regions());
-    this.#laggard = oneOf(random, region.peers.filter(({ id }) => id !== leader?.id))?.storeId;
+    this.#laggard = oneOf(
+      random,
+      region.peers.filter(({ id }) => id !== leader?.id),
+    )?.storeId;
     await clock.timers.sleep(random.integer(300, 1_500));
     this.#laggard = undefined;
   }
