@@ -14,17 +14,23 @@ export const noTimestamp: errorpb.Error = errorpb.Error.create({
   serverIsBusy: { reason: 'no timestamp' },
 });
 
-/** Resolves with a watermark that is later than the call. `range` has the users' keys of the region that it is to hold for. */
+/**
+ * Resolves with a watermark that is later than the call. `range` has the users' keys of the region that it is to hold for.
+ *
+ * With `needsIndex`, the applied index of a later view covers the watermark too. That index trails the answer to a write, and only a confirmation
+ * that begins after the writes have ended waits for it.
+ */
 export async function establishWatermark(
   steps: RegionSteps,
   context: kvrpcpb.Context,
   range: kvrpcpb.ReadRange,
+  needsIndex = false,
 ): Promise<RegionOutcome<bigint>> {
   const upTo = await steps.time?.timestamp().catch(() => undefined);
   if (upTo === undefined) return { type: 'refused', error: noTimestamp };
   steps.maxReadTs.raise(upTo);
-  const confirming = steps.storage.confirm(context);
+  const confirming = needsIndex ? undefined : steps.storage.confirm(context);
   await steps.maxReadTs.beforeRange(range.startKey, range.endKey, upTo);
-  const refusal = await confirming;
+  const refusal = await (confirming ?? steps.storage.confirm(context));
   return refusal === undefined ? { type: 'done', value: upTo } : { type: 'refused', error: refusal };
 }

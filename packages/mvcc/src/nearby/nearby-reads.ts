@@ -80,7 +80,10 @@ export class NearbyReads {
     if (before.type === 'refused') return create({ regionError: before.error });
     const { endKey, startKey } = before.value;
     const range = { startKey: userKeyOf(startKey) ?? noKey, endKey: userKeyOf(endKey) ?? noKey };
-    const [upTo] = await Promise.all([establishWatermark(steps, context, range), steps.prepared(context, before)]);
+    const [upTo] = await Promise.all([
+      establishWatermark(steps, context, range, true),
+      steps.prepared(context, before),
+    ]);
     if (upTo.type === 'refused') return create({ regionError: upTo.error });
     const after = steps.withSafePoint(steps.storage.view(context));
     if (after.type === 'refused') return create({ regionError: after.error });

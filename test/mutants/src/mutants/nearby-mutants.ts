@@ -37,6 +37,12 @@ export const nearbyMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'watermark-index-trails-write',
+    description: 'a leader names an entry of the log that lies before a write which its watermark has waited for',
+    profile,
+    edits: [{ module: 'mvcc/watermark-round', find: 'needsIndex ? undefined', replace: 'false ? undefined' }],
+  },
+  {
     id: 'replica-reads-beyond-watermark',
     description: 'a replica reads at a timestamp that its watermark has not reached',
     profile,

@@ -1,4 +1,5 @@
-import { eraftpb } from '@flotilla/protocol';
+import type { StoreChannels } from '@flotilla/client';
+import { eraftpb, flotillapb, type metapb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import type { Random, SimulatedRuntime } from '@flotilla/runtime';
 import { cancelOrders, type TestCluster } from '@flotilla/test-harness';
@@ -15,6 +16,7 @@ import { ViolationError } from '../violation-error.ts';
 import { countersName, type NamedClient, NearbyWorkload } from './nearby-workload.ts';
 
 const limitMs = 60_000;
+const { kvReadNearby } = flotillapb.Transactions;
 
 /**
  * The plan of a seed of the profile `nearby`. The bound rests on one of a process's two clocks running at nine tenths of true time or faster.
@@ -43,8 +45,8 @@ class NearbyUsers implements SimulationExtension {
   #regions!: CollectionRegions;
   #life: (Life & NamedClient) | undefined;
   #lives = 0;
-  /** The store that gets no entries just now, although it hears its leaders and gets their watermarks. */
-  #laggard: number | undefined;
+  /** The replica that gets no entries just now, although it hears its leader and gets watermarks. */
+  #laggard: metapb.Peer | undefined;
 
   async prepare(context: FaultContext): Promise<void> {
     const { cluster, plan } = context;
@@ -60,7 +62,7 @@ class NearbyUsers implements SimulationExtension {
     this.#regions = new CollectionRegions(context, countersName);
     const { filter } = cluster.network;
     cluster.network.filter = (message, from) =>
-      !(message.toPeer?.storeId === this.#laggard && message.message?.msgType === eraftpb.MessageType.MsgAppend) &&
+      !(message.toPeer?.id === this.#laggard?.id && message.message?.msgType === eraftpb.MessageType.MsgAppend) &&
       (filter?.(message, from) ?? true);
   }
 
@@ -89,7 +91,7 @@ class NearbyUsers implements SimulationExtension {
       repeat('newcomer', 200, (random) => workload.readFirst(this.#connect(cluster), random)),
       repeat('mortal writer', 300, (random) => this.#writeOrDie(cluster, random)),
       repeat('collector', 1_500, (random) => this.#collect(cluster, second, random.integer(0, 500))),
-      repeat('laggard', 600, (random) => this.#lag(cluster, random)),
+      repeat('laggard', 600, (random) => this.#lag(context, random)),
       repeat('clockmaker', 1_000, (random) => this.#setClocks(context, random)),
       repeat('operator', 700, () => this.#regions.reshape()),
     ]);
@@ -116,7 +118,8 @@ class NearbyUsers implements SimulationExtension {
     const name = `nearby user ${this.#clients.length + 1}`;
     const runtime = cluster.world.createRuntime(name);
     const config = { timeoutMs, requestTimeoutMs: 2_000, scanPagePairs: 4, lockTtlMs: 750 };
-    const client = cluster.createTransactionClient(name, { runtime, config, routing: { retryMaxMs: 500 } });
+    const through = this.#clients.length < 2 ? undefined : (inner: StoreChannels) => this.#besideLaggard(inner);
+    const client = cluster.createTransactionClient(name, { runtime, config, routing: { retryMaxMs: 500 }, through });
     this.#clients.push({ name, client, runtime });
     return { name, client };
   }
@@ -140,25 +143,42 @@ class NearbyUsers implements SimulationExtension {
     timer.cancel();
   }
 
-  async #lag({ clock, scheduler }: TestCluster, random: Random): Promise<void> {
-    const { leader, region } = oneOf(random, scheduler.regions());
-    this.#laggard = oneOf(
-      random,
-      region.peers.filter(({ id }) => id !== leader?.id),
-    )?.storeId;
-    await clock.timers.sleep(random.integer(300, 1_500));
+  /** A clock that fails just when its replica falls behind is the one that matters. */
+  async #lag({ cluster, plan }: FaultContext, random: Random): Promise<void> {
+    const { leader, region } = oneOf(random, cluster.scheduler.regions());
+    const followers = region.peers.filter(({ id }) => id !== leader?.id);
+    this.#laggard = oneOf(random, followers);
+    const node = cluster.nodeOf(this.#laggard?.storeId);
+    if (node !== undefined && plan.active.has('clockJumps')) node.runtime.clock.jumpWall(-60_000);
+    if (node !== undefined && hasWildClocks(plan)) node.clockRate = 0.1;
+    await cluster.clock.timers.sleep(random.integer(300, 1_500));
     this.#laggard = undefined;
+    if (node !== undefined && hasWildClocks(plan)) node.clockRate = 1;
   }
 
-  /** Beside the plan's faults: wall clocks of clients jump while monotonic ones run up to 9 % slow, or a node's monotonic clock crawls. */
-  #setClocks({ cluster, plan }: FaultContext, random: Random): void {
-    const node = cluster.nodes[random.integer(0, cluster.nodes.length)];
-    if (node === undefined) return;
-    if (plan.active.has('clockJumps')) {
-      this.#clients[random.integer(0, 3)]?.runtime.clock.jumpWall((random.fraction() - 0.5) * 20_000);
-      if (!plan.active.has('leaseReads')) node.clockRate = 0.91 + random.fraction() * 0.2;
-    } else if (plan.active.has('clockDrift') && !plan.active.has('leaseReads')) {
-      node.clockRate = random.fraction() < 0.5 ? 0.1 : 1;
-    }
+  /** A client whose nearby reads reach only the laggard's store, while there is one. Most clients would soon avoid that store. */
+  #besideLaggard(inner: StoreChannels): StoreChannels {
+    return {
+      attempt: async (storeId, method, ...rest) => {
+        const isElsewhere = storeId !== (this.#laggard?.storeId ?? storeId);
+        if (!isElsewhere || method.path !== kvReadNearby.path) return inner.attempt(storeId, method, ...rest);
+        return { type: 'notSent', cause: new Error('the link is cut') };
+      },
+      stream: (storeId, method, request) => inner.stream(storeId, method, request),
+      doubt: (storeId) => inner.doubt(storeId),
+      close: () => inner.close(),
+    };
   }
+
+  /** Beside the plan's jumps: the wall clocks of clients jump too, while the monotonic clocks of nodes run up to 9 % slow. */
+  #setClocks({ cluster, plan }: FaultContext, random: Random): void {
+    if (!plan.active.has('clockJumps')) return;
+    this.#clients[random.integer(0, 3)]?.runtime.clock.jumpWall((random.fraction() - 0.5) * 20_000);
+    if (!plan.active.has('leaseReads')) oneOf(random, cluster.nodes).clockRate = 0.91 + random.fraction() * 0.2;
+  }
+}
+
+/** The leases of leaders need monotonic clocks that run nearly right. */
+function hasWildClocks({ active }: SimulationPlan): boolean {
+  return active.has('clockDrift') && !active.has('leaseReads');
 }
