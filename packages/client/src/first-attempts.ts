@@ -48,6 +48,8 @@ export interface FirstAttemptsOptions {
 
 /** What the attempts of one client share. */
 interface AttemptParts extends FirstAttemptsOptions {
+  /** Whether the latest attempt has succeeded before `run` returned. */
+  wasAnsweredAtOnce: boolean;
   /** The header of the latest command. Most commands go to the same region as the one before, and share it. */
   last?: { readonly located: CachedRegion; readonly header: raft_cmdpb.RaftRequestHeader };
 }
@@ -66,10 +68,15 @@ export class FirstAttempts {
   constructor(options: FirstAttemptsOptions) {
     const { config, runtime } = options;
     const longestMs = Math.min(config.attemptTimeoutMs, config.requestTimeoutMs);
-    this.#parts = { ...options };
+    this.#parts = { ...options, wasAnsweredAtOnce: false };
     this.#lists = Array.from({ length: waitingLists }, (_, halvings) => {
       return new WaitingCalls<WaitingAttempt>(runtime, longestMs / 2 ** halvings, (attempt) => attempt.handOver());
     });
+  }
+
+  /** Whether the call of the latest `run` has ended within it. */
+  get wasAnsweredAtOnce(): boolean {
+    return this.#parts.wasAnsweredAtOnce;
   }
 
   /** Hands over all attempts that wait. */
@@ -83,6 +90,7 @@ export class FirstAttempts {
     request: RegionRequest<Request, Response>,
     options: RegionCallOptions,
   ): Promise<Result> | undefined {
+    this.#parts.wasAnsweredAtOnce = false;
     const { commandsTo, config, directory, localStore, runtime } = this.#parts;
     const { isWrite, method, readPreference = config.readPreference } = request;
     const startMs = runtime.clock.monotonicMs();
@@ -220,6 +228,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   }
 
   #succeed(response: Response): void {
+    if (this.#place === undefined) this.#parts.wasAnsweredAtOnce = true;
     this.#leave();
     try {
       this.#resolve(this.#resultOf(response, this.#request, this.located.region));

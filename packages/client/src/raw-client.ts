@@ -141,8 +141,7 @@ class RoutingRawClient implements WholeRawClient {
   }
 
   #send(request: KeyRequest, options: CallOptions | undefined, weight = 1): Promise<Uint8Array | undefined> {
-    const { caller } = this.#routing;
-    return caller.admit(weight, options, (limits) => caller.callFor(keyResultOf, request, limits));
+    return this.#routing.caller.admitAndCall(keyResultOf, request, options, weight);
   }
 
   scan(range?: ScanRange, options?: ScanOptions): AsyncGenerator<Pair> {

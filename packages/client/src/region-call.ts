@@ -138,6 +138,19 @@ export class RegionCaller {
     );
   }
 
+  /** As `callFor`, for a whole call of the program. A read that this process answers at once is not counted at all. */
+  admitAndCall<Request, Response extends RegionResponse, Result>(
+    resultOf: ResultOf<Request, Response, Result>,
+    request: RegionRequest<Request, Response>,
+    options: RegionCallOptions | undefined,
+    weight: number,
+  ): Promise<Result> {
+    if (!this.admission.hasRoom)
+      return this.admit(weight, options, (limits) => this.callFor(resultOf, request, limits));
+    const result = this.callFor(resultOf, request, options);
+    return this.#first.wasAnsweredAtOnce ? result : this.admission.run(weight, options, admissionErrors, () => result);
+  }
+
   /** As `call`, but resolves with what `resultOf` makes of the answer, which saves the caller a promise. */
   callFor<Request, Response extends RegionResponse, Result>(
     resultOf: ResultOf<Request, Response, Result>,

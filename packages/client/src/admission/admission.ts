@@ -68,6 +68,11 @@ export class Admission {
     };
   }
 
+  /** Whether a call would begin at once. */
+  get hasRoom(): boolean {
+    return this.#queue.isEmpty && this.#running.weight < this.#limit.weight;
+  }
+
   /** Runs a call when there is room for it, which is mostly at once. Rejects with one of `errors` if the call ends before that. */
   run<Result>(
     weight: number,
@@ -76,8 +81,7 @@ export class Admission {
     work: (call: AdmittedCall) => Promise<Result>,
   ): Promise<Result> {
     const call = new AdmittedCall(this.#account, weight);
-    const hasRoom = this.#queue.isEmpty && this.#running.weight < this.#limit.weight;
-    const arrival = hasRoom ? undefined : this.#arrivalOf(call, limits, errors);
+    const arrival = this.hasRoom ? undefined : this.#arrivalOf(call, limits, errors);
     if (arrival === undefined) {
       call.beginStep();
       return this.#perform(call, work, weight);
