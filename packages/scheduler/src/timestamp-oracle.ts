@@ -1,5 +1,5 @@
 import type { schedulerpb } from '@flotilla/protocol';
-import type { Clock, Logger, Timers } from '@flotilla/runtime';
+import type { Clock, Logger, TimerHandle, Timers } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import { decodeNumber, encodeNumber, layoutKeys } from './data-layout.ts';
 import type { DurableWriter } from './durable-writer.ts';
@@ -24,6 +24,9 @@ const fullWaitMs = 2;
 
 /** The next reservation is written when this share of the window is left, so that steady requests do not wait for the disk. */
 const renewalShare = 0.25;
+
+/** An oracle that stays ready renews its reservation for this long after a request. An idle cluster then writes nothing again. */
+const readyForMs = 5_000;
 
 interface World {
   readonly clock: Clock;
@@ -72,6 +75,10 @@ export class TimestampOracle {
   #countedMs: number;
   /** The monotonic time at which `#timeMs` last moved. */
   #movedMs: number;
+  #staysReady = (): boolean => false;
+  /** The monotonic time of the last timestamp that was given out. */
+  #givenAtMs = 0;
+  #readyTimer: TimerHandle | undefined;
 
   private constructor(writer: DurableWriter, { clock, logger, timers }: World, windowMs: number, former: Reservation) {
     this.#writer = writer;
@@ -129,11 +136,21 @@ export class TimestampOracle {
       if (physical >= askedMs && given <= timestampsPerMs) {
         this.#last = { physical, count: given };
         this.#renewInTime();
+        this.#givenAtMs = this.#clock.monotonicMs();
+        this.#planRenewal();
         return { physical, logical: given - 1 };
       }
       await (this.#timeMs < this.#mark ? this.#timers.sleep(1) : (this.#saving ?? this.#reserve()));
       this.#followClock(count);
     }
+  }
+
+  /**
+   * Keeps a reservation in store for a while after each request, whenever `isWanted` holds. Where a reservation has to be replicated,
+   * a request that follows a short pause would otherwise wait for a round trip.
+   */
+  stayReady(isWanted: () => boolean): void {
+    this.#staysReady = isWanted;
   }
 
   /** Makes all further timestamps later than `physicalMs`, durably. @throws as `allocate` does. */
@@ -153,6 +170,8 @@ export class TimestampOracle {
    * request reserves anew. Never rejects: if the write fails, the next oracle waits as it does after a crash.
    */
   async release(): Promise<void> {
+    this.#readyTimer?.cancel();
+    this.#readyTimer = undefined;
     if (!this.#hasReserved) return;
     this.#hasReserved = false;
     if (this.#saving === undefined && this.#mark <= this.#clock.wallMs()) return;
@@ -203,6 +222,19 @@ export class TimestampOracle {
     if (this.#saving !== undefined || this.#mark - this.#timeMs > this.#windowMs * renewalShare) return;
     // The writer remembers a failure, and tells the first request that needs the reservation.
     this.#reserve().catch(() => {});
+  }
+
+  #planRenewal(): void {
+    if (this.#readyTimer !== undefined || !this.#staysReady()) return;
+    this.#readyTimer = this.#timers.after(this.#windowMs / 2, () => {
+      this.#readyTimer = undefined;
+      const isIdle = this.#clock.monotonicMs() - this.#givenAtMs > readyForMs;
+      if (isIdle || !this.#hasReserved || this.#writer.hasFailed) return;
+      this.#followClock(0);
+      if (this.#saving === undefined) this.#reserve().catch(() => {});
+      this.#planRenewal();
+    });
+    this.#readyTimer.keepAlive?.(false);
   }
 
   #reserve(): Promise<void> {

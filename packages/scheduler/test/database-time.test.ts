@@ -147,6 +147,22 @@ describe('reservations', () => {
     expect(process.syncs).toBeLessThanOrEqual(8);
   });
 
+  test('are renewed through a pause of seconds by an oracle that stays ready, and no longer', async () => {
+    const process = await new Process().start();
+    process.core.timestamps.stayReady(() => true);
+    process.syncMs = 30;
+    await process.read();
+    for (const pauseMs of [600, 1_000, 4_000]) {
+      await process.world.advance(pauseMs);
+      const { askedMs, answeredMs } = await process.read();
+      expect(answeredMs).toBe(askedMs);
+    }
+    await process.world.advance(6_000);
+    process.syncs = 0;
+    await process.world.advance(60_000);
+    expect(process.syncs).toBe(0);
+  });
+
   test('serve requests on a disk that takes longer than the window', async () => {
     const process = await new Process().start();
     process.syncMs = 4 * windowMs;

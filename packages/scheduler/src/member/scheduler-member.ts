@@ -387,6 +387,7 @@ export class SchedulerMember {
         voterCount: () => this.#raft.status().membership.incoming.length,
       };
       const core = await SchedulerCore.open({ ...this.#options, engine: storage, members });
+      core.timestamps.stayReady(() => members.voterCount() > 1);
       if (this.#storage !== storage || this.#failure !== undefined) return await closeQuietly(core);
       if (this.members.length > 1)
         runtime.logger.info('this member leads the scheduler', { memberId: this.#memberId, term });
