@@ -1,9 +1,10 @@
 import type { errorpb } from '@flotilla/protocol';
-import { laterOf, maxTimestamp } from '@flotilla/txn-format';
+import { keyAfterVersions, laterOf, maxTimestamp } from '@flotilla/txn-format';
 import type { TransactionLimits } from './limits.ts';
 import type { RegionKnowledge } from './memory/region-knowledge.ts';
 import {
   type CollectableKey,
+  type CollectingPass,
   deleteCollectable,
   findCollectable,
   unlinkCollectable,
@@ -33,6 +34,8 @@ export interface CollectedRegion {
 
 /** A step ends early with this many versions. */
 const versionsPerStep = 4_096;
+/** A snapshot keeps in memory all that the run changes or deletes. So the run takes a new one after this many keys and versions. */
+const recordsPerSnapshot = 4_096;
 
 /**
  * Collects the old versions in the regions that a store leads, with one run at a time in each region. A leader's runs pass all keys, and convert
@@ -92,11 +95,7 @@ export class GarbageCollector {
     try {
       // A write that was decided before the new layout was allowed brings the former layout, and the pass has to meet it.
       if (converts && pass.passesHeads) await region.writesEnded();
-      const error = await region.read(async (snapshot) => {
-        // The locks of a clean region are not looked for.
-        if ((await scanLocks(snapshot, { maxVersion: maxTimestamp, limit: 1 })).locks.length > 0) noteUnclean();
-        return this.#sweep(findCollectable(snapshot, pass), safePoint, region);
-      });
+      const error = await this.#pass(pass, region);
       if (error !== undefined) noteUnclean();
       else memory.isConverted = isConverted;
       return error;
@@ -106,8 +105,30 @@ export class GarbageCollector {
     }
   }
 
-  async #sweep(found: AsyncIterable<CollectableKey>, safePoint: bigint, region: CollectedRegion): Promise<Refusal> {
+  async #pass(pass: CollectingPass, region: CollectedRegion): Promise<Refusal> {
+    const place: { next: Uint8Array | undefined } = { next: undefined };
+    do {
+      const from = place.next;
+      place.next = undefined;
+      const refusal = await region.read(async (snapshot) => {
+        // The locks of a clean region are not looked for.
+        if (from === undefined && (await hasLock(snapshot))) pass.onLeft();
+        return this.#sweep(findCollectable(snapshot, pass, from), pass.safePoint, region, place);
+      });
+      if (refusal !== undefined) return refusal;
+    } while (place.next !== undefined);
+    return undefined;
+  }
+
+  /** Collects what one snapshot shows. If that is much, it ends early, and sets the `place` at which the next snapshot goes on. */
+  async #sweep(
+    found: AsyncIterable<CollectableKey>,
+    safePoint: bigint,
+    region: CollectedRegion,
+    place: { next: Uint8Array | undefined },
+  ): Promise<Refusal> {
     let mayPromote = true;
+    let records = 0;
     for await (const step of inSteps(found, this.#limits.collectedKeysPerStep)) {
       const withGarbage = step.filter(({ hasGarbage }) => hasGarbage);
       const refusal = await this.#remove(withGarbage, safePoint, region);
@@ -115,6 +136,10 @@ export class GarbageCollector {
       const promotable = step.filter(({ promotableFrom }) => promotableFrom !== undefined);
       // A full disk refuses this, and needs the collection to go on.
       if (mayPromote) mayPromote = await this.#promote(promotable, region);
+      for (const { collectable } of step) records += 1 + collectable.length;
+      if (records < recordsPerSnapshot) continue;
+      place.next = keyAfterVersions((step.at(-1) as CollectableKey).clusterKey);
+      break;
     }
     return undefined;
   }
@@ -155,6 +180,10 @@ export class GarbageCollector {
   #versionsOf({ key }: CollectableKey, view: RegionView): KeyVersions {
     return new KeyVersions(key, view, { hasHistoryFamily: this.#knowledge.features.allows('historyFamily') });
   }
+}
+
+async function hasLock(snapshot: RecordSnapshot): Promise<boolean> {
+  return (await scanLocks(snapshot, { maxVersion: maxTimestamp, limit: 1 })).locks.length > 0;
 }
 
 async function* inSteps(

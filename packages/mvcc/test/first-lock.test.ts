@@ -1,7 +1,7 @@
 import { dataRange, MemoryEngine } from '@flotilla/engine';
 import { kvrpcpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { createEngineRegionStorage, TransactionStore } from '../src/index.ts';
 
 const key = Buffer.from('key');
@@ -34,4 +34,24 @@ test('garbage collection leaves nothing of a key that was only locked and given 
   expect(await records()).toHaveLength(1);
   await store.gc(kvrpcpb.GcRequest.create({ safePoint: 5n }));
   expect(await records()).toEqual([]);
+});
+
+test('a large garbage collection takes several snapshots, and leaves no key out between them', async () => {
+  const engine = new MemoryEngine();
+  const store = storeOver(engine);
+  const keys = Array.from({ length: 2_300 }, (_, at) => Buffer.from(`key ${at}`));
+  for (const startVersion of [10n, 20n]) {
+    const mutations = keys.map((one) => kvrpcpb.Mutation.create({ op: kvrpcpb.Op.Put, key: one, value: one }));
+    await store.prewrite(kvrpcpb.PrewriteRequest.create({ mutations, primaryLock: keys[0]!, startVersion }));
+    await store.commit(kvrpcpb.CommitRequest.create({ keys, startVersion, commitVersion: startVersion + 1n }));
+  }
+  // Without a cluster version, the store keeps each key's head and versions in one family.
+  const records = async () => (await engine.scan(dataRange('write', Buffer.of(), Buffer.of()))).length;
+  expect(await records()).toBe(3 * keys.length);
+  const snapshot = vi.spyOn(engine, 'snapshot');
+  await store.gc(kvrpcpb.GcRequest.create({ safePoint: 30n }));
+  expect(snapshot.mock.calls.length).toBeGreaterThan(1);
+  expect(await records()).toBe(2 * keys.length);
+  const { pairs } = await store.scan(kvrpcpb.ScanRequest.create({ version: 40n, limit: 5_000 }));
+  expect(pairs).toHaveLength(keys.length);
 });

@@ -12,7 +12,7 @@ import { programs } from '../src/programs.ts';
 const mib = 1024 * 1024;
 const totalMib = Number(process.env['FLOTILLA_SOAK_MIB'] ?? 3_072);
 /** Each store's part takes more than the minute for which a store keeps a snapshot that nobody asks for. */
-const readingMs = 210_000;
+const readingMs = Number(process.env['FLOTILLA_SOAK_READING_MS'] ?? 210_000);
 const letters = ['a', 'b', 'c'];
 
 test('three stores with 3 GiB are backed up to a reader that takes minutes', { timeout: 3_600_000 }, async () => {
@@ -42,9 +42,9 @@ test('three stores with 3 GiB are backed up to a reader that takes minutes', { t
   const keyOf = (number: number) => `${letters[number % 3]}${10_000 + number}`;
   await runBounded(Array.from({ length: totalMib }).keys(), 6, (number) => db.put(keyOf(number), value));
 
-  const backup = spawn(process.execPath, command('backup', '-'), { stdio: ['ignore', 'pipe', 'ignore'] });
+  const backup = spawn(process.execPath, command('backup', '-'), { stdio: ['ignore', 'pipe', 'inherit'] });
   const check = spawn(process.execPath, command('--json', 'restore', '-', '--check'), {
-    stdio: ['pipe', 'pipe', 'ignore'],
+    stdio: ['pipe', 'pipe', 'inherit'],
   });
   onTestFinished(() => {
     for (const child of [backup, check]) child.kill('SIGKILL');
@@ -63,7 +63,8 @@ test('three stores with 3 GiB are backed up to a reader that takes minutes', { t
       yield chunk;
     }
   }
-  await pipeline(backup.stdout, slowly, check.stdin);
+  // The check ends at the backup's last block, perhaps before its input does. The exit codes tell what has happened.
+  await pipeline(backup.stdout, slowly, check.stdin).catch(() => {});
   const [[backupCode], [checkCode], report] = await ends;
   expect({ backupCode, checkCode }).toEqual({ backupCode: 0, checkCode: 0 });
   const { bytes, pairs } = JSON.parse(Buffer.concat(report).toString());

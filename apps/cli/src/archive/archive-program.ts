@@ -49,5 +49,6 @@ export function addArchiveCommands(program: Command, run: Run): void {
 }
 
 const startHelp = `
-The nodes reach S3 with their own variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,
-AWS_SESSION_TOKEN, AWS_REGION and AWS_ENDPOINT_URL. Run the command again to change --keep.`;
+The nodes reach S3 with their own variables AWS_ACCESS_KEY_ID,
+AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_REGION and AWS_ENDPOINT_URL.
+Run the command again to change --keep.`;

@@ -42,9 +42,14 @@ export interface CollectingPass {
   onFormerLayout(): void;
 }
 
-/** Passes the keys of a region that have versions which no reader from the safe point on can see. */
-export async function* findCollectable(snapshot: RecordSnapshot, pass: CollectingPass): AsyncGenerator<CollectableKey> {
-  const range = { ...transactionalRange(snapshot), isReverse: false, pagePairs: 256 };
+/** Passes the keys of a region that have versions which no reader from the safe point on can see. `from` is a key of the cluster in the region. */
+export async function* findCollectable(
+  snapshot: RecordSnapshot,
+  pass: CollectingPass,
+  from?: Uint8Array,
+): AsyncGenerator<CollectableKey> {
+  const { end, start } = transactionalRange(snapshot);
+  const range = { start: from ?? start, end, isReverse: false, pagePairs: 256 };
   const families = pass.passesHeads ? (['write', 'history'] as const) : (['history'] as const);
   const cursors = families.map((location) => ({ location, records: new RecordCursor(snapshot, location, range) }));
   while (true) {
