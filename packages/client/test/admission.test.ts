@@ -53,6 +53,16 @@ test('a wait ends with its deadline, its signal or the client, and the call neve
   expect(await all(calls)).toEqual([500, late, 'cancelled', 'closed']);
 });
 
+test('a call with hardly any time left does not begin, even before anything is known of durations', async () => {
+  const { all, run, sleep } = admissionOf(1);
+  const calls = [
+    run(() => sleep(500)),
+    run(() => expect.unreachable(), { timeoutMs: 520 }),
+    run(() => sleep(50), { timeoutMs: Number.POSITIVE_INFINITY }),
+  ];
+  expect(await all(calls)).toEqual([500, expect.stringContaining('not done within 520 ms'), 550]);
+});
+
 test('the limit rises where calls only wait for the network, and falls back after the burst', async () => {
   const { all, run, sleep, world } = admissionOf(4);
   expect((await all(times(60, () => run(() => sleep(100))))).at(-1)).toBe(400);

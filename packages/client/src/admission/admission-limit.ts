@@ -18,6 +18,8 @@ const timeoutShare = 1 / 16;
 const longestTargetMs = 500;
 /** A call that has waited begins only if it has this many times the usual duration of a call left, or half of its timeout. */
 const neededDurations = 3;
+/** And never with less than this part of its timeout: calls that their deadlines cut off would show no duration to learn from. */
+const leastNeededShare = 1 / 8;
 
 /**
  * How much weight of calls may wait for the database at a time. By Little's law a call takes as long as the database needs to finish that
@@ -50,7 +52,8 @@ export class AdmissionLimit {
 
   /** The time that a call with this timeout must have left to be worth beginning. */
   neededMs(timeoutMs: number): number {
-    return Math.min(neededDurations * this.#usualDurationMs, timeoutMs / 2);
+    if (!Number.isFinite(timeoutMs)) return 0;
+    return Math.min(Math.max(neededDurations * this.#usualDurationMs, timeoutMs * leastNeededShare), timeoutMs / 2);
   }
 
   adjust({ durationMs, elapsedMs, finishedWeight, timeoutMs, wasCrowded }: Round): void {
