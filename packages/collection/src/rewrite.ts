@@ -3,6 +3,7 @@
 // two pieces from the same place only one commits. A writer that changes an entry meanwhile makes the piece run again.
 //
 // The record is stored like an entry, as JSON: { after: the last key in base64, read, changed, isFinished }. It stays after the end.
+import { isDeepStrictEqual } from 'node:util';
 import { compareKeys, rewriteKey, successorOf } from '@flotilla/region';
 import { type BytePair, type EntryAccess, TransactionError } from '@flotilla/txn-client';
 import { contentOf, entryValue } from '@flotilla/txn-format';
@@ -159,8 +160,15 @@ class Rewrite<Value, Key> {
   async #rewritten(pair: BytePair): Promise<Uint8Array | undefined> {
     const shape = this.#shape;
     const stored = () => shape.decode(pair.key, pair.value);
-    const next = await this.#change(stored(), shape.keyOf(pair.key));
-    if (next === undefined) return undefined;
+    const given = stored();
+    const next = await this.#change(given, shape.keyOf(pair.key));
+    if (next === undefined) {
+      // A forgotten `return` would finish the rewrite without a change, and use its name up. A program's own codec need not decode twice alike.
+      if (shape.hasOwnCodec || isDeepStrictEqual(given, stored())) return undefined;
+      throw invalid(
+        `rewrite of ${shape.describe(pair.key)}: the function has changed its argument and returned undefined; return the new value`,
+      );
+    }
     const content = await shape.revisedContent(next, stored).catch((error: unknown) => {
       if (!(error instanceof TransactionError)) throw error;
       const { cause, code, issues, message } = error;

@@ -79,6 +79,24 @@ test('a rewrite keeps expiries and indexes, converts no stored value twice, and 
   );
 });
 
+test('a rewrite whose function forgets to return the changed value is refused, and keeps its name', async () => {
+  const db = closedAfterTest(await open());
+  const items = db.collection<{ tags: Set<string>; weight: number }>('items', { values: 'structured' });
+  await items.put('rope', { tags: new Set(), weight: Number.NaN });
+  expect(await items.rewrite('look', () => undefined)).toEqual({ read: 1, changed: 0 });
+  const forgetful = items.rewrite('tag', (item) => void item.tags.add('new'));
+  await expect(forgetful).rejects.toMatchObject(refusal("key 'rope' of collection 'items': the function has changed"));
+  expect(await items.rewrite('tag', (item) => ({ ...item, tags: item.tags.add('new') }))).toEqual({
+    read: 1,
+    changed: 1,
+  });
+
+  let decodings = 0;
+  const own = db.collection('own', { values: { encode: () => 'text', decode: () => ({ at: decodings++ }) } });
+  await own.put('oar', { at: 0 });
+  expect(await own.rewrite('look', () => undefined)).toEqual({ read: 1, changed: 0 });
+});
+
 test.for([
   [[() => {}], {}, 'expected an object of steps'],
   [Promise.resolve({}), {}, 'expected an object of steps'],
