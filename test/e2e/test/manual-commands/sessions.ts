@@ -94,6 +94,7 @@ const oneNode: Session = {
     next('backup.md', 'npx flotilla archive list', { ...inDirectory, prints: /^restorable/ }),
     next('backup.md', 'npx flotilla archive verify', { ...inDirectory, prints: /the archive is whole/ }),
     from('backup.md', 'npx flotilla restore s3:', { fill: { ...inDirectory.fill, '20m': '0s' } }),
+    { own: 'flotilla get 1042 --in orders-earlier', prints: /Endurance/ },
     next('backup.md', 'npx flotilla --scheduler new-db1:7410 restore s3:', {
       fill: { ...inDirectory.fill, '--scheduler new-db1:7410 restore': 'restore --check' },
     }),
