@@ -19,6 +19,8 @@ export interface ArchiveKeeperOptions {
   readonly dataDirectory?: string | undefined;
   /** Called for each writer. */
   readonly surroundings: () => WriterSurroundings;
+  /** A simulation has the class loaded, since an import would take real time. */
+  readonly loadWriter?: () => Promise<typeof ArchiveWriter>;
 }
 
 type Answer = Promise<flotillapb.ArchiveResponse>;
@@ -185,9 +187,9 @@ export class ArchiveKeeper {
   }
 
   async #beginWriter(options: Omit<ArchiveWriterOptions, keyof WriterSurroundings>): Promise<ArchiveWriter> {
-    const { ArchiveWriter } = await import('./write/archive-writer.ts');
+    const Writer = await (this.#options.loadWriter ?? importWriter)();
     this.#closing.signal.throwIfAborted();
-    this.#writer = new ArchiveWriter({ ...this.#options.surroundings(), ...options });
+    this.#writer = new Writer({ ...this.#options.surroundings(), ...options });
     return this.#writer;
   }
 
@@ -220,4 +222,8 @@ export class ArchiveKeeper {
     });
     return flotillapb.ArchiveResponse.create({ regionError });
   }
+}
+
+async function importWriter(): Promise<typeof ArchiveWriter> {
+  return (await import('./write/archive-writer.ts')).ArchiveWriter;
 }

@@ -1,6 +1,7 @@
 import type { Mutant } from './mutant.ts';
 import { applicationMutants } from './mutants/application-mutants.ts';
 import { applyMutants } from './mutants/apply-mutants.ts';
+import { archiveMutants } from './mutants/archive-mutants.ts';
 import { clientMutants } from './mutants/client-mutants.ts';
 import { collectionMutants } from './mutants/collection-mutants.ts';
 import { diskMutants } from './mutants/disk-mutants.ts';
@@ -42,6 +43,7 @@ export const mutants: readonly Mutant[] = [
   ...indexMutants,
   ...roundTripMutants,
   ...nearbyMutants,
+  ...archiveMutants,
   ...queueMutants,
   ...applicationMutants,
   ...shortcutMutants,

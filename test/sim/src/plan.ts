@@ -56,6 +56,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   hostile: ['transfers'],
   /** A collection whose indexes are built and dropped beside its writers. */
   indexes: ['transfers'],
+  /** Transfers under an archive whose target comes and goes. The profile also splits their regions by itself. */
+  archive: ['transfers', 'crashes'],
   /** Reads with `maxStaleMs` beside writers, with wrong clocks. The profile also splits, merges and moves their regions by itself. */
   nearby: ['transfers', 'partitions'],
   /** A queue whose workers die, stand still and have wrong clocks, while its regions split, merge and move. */

@@ -1,4 +1,5 @@
 import { drawApplicationPlan, simulateApplication } from './application/application-simulation.ts';
+import { drawArchivePlan, simulateArchive } from './archive/archive-simulation.ts';
 import { drawBalancingPlan } from './balancing/balancing-plan.ts';
 import { simulateBalancing } from './balancing/balancing-simulation.ts';
 import { drawCollectionsPlan, simulateCollections } from './collections/collection-simulation.ts';
@@ -40,6 +41,9 @@ const collectionsProfile = 'collections';
 /** The profile whose seeds build and drop indexes. */
 const indexesProfile = 'indexes';
 
+/** The profile whose seeds write an archive, and restore from it. */
+const archiveProfile = 'archive';
+
 /** The profile whose seeds play reads with `maxStaleMs`. */
 const nearbyProfile = 'nearby';
 
@@ -75,6 +79,7 @@ export function describeSeed(seed: number, profile: string): string {
   if (profile === healingProfile) return describePlan(drawHealingPlan(seed));
   if (profile === collectionsProfile) return describePlan(drawCollectionsPlan(seed));
   if (profile === indexesProfile) return describePlan(drawIndexesPlan(seed));
+  if (profile === archiveProfile) return describePlan(drawArchivePlan(seed));
   if (profile === nearbyProfile) return describePlan(drawNearbyPlan(seed));
   if (profile === applicationProfile) return describePlan(drawApplicationPlan(seed));
   if (profile === hostileProfile) return describePlan(drawHostilePlan(seed));
@@ -93,6 +98,7 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === healingProfile) return simulateHealing(seed, keepsHistory);
   if (profile === collectionsProfile) return simulateCollections(seed, keepsHistory);
   if (profile === indexesProfile) return simulateIndexes(seed);
+  if (profile === archiveProfile) return simulateArchive(seed);
   if (profile === nearbyProfile) return simulateNearby(seed);
   if (profile === applicationProfile) return simulateApplication(seed);
   if (profile === hostileProfile) return simulateHostile(seed, keepsHistory);

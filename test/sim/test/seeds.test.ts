@@ -29,7 +29,7 @@ function seedsOf(profile: string): number {
 }
 
 describe('whole clusters under faults hold', () => {
-  const leftOut = isThorough ? ['swarm'] : ['swarm', 'nearby', 'application', ...partsOfStorm];
+  const leftOut = isThorough ? ['swarm'] : ['swarm', 'nearby', 'application', 'archive', ...partsOfStorm];
   for (const profile of Object.keys(profiles).filter((name) => !leftOut.includes(name))) {
     const seeds = seedsOf(profile);
     it(`for ${seeds} seeds of the profile ${profile}`, { timeout: 1_800_000 }, async () => {

@@ -1,0 +1,1 @@
+export { accountCount, accountKeyOf, type LedgerState, type Transact, TransferLedger } from './transfer-ledger.ts';

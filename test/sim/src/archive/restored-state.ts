@@ -1,0 +1,34 @@
+import { type BackupFile, ClusterRecords, restoreBackup } from '@flotilla/archive';
+import { TestCluster } from '@flotilla/test-harness';
+import type { WholeTransactionClient } from '@flotilla/transaction';
+import type { LedgerState } from './transfer-ledger.ts';
+
+/** Reads all transactional keys that belong to the ledger. */
+export function readState(client: WholeTransactionClient<Uint8Array>): Promise<LedgerState> {
+  return client.transaction(
+    async (transaction) => {
+      const state = new Map<string, string>();
+      for await (const { key, value } of transaction.scan({ prefix: 'account/' })) {
+        state.set(Buffer.from(key).toString(), Buffer.from(value).toString());
+      }
+      // The simulation has probed each region with a key of its own.
+      return new Map([...state].filter(([, value]) => value !== 'here'));
+    },
+    { timeoutMs: 60_000 },
+  );
+}
+
+/** Restores into a new cluster, in a world of its own, and reads that. */
+export async function restoredState(source: BackupFile): Promise<LedgerState> {
+  await using cluster = await TestCluster.start(1);
+  const { clock } = cluster.clock;
+  const records = new ClusterRecords(cluster.transactionClientOptions('restore'));
+  // The mock scheduler takes its timestamps from the clock.
+  const inherit = async (timestampMs: number) => clock.jumpWall(Math.max(0, timestampMs - clock.wallMs()));
+  const { signal } = new AbortController();
+  await cluster.run(restoreBackup(source, { records, scheduler: { inherit }, clock }, { signal }), 120_000);
+  const client = cluster.createTransactionClient('reader');
+  const state = await cluster.run(readState(client), 120_000);
+  await cluster.run(Promise.all([client.close(), records.close()]));
+  return state;
+}

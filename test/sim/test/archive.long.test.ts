@@ -1,0 +1,101 @@
+import { ArchiveCatalog, ArchiveFiles, type ArchiveLimits, openArchiveAt, verifyArchive } from '@flotilla/archive';
+import { flotillapb } from '@flotilla/protocol';
+import { TestCluster } from '@flotilla/test-harness';
+import { expect, onTestFinished, test } from 'vitest';
+import { restoredState } from '../src/archive/restored-state.ts';
+import { SimulatedArchive } from '../src/archive/simulated-archive.ts';
+
+const key = 'account/1';
+
+/** A store in virtual time, whose archive has been started over some files. */
+async function archived({ keepMs = 86_400_000, limits = {} as Partial<ArchiveLimits>, files = new Map(), seed = 1 }) {
+  const cluster = await TestCluster.start(1, { seed });
+  const archive = new SimulatedArchive(cluster, limits);
+  const client = cluster.createTransactionClient('writer');
+  onTestFinished(() => cluster.close());
+  for (const [name, bytes] of files) archive.target.files.set(name, bytes);
+  await cluster.sleep(500);
+  const order = flotillapb.StartArchiveRequest.create({ url: archive.target.url, keepMs });
+  const starting = archive.order('start', (keeper) => keeper.startArchive(order));
+  await cluster.run(starting, 120_000);
+  await cluster.sleep(2_000);
+  const nowMs = (): number => Math.ceil(cluster.clock.clock.wallMs());
+  const catalog = () =>
+    ArchiveCatalog.read(new ArchiveFiles(archive.access, cluster.clock, new AbortController().signal));
+  return {
+    archive,
+    cluster,
+    catalog,
+    /** Resolves two seconds later, with a time at which the key had the value. */
+    async put(value: string): Promise<number> {
+      await cluster.run(client.transaction(async (transaction) => transaction.put(key, Buffer.from(value))));
+      const atMs = nowMs() + 100;
+      await cluster.sleep(2_000);
+      return atMs;
+    },
+    /** The writer ends as in a crash. */
+    lose: () => cluster.run(archive.close()),
+    valueAt: async (atMs: number) => (await restoredState(await openArchiveAt(await catalog(), atMs))).get(key),
+  };
+}
+
+test('a write is in the archive after two seconds, and an idle database uploads nothing', async () => {
+  const { archive, cluster, lose, put, valueAt } = await archived({});
+  await put('one');
+  const { calls, target } = archive;
+  const names = [...target.files.keys()];
+  await cluster.sleep(70_000);
+  expect([...target.files.keys()]).toEqual(names);
+  expect(archive.calls).toBe(calls);
+  expect(archive.status?.lagMs).toBeLessThan(2_000);
+  await put('two');
+  await lose();
+  expect(await valueAt(Number.POSITIVE_INFINITY)).toBe('two');
+});
+
+test('an outage shows as lag, and its times can be restored afterwards', async () => {
+  const { archive, cluster, lose, put, valueAt } = await archived({ limits: { queueBytes: 1, fileBytes: 1 } });
+  archive.state = 'down';
+  const timesMs = [await put('one'), await put('two'), await put('three')];
+  expect(archive.status?.lagMs).toBeGreaterThan(5_000);
+  expect(archive.status?.problem).toMatch(/cannot reach/);
+  archive.state = 'well';
+  await cluster.sleep(15_000);
+  expect(archive.status?.problem).toBe('');
+  await lose();
+  expect(await Promise.all(timesMs.map(valueAt))).toEqual(['one', 'two', 'three']);
+});
+
+test('old files go, and the times within keep stay', async () => {
+  const { catalog, lose, put, valueAt } = await archived({ keepMs: 6_000, limits: { retentionEveryMs: 1_000 } });
+  const timesMs: number[] = [];
+  for (let count = 0; count < 12; count += 1) timesMs.push(await put(`value ${count}`));
+  await lose();
+  expect(await valueAt(timesMs[9] as number)).toBe('value 9');
+  await expect(valueAt(timesMs[0] as number)).rejects.toMatchObject({ code: 'noSuchTime' });
+  expect((await verifyArchive(await catalog())).problems).toEqual([]);
+});
+
+test.each(['damaged', 'missing'])('a %s file is named, and the times before it can be restored', async (harm) => {
+  const { archive, catalog, lose, put, valueAt } = await archived({});
+  const { files } = archive.target;
+  await put('one');
+  await put('two');
+  const [name, bytes] = [...files].at(-1) as [string, Uint8Array];
+  const lastMs = await put('three');
+  await lose();
+  if (harm === 'missing') files.delete(name);
+  else files.set(name, bytes.with(20, ~(bytes[20] as number)));
+  const { problems, spans } = await verifyArchive(await catalog());
+  expect(problems).toEqual([expect.stringContaining(name)]);
+  await expect(valueAt(lastMs)).rejects.toMatchObject({
+    code: 'backupDamaged',
+    message: expect.stringContaining(name),
+  });
+  expect(await valueAt(spans[0]?.toMs as number)).toBe('one');
+});
+
+test('another cluster is refused', async () => {
+  const { archive } = await archived({});
+  await expect(archived({ files: archive.target.files, seed: 2 })).rejects.toThrow(/never share an archive/);
+});
