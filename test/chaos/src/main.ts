@@ -5,6 +5,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runtime';
 import { pairEvents, parseHistory } from '@flotilla/test-harness';
+import { archiveUsage, parseArchiveOptions } from './archive/archive-options.ts';
+import { runArchive } from './archive/archive-run.ts';
 import { runBusy } from './availability/busy-run.ts';
 import { busyUsage, parseBusyOptions, parsePartitionsOptions, partitionsUsage } from './availability/options.ts';
 import { runPartitions } from './availability/partitions-run.ts';
@@ -38,6 +40,7 @@ const [first, ...others] = process.argv.slice(2);
 if (first === 'slow-store') await subcommand(parseSlowStoreOptions(others), slowStoreUsage, runSlowStore);
 else if (first === 'partitions') await partitions(others);
 else if (first === 'busy') await subcommand(parseBusyOptions(others), busyUsage, runBusy);
+else if (first === 'archive') await subcommand(parseArchiveOptions(others), archiveUsage, runArchive);
 else if (first === 'life') await subcommand(parseLifeOptions(others), lifeUsage, runLife);
 else if (first === 'large-requests')
   await subcommand(parseLargeRequestsOptions(others), largeRequestsUsage, runLargeRequests);

@@ -8,6 +8,8 @@ import { HopelessError, waitUntil } from './wait-until.ts';
 const host = '127.0.0.1';
 const accessKey = 'tester';
 const secretKey = 'only-for-tests';
+/** Takes files without a signature. */
+const probeBucket = 'probe';
 const services = ['master', 'volume', 'filer', 's3'] as const;
 
 /** SeaweedFS as an S3 server for tests, with one bucket. It listens on loopback only, and reports to nobody. */
@@ -50,6 +52,7 @@ export class S3Server implements AsyncDisposable {
     await mkdir(directory, { recursive: true });
     const identities = [
       { name: accessKey, credentials: [{ accessKey, secretKey }], actions: ['Admin', 'Read', 'Write', 'List'] },
+      { name: 'anonymous', actions: [`Write:${probeBucket}`] },
     ];
     await writeFile(join(directory, 's3.json'), JSON.stringify({ identities }));
     const server = new S3Server(program, directory, await findFreePorts(2 * services.length));
@@ -77,11 +80,11 @@ export class S3Server implements AsyncDisposable {
       if (child.hasEnded)
         throw new HopelessError(`the S3 server has ended:\n${(await readFile(logPath, 'utf8')).slice(-4_000)}`);
       // The filer makes the bucket with its first file.
-      const probe = `${this.#urlOf('filer')}/buckets/${this.bucket}/probe`;
-      const written = await fetch(probe, { method: 'PUT', body: 'probe' });
-      await written.arrayBuffer();
-      await (await fetch(this.#urlOf('s3'))).arrayBuffer();
-      return written.ok;
+      for (const bucket of [this.bucket, probeBucket]) {
+        if (!(await takes(`${this.#urlOf('filer')}/buckets/${bucket}/probe`))) return false;
+      }
+      // For some seconds after its start the server holds back what comes through S3.
+      return takes(`${this.#urlOf('s3')}/${probeBucket}/probe`);
     };
     await waitUntil('the S3 server', isReady, 120_000);
   }
@@ -123,4 +126,10 @@ export class S3Server implements AsyncDisposable {
       ...ports,
     ];
   }
+}
+
+async function takes(url: string): Promise<boolean> {
+  const response = await fetch(url, { method: 'PUT', body: 'probe' });
+  await response.arrayBuffer();
+  return response.ok;
 }
