@@ -1,3 +1,4 @@
+import { runArchiveSuite } from './archive/suite.ts';
 import { runClusterSuite } from './cluster/suite.ts';
 import { runCollectionsSuite } from './collections/suite.ts';
 import { runConsoleSuite } from './console/suite.ts';
@@ -24,6 +25,7 @@ export type Suite = (print: (line: string) => void, args: readonly string[]) => 
 
 /** Every suite, by the name it is asked for. */
 export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
+  ['archive', runArchiveSuite],
   ['cluster', runClusterSuite],
   ['collections', runCollectionsSuite],
   ['console', runConsoleSuite],
