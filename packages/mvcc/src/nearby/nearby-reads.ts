@@ -1,6 +1,6 @@
 import { DamageError } from '@flotilla/engine';
 import { errorpb, kvrpcpb, type metapb } from '@flotilla/protocol';
-import { successorOf } from '@flotilla/region';
+import { epochOf, successorOf } from '@flotilla/region';
 import {
   clusterKeyOf,
   laterOf,
@@ -107,6 +107,8 @@ export class NearbyReads {
     let seen = enterReplica(storage, context, named);
     if (seen.type === 'refused') return create({ regionError: seen.error });
     if (this.#isClosed) return create({ regionError: notRecentEnough });
+    const news = isProbe ? newsOfReplicas(seen.value, context) : undefined;
+    if (news !== undefined) return create({ regionError: news });
     if (named.keys !== undefined) seen.value.meter?.noteRequest('read', named.keys, spanOfRequest);
     if (named.ranges !== undefined) seen.value.meter?.noteRequest('scan', named.ranges, spanOfScan);
     const watermarks = this.#watermarksOf(seen.value, context);
@@ -246,6 +248,16 @@ export class NearbyReads {
     }
     this.#pruneAt = 2 * this.#regions.size + 64;
   }
+}
+
+/** Tells a client that the region has other replicas than it knows. No read or write is refused for that, so only a probe finds it out. */
+function newsOfReplicas(view: ReplicaView, { regionEpoch }: kvrpcpb.Context): errorpb.Error | undefined {
+  const region = view.regionAt(view.startKey);
+  if (region === undefined || epochOf(region).confVer <= (regionEpoch?.confVer ?? 0)) return undefined;
+  return errorpb.Error.create({
+    message: 'the region has other replicas',
+    epochNotMatch: { currentRegions: [region] },
+  });
 }
 
 /** A garbage collection that began after the watermark has written its safe point before it removed anything. */

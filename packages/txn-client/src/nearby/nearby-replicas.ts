@@ -221,7 +221,13 @@ export class NearbyReplicas {
   #learn(error: errorpb.Error, { storeId }: metapb.Peer, region: metapb.Region): void {
     const { channels, directory } = this.#options;
     const { cache } = directory;
-    for (const current of error.epochNotMatch?.currentRegions ?? []) cache.refresh(current, undefined);
+    const leader = cache.find(region.startKey)?.leader;
+    for (const current of error.epochNotMatch?.currentRegions ?? []) {
+      cache.refresh(
+        current,
+        current.peers.find(({ id }) => id === leader?.id),
+      );
+    }
     if (error.storeNotMatch !== undefined) channels.doubt(storeId);
     if (error.epochNotMatch === undefined) this.session.distances.doubt(storeId);
     if (error.serverIsBusy === undefined) cache.doubt(region);

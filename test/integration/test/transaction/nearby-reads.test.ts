@@ -90,6 +90,17 @@ test('equally near replicas share the reads of a hot key, and a nearer one gets 
   );
 });
 
+test('a client finds a replica that was added after it had learnt the region', async () => {
+  const { cluster, connect, follower, nearTo } = await start();
+  await cluster.orders.removePeer(cluster.region.id, follower);
+  const reader = connect('reader', nearTo(follower));
+  expect(await cluster.run(reader.notes.get('a'))).toBe(1);
+  await cluster.addPeer(follower);
+  await reader.warmUp();
+  expect(await reader.get()).toBe(1);
+  expect(reader.answers).toEqual([{ storeId: follower.storeId, hasWaited: false }]);
+});
+
 test('reads go on while a silent leader is replaced, although they all went to that leader', async () => {
   const { cluster, connect, leader, nearTo } = await start();
   const reader = connect('reader', nearTo(leader));
