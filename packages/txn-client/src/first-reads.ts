@@ -29,8 +29,9 @@ export class FirstReads {
   /** Takes in the key of a transaction's first get; `undefined` if it had none. */
   note(key: Uint8Array | undefined): void {
     const region = key && this.#deps.requests.knownRegionOf(clusterKeyOf(key));
-    // A sole replica needs no quorum.
-    const regionId = region !== undefined && region.peers.length > 1 ? region.id : undefined;
+    // A sole replica needs no quorum. But unless it lies in this process, it may have got others since the client looked the region up.
+    const isSole = region?.peers.length === 1 && this.#deps.nearby.isLocal(region.peers[0]);
+    const regionId = isSole ? undefined : region?.id;
     this.#inARow = regionId === this.#regionId ? this.#inARow + 1 : 1;
     this.#regionId = regionId;
     this.#key = regionId === undefined ? undefined : key;

@@ -86,7 +86,7 @@ export class NearbyReplicas {
       if (located === undefined || this.#closing.signal.aborted) return undefined;
       const { region } = located;
       const peers = this.#order(located, question);
-      const isLocal = this.#isLocal(peers[0]);
+      const isLocal = this.isLocal(peers[0]);
       if (isLocal) this.#localReads += 1;
       if (isLocal && this.#localReads % localReadsPerTurn === 0) await nextTurn(runtime.timers);
       const response = await this.#race(peers, region, question, time, endMs);
@@ -104,12 +104,13 @@ export class NearbyReplicas {
   }
 
   #order({ leader, region }: CachedRegion, { prefersLeader, turn }: ReplicaQuestion): metapb.Peer[] {
-    const local = region.peers.filter((peer) => this.#isLocal(peer));
-    const others = local.length === 0 ? region.peers : region.peers.filter((peer) => !this.#isLocal(peer));
+    const local = region.peers.filter((peer) => this.isLocal(peer));
+    const others = local.length === 0 ? region.peers : region.peers.filter((peer) => !this.isLocal(peer));
     return [...local, ...this.session.distances.order(others, leader, turn, prefersLeader)];
   }
 
-  #isLocal(peer: metapb.Peer | undefined): boolean {
+  /** Whether a replica lies in the client's own process. */
+  isLocal(peer: metapb.Peer | undefined): boolean {
     return peer !== undefined && peer.storeId === this.#options.localStore?.storeId;
   }
 
