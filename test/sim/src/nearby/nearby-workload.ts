@@ -72,7 +72,12 @@ export class NearbyWorkload {
     return this.#tolerate(this.readOrFail(reader, random, oneOf(random, bounds), way));
   }
 
-  async readOrFail({ client, name }: NamedClient, random: Random, maxStaleMs: number, given?: 'getMany'): Promise<void> {
+  async readOrFail(
+    { client, name }: NamedClient,
+    random: Random,
+    maxStaleMs: number,
+    given?: 'getMany',
+  ): Promise<void> {
     const ways = ['get', 'get', 'get', 'getMany', 'scan', 'count', 'snapshot'] as const;
     const way = given ?? oneOf(random, [...ways, ...(this.#hasIndex ? (['lookup', 'index scan'] as const) : [])]);
     const beganMs = this.#nowMs();
