@@ -88,9 +88,9 @@ export function rewriteKey(name: string, rewrite: string): Uint8Array {
   return Buffer.concat([indexRowsPrefix(name), new Uint8Array(8), Buffer.from(rewrite)]);
 }
 
-/** The collection to whose indexes all keys of a range belong; `undefined` for any other range. */
+/** The collection to whose indexes all keys of a range belong; `undefined` for any other range. An empty end is open. */
 export function collectionOfIndexRange(start: Uint8Array, end: Uint8Array): string | undefined {
-  if (!isEntryKey(start)) return undefined;
+  if (!isEntryKey(start) || end.length === 0) return undefined;
   const nameUpTo = (to: number, from = nameStart) => Buffer.from(start.subarray(from, to)).toString();
   const isOnly = (key: Uint8Array) => compareKeys(key, start) === 0 && compareKeys(end, successorOf(key)) <= 0;
   const separator = start.indexOf(nameEnd, nameStart);

@@ -35,7 +35,7 @@ export { type CreateTestClusterOptions, createTestCluster, DrivenTestCluster } f
 export type { Admit } from './cluster/in-process-channels.ts';
 export { InProcessNetwork, type LinkFaults } from './cluster/in-process-network.ts';
 export { NodeRun } from './cluster/node-run.ts';
-export { ProtocolClient, userOf } from './cluster/protocol-client.ts';
+export { ProtocolClient, userOf, userWith } from './cluster/protocol-client.ts';
 export { RegionOrders } from './cluster/region-orders.ts';
 export { RegisterClient } from './cluster/register-client.ts';
 export { awaitEqualReplicas, replicaHashes } from './cluster/replica-data.ts';

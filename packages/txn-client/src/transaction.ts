@@ -77,6 +77,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #schemaVersions: KeptSchemaVersions | undefined;
   /** How often rows were added after a prewrite. The primary lock may lack them in its list of keys, so then only its commit decides. */
   #lateRounds = 0;
+  /** Whether a prewrite has shown the rows to be wrong, and the right ones are not known yet. No prewrite may be sent until they are. */
+  #hasWrongRows = false;
   /** Made when they are first needed. */
   #presumptions: Presumptions | undefined;
   /**
@@ -448,11 +450,16 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         else this.#checked = (this.#checked ?? new ReadSet()).addKey(fence.key);
       }
       this.#checkActive();
-      const adding = this.#locks.isOpen ? this.#addRowsAlone(time) : undefined;
+      const adding = this.#locks.isOpen || this.#hasWrongRows ? this.#addRowsAlone(time) : undefined;
       if (adding !== undefined) await adding;
+      this.#hasWrongRows = false;
     } catch (cause) {
       const error = toTransactionError(cause);
-      throw error.code === 'lockTimeout' ? error : this.#fail(error);
+      if (error.code === 'lockTimeout') throw error;
+      // As after any commit that has failed, others need not wait for the locks of the earlier try.
+      if (this.#hasWrongRows && this.#state.type === 'active')
+        this.#deps.inBackground(() => this.#locks.rollBack(false));
+      throw this.#fail(error);
     }
   }
 
@@ -501,7 +508,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       if (this.#presumes === 'forRows') this.#presumes = this.#presumed.size > 0 ? 'noLonger' : 'never';
       this.#presumed.clear();
       this.#schemaVersions = undefined;
+      this.#hasWrongRows = true;
       await this.#addRows(time);
+      this.#hasWrongRows = false;
       return undefined;
     } catch (error) {
       return time.explain(error);

@@ -2,7 +2,7 @@ import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
 import { type CodedMethod, kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, prefixEnd } from '@flotilla/region';
 import { silentLogger } from '@flotilla/runtime';
-import { AccessList } from '@flotilla/security';
+import { AccessList, type Grant } from '@flotilla/security';
 import { CallGuard } from '@flotilla/server/call-guard';
 import type { Admit } from './in-process-channels.ts';
 import type { TestCluster } from './test-cluster.ts';
@@ -13,11 +13,16 @@ export function userOf(
   collection: string,
   accesses: readonly ('read' | 'write')[] = ['read', 'write'],
 ): Admit {
-  const name = `user of ${collection}`;
   const start = collectionPrefix(collection);
   const span = { type: 'keys', area: 'collections', start, end: prefixEnd(start) } as const;
+  const grants = accesses.map((access) => ({ ...span, access }));
+  return userWith(cluster, `user of ${collection}`, grants);
+}
+
+/** The real guard, for a user with any grants. */
+export function userWith(cluster: TestCluster, name: string, grants: readonly Grant[]): Admit {
   const access = new AccessList();
-  access.replace(new Map([[name, accesses.map((one) => ({ ...span, access: one }))]]));
+  access.replace(new Map([[name, grants]]));
   const guard = new CallGuard({ access, logger: silentLogger, nowMs: () => cluster.clock.clock.wallMs() });
   const caller = guard.callerWith({ type: 'user', name });
   return (path, request) => caller?.admit(path, request) ?? request;

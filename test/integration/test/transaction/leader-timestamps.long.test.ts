@@ -1,8 +1,8 @@
 // What has to hold when leaders fetch timestamps and check presumptions, also where they cannot.
 import type { AttemptOutcome } from '@flotilla/client';
-import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
-import { ProtocolClient, TestCluster, userOf } from '@flotilla/test-harness';
+import { ProtocolClient, TestCluster, userOf, userWith } from '@flotilla/test-harness';
 import { clusterKeyOf, type IndexingClient } from '@flotilla/transaction';
 import { leaderTimestamp } from '@flotilla/transaction/store';
 import { expect, test } from 'vitest';
@@ -10,6 +10,8 @@ import { intercepting, lostAnswer } from './faulty-channels.ts';
 
 const { kvGet, kvPrewrite, kvScan } = tinykvpb.TinyKv;
 const keyOf = (key: string) => Buffer.concat([collectionPrefix('users'), Buffer.from(key)]);
+/** Lies behind the keys of all collections. */
+const plainKey = Buffer.of(0xff, 0xff);
 
 async function indexedCluster(regions: number): Promise<TestCluster> {
   const cluster = await TestCluster.start(1);
@@ -175,6 +177,60 @@ test('neither a presumption nor a row tells a user of another collection', async
   );
   expect(found).toMatchObject({ notFound: false, followed: undefined });
 });
+
+test('a scan with an open end follows no rows, since a user of plain keys may make it', async () => {
+  await using cluster = await indexedCluster(1);
+  const owner = cluster.createTransactionClient('owner');
+  await cluster.run(owner.collection('users').put('ada', { email: 'a' }));
+  await cluster.run(owner.transaction(async (tx) => tx.put(plainKey, Buffer.from('\0ada'))));
+  const grant = { type: 'keys', area: 'transactions', access: 'read', start: Buffer.of(), end: undefined } as const;
+  const guest = new ProtocolClient(cluster, 'guest', userWith(cluster, 'guest', [grant]));
+  const startKey = indexRowsPrefix('users');
+  const fields = { startKey, limit: 10, version: 2n ** 64n - 1n, withEntries: true, withCatalog: true };
+  const atLeader = answerOf(await cluster.run(guest.send(clusterKeyOf(startKey), kvScan, fields)));
+  const { id: regionId, peers, regionEpoch } = cluster.region;
+  const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer: peers[0] });
+  const scan = kvrpcpb.ScanRequest.create({ ...fields, context });
+  const read = { maxStaleMs: 1_000, scan };
+  const { kvReadNearby } = flotillapb.Transactions;
+  const nearby = answerOf(await cluster.run(guest.send(clusterKeyOf(startKey), kvReadNearby, read)));
+  for (const answer of [atLeader, nearby.scan]) {
+    expect(answer?.pairs).toHaveLength(1);
+    expect.soft(answer?.followed?.pairs.map(({ value }) => String(Buffer.from(value)))).toBeUndefined();
+  }
+});
+
+test.each([1, 2])(
+  'a commit that is tried again after a wrong presumption and a lockTimeout finds the duplicate, in %i region(s)',
+  async (regions) => {
+    await using cluster = await indexedCluster(regions);
+    const db = cluster.createTransactionClient('client');
+    const users = db.collection('users');
+    await cluster.run(users.put('ada', { email: 'a' }));
+    // This transaction keeps the owner of the address locked, because its prewrite of a region of plain keys is late.
+    await cluster.orders.split(clusterKeyOf(plainKey));
+    const through = intercepting('KvPrewrite', async (send, _count, request) => {
+      const { mutations } = request as kvrpcpb.PrewriteRequest;
+      if (mutations.every(({ key }) => plainKey.equals(key))) await cluster.clock.timers.sleep(1_000);
+      return send();
+    });
+    const other = cluster.createTransactionClient('other', { through });
+    await cluster.run(other.collection('users').put('ada', { email: 'a', visits: 1 }));
+    const slow = other.transaction(async (tx) => {
+      await tx.in(users).get('ada');
+      tx.in(users).put('ada', { email: 'a', visits: 2 });
+      tx.put(plainKey, '');
+    });
+    await cluster.sleep(200);
+    const tx = await cluster.run(db.begin({ timeoutMs: 300 }));
+    tx.in(users).put('bob', { email: 'a' });
+    await expect(cluster.run(tx.commit())).rejects.toMatchObject({ code: 'lockTimeout' });
+    await cluster.run(slow);
+    await expect(cluster.run(tx.commit())).rejects.toMatchObject({ code: 'duplicate' });
+    await cluster.run(users.put('bob', { email: 'b' }, { timeoutMs: 1_000 }));
+    expect((await cluster.run(users.checkIndex('email'))).faults).toEqual([]);
+  },
+);
 
 function answerOf<Response>(outcome: AttemptOutcome<Response>): Response {
   if (outcome.type !== 'answered') throw outcome.cause;
