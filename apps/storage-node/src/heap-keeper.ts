@@ -4,13 +4,11 @@
 import { getHeapSpaceStatistics } from 'node:v8';
 import { measureMemory } from 'node:vm';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import { cpuMsOfProcess, watchLoad } from './process-load.ts';
 
-const lookEveryMs = 5_000;
 /** The old generation may grow by so many bytes, or by this share if that is more. */
 const leastGrowthBytes = 4 * 1024 * 1024;
 const growthShare = 0.1;
-/** A process that uses more of a core is left to V8. */
-const busyCores = 0.5;
 
 /** The heap of a process, and the process's use of the processor. */
 export interface KeptHeap {
@@ -27,10 +25,7 @@ export const ownHeap: KeptHeap = {
     const old = getHeapSpaceStatistics().filter(({ space_name: name }) => !name.startsWith('new_'));
     return old.reduce((sum, { space_used_size: bytes }) => sum + bytes, 0);
   },
-  cpuMs() {
-    const { system, user } = process.cpuUsage();
-    return (system + user) / 1_000;
-  },
+  cpuMs: cpuMsOfProcess,
   // Of Node's calls, only this one leads to an incremental collection without a flag: V8 begins one within 20 s, unless it does so anyway.
   // Its first use warns that it is experimental, which would be a stray line in the log.
   async collect() {
@@ -45,10 +40,9 @@ export const ownHeap: KeptHeap = {
 };
 
 /** Keeps the heap close to its live objects while the load is light. Only a program that owns its process should do so. */
-export function keepHeapSmall(heap: KeptHeap, { clock, logger, timers }: Runtime): TimerHandle {
+export function keepHeapSmall(heap: KeptHeap, runtime: Runtime): TimerHandle {
   let leastBytes = Number.POSITIVE_INFINITY;
   let isCollecting = false;
-  let last = { atMs: clock.monotonicMs(), cpuMs: heap.cpuMs() };
   const collect = async (): Promise<void> => {
     isCollecting = true;
     try {
@@ -57,17 +51,14 @@ export function keepHeapSmall(heap: KeptHeap, { clock, logger, timers }: Runtime
       isCollecting = false;
     } catch (error) {
       looks.cancel();
-      logger.debug('this runtime takes no request to collect garbage', { error });
+      runtime.logger.debug('this runtime takes no request to collect garbage', { error });
     }
   };
-  const looks = timers.every(lookEveryMs, () => {
-    const now = { atMs: clock.monotonicMs(), cpuMs: heap.cpuMs() };
-    const isBusy = now.cpuMs - last.cpuMs > busyCores * (now.atMs - last.atMs);
-    last = now;
+  const looks = watchLoad(heap, runtime, (isLight) => {
     if (isCollecting) return;
     const bytes = heap.oldBytes();
     leastBytes = Math.min(leastBytes, bytes);
-    if (!isBusy && bytes - leastBytes > Math.max(leastGrowthBytes, growthShare * leastBytes)) void collect();
+    if (isLight && bytes - leastBytes > Math.max(leastGrowthBytes, growthShare * leastBytes)) void collect();
   });
   return looks;
 }

@@ -17,6 +17,7 @@ import type { StorageNodeConfig } from './config.ts';
 import { type EtcdCommand, etcdArgumentsOf, readEtcdCommand } from './etcd/etcd-command-line.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { keepHeapSmall, ownHeap } from './heap-keeper.ts';
+import { keepMemoryTrimmed, ownMemory } from './memory-trimmer.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
 import { PlaygroundLink } from './playground-link.ts';
 import { startStorageNode } from './start-storage-node.ts';
@@ -118,6 +119,7 @@ try {
   const playground = process.send === undefined ? undefined : new PlaygroundLink(process, portOf(config.http));
   const ports =
     etcd === undefined ? {} : { withoutHttp: !etcd.hasHttp, withoutSchedulerPort: true, holdsAllData: true };
+  const memory = ownMemory();
   started = startStorageNode(config, runtime, {
     version,
     signal: starting.signal,
@@ -129,6 +131,7 @@ try {
   void systemd?.follow(started, starting.signal);
   const node = await started;
   keepHeapSmall(ownHeap, runtime);
+  if (memory !== undefined) keepMemoryTrimmed(memory, runtime);
   // Test frameworks wait for these words of etcd's.
   if (etcd !== undefined) logger.info('ready to serve client requests', { ...node.addresses, storeId: node.storeId });
   else if (isTty && isPretty) process.stdout.write(bannerOf(node, config, version, hasColour));

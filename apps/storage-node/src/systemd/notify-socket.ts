@@ -3,38 +3,24 @@
 // calls the C library itself, through the prebuilt addon ffi-rs; the command serves where that addon cannot be loaded.
 import { execFile } from 'node:child_process';
 import { closeSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { endianness } from 'node:os';
 import { promisify } from 'node:util';
+import { type CLibrary, loadCLibrary } from '../c-library.ts';
 
 /** Sends one message, whose lines are assignments such as `READY=1`. */
 export type Notify = (lines: readonly string[]) => Promise<void>;
-
-/** The part of ffi-rs that is used. */
-interface ForeignFunctions {
-  readonly DataType: Readonly<Record<'I32' | 'U64' | 'U8Array', number>>;
-  open(options: { library: string; path: string }): void;
-  load(call: object): { readonly value: number; readonly errnoMessage: string };
-}
 
 // Linux's constants, which are the same on all processors that the addon is built for.
 const [unixFamily, datagramType, dontWait] = [1, 2, 0x40];
 const maxPathBytes = 107;
 
-/**
- * The sender for a value of NOTIFY_SOCKET: a path, or `@` and an abstract name. Call it before sockets are open: the addon's loader asks for
- * Node's diagnostic report, which looks up the name of every connected address.
- */
+/** The sender for a value of NOTIFY_SOCKET: a path, or `@` and an abstract name. Call it before sockets are open, as `loadCLibrary` says. */
 export function notifierOf(name: string): Notify {
-  try {
-    const ffi = createRequire(import.meta.url)('ffi-rs') as ForeignFunctions;
-    // An empty path stands for the running program and its libraries.
-    ffi.open({ library: 'self', path: '' });
-    return async (lines) => sendDatagram(ffi, socketAddressOf(name), Buffer.from(lines.join('\n')));
-  } catch {
-    const options = { env: { ...process.env, NOTIFY_SOCKET: name }, timeout: 10_000 };
-    return async (lines) => void (await promisify(execFile)('systemd-notify', lines, options));
-  }
+  const library = loadCLibrary();
+  if (library !== undefined)
+    return async (lines) => sendDatagram(library, socketAddressOf(name), Buffer.from(lines.join('\n')));
+  const options = { env: { ...process.env, NOTIFY_SOCKET: name }, timeout: 10_000 };
+  return async (lines) => void (await promisify(execFile)('systemd-notify', lines, options));
 }
 
 /** A `sockaddr_un`. An abstract name begins with a zero byte, and ends where the address ends. */
@@ -46,26 +32,12 @@ function socketAddressOf(name: string): Buffer {
   return Buffer.concat([Buffer.from(family), Buffer.from(name.replace(/^@/, '\0'))]);
 }
 
-function sendDatagram(ffi: ForeignFunctions, address: Buffer, message: Buffer): void {
-  const { I32, U64, U8Array } = ffi.DataType;
-  const call = (funcName: string, paramsType: number[], paramsValue: unknown[]): number => {
-    const { errnoMessage, value } = ffi.load({
-      library: 'self',
-      funcName,
-      retType: I32,
-      paramsType,
-      paramsValue,
-      errno: true,
-    });
-    if (value < 0) throw new Error(`${funcName}: ${errnoMessage}`);
-    return value;
-  };
-  const socket = call('socket', [I32, I32, I32], [unixFamily, datagramType, 0]);
+function sendDatagram(call: CLibrary, address: Buffer, message: Buffer): void {
+  const socket = call('socket', ['int', 'int', 'int'], [unixFamily, datagramType, 0]);
   try {
-    const size = process.arch === 'arm' ? I32 : U64;
     call(
       'sendto',
-      [I32, U8Array, size, I32, U8Array, I32],
+      ['int', 'bytes', 'size', 'int', 'bytes', 'int'],
       [socket, message, message.length, dontWait, address, address.length],
     );
   } finally {
