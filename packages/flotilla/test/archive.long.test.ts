@@ -1,4 +1,7 @@
+import { once } from 'node:events';
 import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { S3Server } from '@flotilla/test-harness';
@@ -120,6 +123,28 @@ test('nothing is missing after close, raw keys included, and another database is
   const last = (await filesIn(join(root, 'copy', 'changes'))).sort().at(-1) as string;
   await writeFile(last, 'torn');
   await expect(restore(join(root, 'copy'), join(root, 'x'))).rejects.toThrow(`${last} is damaged`);
+});
+
+test('a file in the place of the archive is a mistake, and no outage', async () => {
+  const root = await temporaryDirectory();
+  await writeFile(join(root, 'file'), '');
+  for (const archive of [join(root, 'file'), join(root, 'file', 'below')]) {
+    await expect(openAt(join(root, 'data'), { archive })).rejects.toMatchObject({ code: 'invalidSetting' });
+  }
+});
+
+test('a server that ignores If-None-Match is refused', async () => {
+  const server = createServer((request, response) => {
+    request.resume().on('end', () => response.end('<ListBucketResult></ListBucketResult>'));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv('AWS_ENDPOINT_URL_S3', `http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  vi.stubEnv('AWS_ACCESS_KEY_ID', 'id');
+  vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'secret');
+  const opening = openAt(await temporaryDirectory(), { archive: 's3://bucket/shop' });
+  await expect(opening).rejects.toThrow(/ignores conditional writes/);
 });
 
 test.each([

@@ -1,5 +1,5 @@
 // The compiler demands a rule for each field. These tests demand that the rules of keys and values bound them.
-import type { Codec, CodedMethod } from '@flotilla/protocol';
+import { type Codec, type CodedMethod, flotillapb } from '@flotilla/protocol';
 import { expect, it } from 'vitest';
 import { guardedCalls } from '../src/access/call-access.ts';
 import { defaultServerConfig } from '../src/config.ts';
@@ -54,5 +54,12 @@ it('demands a permission for an empty request of every call whose fields name th
         fields.demandsOf(empty, empty, () => false),
         path,
       ).not.toEqual([]);
+  }
+});
+
+it('lets only an administrator steer an archive, or read the commits of all keys', () => {
+  const { flushArchive, startArchive, stopArchive } = flotillapb.Archives;
+  for (const { path } of [startArchive, stopArchive, flushArchive, ...Object.values(flotillapb.Commits)]) {
+    expect(guardedCalls.get(path)?.access, path).toEqual({ type: 'admin' });
   }
 });

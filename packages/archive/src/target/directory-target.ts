@@ -43,6 +43,12 @@ export class DirectoryTarget implements ArchiveTarget {
 
   prepare(signal: AbortSignal): Promise<void> {
     return this.#attempt('make', signal, requestTimeoutMs(0), async () => {
+      if (await isBlockedByFile(this.url)) {
+        throw new BackupError(
+          'invalidSetting',
+          `the archive ${this.url} must be a directory, but a file is in its way`,
+        );
+      }
       await makeDirectoryDurably(this.url, 0o700);
       const folder = join(this.url, unfinishedFolder);
       for (const { name } of await this.#entriesOf(folder)) {
@@ -147,10 +153,19 @@ export class DirectoryTarget implements ArchiveTarget {
     } catch (cause) {
       if (running === undefined) permit.release();
       signal.throwIfAborted();
+      if (cause instanceof BackupError) throw cause;
       const text = `cannot ${doing} the archive ${this.url}: ${(cause as Error).message}`;
       throw new BackupError('archiveUnavailable', text, { cause });
     }
   }
+}
+
+/** Whether a path, or one of its folders, is something other than a directory. */
+function isBlockedByFile(path: string): Promise<boolean> {
+  return stat(path).then(
+    (found) => !found.isDirectory(),
+    (error: unknown) => hasCode(error, 'ENOTDIR'),
+  );
 }
 
 /** Gives a file its name, unless that is taken. A rename would replace another writer's file. */
