@@ -16,11 +16,15 @@ const leastStartMs = 30_000;
 const leastStopMs = 600_000;
 
 /** `archive start ARCHIVE`: ends once a node has reached the target, so that a mistake shows at once. */
-export const startArchive: Command<StartArguments> = async (context, { archive, keep = defaultKeepMs, keyFile }) => {
+export const startArchive: Command<StartArguments> = async (context, { archive, keep, keyFile }) => {
   const { interrupt: signal, options } = context;
-  const settings = checkedSettings({ url: archive, keepMs: keep, keyFile });
+  const settings = checkedSettings({ url: archive, keepMs: keep ?? defaultKeepMs, keyFile });
   const timeoutMs = Math.max(options.timeoutMs, leastStartMs);
-  const status = await withCalls(context, (calls) => calls.start(settings, { signal, timeoutMs }));
+  const status = await withCalls(context, async (calls) => {
+    // The default would remove the older files of an archive that keeps more.
+    const running = keep === undefined ? await calls.status({ signal, timeoutMs }) : undefined;
+    return calls.start({ ...settings, keepMs: running?.keepMs ?? settings.keepMs }, { signal, timeoutMs });
+  });
   return printResult(context, status && archiveJson(status), status === undefined ? '' : archiveLine(status));
 };
 

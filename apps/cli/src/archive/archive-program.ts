@@ -21,7 +21,11 @@ export function addArchiveCommands(program: Command, run: Run): void {
     .command('start')
     .description('have the nodes write full backups and all changes to an archive; the cluster remembers it')
     .argument('<archive>', 's3://bucket/prefix, or a directory that every node has mounted')
-    .option('--keep <duration>', 'how far back every moment can be restored, such as 12h; default: 7d', durationMs)
+    .option(
+      '--keep <duration>',
+      'how far back every moment can be restored, such as 12h; default: that of the running archive, or 7d',
+      durationMs,
+    )
     .option('--key-file <path>', 'encrypt with this file of random bytes, which every node has under this path')
     .addHelpText('after', startHelp)
     .action(runs(run, async () => (await writing()).startArchive, 'archive'));
