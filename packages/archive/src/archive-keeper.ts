@@ -203,6 +203,8 @@ export class ArchiveKeeper {
       this.#calls.get(name) ??
       this.#turns
         .run(undefined, async () => {
+          // A restore writes the record past the ledger, though only into a cluster that has had no archive.
+          if (this.#writer === undefined && this.#ledger?.record.archives.length === 0) this.#ledger = undefined;
           await this.#look();
           return this.#asLeader(work);
         })

@@ -1,20 +1,38 @@
-import { ArchiveCatalog, ArchiveFiles, type ArchiveLimits, openArchiveAt, verifyArchive } from '@flotilla/archive';
+import {
+  ArchiveCatalog,
+  ArchiveFiles,
+  type ArchiveLimits,
+  type BackupFile,
+  openArchiveAt,
+  verifyArchive,
+} from '@flotilla/archive';
 import { flotillapb } from '@flotilla/protocol';
 import { TestCluster } from '@flotilla/test-harness';
 import { expect, onTestFinished, test } from 'vitest';
-import { restoredState } from '../src/archive/restored-state.ts';
+import { restoredState, restoreInto } from '../src/archive/restored-state.ts';
 import { SimulatedArchive } from '../src/archive/simulated-archive.ts';
 
 const key = 'account/1';
 
-/** A store in virtual time, whose archive has been started over some files. */
-async function archived({ keepMs = 86_400_000, limits = {} as Partial<ArchiveLimits>, files = new Map(), seed = 1 }) {
+interface Setting {
+  readonly keepMs?: number;
+  readonly limits?: Partial<ArchiveLimits>;
+  /** What the target holds at first. */
+  readonly files?: ReadonlyMap<string, Uint8Array>;
+  /** Is restored into the running store before the archive is started. */
+  readonly source?: BackupFile;
+  readonly seed?: number;
+}
+
+/** A store in virtual time, whose archive has been started. */
+async function archived({ keepMs = 86_400_000, limits = {}, files = new Map(), source, seed = 1 }: Setting) {
   const cluster = await TestCluster.start(1, { seed });
   const archive = new SimulatedArchive(cluster, limits);
   const client = cluster.createTransactionClient('writer');
   onTestFinished(() => cluster.close());
   for (const [name, bytes] of files) archive.target.files.set(name, bytes);
   await cluster.sleep(500);
+  if (source !== undefined) await restoreInto(cluster, source);
   const order = flotillapb.StartArchiveRequest.create({ url: archive.target.url, keepMs });
   const starting = archive.order('start', (keeper) => keeper.startArchive(order));
   await cluster.run(starting, 120_000);
@@ -98,4 +116,30 @@ test.each(['damaged', 'missing'])('a %s file is named, and the times before it c
 test('another cluster is refused', async () => {
   const { archive } = await archived({});
   await expect(archived({ files: archive.target.files, seed: 2 })).rejects.toThrow(/never share an archive/);
+});
+
+test('a cluster that was restored while its nodes ran goes on with the archive', async () => {
+  const former = await archived({});
+  await former.put('one');
+  await former.lose();
+  const source = await openArchiveAt(await former.catalog(), Number.POSITIVE_INFINITY);
+  const { lose, put, valueAt } = await archived({ files: former.archive.target.files, source, seed: 2 });
+  await put('two');
+  await lose();
+  expect(await valueAt(Number.POSITIVE_INFINITY)).toBe('two');
+});
+
+test.each([
+  ['a file of changes', (names: string[]) => names.slice(-2, -1)],
+  ['the last file', (names: string[]) => names.slice(-1)],
+  ['every file', (names: string[]) => names],
+])('the writer notices that %s has gone, and makes the present restorable again', async (_, choose) => {
+  const { archive, cluster, lose, put, valueAt } = await archived({ limits: { retentionEveryMs: 10_000 } });
+  const { files } = archive.target;
+  await put('one');
+  await put('two');
+  for (const name of choose([...files.keys()])) files.delete(name);
+  await cluster.sleep(9_000);
+  await lose();
+  expect(await valueAt(Number.POSITIVE_INFINITY)).toBe('two');
 });

@@ -1,6 +1,6 @@
 import { backoffMs, Semaphore } from '@flotilla/runtime';
 import type { ChangeFileHeader, Manifest } from '../format/file-content.ts';
-import { fullBackupName } from '../format/file-names.ts';
+import { baseSequenceOf, changeFileOf, fullBackupName } from '../format/file-names.ts';
 import { unlessDamaged } from '../read/last-file.ts';
 import { drawId } from './archive-claim.ts';
 import { OvertakenError } from './change-log.ts';
@@ -27,6 +27,8 @@ export class BackupSchedule {
   readonly #own = new Set<string>();
   /** The latest full backup that is whole; `unknown` until the archive was looked at. */
   #latest: Manifest | undefined | 'unknown' = 'unknown';
+  /** The name of a backup that does not lead to the present, because a file of changes after it has gone. */
+  #cutOff: string | undefined;
   #isBackingUp = false;
   /** Monotonic times. */
   #restUntilMs = Number.NEGATIVE_INFINITY;
@@ -40,7 +42,8 @@ export class BackupSchedule {
   /** The latest full backup that the present changes follow. */
   get current(): Manifest | undefined | 'unknown' {
     const latest = this.#latest;
-    return latest === 'unknown' || latest?.chain === this.#parts.log.head?.chain ? latest : undefined;
+    if (typeof latest !== 'object') return latest;
+    return latest.chain === this.#parts.log.head?.chain && latest.name !== this.#cutOff ? latest : undefined;
   }
 
   get isBackingUp(): boolean {
@@ -59,7 +62,7 @@ export class BackupSchedule {
     }
   }
 
-  /** Removes old files until the session ends, and notices if the latest full backup has gone. @throws {OvertakenError} */
+  /** Removes old files until the session ends, and notices if a file has gone that the present needs. @throws {OvertakenError} */
   async runRetention(): Promise<never> {
     const { keepMs, limits, log, runtime, signal } = this.#parts;
     const everyMs = Math.min(limits.retentionEveryMs, keepMs / 4);
@@ -68,6 +71,7 @@ export class BackupSchedule {
       const isDone = await this.#attempt('retention', async () => {
         await log.confirm();
         const names = await this.#look();
+        await this.#checkChanges();
         await removeOldFiles(this.#parts, {
           names,
           isOwn: (name) => this.#own.has(name),
@@ -116,6 +120,8 @@ export class BackupSchedule {
 
   async #backUp(): Promise<void> {
     const { files, limits, log, rounds, runtime } = this.#parts;
+    // The chain has lost files, and its last one may be among them. A new mark gives the backup a base that is there.
+    if (this.current === undefined && log.head?.fullBackup !== undefined) await rounds.complete('wanted');
     const base = log.head as ChangeFileHeader;
     const name = fullBackupName(base.markSequence, drawId(runtime.random));
     const beganMs = runtime.clock.monotonicMs();
@@ -208,6 +214,22 @@ export class BackupSchedule {
     if (this.#latest === before) this.#latest = latest;
     this.#changed.wake();
     return names;
+  }
+
+  /** Looks for the files of changes between the current backup and the present. Without one of them, no later write could be restored. */
+  async #checkChanges(): Promise<void> {
+    const { files, log, runtime } = this.#parts;
+    const { current } = this;
+    if (typeof current !== 'object') return;
+    const last = (log.head as ChangeFileHeader).sequence;
+    let expected = baseSequenceOf(current.name);
+    for (const sequence of await files.sequences(expected)) if (sequence === expected) expected += 1;
+    // Some servers list a new file late.
+    if (expected > last || (await unlessDamaged(files.readChanges(expected))) !== undefined) return;
+    runtime.logger.warn('a file of the archive has gone, so a new full backup begins', {
+      file: changeFileOf(expected),
+    });
+    this.#cutOff = current.name;
   }
 
   /** The manifest, if it can be read and all its parts are there. */

@@ -18,17 +18,23 @@ export function readState(client: WholeTransactionClient<Uint8Array>): Promise<L
   );
 }
 
-/** Restores into a new cluster, in a world of its own, and reads that. */
-export async function restoredState(source: BackupFile): Promise<LedgerState> {
-  await using cluster = await TestCluster.start(1);
+/** Restores into an empty cluster. */
+export async function restoreInto(cluster: TestCluster, source: BackupFile): Promise<void> {
   const { clock } = cluster.clock;
   const records = new ClusterRecords(cluster.transactionClientOptions('restore'));
   // The mock scheduler takes its timestamps from the clock.
   const inherit = async (timestampMs: number) => clock.jumpWall(Math.max(0, timestampMs - clock.wallMs()));
   const { signal } = new AbortController();
   await cluster.run(restoreBackup(source, { records, scheduler: { inherit }, clock }, { signal }), 120_000);
+  await cluster.run(records.close());
+}
+
+/** Restores into a new cluster, in a world of its own, and reads that. */
+export async function restoredState(source: BackupFile): Promise<LedgerState> {
+  await using cluster = await TestCluster.start(1);
+  await restoreInto(cluster, source);
   const client = cluster.createTransactionClient('reader');
   const state = await cluster.run(readState(client), 120_000);
-  await cluster.run(Promise.all([client.close(), records.close()]));
+  await cluster.run(client.close());
   return state;
 }
