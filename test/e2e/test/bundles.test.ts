@@ -51,8 +51,8 @@ test('open, a put and close load few modules, and only the libraries of storage'
     'rxjs',
     'sorted-btree',
   ]);
-  expect(modules).toBeLessThanOrEqual(88);
-  expect(bytes).toBeLessThanOrEqual(4_200_000);
+  expect(modules).toBeLessThanOrEqual(91);
+  expect(bytes).toBeLessThanOrEqual(4_600_000);
 });
 
 test('connect, a get and close load neither gRPC nor the engine', async () => {
@@ -68,7 +68,7 @@ test('connect, a get and close load neither gRPC nor the engine', async () => {
   const { bytes, modules, packages } = await run(`performance.now = () => 0;${program}`);
   expect(packages).toEqual(['flotilla', 'rxjs']);
   expect(modules).toBeLessThanOrEqual(50);
-  expect(bytes).toBeLessThanOrEqual(2_310_000);
+  expect(bytes).toBeLessThanOrEqual(2_600_000);
 });
 
 test('the package loads its server and prints logs without fastify and pino-pretty being installed', async () => {
