@@ -54,8 +54,15 @@ const threadOf = (name: string) => threads.find(({ threadId }) => threadId === s
 test('a node with the scheduler inside starts its workers on threads when they have work, replaces them, and ends them', async () => {
   const logger = await start();
   const client = node.createClient();
-  for (let number = 0; number < 20; number += 1) await client.put(Buffer.from('key'), Buffer.alloc(mib, number));
-  await client.delete(Buffer.from('key'));
+  // The log needs its worker only for a segment that is half full, and under a light load it begins new ones before that.
+  const writeUntil = async (holds: () => unknown): Promise<void> => {
+    await until(async () => {
+      await Promise.all(Array.from({ length: 8 }, (_, n) => client.put(Buffer.from('key'), Buffer.alloc(mib, n))));
+      return holds();
+    });
+    await client.delete(Buffer.from('key'));
+  };
+  await writeUntil(() => statsOf('raft-log-gc').threadId);
   await until(async () => (await workers()).every(({ runsOn }) => runsOn === 'thread'));
   await until(() => statsOf('split-check').done > 0 && statsOf('raft-log-gc').threadId);
   const listed = await workers();
@@ -72,8 +79,7 @@ test('a node with the scheduler inside starts its workers on threads when they h
   await until(() => statsOf('scheduler').done > done + 5 && statsOf('scheduler').runsOn === 'thread');
   await until(() => statsOf('raft-log-gc').threadId);
   const tasks = vi.spyOn(threadOf('raft-log-gc'), 'postMessage');
-  for (let number = 0; number < 6; number += 1) await client.put(Buffer.from('key'), Buffer.alloc(mib, number));
-  await client.delete(Buffer.from('key'));
+  await writeUntil(() => tasks.mock.calls.some(([message]) => message.task?.type === 'prepare'));
   await until(async () => (await logBytes()) < 5 * mib);
   expect(tasks).toHaveBeenCalledWith(expect.objectContaining({ task: expect.objectContaining({ type: 'remove' }) }));
   expect([statsOf('raft-log-gc').replaced, statsOf('scheduler').replaced]).toEqual([1, 1]);
