@@ -29,7 +29,7 @@ export interface TransactionFigures {
   /** Clients that wait for a lock to go, at the moment. */
   readonly waitingClients: number;
   /** How often each shortcut was taken. */
-  readonly shortcutHits?: Readonly<ShortcutHits>;
+  readonly shortcutHits?: Readonly<Omit<ShortcutHits, LaterShortcut> & Partial<Pick<ShortcutHits, LaterShortcut>>>;
 }
 
 /** A counter at 0 for each shortcut. */
@@ -73,6 +73,9 @@ export function createShortcutHits() {
 
 /** How often a store has taken each shortcut. */
 export type ShortcutHits = ReturnType<typeof createShortcutHits>;
+
+/** The shortcuts that are missing from figures which a program of release 0.4 supplies. */
+type LaterShortcut = 'confirmedSnapshots' | 'followedRows';
 
 type Counter = Exclude<keyof TransactionFigures, 'latchedKeys' | 'waitingClients' | 'shortcutHits'>;
 
