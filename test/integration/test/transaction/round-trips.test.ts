@@ -6,11 +6,18 @@ async function createScene(placement: Placement) {
   const cluster = await DistantCluster.create(placement);
   const db = cluster.connect('client');
   const notes = db.collection<{ n: number }>('notes');
-  const users = db.collection<{ email: string; team?: string }>('users');
+  const users = db.collection<{ email: string; team?: string; nick?: string; tags?: string[]; left?: number }>('users');
   await cluster.run(users.createIndex('email', { on: 'email', unique: true }));
   await cluster.run(users.createIndex('team', { on: 'team' }));
+  const nick = { on: { path: 'nick', ignoreCase: true }, unique: true, where: { left: null } } as const;
+  await cluster.run(users.createIndex('nick', nick));
+  const byTag = [
+    { path: 'tags', each: true },
+    { path: 'team', nulls: true, descending: true },
+  ] as const;
+  await cluster.run(users.createIndex('tag', { on: byTag }));
   await cluster.run(notes.batch(Array.from({ length: 30 }, (_, n) => ({ type: 'put', key: `n${n}`, value: { n } }))));
-  await cluster.run(users.put('ada', { email: 'ada', team: 'red' }));
+  await cluster.run(users.put('ada', { email: 'ada', team: 'red', nick: 'Ada', tags: ['a', 'b'] }));
   let keys = 0;
   return { cluster, db, notes, users, newKey: () => `k${keys++}` };
 }
@@ -57,6 +64,19 @@ const rows: readonly Row[] = [
     best: 2,
     worst: 5,
     call: ({ users }) => drain(users.by('team').scan({ prefix: ['red'], limit: 20 })),
+  },
+  { name: 'a lookup that ignores case', best: 2, worst: 4, call: ({ users }) => users.by('nick').get('ADA') },
+  {
+    name: 'a page of 20 by an element of an array',
+    best: 2,
+    worst: 5,
+    call: ({ users }) => users.by('tag').page({ prefix: ['b'], limit: 20 }),
+  },
+  {
+    name: 'a put with rows of every kind',
+    best: 2,
+    worst: 3,
+    call: ({ newKey, users }) => users.put(newKey(), { email: newKey(), nick: newKey(), tags: ['c', 'd'] }),
   },
   {
     name: 'a batch of four puts',
