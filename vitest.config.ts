@@ -3,6 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type Plugin } from 'vitest/config';
 
+const asyncStorages = fileURLToPath(new URL('tools/dev/src/async-storages.mjs', import.meta.url));
 const failureReporter = fileURLToPath(new URL('tools/dev/src/failure-reporter.mjs', import.meta.url));
 const platformSkips = fileURLToPath(new URL('tools/dev/src/platform-skips.mjs', import.meta.url));
 const propertySeed = fileURLToPath(new URL('tools/dev/src/property-seed.mjs', import.meta.url));
@@ -49,7 +50,7 @@ export default defineConfig({
       ...(process.env['FLOTILLA_THOROUGH'] === '0' ? ['**/*.long.test.ts'] : []),
       ...(process.env['FLOTILLA_SOAK'] === '0' ? ['**/*.soak.test.ts'] : []),
     ],
-    setupFiles: process.platform === 'linux' ? [propertySeed] : [propertySeed, platformSkips],
+    setupFiles: [propertySeed, asyncStorages, ...(process.platform === 'linux' ? [] : [platformSkips])],
     reporters: [
       'default',
       ['json', { outputFile: join(reports, 'vitest.json') }],
