@@ -39,10 +39,12 @@ export class FirstReads {
 
   /** The start timestamp of a transaction. */
   timestamp(time: CallTime): Promise<bigint> {
-    const { leaderTimestamps, timestamps } = this.#deps;
+    const { leaderTimestamps, requests, timestamps } = this.#deps;
     const key = this.#key;
-    const isLikely = key !== undefined && this.#inARow >= neededInARow && this.#underWay < maxUnderWay;
-    if (!isLikely || !leaderTimestamps.areOffered) return time.timestamp(timestamps);
+    const isLikely = key !== undefined && this.#inARow >= neededInARow;
+    // A database that cannot keep up has no use for one more request.
+    const isBusy = this.#underWay >= maxUnderWay || requests.admission.isCrowded;
+    if (!isLikely || isBusy || !leaderTimestamps.areOffered) return time.timestamp(timestamps);
     return this.#askLeader(key, time).then((start) => start ?? time.timestamp(timestamps));
   }
 

@@ -59,13 +59,18 @@ export class Admission {
     this.#limit = new AdmissionLimit(options.callsAtOnce);
     this.#queue = new WaitQueue(options.runtime);
     this.#account = {
-      isCrowded: () => !this.#queue.isEmpty,
+      isCrowded: () => this.isCrowded,
       add: (weight) => this.#running.add(weight),
       remove: (cohort, weight) => {
         this.#running.remove(cohort, weight);
         if (!this.#queue.isEmpty) this.#admitSoon();
       },
     };
+  }
+
+  /** Whether calls wait to begin. */
+  get isCrowded(): boolean {
+    return !this.#queue.isEmpty;
   }
 
   /** Whether a call would begin at once. */
