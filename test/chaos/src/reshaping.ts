@@ -18,9 +18,15 @@ const replicas = 3;
 
 /**
  * Every region is small enough to merge, and what a merge makes is soon split again. One merge and one move at a time leave the
- * other regions to the faults.
+ * other regions to the faults. No store counts as busy, since a region that has had load does not merge for five minutes.
  */
-const restless = { splitMergeIntervalSec: 2, mergeScheduleLimit: 1, regionScheduleLimit: 2, storeLimitPerMin: 30 };
+const restless = {
+  splitMergeIntervalSec: 2,
+  mergeScheduleLimit: 1,
+  regionScheduleLimit: 2,
+  storeLimitPerMin: 30,
+  busyCores: 1000,
+};
 const still = { mergeScheduleLimit: 0, regionScheduleLimit: 0, leaderScheduleLimit: 0, hotRegionScheduleLimit: 0 };
 
 /** Has the scheduler merge regions and move replicas without end, and counts both. */
