@@ -23,6 +23,8 @@ const cursorIn = (name: string) => Buffer.concat([collectionPrefix(name), Buffer
 test('a catalog that breaks a rule lists no index', () => {
   const flaws = [
     { generation: '07' },
+    { generation: '1' },
+    { schemaVersion: '1' },
     { generation: '9'.repeat(20) },
     { dropped: ['7'] },
     { dropped: [3] },

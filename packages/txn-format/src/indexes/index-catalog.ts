@@ -184,7 +184,9 @@ const catalogRule = also(
     dropped: list(catalogLimits.ids, schemaVersion),
     failures: orElse(list(catalogLimits.failures, failureRule), []),
   }),
-  ({ dropped, indexes }) => {
+  ({ dropped, generation, indexes, schemaVersion = generation }) => {
+    // Stores would take the node that enforces this version for a client of release 0.4, and refuse it for ever.
+    if (schemaVersion === String(standInVersion)) return false;
     const ids = [...indexes.map(({ id }) => id), ...dropped];
     return ids.length <= catalogLimits.ids && new Set(ids).size === ids.length;
   },

@@ -18,7 +18,7 @@ async function start(): Promise<TestCluster> {
 
 /** The two records of a build that nobody runs. */
 function buildOf(collection: string, change: object = {}, definition: object = {}): Mutation[] {
-  const catalog = { generation: '1', indexes: [{ ...index, ...definition }], dropped: [], failures: [] };
+  const catalog = { generation: '2', indexes: [{ ...index, ...definition }], dropped: [], failures: [] };
   return [
     [indexCatalogKey(collection), json(catalog)],
     [indexJobKey(collection), json({ runner: 0, fenced: '0', ...change })],
@@ -49,7 +49,7 @@ test("a cursor before the collection brings nothing of other collections into a 
   await cluster.run(root.collection('accounts').put('ada', { n: 'secret' }));
   await cluster.run(root.collection('shop').put('own', { n: 'own' }));
   const filling = { id: '1', after: Buffer.from(entriesPrefix).toString('base64'), entries: 0 };
-  await write(cluster, buildOf('shop', { fenced: '1', filling }), { user: 'shop' });
+  await write(cluster, buildOf('shop', { fenced: '2', filling }), { user: 'shop' });
   await cluster.sleep(3_000);
   expect(await cluster.run(root.collection('shop').by('n').count())).toBe(1);
   expect(await cluster.run(root.collection('shop').checkIndex('n'))).toMatchObject({ indexed: 1, faults: [] });
@@ -97,7 +97,7 @@ test('a node comes to rest after records that break the rules', async () => {
   await cluster.run(cluster.createTransactionClient('root').collection('b').put('k', { n: 1 }));
   await write(cluster, [
     [indexJobKey('a'), Buffer.from('\0no JSON')],
-    ...buildOf('b', { fenced: '1', filling: { id: '1', after: 7 } }),
+    ...buildOf('b', { fenced: '2', filling: { id: '1', after: 7 } }),
     [Buffer.concat([indexJobKey(''), Buffer.of(0xff)]), json({})],
   ]);
   await cluster.sleep(5_000);
