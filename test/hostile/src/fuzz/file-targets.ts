@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { BackupError, BackupWriter, openBackup } from '@flotilla/ctl';
+import { BackupWriter, CommandError, openBackup } from '@flotilla/ctl';
 import { readSnapshot, SnapshotError, writeSnapshot } from '@flotilla/etcd-server';
 import { type Codec, coordinationpb, flotillapb, mvccpb } from '@flotilla/protocol';
 import { sampleMessage } from './sample-message.ts';
@@ -65,7 +65,7 @@ export function backup(directory: string): Target {
         }
         return 'read';
       } catch (error) {
-        return refusal(error, BackupError);
+        return refusal(error, CommandError);
       }
     },
   };
