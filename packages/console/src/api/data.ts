@@ -57,13 +57,13 @@ export interface DataIndexes {
 
 /**
  * The answer of `/api/data?prefix=…&after=…`: keys in order, at most a hundred. With `index=NAME&fields=…&last=…` they come in the order
- * of an index; `fields` is a JSON array of its first fields as they were typed, and `last` that of the previous page.
+ * of an index; `fields` is a JSON array of its first fields as they were typed, `last` is that of the previous page, and `after` is that page's last key.
  */
 export interface DataPage {
   readonly pairs: readonly PairView[];
   /** Whether more keys follow. */
   readonly hasMore: boolean;
-  /** If more keys follow in an index: where this page ends, in a form that only the next request reads. */
+  /** If more keys follow in an index: the fields of this page's last entry, or a cursor for an index with options or `where`. */
   readonly last?: readonly string[];
   /** Whether this console may change keys. */
   readonly isEditable: boolean;

@@ -1,7 +1,15 @@
 import { KeySpace, type Pair, type RawClient, rawKeyPrefix } from '@flotilla/client';
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { clusterKeyOf, type Entry, fieldsOfTexts, structuredText } from '@flotilla/transaction';
+import {
+  clusterKeyOf,
+  type Entry,
+  fieldOfText,
+  fieldsOfTexts,
+  indexFieldsOf,
+  structuredText,
+  textOfField,
+} from '@flotilla/transaction';
 import type { DataPage, DataRegion, DataValue, EntryFacts, PairView } from '../api/data.ts';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
 import { tupleTextOf } from './tuple-text.ts';
@@ -34,22 +42,32 @@ export function readEntries(
 export interface IndexLookup {
   readonly index: string;
   readonly fields: readonly string[];
-  /** That of the previous page, which holds its cursor; empty for the first page. */
+  /** The `last` of the previous page, and the key of that page's last entry. Both are empty for the first page. */
   readonly last: readonly string[];
+  readonly after: Uint8Array;
 }
 
 /** One page of the entries whose first fields in an index were typed. A single text is the field's beginning. */
 export async function readByIndex(
   collection: ByteCollection,
-  { fields, index, last }: IndexLookup,
+  { after, fields, index, last }: IndexLookup,
 ): Promise<Omit<DataPage, 'isEditable'>> {
-  const parts = await fieldsOfTexts(fields, async () =>
-    (await collection.indexes()).find(({ name }) => name === index),
-  );
+  const info = (await collection.indexes()).find(({ name }) => name === index);
+  const parts = await fieldsOfTexts(fields, async () => info);
   const prefix = parts.length === 1 ? parts[0] : parts;
-  const { cursor, entries } = await collection.by(index).page({ prefix, cursor: last[0], limit: pairsOfPage });
+  // With an option such as `each`, an entry does not tell which of its rows the page has ended at.
+  const needsCursor = info?.fields !== undefined;
+  const { cursor, entries } = await collection.by(index).page({
+    prefix,
+    cursor: needsCursor ? last[0] : undefined,
+    after: needsCursor || last.length === 0 ? undefined : [...last.map(fieldOfText), after],
+    limit: pairsOfPage,
+  });
   const page = await pageOf(entries, listedFactsOf);
-  return cursor === undefined ? page : { ...page, hasMore: true, last: [cursor] };
+  const lastEntry = entries.at(-1);
+  if (cursor === undefined || lastEntry === undefined) return page;
+  const end = needsCursor ? [cursor] : indexFieldsOf(info?.on ?? [], lastEntry.value)?.map(textOfField);
+  return { ...page, hasMore: true, last: end ?? [] };
 }
 
 /** The whole value of a collection's key, with its version and expiry. */

@@ -40,6 +40,7 @@ const lookupQuery = inQuery.extend({
   index: z.string(),
   fields: fieldTexts,
   last: fieldTexts,
+  after: bytes.prefault(''),
 });
 const valueQuery = space.extend({ key: bytes });
 const tupleQuery = z.object({ text: z.string() });
