@@ -10,7 +10,7 @@ const maxClockLeadMs = 1_000;
 const leastUnixMs = 1e11;
 
 /**
- * The reader of the snapshot that `agoMs` or `at` names, or of the present.
+ * The reader of the snapshot that `agoMs` or `at` names, or of the present. Only that of `at` sees the entries that have expired since.
  *
  * @throws {TransactionError} with code `invalidArgument` or `snapshotExpired`, as `timestampAt` does.
  */
@@ -27,7 +27,7 @@ export async function readerAt(
   if (at === undefined) {
     const now = await time.timestamp(deps.timestamps);
     const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
-    return new SnapshotReader(version, deps, agoMs > 0 ? true : undefined);
+    return new SnapshotReader(version, deps);
   }
   if (options.agoMs !== undefined) throw new TransactionError('invalidArgument', 'at: cannot be combined with agoMs');
   const wallMs = deps.runtime.clock.wallMs();

@@ -52,11 +52,12 @@ export interface TransactionOptions extends BeginOptions {
 
 /** Which state a snapshot shows. */
 export interface SnapshotOptions {
-  /** How long ago, in milliseconds; now unless given. */
+  /** How long ago, in milliseconds; now unless given. Entries that have expired since are left out. */
   readonly agoMs?: number | undefined;
   /**
    * A time, in the place of `agoMs`: a `Date`, Unix time in milliseconds, or a text such as `'2027-01-05T14:03:00Z'` or `'20m'`. The
-   * snapshot has all commits up to the end of that millisecond. A time that is no longer kept rejects with the code `snapshotExpired`.
+   * snapshot has all commits up to the end of that millisecond, and also the entries that have expired since. A time that is no longer
+   * kept rejects with the code `snapshotExpired`.
    */
   readonly at?: Date | number | string | undefined;
   /** Accepts a state that is up to this many milliseconds old, which the nearest replicas then answer from. */

@@ -32,6 +32,9 @@ test('a snapshot at a time has what was deleted, overwritten or has expired sinc
       undefined,
     ]);
   }
+  const ago = (await cluster.run(db.snapshot({ agoMs: 20_500 }))).in(orders);
+  expect(await cluster.run(keysOf(ago.scan())), 'agoMs leaves out what has expired').toEqual(['deleted', 'moved']);
+  expect(await cluster.run(ago.get('brief'))).toBeUndefined();
   expect(await cluster.run(keysOf(orders.scan()))).toEqual(['late', 'moved']);
 });
 
