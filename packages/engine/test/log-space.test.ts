@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createSeededRandom, createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { LogEngine } from '../src/log/log-engine.ts';
 import { MemoryLogDisk } from '../src/log/memory-log-disk.ts';
 import { NodeLogDisk } from '../src/log/node-log-disk.ts';
@@ -117,6 +117,21 @@ describe('a segment worker', () => {
     expect(new Set(tasks.map(({ type }) => type))).toEqual(new Set(['prepare', 'remove']));
     expect(new Set(tasks.map(({ name }) => name)).size).toBe(tasks.length);
     expect(fileBytes()).toBeLessThan(4 * sizes.extentBytes);
+    await log.close();
+  });
+
+  test('is not asked to remove small files, and neither is the thread of the log', async () => {
+    const files = new NodeLogDisk(path, clock).openFiles();
+    const removeAtOnce = vi.spyOn(files, 'remove');
+    const worker = vi.fn(async (task: SegmentTask) => performSegmentTask(path, task));
+    const log = new LogEngine({ path, openFiles: () => files }, sizes);
+    log.useSegmentWorker(worker);
+    await fillAndDelete(log, 2);
+    await log.shrink();
+    await log.shrink();
+    expect(readdirSync(path).filter((name) => name.startsWith('0'))).toEqual(['0000000000000002.log']);
+    expect(worker).not.toHaveBeenCalled();
+    expect(removeAtOnce).not.toHaveBeenCalled();
     await log.close();
   });
 

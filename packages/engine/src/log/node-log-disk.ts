@@ -12,6 +12,7 @@ import {
   readFileSync,
   readSync,
   renameSync,
+  unlink,
   unlinkSync,
   write,
   writeSync,
@@ -37,6 +38,7 @@ const syncFlag = process.platform === 'linux' ? constants.O_DSYNC : 0;
 const writeAsync = promisify(write);
 const syncAsync = promisify(fdatasync);
 const closeAsync = promisify(close);
+const unlinkAsync = promisify(unlink);
 
 /** Longer writes go to the pool: switching threads costs little compared with such a write. */
 const maxDirectBytes = 192 * 1024;
@@ -149,12 +151,12 @@ class NodeSegmentFiles implements SegmentFiles {
 
   remove(name: string): void {
     unlinkSync(join(this.#path, name));
-    const descriptor = this.#descriptors.get(name);
-    this.#descriptors.delete(name);
-    // Closing frees the file's blocks and cached pages, which takes tens of milliseconds. The file is removed, so a failure loses nothing.
-    if (descriptor === undefined) return;
-    const closing = closeAsync(descriptor).catch(() => {});
-    this.#closingRemoved = this.#closingRemoved.then(() => closing);
+    this.#closeRemoved(name);
+  }
+
+  async removeInPool(name: string): Promise<void> {
+    await unlinkAsync(join(this.#path, name));
+    this.#closeRemoved(name);
   }
 
   release(name: string): void {
@@ -199,6 +201,15 @@ class NodeSegmentFiles implements SegmentFiles {
     for (const descriptor of this.#descriptors.values()) closeSync(descriptor);
     this.#descriptors.clear();
     this.#release();
+  }
+
+  #closeRemoved(name: string): void {
+    const descriptor = this.#descriptors.get(name);
+    this.#descriptors.delete(name);
+    // Closing frees the file's blocks and cached pages, which takes tens of milliseconds. The file is removed, so a failure loses nothing.
+    if (descriptor === undefined) return;
+    const closing = closeAsync(descriptor).catch(() => {});
+    this.#closingRemoved = this.#closingRemoved.then(() => closing);
   }
 
   #open(name: string, flags: number): SegmentFile {

@@ -20,6 +20,8 @@ export interface SegmentFiles {
   create(name: string): SegmentFile;
   rename(from: string, to: string): void;
   remove(name: string): void;
+  /** As `remove`, without blocking the calling thread. The caller does not use the name again before the promise has settled. */
+  removeInPool?(name: string): Promise<void>;
   /** Closes a file, so that the thread which removes it does the slow freeing of its blocks. */
   release?(name: string): void;
   syncNames(): Promise<void>;

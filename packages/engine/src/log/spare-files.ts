@@ -23,7 +23,7 @@ export class SpareFiles {
   #preparing: Promise<void> | undefined;
   #removing: Promise<unknown> = Promise.resolve();
 
-  /** A file of up to `smallBytes` is removed without the worker: under a light load, it alone would start the worker's thread again and again. */
+  /** A file of up to `smallBytes` is removed by libuv's pool, and not by the worker: under a light load, it alone would start the worker's thread again and again. */
   constructor(files: SegmentFiles, smallBytes: number) {
     this.#files = files;
     this.#smallBytes = smallBytes;
@@ -80,18 +80,23 @@ export class SpareFiles {
       this.#spares.push({ name, file: this.#files.open(name), zeroedTo });
     } catch {
       // A worker that was given up may still be writing, so this file must never take a record.
-      this.#files.remove(name);
+      return this.#unlink(name);
     }
   }
 
   /** A file that cannot be removed is found again at the next start. */
   #remove(name: string, file: SegmentFile): void {
     const remove = async (worker: SegmentWorker | undefined): Promise<void> => {
-      if (worker === undefined || file.size <= this.#smallBytes) return this.#files.remove(name);
+      if (worker === undefined || file.size <= this.#smallBytes) return this.#unlink(name);
       const own = this.#handOver(name);
-      await worker({ type: 'remove', name: own }).catch(() => this.#files.remove(own));
+      await worker({ type: 'remove', name: own }).catch(() => this.#unlink(own));
     };
     this.#removing = Promise.allSettled([this.#removing, remove(this.worker)]).then(() => {});
+  }
+
+  /** On the store's own thread, a removal that hangs would keep the store from handing over. */
+  #unlink(name: string): Promise<void> | void {
+    return this.#files.removeInPool === undefined ? this.#files.remove(name) : this.#files.removeInPool(name);
   }
 
   /** Closes a file, if there is one, and gives it a name that belongs to one task. */
