@@ -119,6 +119,26 @@ test('a build warns of arrays in a field without each, and so does a check', asy
   expect((await issues.checkIndex('early')).warnings).toEqual([expect.stringContaining("'lines.sku'")]);
 });
 
+test('a build warns of an array at a path of where, and of elements that are objects', async () => {
+  const orders = db.collection('unmatched');
+  await orders.put('a', { state: 'open', tags: ['rush', null], lines: [{ sku: 'x' }] });
+  const warningsOf = async (name: string, options: WholeIndexOptions) => {
+    const { warnings } = await orders.createIndex(name, { ...options, onWarning() {} });
+    expect((await orders.checkIndex(name)).warnings).toEqual(warnings);
+    return warnings;
+  };
+  expect(await warningsOf('rush', { on: 'state', where: { tags: 'rush' } })).toEqual([
+    expect.stringContaining("in the field 'tags', because where compares the whole field"),
+  ]);
+  expect(await warningsOf('lines', { on: { path: 'lines', each: true } })).toEqual([
+    expect.stringContaining("the elements of the field 'lines' that are objects"),
+  ]);
+  expect(await warningsOf('sku', { on: { path: 'lines.sku', each: true } })).toBeUndefined();
+  expect(await warningsOf('tags', { on: { path: 'tags', each: true } })).toBeUndefined();
+  expect(await warningsOf('untagged', { on: 'state', where: { tags: null } })).toBeUndefined();
+  expect(await warningsOf('closed', { on: 'state', where: { tags: 'rush', state: 'closed' } })).toBeUndefined();
+});
+
 test('a wrong definition does not compile, or is refused with its cause', async () => {
   const typed: WholeIndexOptions<Issue>[] = [
     { on: { path: 'lines.sku', each: true }, where: { status: 'open', deletedAt: null } },

@@ -78,7 +78,7 @@ test('the largest catalog within the limits is read back', () => {
   const fields = on.map(() => ({ each: false, ignoreCase: false, nulls: false, descending: false }));
   const more = {
     kind: { fields, where: Array(catalogLimits.conditions).fill(condition) },
-    arrayFields: [...on.keys()],
+    arrayFields: [...Array(catalogLimits.fields + catalogLimits.conditions).keys()],
   };
   const largest = {
     generation: '7',

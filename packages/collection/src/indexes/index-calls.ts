@@ -56,7 +56,7 @@ export interface WholeIndexOptions<Value = unknown> extends IndexWorkOptions {
   readonly unique?: boolean | undefined;
   /** Indexes only the entries whose fields equal these values, such as `{ deletedAt: null }`. */
   readonly where?: IndexWhere<Value> | undefined;
-  /** Hears, in the place of a warning of the process, that the build has found arrays in a field without `each`. */
+  /** Hears, in the place of a warning of the process, that the build has found arrays or objects that give no row. */
   readonly onWarning?: ((text: string) => void) | undefined;
 }
 
@@ -78,7 +78,7 @@ export interface IndexInfo {
   readonly state: 'building' | 'ready';
   /** While the index is being built: the entries that the build has read. */
   readonly done?: number;
-  /** Names each field without `each` in which the build has found arrays. */
+  /** Names each field in which the build has found arrays or objects that give no row. */
   readonly warnings?: readonly string[];
 }
 
@@ -93,7 +93,7 @@ export interface IndexCheck<Key = string> {
   readonly stray: number;
   /** The keys of the first 100 of these. */
   readonly faults: readonly { readonly type: 'missing' | 'stray'; readonly key: Key }[];
-  /** Names each field without `each` in which entries have arrays. */
+  /** Names each field in which entries have arrays or objects that give no row. */
   readonly warnings?: readonly string[];
 }
 

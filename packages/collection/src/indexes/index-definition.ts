@@ -92,12 +92,24 @@ export function indexAsJson(info: IndexInfo): Omit<IndexInfo, 'where'> & { reado
   return { ...rest, where: Object.fromEntries(texts) };
 }
 
-/** The warnings about the fields of an index at these positions, in which entries have arrays though the fields lack `each`. */
-export function arrayWarnings(collection: string, { name, on }: StoredIndex, positions: readonly number[]): string[] {
+/** The warnings about these positions of an index, which are those of `StoredIndex.arrayFields`. */
+export function arrayWarnings(
+  collection: string,
+  { kind, name, on }: StoredIndex,
+  positions: readonly number[],
+): string[] {
+  const leavesOut = `Index ${shown(name)} of collection ${shown(collection)} leaves out`;
   return positions.map((at) => {
-    const path = shown(on[at]);
-    const finding = `Index ${shown(name)} of collection ${shown(collection)} leaves out the entries that have an array or a Set in the field ${path}`;
-    return `${finding}. To index the elements, drop the index and create it with { path: ${path}, each: true }, which one field of an index can have.`;
+    const path = shown(on[at] ?? kind?.where[at - on.length]?.path);
+    if (kind?.fields[at]?.each === true) {
+      const advice = `To index a field of these objects, drop the index and create it with a path such as ${shown(`${on[at]}.id`)}.`;
+      return `${leavesOut} the elements of the field ${path} that are objects or arrays. ${advice}`;
+    }
+    const finding = `${leavesOut} the entries that have an array or a Set in the field ${path}`;
+    const remedy = `drop the index and create it with { path: ${path}, each: true }, which one field of an index can have`;
+    return at < on.length
+      ? `${finding}. To index the elements, ${remedy}.`
+      : `${finding}, because where compares the whole field. To look up by an element, ${remedy}.`;
   });
 }
 

@@ -48,7 +48,7 @@ export interface DataIndexes {
     /** The fields with their options, and the conditions, in one line. */
     readonly text: string;
     readonly unique: boolean;
-    /** Names the fields without `each` in which the build has found arrays. */
+    /** Names the fields in which the build has found arrays or objects that give no row. */
     readonly warnings?: readonly string[];
     /** The entries that the build has read; absent once the index is ready. */
     readonly done?: number;

@@ -40,7 +40,10 @@ export interface StoredIndex {
   readonly keys: 'text' | 'bytes' | 'tuple';
   /** Absent for an index of plain paths. */
   readonly kind?: IndexKind | undefined;
-  /** The positions of the fields without `each` in which the build has found arrays or Sets. */
+  /**
+   * Where the build has found elements that give no row: arrays or Sets in a field without `each` or at the path of a condition, and
+   * objects in the field with `each`. A position counts the fields, and then the conditions.
+   */
   readonly arrayFields?: readonly number[] | undefined;
 }
 
@@ -161,10 +164,11 @@ const indexRule = also(
     isReady: flag,
     keys: oneOf('text', 'bytes', 'tuple'),
     kind: optional(kindRule),
-    arrayFields: optional(list(catalogLimits.fields, count)),
+    arrayFields: optional(list(catalogLimits.fields + catalogLimits.conditions, count)),
   }),
   ({ arrayFields = [], kind, on }) =>
-    (kind === undefined || kind.fields.length === on.length) && arrayFields.every((at) => at < on.length),
+    (kind === undefined || kind.fields.length === on.length) &&
+    arrayFields.every((at) => at < on.length + (kind?.where.length ?? 0)),
 );
 
 const indexOrStandInRule: RecordRule<StoredIndex> = (json) =>

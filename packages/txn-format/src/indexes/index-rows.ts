@@ -11,6 +11,7 @@
 // pair, and rows 2 write it as U+FFFD. So different fields can have the same key, and only their `variant` tells them apart. Where
 // another variant has the key in a unique index, a row lies at its spare key: the key, 00, and the variant in UTF-16LE. Spare keys are
 // all that rows 2 add to the rows 1 of release 0.4, which therefore need no migration.
+import { types } from 'node:util';
 import { collectionPrefix, compareKeys, indexRowsPrefix, keyText } from '@flotilla/region';
 import { contentOf, expiryOf, storedValue } from '../entry-value.ts';
 import { testOf } from './field-condition.ts';
@@ -127,12 +128,19 @@ export class IndexRows {
     return `its fields and key take ${last.key.length} bytes ${place}, the limit is ${maxRowKeyBytes}`;
   }
 
-  /** The positions of the fields without `each` at which an entry has an array or a Set. The index cannot hold the elements. */
+  /** The positions, as in `StoredIndex.arrayFields`, at which an entry has elements that the index cannot hold or compare. */
   arrayFieldsOf({ value }: IndexedEntry): number[] {
-    if (!this.#conditions.every((holds) => holds(value))) return [];
     const positions: number[] = [];
-    for (const [at, path] of this.#paths.entries())
-      if (at !== this.eachAt && meetsElements(value, path)) positions.push(at);
+    for (const [at, { path, type }] of (this.index.kind?.where ?? []).entries()) {
+      if (this.#conditions[at]?.(value) === true) continue;
+      // Such an entry is meant to be left out.
+      if (type === 'null' || !meetsElements(value, path.split('.'))) return [];
+      positions.push(this.#paths.length + at);
+    }
+    for (const [at, path] of this.#paths.entries()) {
+      if (at === this.eachAt ? elementsAt(value, path).some(isComposite) : meetsElements(value, path))
+        positions.push(at);
+    }
     return positions;
   }
 
@@ -227,4 +235,8 @@ export class IndexRows {
   #endingOf(entryKey: Uint8Array): string {
     return this.index.unique ? '' : `\0${keyText(entryKey).slice(this.#entriesPrefix.length)}`;
   }
+}
+
+function isComposite(element: unknown): boolean {
+  return typeof element === 'object' && element !== null && !types.isDate(element) && !types.isUint8Array(element);
 }
