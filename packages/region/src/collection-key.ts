@@ -73,6 +73,12 @@ export function indexCatalogKey(name: string): Uint8Array {
   return Buffer.concat([entriesPrefix, Buffer.from(name), Uint8Array.of(catalogEnd)]);
 }
 
+/** The inverse of `indexCatalogKey`; `undefined` for any other key. */
+export function collectionOfCatalog(key: Uint8Array): string | undefined {
+  if (key.at(-1) !== catalogEnd || key[reservedStart.length] !== entryLetter || !isReservedKey(key)) return undefined;
+  return key.includes(nameEnd, nameStart) ? undefined : Buffer.from(key.subarray(nameStart, -1)).toString();
+}
+
 /** The prefix of the rows of all indexes of a collection. */
 export function indexRowsPrefix(name: string): Uint8Array {
   return Buffer.concat([reservedStart, Uint8Array.of(indexLetter), Buffer.from(name), Uint8Array.of(nameEnd)]);

@@ -1,5 +1,6 @@
 export {
   collectionNameIn,
+  collectionOfCatalog,
   collectionOfIndexRange,
   collectionPrefix,
   entriesEnd,

@@ -9,8 +9,15 @@ import {
 } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
 import { coordinationpb } from '@flotilla/protocol';
-import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
+import {
+  clusterVersionOf,
+  featureRefusal,
+  firstVersionOf,
+  type SchedulerClient,
+  timestampCallsOf,
+} from '@flotilla/scheduler-client';
 import { archiveRecordKey } from '../archive-record.ts';
+import { BackupError } from '../backup-error.ts';
 import { isMachineRecord } from '../machine-records.ts';
 
 /** A state machine's answer to records that a restore sent it; `absent` in a cluster without coordination. */
@@ -73,6 +80,21 @@ export class ClusterRecords {
 
   async hasHadArchive(signal: AbortSignal): Promise<boolean> {
     return (await this.#client.get(archiveRecordKey, { signal })) !== undefined;
+  }
+
+  /**
+   * Makes sure that the cluster can keep the indexes with options or `where` that these collections of a backup have.
+   *
+   * @throws {BackupError} `restoreRefused`; {SchedulerError}.
+   */
+  async requireIndexKinds(collections: readonly string[], signal: AbortSignal): Promise<void> {
+    if (collections.length === 0) return;
+    const feature = 'indexes with each, ignoreCase, nulls, descending or where';
+    const stores = await this.#scheduler.getAllStores(signal);
+    if (clusterVersionOf(stores) >= firstVersionOf(feature)) return;
+    const names = collections.map((name) => JSON.stringify(name)).join(', ');
+    const text = `the cluster cannot keep the backup's indexes of ${names}: ${featureRefusal(feature, stores)}`;
+    throw new BackupError('restoreRefused', text, { hint: 'upgrade the cluster, and run the restore again' });
   }
 
   async put(columnFamily: string, pairs: readonly Pair[], signal: AbortSignal): Promise<void> {

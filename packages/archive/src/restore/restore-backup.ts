@@ -46,6 +46,7 @@ export async function restoreBackup(
   const { header } = file;
   const { id: backupId } = header;
   const found = options.contents ?? new BackupContents();
+  await records.requireIndexKinds(found.catalogs.withIndexKinds, signal);
   const isBegun = await begin(records, backupId, signal);
   if (isBegun) onNote?.('going on with the restore that was begun');
   const succession = new Succession({ header, operators: scheduler, records, clock, signal });
@@ -71,6 +72,8 @@ export async function restoreBackup(
     // Complete: the last attempt was stopped just before its end.
     if (machine !== 'complete') await writePage(records, backupId, page, signal);
   });
+  // Without an earlier pass the indexes are known only now. The mark stays, so the restore can go on after an upgrade.
+  if (options.contents === undefined) await records.requireIndexKinds(found.catalogs.withIndexKinds, signal);
   if (machine === 'taken') {
     const leap = found.leap.record(succession.timestampMs);
     await records.restoreMachine({ backupId, isLast: true, records: [leap] }, signal);
