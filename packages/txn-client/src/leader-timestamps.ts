@@ -22,7 +22,10 @@ interface Stock {
 }
 
 const namesPerStock = 256;
-/** A store refuses a name from before the safe point. Versions are kept for far longer than this. */
+/**
+ * No guarantee rests on this age, and the lifetime of old versions may be shorter. A store refuses a name from before the safe point, and
+ * the write then takes a fresh timestamp. If it refuses a repetition so, the outcome of the write may stay unknown.
+ */
 const maxNameAgeMs = 60_000;
 const renewAfterMs = 20_000;
 /** After a store of release 0.4 has refused, the client brings its own timestamps for this long. */
@@ -54,7 +57,12 @@ export class LeaderTimestamps {
     return this.#nowMs >= this.#pausedUntilMs && this.#clusterVersion.allowsOrAsks('leaderTimestamps');
   }
 
-  /** Whether a failure is the refusal of `leaderTimestamp` by a store of release 0.4. That attempt has had no effect. */
+  /**
+   * Whether a failure is the refusal of `leaderTimestamp` by a store of release 0.4. That attempt has had no effect.
+   *
+   * Only the text tells, which that release has fixed: its code is that of any invalid request. The cluster version cannot rule such a
+   * store out, because a sole node may go back to 0.4 while its clients remember version 5.
+   */
   noteRefusal(error: unknown): boolean {
     if (!(error instanceof InvalidArgumentError && error.message.includes('must be a timestamp of the scheduler')))
       return false;

@@ -1,4 +1,5 @@
 // What has to hold when leaders fetch timestamps and check presumptions, also where they cannot.
+import { inspect } from 'node:util';
 import type { AttemptOutcome } from '@flotilla/client';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
@@ -87,6 +88,24 @@ test('a write with an old name lies outside a snapshot that was taken before its
     expect(commit! - start!).toBeGreaterThanOrEqual(100);
     expect(await cluster.run(snapshot.in(collection).get('second'))).toBeUndefined();
   }
+});
+
+test.each(['notes', 'users'])('a write to %s goes on when its name is older than the safe point', async (name) => {
+  await using cluster = await indexedCluster(2);
+  let refusals = 0;
+  const through = intercepting(name === 'users' ? 'KvPrewrite' : 'KvWriteEntry', async (send) => {
+    const outcome = await send();
+    if (inspect(outcome, { depth: 5 }).includes('too old')) refusals += 1;
+    return outcome;
+  });
+  const db = cluster.createTransactionClient('client', { through });
+  const collection = db.collection(name);
+  for (const key of ['first', 'second', 'third']) await cluster.run(collection.put(key, { email: key }));
+  await cluster.sleep(15_000);
+  await cluster.run(cluster.createTransactionClient('collector').collect(10_000));
+  await cluster.run(collection.put('late', { email: 'late' }));
+  expect(refusals).toBeGreaterThan(0);
+  expect(await cluster.run(collection.get('late'))).toEqual({ email: 'late' });
 });
 
 test.each(['committed', 'refused'])(
