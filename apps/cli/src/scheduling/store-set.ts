@@ -24,7 +24,7 @@ export const changeStore: Command<StoreSetArguments> = (context, args) => {
   });
   if (label.some((text) => parseLabels(text).length > 1)) {
     context.terminal.writeError(
-      'warn: a comma is part of the value here; to set several labels, write --label zone=north host=db1\n',
+      'warning: a comma is part of the value here; to set several labels, write --label zone=north host=db1\n',
     );
   }
   return withOperators(context, async (operators) => {

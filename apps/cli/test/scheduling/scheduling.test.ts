@@ -102,7 +102,7 @@ test('a comma belongs to the value of a label, with a warning where it looks lik
   expect(await bench.run('store', 'set', '2', '--label', 'note=a,b')).toBe(0);
   expect(bench.terminal.errors).toBe('');
   expect(await bench.run('store', 'set', '2', '--label', 'note=a,b=c')).toBe(0);
-  expect(bench.terminal.errors).toContain('write --label zone=north host=db1');
+  expect(bench.terminal.errors).toMatch(/^warning: .* write --label zone=north host=db1/);
   expect(operators().changes).toMatchObject([
     { labels: [{ key: 'note', value: 'a,b' }] },
     { labels: [{ key: 'note', value: 'a,b=c' }] },
