@@ -1,11 +1,11 @@
 import { stat } from 'node:fs/promises';
 import type { Runtime } from '@flotilla/runtime';
+import { formatTime } from '@flotilla/runtime';
 import { ArchiveFiles, accessArchive } from './archive-files.ts';
 import { type Environment, placeOf } from './archive-settings.ts';
 import { BackupError } from './backup-error.ts';
 import { ArchiveCatalog } from './read/archive-catalog.ts';
 import { openArchiveAt } from './read/archive-source.ts';
-import { timeText } from './read/restore-plan.ts';
 import { type BackupFile, openBackup, streamBackup } from './restore/backup-file.ts';
 import type { RestoreSource } from './restore/restore-source.ts';
 
@@ -47,7 +47,7 @@ export async function openSource(source: string | BackupStream, options: SourceO
   if (!isArchive) return ofFile(source, options, () => openBackup(source.startsWith('file:') ? url : source));
   const { atMs = Number.POSITIVE_INFINITY, runtime } = options;
   if (Number.isFinite(atMs) && atMs > runtime.clock.wallMs() + futureMarginMs) {
-    throw new BackupError('noSuchTime', `${timeText(atMs)} lies in the future`);
+    throw new BackupError('noSuchTime', `${formatTime(atMs)} lies in the future`);
   }
   return openArchiveAt(await readCatalog(url, options), atMs);
 }
@@ -76,6 +76,6 @@ async function ofFile(
   await file.close();
   const text = isTimeTaken
     ? `${name} is a backup, which is not encrypted; only an archive takes a key file`
-    : `${name} is a backup of one moment, ${timeText(file.header.timeMs)}; only an archive takes a time`;
+    : `${name} is a backup of one moment, ${formatTime(file.header.timeMs)}; only an archive takes a time`;
   throw new BackupError('invalidSetting', text);
 }

@@ -1,4 +1,4 @@
-import { ByteRing } from '@flotilla/runtime';
+import { ByteRing, fnv32 } from '@flotilla/runtime';
 import type { Integrity } from './integrity/integrity.ts';
 import type { OperationBatch } from './write-batch.ts';
 
@@ -109,10 +109,8 @@ export class ValueCache {
     return ((this.#ring.bytes[at] as number) << 8) | (this.#ring.bytes[at + 1] as number);
   }
 
-  /** By the hash FNV-1a. */
   #slotOf(key: Uint8Array): number {
-    let hash = 0x811c_9dc5 | 0;
-    for (let index = 0; index < key.length; index += 1) hash = Math.imul(hash ^ (key[index] as number), 0x0100_0193);
+    const hash = fnv32(key);
     return (hash ^ (hash >>> 15)) & (this.#slots.length - 1);
   }
 }

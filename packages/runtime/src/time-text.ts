@@ -60,6 +60,11 @@ export function parseTime(text: string, nowMs: number): Date {
   return new Date(asUtc.getTime() - offsetMsOf(zone));
 }
 
+/** Writes a Unix time in milliseconds as `parseTime` reads it, such as `2027-01-05T14:03:00.000Z`. */
+export function formatTime(timeMs: number): string {
+  return new Date(timeMs).toISOString();
+}
+
 function offsetMsOf(zone: string): number {
   const digits = zone.slice(1).replace(':', '');
   const hours = Number(digits.slice(0, 2));

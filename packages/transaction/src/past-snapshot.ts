@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { parseTime } from '@flotilla/runtime';
+import { formatTime, parseTime } from '@flotilla/runtime';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { type CallTime, type ClientDependencies, SnapshotReader, TransactionError } from '@flotilla/txn-client';
 import { earlierOf, physicalOf, timestampOf } from '@flotilla/txn-format';
@@ -73,16 +73,12 @@ interface KeptTimes {
 function timestampAt(atMs: number, { now, safePointMs, wallMs }: KeptTimes): bigint {
   const nowMs = physicalOf(now);
   if (atMs > Math.max(nowMs, Math.min(wallMs, nowMs + maxClockLeadMs))) {
-    const message = `${textOf(atMs)} lies in the future: the database's time is ${textOf(nowMs)}`;
+    const message = `${formatTime(atMs)} lies in the future: the database's time is ${formatTime(nowMs)}`;
     throw new TransactionError('invalidArgument', message);
   }
   if (atMs < safePointMs) {
-    const message = `the versions of ${textOf(atMs)} are no longer kept: the earliest time that can be read is ${textOf(safePointMs)}`;
+    const message = `the versions of ${formatTime(atMs)} are no longer kept: the earliest time that can be read is ${formatTime(safePointMs)}`;
     throw new TransactionError('snapshotExpired', message);
   }
   return earlierOf(now, timestampOf(atMs + 1, 0) - 1n);
-}
-
-function textOf(timeMs: number): string {
-  return new Date(timeMs).toISOString();
 }

@@ -1,4 +1,5 @@
 import { type ArchiveListing, listArchive, readCatalog, verifyArchive } from '@flotilla/archive';
+import { formatTime } from '@flotilla/runtime';
 import { readOptionsOf } from '../backup/open-source.ts';
 import { type Command, type CommandContext, printResult } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -37,12 +38,14 @@ async function readAll(context: CommandContext, { archive, keyFile }: ListingArg
 }
 
 function jsonOf({ fullBackups, pendingMs, problems, spans }: ArchiveListing): object {
-  const gaps = spans.slice(1).map(({ fromMs }, at) => ({ from: iso(spans[at]?.toMs ?? 0), to: iso(fromMs) }));
+  const gaps = spans
+    .slice(1)
+    .map(({ fromMs }, at) => ({ from: formatTime(spans[at]?.toMs ?? 0), to: formatTime(fromMs) }));
   const end = spans.at(-1)?.toMs;
   return {
-    restorable: spans.map(({ fromMs, toMs }) => ({ from: iso(fromMs), to: iso(toMs) })),
-    gaps: pendingMs === undefined || end === undefined ? gaps : [...gaps, { from: iso(end), to: null }],
-    fullBackups: fullBackups.map(({ timeMs, ...rest }) => ({ takenAt: iso(timeMs), ...rest })),
+    restorable: spans.map(({ fromMs, toMs }) => ({ from: formatTime(fromMs), to: formatTime(toMs) })),
+    gaps: pendingMs === undefined || end === undefined ? gaps : [...gaps, { from: formatTime(end), to: null }],
+    fullBackups: fullBackups.map(({ timeMs, ...rest }) => ({ takenAt: formatTime(timeMs), ...rest })),
     problems,
   };
 }
@@ -52,23 +55,19 @@ function textOf({ terminal }: CommandContext, { fullBackups, pendingMs, problems
   const lines: string[] = [];
   for (const [at, { fromMs, toMs }] of spans.entries()) {
     const before = spans[at - 1];
-    if (before !== undefined) lines.push(`${gap}  ${iso(before.toMs)} to ${iso(fromMs)}`);
-    lines.push(`restorable  ${iso(fromMs)} to ${iso(toMs)}`);
+    if (before !== undefined) lines.push(`${gap}  ${formatTime(before.toMs)} to ${formatTime(fromMs)}`);
+    lines.push(`restorable  ${formatTime(fromMs)} to ${formatTime(toMs)}`);
   }
   const end = spans.at(-1)?.toMs;
   if (end === undefined)
     lines.push(`no time can be restored${pendingMs === undefined ? '' : ': the first full backup is not complete'}`);
-  else if (pendingMs !== undefined) lines.push(`${gap}  ${iso(end)} until the next full backup is complete`);
+  else if (pendingMs !== undefined) lines.push(`${gap}  ${formatTime(end)} until the next full backup is complete`);
   const latest = fullBackups.at(-1);
   if (latest !== undefined) {
     const count =
       fullBackups.length === 1 ? '1 full backup, of' : `${grouped(fullBackups.length)} full backups, the latest of`;
-    lines.push(`${count} ${iso(latest.timeMs)} with ${sizeText(latest.bytes)}`);
+    lines.push(`${count} ${formatTime(latest.timeMs)} with ${sizeText(latest.bytes)}`);
   }
   for (const problem of problems) lines.push(`${terminal.style('output', ['red', 'bold'], 'WARNING:')} ${problem}`);
   return lines.map((line) => `${line}\n`).join('');
-}
-
-function iso(timeMs: number): string {
-  return new Date(timeMs).toISOString();
 }

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { flotillapb } from '@flotilla/protocol';
+import { formatTime } from '@flotilla/runtime';
 import { physicalOf } from '@flotilla/txn-format';
 import type { ArchiveFiles } from '../archive-files.ts';
 import { archiveRecordKey, encodeRecord } from '../archive-record.ts';
@@ -13,7 +14,7 @@ import type { ArchiveCatalog } from './archive-catalog.ts';
 import { isDamage } from './last-file.ts';
 import { MomentRecords } from './moment-records.ts';
 import { readAhead } from './read-ahead.ts';
-import { leadOf, planRestore, type RestorePlan, timeText } from './restore-plan.ts';
+import { leadOf, planRestore, type RestorePlan } from './restore-plan.ts';
 
 const partsAtOnce = 3;
 /** Small files cost a request each and little memory, large ones the reverse. */
@@ -71,11 +72,11 @@ function sourceOf(
 function notesOf({ last, leavesChangesOut, manifest, timeMs }: RestorePlan): string[] {
   const notes: string[] = [];
   if (manifest.rawDigest !== '' || last.hasRawKeys) {
-    notes.push(`raw keys have no versions, so they are as of the full backup of ${timeText(manifest.from.timeMs)}`);
+    notes.push(`raw keys have no versions, so they are as of the full backup of ${formatTime(manifest.from.timeMs)}`);
   }
   if (leavesChangesOut) {
     notes.push(
-      `the writes after ${timeText(timeMs)} are lost, since the archive has a gap there and its next full backup was not completed`,
+      `the writes after ${formatTime(timeMs)} are lost, since the archive has a gap there and its next full backup was not completed`,
     );
   }
   return notes;

@@ -1,3 +1,5 @@
+import { fnv32 } from '@flotilla/runtime';
+
 const chunkBytes = 1024 * 1024;
 const lengthBytes = 4;
 
@@ -73,9 +75,8 @@ export class KeySet {
   }
 }
 
-/** FNV-1a, whose high bits are mixed into the low ones that choose the slot. */
+/** The high bits are mixed into the low ones that choose the slot. */
 function hashOf(key: Uint8Array): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < key.length; at += 1) hash = Math.imul(hash ^ (key[at] as number), 0x01000193);
+  const hash = fnv32(key);
   return hash ^ (hash >>> 15);
 }

@@ -1,3 +1,4 @@
+import { formatTime } from '@flotilla/runtime';
 import { physicalOf, timestampOf } from '@flotilla/txn-format';
 import { BackupError } from '../backup-error.ts';
 import type { ChangeFileHeader, Manifest, Mark } from '../format/file-content.ts';
@@ -13,11 +14,6 @@ export interface RestorePlan {
   readonly timeMs: number;
   /** Whether the archive has later changes, which no complete full backup goes with. */
   readonly leavesChangesOut: boolean;
-}
-
-/** A Unix time as users read it. */
-export function timeText(timeMs: number): string {
-  return new Date(timeMs).toISOString();
 }
 
 /**
@@ -41,7 +37,7 @@ export async function planRestore(catalog: ArchiveCatalog, atMs: number): Promis
   const { url } = catalog.files;
   if (first === undefined)
     throw new BackupError('noSuchTime', `the first full backup of the archive ${url} was not completed`);
-  throw new BackupError('noSuchTime', `the earliest time of the archive ${url} is ${timeText(first.from.timeMs)}`);
+  throw new BackupError('noSuchTime', `the earliest time of the archive ${url} is ${formatTime(first.from.timeMs)}`);
 }
 
 const earlierAdvice = 'flotilla archive verify tells which times can be restored';
@@ -53,7 +49,8 @@ async function planWith(catalog: ArchiveCatalog, manifest: Manifest, atMs: numbe
   };
   if (next instanceof BackupError) {
     if (last?.mark.timeMs === atMs) return toEnd(last);
-    const advice = last === undefined ? earlierAdvice : `the times up to ${timeText(last.mark.timeMs)} do not need it`;
+    const advice =
+      last === undefined ? earlierAdvice : `the times up to ${formatTime(last.mark.timeMs)} do not need it`;
     throw new BackupError('backupDamaged', `${next.message}; ${advice}`, { file: next.file });
   }
   if (next?.chain === manifest.chain) {
@@ -67,7 +64,7 @@ async function planWith(catalog: ArchiveCatalog, manifest: Manifest, atMs: numbe
   if (next === undefined || isBetweenDatabases || atMs === end.mark.timeMs) return toEnd(end);
   const later = catalog.manifests.find(({ from }) => from.timeMs > atMs);
   const damage = later === undefined && catalog.head !== undefined ? catalog.damageOfBackupIn(catalog.head) : undefined;
-  const ending = timeText(end.mark.timeMs);
+  const ending = formatTime(end.mark.timeMs);
   if (damage !== undefined) {
     throw new BackupError('backupDamaged', `${damage.message}; the times up to ${ending} do not need it`, {
       file: damage.file,
@@ -75,7 +72,7 @@ async function planWith(catalog: ArchiveCatalog, manifest: Manifest, atMs: numbe
   }
   if (atMs === Number.POSITIVE_INFINITY) return toEnd(end, true);
   const resumption =
-    later === undefined ? 'its next full backup was not completed' : `it goes on at ${timeText(later.from.timeMs)}`;
+    later === undefined ? 'its next full backup was not completed' : `it goes on at ${formatTime(later.from.timeMs)}`;
   throw new BackupError('noSuchTime', `the archive ${catalog.files.url} has a gap after ${ending}; ${resumption}`);
 }
 

@@ -1,4 +1,5 @@
 import { collectionNameIn, isEntryKey } from '@flotilla/region';
+import { fnv32 } from '@flotilla/runtime';
 import { laterOf } from '@flotilla/txn-format';
 
 /** What a nearby read covers: some entries, the entries and indexes of the collection that a key belongs to, or all keys. */
@@ -20,7 +21,10 @@ export class ReadFloor {
   #doubts = 0;
   #clearedDoubts = 0;
   #latestWrite = 0n;
-  /** The latest own commits, by the hashes of their keys and collections. Until the first nearby read they only raise `#seen`. */
+  /**
+   * The latest own commits, by the hashes of their keys and collections. Keys that share a hash share their latest commit, which only makes
+   * a read later than it had to be. Until the first nearby read the commits only raise `#seen`.
+   */
   #writes: Map<number, bigint> | undefined;
   #olderWrites = new Map<number, bigint>();
   /** No commit in `#olderWrites` is later. */
@@ -41,7 +45,7 @@ export class ReadFloor {
     this.#writes ??= new Map();
     if (scope.type === 'all') return laterOf(this.#seen, this.#latestWrite);
     const hashed = scope.type === 'entries' ? scope.keys : [collectionNameIn(scope.key)];
-    return hashed.reduce((floor, bytes) => laterOf(floor, this.#writtenAt(hashOf(bytes))), this.#seen);
+    return hashed.reduce((floor, bytes) => laterOf(floor, this.#writtenAt(fnv32(bytes))), this.#seen);
   }
 
   /** Notes a read of a snapshot, or of a commit. */
@@ -51,7 +55,7 @@ export class ReadFloor {
 
   /** Notes the read of an entry. The client learns nothing from its own write. */
   noteEntry(key: Uint8Array, commit: bigint): void {
-    if (commit > this.#seen && (this.#writes === undefined || this.#writtenAt(hashOf(key)) !== commit))
+    if (commit > this.#seen && (this.#writes === undefined || this.#writtenAt(fnv32(key)) !== commit))
       this.#seen = commit;
   }
 
@@ -64,8 +68,8 @@ export class ReadFloor {
     }
     for (const { key } of written) {
       if (!isEntryKey(key)) continue;
-      this.#remember(hashOf(key), commit);
-      this.#remember(hashOf(collectionNameIn(key)), commit);
+      this.#remember(fnv32(key), commit);
+      this.#remember(fnv32(collectionNameIn(key)), commit);
     }
   }
 
@@ -93,11 +97,4 @@ export class ReadFloor {
     this.#olderWrites = writes;
     this.#writes = new Map();
   }
-}
-
-/** FNV-1a. Keys that share a hash share their latest commit, which only makes a read later than it had to be. */
-function hashOf(bytes: Uint8Array): number {
-  let hash = 0x811c9dc5;
-  for (const byte of bytes) hash = Math.imul(hash ^ byte, 0x01000193);
-  return hash;
 }

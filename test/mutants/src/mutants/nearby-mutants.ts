@@ -93,7 +93,7 @@ export const nearbyMutants: readonly Mutant[] = [
     id: 'own-write-forgotten',
     description: "a nearby read may be older than its client's write of the key",
     profile,
-    edits: [{ module: 'txn-client/nearby/read-floor', find: 'this.#remember(hashOf(key), commit);', replace: ';' }],
+    edits: [{ module: 'txn-client/nearby/read-floor', find: 'this.#remember(fnv32(key), commit);', replace: ';' }],
   },
   {
     id: 'read-version-forgotten',

@@ -1,5 +1,6 @@
 import type { RestoreSource } from '@flotilla/archive';
 import type { flotillapb } from '@flotilla/protocol';
+import { formatTime } from '@flotilla/runtime';
 import { openRestoreSource, type SourceArguments } from '../../backup/open-source.ts';
 import { type CommandContext, CommandError, withConnection } from '../../command-context.ts';
 import { exitCode } from '../../exit-code.ts';
@@ -37,7 +38,7 @@ async function restoreFrom(
   const { header, isArchive, notes } = source;
   // An archive has given the records of the moment already.
   const atMs = isArchive ? header.timestampMs : momentOf(header, args.at);
-  const at = textOf(isArchive ? header.timeMs : atMs);
+  const at = formatTime(isArchive ? header.timeMs : atMs);
   const plan: RestorePlan = {
     target: args.as ?? args.in,
     mode: args.replace === true ? 'replace' : args.merge === true ? 'merge' : 'refuse',
@@ -84,11 +85,11 @@ async function restoreFrom(
 function momentOf({ safePointMs, timestampMs }: flotillapb.BackupHeader, at: Date | undefined): number {
   const atMs = at?.getTime() ?? timestampMs;
   if (atMs > timestampMs) {
-    const text = `the backup ends at ${textOf(timestampMs)}, before ${textOf(atMs)}`;
+    const text = `the backup ends at ${formatTime(timestampMs)}, before ${formatTime(atMs)}`;
     throw new CommandError(text, exitCode.notDone, { hint: 'without --at, the collection is restored as of that end' });
   }
   if (atMs < Math.min(safePointMs, timestampMs)) {
-    const text = `the backup has no versions of ${textOf(atMs)}: the earliest time in it is ${textOf(safePointMs)}`;
+    const text = `the backup has no versions of ${formatTime(atMs)}: the earliest time in it is ${formatTime(safePointMs)}`;
     throw new CommandError(text, exitCode.notDone, { hint: 'use an earlier backup' });
   }
   return atMs;
@@ -118,8 +119,4 @@ async function report(
   throw new CommandError(text, exitCode.notDone, {
     hint: 'restore the collection under a new name with --as, and compare',
   });
-}
-
-function textOf(timeMs: number): string {
-  return new Date(timeMs).toISOString();
 }
