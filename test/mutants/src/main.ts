@@ -58,7 +58,8 @@ function brief(complaint: string): string {
 }
 
 function printList(mutants: readonly Mutant[]): void {
-  for (const { id, profile, description } of mutants) print(`${id.padEnd(34)}${profile.padEnd(14)}${description}`);
+  const width = Math.max(...mutants.map(({ id }) => id.length));
+  for (const { id, profile, description } of mutants) print(`${id.padEnd(width)}  ${profile.padEnd(14)}${description}`);
 }
 
 function print(line: string): void {
