@@ -37,6 +37,12 @@ const leastRelief = 0.2;
 const mostConsidered = 32;
 /** A lighter leader is not split: as a share of its store's even load, and of `busyCores`. The latter is over twice that of a warm region. */
 const leastSplitShare = 0.25;
+/**
+ * A leader costs more on a store that has not led before, until V8 has optimized that code. So a store with this multiple of its limit
+ * splits its regions down to a share of the limit. Otherwise their next stores would split them again, and each such round takes half a minute.
+ */
+const overloadFactor = 1.3;
+const portableShare = 0.8;
 
 /** What one run decides from. */
 interface Scene {
@@ -103,7 +109,7 @@ function relieve(scene: Scene): OperatorPlan | undefined {
   if (fitting?.movesData === false) return planRelief(fitting, scene);
   const splittable = replicas.filter((replica) => isWorthSplitting(replica, scene));
   const split = planSplit(
-    splittable.filter(({ cores }) => cores > source.limitCores),
+    splittable.filter(({ cores }) => cores > mostLeaderCores(source)),
     scene,
   );
   if (split !== undefined) return split;
@@ -115,11 +121,20 @@ function relieve(scene: Scene): OperatorPlan | undefined {
   return isWaiting ? undefined : planSplit(splittable, scene);
 }
 
-/** Whether enough is known of a replica. A region that has to be split anyway waits for its samples, since its parts are less to copy. */
+/** The load of a leader above which its region is split before anything is moved. */
+function mostLeaderCores({ cores, limitCores }: LoadedStore): number {
+  return cores > overloadFactor * limitCores ? portableShare * limitCores : limitCores;
+}
+
+/**
+ * Whether enough is known of a replica. A region that has to be split anyway waits for its samples, and its followers wait for the split:
+ * its parts are less to copy, and a move would hold the split up.
+ */
 function isReady({ isLeader, region: { leader, region } }: LoadedReplica, { load, source, view }: Scene): boolean {
   if (!load.isSettled(region.id, source.store.id, isLeader)) return false;
-  const isTooHeavy = load.coresOf(region.id, leader?.storeId ?? 0, true) > source.limitCores;
-  return !(isTooHeavy && loadSettingsOf(view.settings).splitByLoad && load.isSampling(region));
+  const isTooHeavy = load.coresOf(region.id, leader?.storeId ?? 0, true) > mostLeaderCores(source);
+  if (!isTooHeavy || !loadSettingsOf(view.settings).splitByLoad) return true;
+  return !load.isSampling(region) && (isLeader || load.cutOf(region)?.type !== 'cut');
 }
 
 function isAtRest(region: RegionView, view: ClusterView): boolean {

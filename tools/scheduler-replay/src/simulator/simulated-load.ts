@@ -32,6 +32,8 @@ export class SimulatedLoad {
   readonly #random: Random;
   /** The version and the leader of each region at the last report. */
   #stamps = new Map<number, string>();
+  /** By store and role, the tick of the first request. */
+  readonly #firstTicks = new Map<string, number>();
 
   constructor(load: StatedLoad, random: Random) {
     this.#load = load;
@@ -47,14 +49,14 @@ export class SimulatedLoad {
       const version = region.regionEpoch?.version ?? 0;
       stamps.set(region.id, `${version} ${leader}`);
       const isSteady = this.#stamps.get(region.id) === stamps.get(region.id);
-      const leaderCores = (this.#load.cores * samples.length) / draws;
+      const leaderCores = this.#load.cores * (samples.length / draws) ** (this.#load.exponent ?? 1);
       for (const storeId of stores) {
         const sum = work.get(storeId);
         if (sum === undefined) continue;
         const isLeader = storeId === leader;
         const cores = isLeader ? leaderCores : followerShare * leaderCores;
         const cost = microsOf(cores * countedShare[isLeader ? 'leader' : 'follower']);
-        sum.cores += cores;
+        sum.cores += cores === 0 ? 0 : cores * this.#coldness(`${storeId} ${isLeader}`, tick);
         sum.cost += cost;
         if (!isSteady || cost === 0) continue;
         sum.replicas.push({
@@ -75,6 +77,15 @@ export class SimulatedLoad {
       reports.set(storeId, { intervalMs: 1000 * loadReportTicks, cpuMicros, cost, replicas, unlistedCost: 0 });
     }
     return reports;
+  }
+
+  /** How many times the usual CPU time a store takes in a role, while V8 has not optimized that code. */
+  #coldness(role: string, tick: number): number {
+    const { warmUpTicks } = this.#load;
+    if (warmUpTicks === undefined) return 1;
+    const firstTick = this.#firstTicks.get(role) ?? tick;
+    this.#firstTicks.set(role, firstTick);
+    return Math.max(1, 2 - (tick - firstTick) / warmUpTicks);
   }
 
   #requests(regions: Iterable<SimulatedRegion>, draws: number, tick: number) {

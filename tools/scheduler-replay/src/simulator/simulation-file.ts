@@ -45,6 +45,10 @@ export interface StatedLoad {
   /** What the requests take on their leaders. Each follower takes three tenths of that. */
   readonly cores: number;
   readonly parts: readonly LoadPart[];
+  /** A region with a share of the requests takes that share to this power of `cores`. Below 1, smaller rounds make a request dearer. */
+  readonly exponent?: number;
+  /** A store's first requests, and its first as a leader, take twice the CPU time. That ends gradually within so many ticks. */
+  readonly warmUpTicks?: number;
   readonly fromTick?: number;
   readonly untilTick?: number;
 }
