@@ -142,6 +142,7 @@ export class CollectionUsers implements SimulationExtension {
     this.#count();
     this.#judge();
     if (typeof complaint === 'string') throw new ViolationError(complaint);
+    await cluster.run(checkLaterWrites(first), 4 * limitMs);
     const closing = [
       ...this.#clients.map((one) => one.close()),
       Promise.race([this.#life.client.close(), this.#life.died]),
@@ -211,6 +212,17 @@ export class CollectionUsers implements SimulationExtension {
     const failed = judgeCollection(this.history.operations()).find((verdict) => !isPassed(verdict));
     const complaint = (failed && describeVerdict(failed)) ?? this.#oddities[0] ?? this.#answers.violation;
     if (complaint !== undefined) throw new ViolationError(complaint);
+  }
+}
+
+/** A snapshot has no write that began after it, also where no store has heard of the snapshot before that write. */
+async function checkLaterWrites(client: WholeTransactionClient<Uint8Array>): Promise<void> {
+  const items = itemsOf(client);
+  const patience = { timeoutMs: limitMs };
+  for (const value of ['first', 'second']) {
+    const view = (await client.snapshot(patience)).in(items);
+    await items.put('later', value, patience);
+    if ((await view.get('later')) === value) throw new ViolationError('snapshot: it shows a later write');
   }
 }
 

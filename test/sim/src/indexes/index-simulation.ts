@@ -43,7 +43,7 @@ class IndexUsers implements SimulationExtension {
   async prepare(context: FaultContext): Promise<void> {
     const { cluster, plan } = context;
     const options = { config: { timeoutMs: 3_000, requestTimeoutMs: 2_000 }, routing: { retryMaxMs: 500 } };
-    this.#clients = [1, 2].map((number) => cluster.createTransactionClient(`index user ${number}`, options));
+    this.#clients = [1, 2, 3].map((number) => cluster.createTransactionClient(`index user ${number}`, options));
     const hasTrueClocks = !plan.active.has('clockJumps') && !plan.active.has('clockDrift');
     this.#workload = new IndexWorkload(indexModelsOf(plan.seed), hasTrueClocks);
     if (plan.seed % 4 !== 0) await cluster.orders.split(clusterKeyOf(indexRowsPrefix(usersName)));
@@ -53,6 +53,8 @@ class IndexUsers implements SimulationExtension {
 
   async disturb({ cluster, isOver, plan }: FaultContext): Promise<void> {
     const workload = this.#workload;
+    // The third client never writes, so it learns late that an index was dropped.
+    const [first, second, onlooker] = this.#clients as [Client, Client, Client];
     const repeat = async (who: string, meanPauseMs: number, step: (random: Random) => unknown): Promise<void> => {
       const random = cluster.world.random.fork(who);
       while (!isOver() && workload.violation === undefined) {
@@ -63,15 +65,17 @@ class IndexUsers implements SimulationExtension {
     const mortal = (who: string, meanPauseMs: number, act: (client: Client, random: Random) => Promise<void>) =>
       repeat(who, meanPauseMs, (random) => this.#actOrDie(cluster, who, random, act));
     await Promise.all([
-      ...this.#clients.map((client, at) =>
+      ...[first, second].map((client, at) =>
         repeat(`writer ${at}`, plan.meanPauseMs, (random) => workload.write(client, random)),
       ),
       ...[1, 2].map((at) =>
         mortal(`mortal writer ${at}`, plan.meanPauseMs, (client, random) => workload.write(client, random)),
       ),
       mortal('builder', 200, (client, random) => workload.manage(client, random)),
-      repeat('checker', 300, () => workload.compare(this.#clients[0] as Client)),
-      repeat('looker', 400, () => workload.lookUp(this.#clients.at(-1) as Client, this.#clients[0] as Client)),
+      repeat('checker', 300, (random) =>
+        workload.compare(first, () => cluster.clock.timers.sleep(random.integer(0, 200))),
+      ),
+      repeat('looker', 400, () => workload.lookUp(second, onlooker)),
       repeat('operator', 1_000, () => this.#regions.reshape()),
     ]);
   }

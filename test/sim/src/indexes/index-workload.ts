@@ -113,11 +113,12 @@ export class IndexWorkload {
     });
   }
 
-  /** Compares the indexes that are ready in one snapshot. */
-  async compare(client: Client): Promise<void> {
+  /** Compares the indexes that are ready in one snapshot. Writes during `pause` must not show in the snapshot. */
+  async compare(client: Client, pause?: () => Promise<void>): Promise<void> {
     for (const index of this.#indexes) {
       await this.#attempt('compared indexes', async () => {
         const users = (await client.snapshot()).in(client.collection(usersName, { values: 'text' }));
+        await pause?.();
         // Entries expire in a snapshot too, so the index is read first.
         const found = await all(users.by(index.name).scan());
         const count = await users.by(index.name).count();
@@ -139,6 +140,8 @@ export class IndexWorkload {
       .map(({ key }) => key);
     if (String(foundKeys) !== String(wantedKeys))
       return `index ${name} has the keys ${foundKeys}, and should have ${wantedKeys}`;
+    const changed = found.find(({ key, value }) => entries.some((entry) => entry.key === key && entry.value !== value));
+    if (changed !== undefined) return `index ${name} gives another value of ${changed.key} than its snapshot has`;
     if (options.unique && new Set(rows.map(({ fields }) => fields)).size < rows.length)
       return `two entries have one ${name}`;
     const isCounted = !this.#hasTrueClocks || (wantedKeys.length <= count && count <= found.length);

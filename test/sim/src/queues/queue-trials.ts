@@ -12,7 +12,7 @@ const takeOverMs = 2 * leaseMs;
 const maxLeaseBytes = 3_000;
 const never = () => new Promise<never>(() => {});
 
-/** Plays the short trial, and one of the three long ones. @throws {ViolationError} */
+/** Plays the short trials, and one of the three long ones. @throws {ViolationError} */
 export async function playTrial(cluster: TestCluster): Promise<void> {
   const trial = new Trial(cluster);
   await trial.play();
@@ -39,6 +39,7 @@ class Trial {
 
   async play(): Promise<void> {
     await this.#handlerReplacesAndCloses();
+    await this.#idleWorkersShareNoJob();
     const dice = this.#random.integer(0, 3);
     if (dice === 0) return this.#prefetchedJobsKeepAttempts();
     return dice === 1 ? this.#returnedJobsFillSlots() : this.#longJobsCostOthersNothing();
@@ -65,6 +66,22 @@ class Trial {
     await worker.close();
     if ((await queue.get('row'))?.state !== 'done')
       throw new ViolationError('a closed worker has given up a finished job');
+  }
+
+  /** Both workers hear of each job at the same moment, and try to take it without a read. */
+  async #idleWorkersShareNoJob(): Promise<void> {
+    const runs: number[] = [];
+    const queues = [this.#first, this.#second].map(({ client }) =>
+      client.queue<number>(`${queueName} of idle workers`),
+    );
+    const workers = queues.map((queue) => queue.work(({ value }) => runs.push(value)));
+    for (let value = 0; value < 4; value += 1) {
+      await this.#sleep(300);
+      await queues[0]?.add(value);
+    }
+    await this.#sleep(300);
+    await Promise.all(workers.map((worker) => worker.close()));
+    if (new Set(runs).size < runs.length) throw new ViolationError(`idle workers have run the jobs ${runs}`);
   }
 
   async #prefetchedJobsKeepAttempts(): Promise<void> {
