@@ -68,3 +68,23 @@ test('a key that is written while a scan is under way is not taken for deleted',
   recorder.add({ from: 'a', to: 'z', since: 1n, keys: 9 });
   expect([tombstones.skip('a', 2n, false), tombstones.skip('z', 2n, true)]).toEqual(['m', 'm\0']);
 });
+
+test('a reverse scan keeps to its range when a run reaches back to the first key', async () => {
+  const storage = createEngineRegionStorage(new MemoryEngine());
+  const store = new TransactionStore({ storage, runtime: new SimulatedWorld(1).createRuntime('s') });
+  const write = (startVersion: bigint, op: kvrpcpb.Op, length: number) => {
+    const mutations = Array.from({ length }, (_, at) => kvrpcpb.Mutation.create({ op, key: keyOf(at) }));
+    return store.prewrite(
+      kvrpcpb.PrewriteRequest.create({ mutations, primaryLock: keyOf(0), startVersion, tryOnePc: true }),
+    );
+  };
+  const found = async (range: Partial<kvrpcpb.ScanRequest>) =>
+    (await store.scan(kvrpcpb.ScanRequest.create({ ...range, limit: 10, version: 30n }))).pairs.length;
+  await write(10n, kvrpcpb.Op.Put, 42);
+  await write(20n, kvrpcpb.Op.Del, 40);
+  expect(await found({})).toBe(2);
+  expect(await found({ endKey: keyOf(30), reverse: true })).toBe(0);
+  expect(await found({ startKey: keyOf(10), endKey: keyOf(30), reverse: true })).toBe(0);
+  expect(await found({ endKey: keyOf(41), reverse: true })).toBe(1);
+  expect(store.figures().shortcutHits?.deadRanges).toBeGreaterThan(0);
+});

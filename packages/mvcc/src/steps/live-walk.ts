@@ -1,5 +1,5 @@
 import type { kvrpcpb } from '@flotilla/protocol';
-import { isReservedKey, isReservedRange, keyText, reservedEnd, reservedStart } from '@flotilla/region';
+import { isReservedKey, isReservedRange, keyText, reservedEnd, reservedStart, successorOf } from '@flotilla/region';
 import { clusterKeyOf, laterOf } from '@flotilla/txn-format';
 import type { RunRecorder, TombstoneRun, TombstoneRuns } from '../memory/tombstone-runs.ts';
 import { KeyWalk, rangeWithin, type WalkedKey, type WalkOptions } from '../records/key-walk.ts';
@@ -33,7 +33,7 @@ export class LiveWalk {
     this.#hidesReserved = !isReservedRange(startKey, endKey);
     this.#run = new OpenRun(keyText(isReverse ? endKey : startKey), isReverse, recorder);
     const { end, start } = isReverse
-      ? rangeWithin(snapshot, startKey, (endKey.length > 0 ? this.#skip(keyText(endKey)) : undefined) ?? endKey)
+      ? rangeWithin(snapshot, startKey, this.#endBeforeRun(endKey))
       : rangeWithin(snapshot, this.#skip(keyText(startKey)) ?? startKey, endKey);
     const jump = (key: Uint8Array) => this.#jump(key);
     this.#keys = new KeyWalk(snapshot, {
@@ -70,6 +70,12 @@ export class LiveWalk {
   /** Reports the run of deleted keys in which the walk stands. */
   end(): void {
     if (this.#last !== undefined) this.#run.end(edgeBefore(this.#last, !this.#options.isReverse), '');
+  }
+
+  /** The end from which a reverse walk begins. A run may reach back to the empty key, which as an end would stand for the end of all keys. */
+  #endBeforeRun(endKey: Uint8Array): Uint8Array {
+    const far = endKey.length > 0 ? this.#skip(keyText(endKey)) : undefined;
+    return far?.length === 0 ? successorOf(far) : (far ?? endKey);
   }
 
   #jump(key: Uint8Array): Uint8Array | undefined {
