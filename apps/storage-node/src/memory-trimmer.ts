@@ -1,7 +1,7 @@
 // LevelDB's compactions and the collection of old versions allocate much for a moment. glibc keeps what they free in the middle of its
 // arenas, which is a fifth of a node's memory under a light load. So a node that has time to spare has those pages given back.
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { loadCLibrary } from './c-library.ts';
+import { type CLibrary, loadCLibrary } from './c-library.ts';
 import { cpuMsOfProcess, watchLoad } from './process-load.ts';
 
 /** The resident memory may grow by so many bytes before it is trimmed again. */
@@ -11,15 +11,19 @@ const growthBytes = 16 * 1024 * 1024;
 export interface TrimmedMemory {
   residentBytes(): number;
   cpuMs(): number;
-  /** Gives the allocator's free pages back to the system. @throws {Error} with another C library than glibc. */
+  /** Gives the allocator's free pages back to the system. @throws {Error} with another C library than glibc, or without the addon. */
   trim(): void;
 }
 
-/** The memory of this process; `undefined` where it cannot be trimmed. Call this before sockets are open, as `loadCLibrary` says. */
+/** The memory of this process; `undefined` on a system that cannot trim it. The first trim loads the addon, which an idle node never needs. */
 export function ownMemory(): TrimmedMemory | undefined {
-  const library = process.platform === 'linux' ? loadCLibrary() : undefined;
-  if (library === undefined) return undefined;
-  const trim = (): void => void library('malloc_trim', ['size'], [0]);
+  if (process.platform !== 'linux') return undefined;
+  let library: CLibrary | undefined;
+  const trim = (): void => {
+    library ??= loadCLibrary();
+    if (library === undefined) throw new Error('the addon ffi-rs cannot be loaded');
+    library('malloc_trim', ['size'], [0]);
+  };
   return { residentBytes: process.memoryUsage.rss, cpuMs: cpuMsOfProcess, trim };
 }
 

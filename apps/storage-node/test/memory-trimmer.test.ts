@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { SimulatedWorld } from '@flotilla/runtime';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { keepMemoryTrimmed, ownMemory } from '../src/memory-trimmer.ts';
 
 /** The most megabytes of a process with 200 MB in use, over ten minutes in which only a trim gives freed memory back. */
@@ -35,6 +35,10 @@ test('an idle node and a busy one trim nothing, and a C library that cannot is a
 });
 
 // Only glibc's loader has this file.
-test.runIf(existsSync('/etc/ld.so.cache'))('glibc takes the call', () => {
+test.runIf(existsSync('/etc/ld.so.cache'))('glibc takes the call, without a diagnostic report', () => {
+  const getReport = vi.spyOn(process.report, 'getReport');
   expect(ownMemory()?.trim).not.toThrow();
+  expect(getReport).not.toHaveBeenCalled();
+  expect(process.report.getReport).toBe(getReport);
+  getReport.mockRestore();
 });

@@ -14,7 +14,7 @@ export type Notify = (lines: readonly string[]) => Promise<void>;
 const [unixFamily, datagramType, dontWait] = [1, 2, 0x40];
 const maxPathBytes = 107;
 
-/** The sender for a value of NOTIFY_SOCKET: a path, or `@` and an abstract name. Call it before sockets are open, as `loadCLibrary` says. */
+/** The sender for a value of NOTIFY_SOCKET: a path, or `@` and an abstract name. */
 export function notifierOf(name: string): Notify {
   const library = loadCLibrary();
   if (library !== undefined)
