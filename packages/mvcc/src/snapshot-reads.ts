@@ -1,12 +1,13 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { isEntryKey, successorOf } from '@flotilla/region';
-import { expiryOf, leaderTimestamp, physicalOf, targetsOfRows } from '@flotilla/txn-format';
+import { isEntryKey } from '@flotilla/region';
+import { expiryOf, leaderTimestamp, physicalOf } from '@flotilla/txn-format';
 import { ConfirmedSnapshots } from './confirmed-snapshots.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
-import { followRows } from './indexes/followed-rows.ts';
+import { followRow, followRows, readAsLeader } from './indexes/followed-rows.ts';
+import type { LeaderMemory } from './memory/region-knowledge.ts';
 import { enterRegion } from './region-door.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
-import type { RegionView } from './region-storage.ts';
+import type { RecordSnapshot, RegionView } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
 import { readFarBack, readKey, snapshotRefusal } from './steps/read.ts';
 import { scanRegion } from './steps/scan.ts';
@@ -78,40 +79,36 @@ export class SnapshotReads {
     const isExpired = (key: Uint8Array, value: Uint8Array): boolean => {
       return !seesExpired && isEntryKey(key) && this.#hasExpired(value, request) && expired.push(key) > 0;
     };
-    const response = await steps
-      .withSnapshot(request, create, async (snapshot, safePoint, memory) => {
-        const error = snapshotRefusal(version, safePoint);
-        if (error !== undefined) return create({ pairs: [kvrpcpb.KvPair.create({ error })] });
-        const mayBeLocked = memory === memoryBefore ? locks?.mayBeLocked : undefined;
-        const help = {
-          limits: steps.limits,
-          tombstones: memory.tombstones,
-          recorder,
-          isExpired,
-          mayBeLocked,
-          hasHistoryFamily,
-        };
-        return scanRegion(snapshot, request, help);
-      })
-      .finally(() => {
-        recorder?.end();
-        locks?.end();
-      });
+    const read = async (snapshot: RecordSnapshot, safePoint: bigint, memory: LeaderMemory) => {
+      const error = snapshotRefusal(version, safePoint);
+      if (error !== undefined) return create({ pairs: [kvrpcpb.KvPair.create({ error })] });
+      const mayBeLocked = memory === memoryBefore ? locks?.mayBeLocked : undefined;
+      const help = {
+        limits: steps.limits,
+        tombstones: memory.tombstones,
+        recorder,
+        isExpired,
+        mayBeLocked,
+        hasHistoryFamily,
+      };
+      return scanRegion(snapshot, request, help);
+    };
+    const response = await steps.withSnapshot(request, create, read).finally(() => {
+      recorder?.end();
+      locks?.end();
+    });
     if (memoryBefore?.tombstones.takeLearned() === true && hasHistoryFamily) this.#saveTombstoneRuns(context);
     const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, expired);
     if (regionError !== undefined) return create({ regionError });
     const { withCatalog = false, withEntries = false } = request;
     if ((!withCatalog && !withEntries) || response.regionError !== undefined) return response;
-    const rows = withEntries ? response.pairs.slice(0, steps.limits.followedRows) : [];
-    const keys = targetsOfRows({ start: startKey, end: endKey }, rows, withCatalog);
-    return { ...response, followed: followRows(steps, context, keys, version) };
+    return { ...response, followed: followRows(steps, request, response, readAsLeader(steps, context, version)) };
   }
 
   #withEntry(request: kvrpcpb.WholeGetRequest, row: kvrpcpb.GetResponse): kvrpcpb.GetResponse {
     if (row.error !== undefined || row.regionError !== undefined) return row;
-    const { key, version } = request;
-    const keys = targetsOfRows({ start: key, end: successorOf(key) }, [row], row.notFound);
-    return { ...row, followed: followRows(this.#steps, contextOf(request), keys, version) };
+    const read = readAsLeader(this.#steps, contextOf(request), request.version);
+    return { ...row, followed: followRow(this.#steps, request.key, row, read) };
   }
 
   /** Begins a snapshot for the client. Its timestamp is fetched after the call and before the confirmation, as a client's own would be. */

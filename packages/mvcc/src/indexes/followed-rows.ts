@@ -1,33 +1,66 @@
+// A store adds to the rows of a lookup the keys to which they lead, so that the client need not ask for them.
 import { kvrpcpb } from '@flotilla/protocol';
-import { keyText } from '@flotilla/region';
+import { successorOf } from '@flotilla/region';
+import { targetsOfRows } from '@flotilla/txn-format';
 import { bytesOfPair } from '../key-error.ts';
 import { holdsKey } from '../region-door.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import { readKey } from '../steps/read.ts';
 
+/** Reads a key in the lookup's snapshot without a wait. A key for which it gives `undefined` is left to a get of the client. */
+export type ReadAtOnce = (key: Uint8Array) => kvrpcpb.GetResponse | undefined;
+
+type Store = Pick<RegionSteps, 'hits' | 'limits'>;
+
 const noLocks: readonly bigint[] = [];
+const noKey = new Uint8Array(0);
+
+/** The entry of the row that a get has found, or the catalog if it has found none. */
+export function followRow(
+  store: Store,
+  key: Uint8Array,
+  row: kvrpcpb.GetResponse,
+  read: ReadAtOnce,
+): kvrpcpb.WholeFollowedRows | undefined {
+  return readTargets(store, targetsOfRows({ start: key, end: successorOf(key) }, [row], row.notFound), read);
+}
+
+/** The entries of the rows that a scan has found, and the catalog, as far as the scan asks for them. */
+export function followRows(
+  store: Store,
+  { endKey: end = noKey, startKey: start, withCatalog = false, withEntries = false }: kvrpcpb.ScanRequest,
+  { pairs }: kvrpcpb.ScanResponse,
+  read: ReadAtOnce,
+): kvrpcpb.WholeFollowedRows | undefined {
+  const rows = withEntries ? pairs.slice(0, store.limits.followedRows) : [];
+  return readTargets(store, targetsOfRows({ start, end }, rows, withCatalog), read);
+}
 
 /**
- * Reads the keys to which the rows of a lookup lead, so that the client need not ask for them. The request has raised the max read
- * timestamp to `version` and has been confirmed, so each key is read as a get would read it. A key for which a get would have to wait, or
- * to write, is left to that get.
+ * How a leader reads the keys of its region. The request has raised the max read timestamp to `version` and has been confirmed, so each key
+ * is read as a get would read it. A key for which a get would have to wait, or to write, is left to that get. The result serves for one turn.
  */
-export function followRows(
-  steps: RegionSteps,
-  context: kvrpcpb.Context,
-  keys: readonly Uint8Array[],
-  version: bigint,
-): kvrpcpb.WholeFollowedRows | undefined {
-  const { hits, limits, maxReadTs, storage } = steps;
-  const view = steps.withSafePoint(storage.view(context));
-  if (view.type === 'refused') return undefined;
+export function readAsLeader(steps: RegionSteps, context: kvrpcpb.Context, version: bigint): ReadAtOnce {
+  const view = steps.withSafePoint(steps.storage.view(context));
+  if (view.type === 'refused') return () => undefined;
   const scope = steps.scopeOf(view.value);
+  return (key) => {
+    if (!holdsKey(view.value, key) || steps.maxReadTs.beforeKey(key, version) !== undefined) return undefined;
+    const found = readKey({ key, version, passLocks: noLocks }, scope);
+    return found === undefined || found.error !== undefined || steps.hasExpired(found.value) ? undefined : found;
+  };
+}
+
+function readTargets(
+  { hits, limits }: Store,
+  keys: readonly Uint8Array[],
+  read: ReadAtOnce,
+): kvrpcpb.WholeFollowedRows | undefined {
   const pairs: kvrpcpb.WholeKvPair[] = [];
   let bytes = 0;
   for (const key of keys.slice(0, limits.followedRows)) {
-    if (!holdsKey(view.value, key) || maxReadTs.beforeKey(key, version) !== undefined) continue;
-    const found = readKey({ key, version, passLocks: noLocks }, scope, keyText(key));
-    if (found === undefined || found.error !== undefined || found.notFound || steps.hasExpired(found.value)) continue;
+    const found = read(key);
+    if (found === undefined || found.notFound) continue;
     const { commitTs = 0n, startTs = 0n, value } = found;
     const pair = kvrpcpb.KvPair.create({ key, value, commitTs, startTs });
     // The answer has rows of its own.

@@ -1,16 +1,8 @@
 import { DamageError } from '@flotilla/engine';
 import { errorpb, kvrpcpb, type metapb } from '@flotilla/protocol';
-import { epochOf, successorOf } from '@flotilla/region';
-import {
-  clusterKeyOf,
-  laterOf,
-  momentOf,
-  mostMsBetween,
-  renewalPeriodMs,
-  targetsOfRows,
-  userKeyOf,
-} from '@flotilla/txn-format';
-import { bytesOfPair } from '../key-error.ts';
+import { epochOf } from '@flotilla/region';
+import { clusterKeyOf, laterOf, momentOf, mostMsBetween, renewalPeriodMs, userKeyOf } from '@flotilla/txn-format';
+import { followRow, followRows, type ReadAtOnce } from '../indexes/followed-rows.ts';
 import { readSafePoint } from '../records/safe-point-record.ts';
 import { enterReplica, type NamedKeys } from '../region-door.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
@@ -124,9 +116,7 @@ export class NearbyReads {
         const version = versionFor(request, arrival, watermark, { maxAgeMs, safePoint });
         if (version !== undefined) {
           const records = this.#recordsOf({ view, version, safePoint }, watermark);
-          const answer = await this.#readRecords(request, records, (keys) =>
-            this.#follow(keys, view, version, maxStaleMs),
-          );
+          const answer = await this.#readRecords(request, records, this.#readerOfReplicas(view, version, maxStaleMs));
           return create({ version, watermark: watermark.upTo, ageMs: ageAt(arrival, watermark), hasWaited, ...answer });
         }
         if (isFixed && request.version < safePoint) return create({ needsLeader: true, hasWaited });
@@ -147,46 +137,29 @@ export class NearbyReads {
   async #readRecords(
     { count, get, scan }: kvrpcpb.NearbyReadRequest,
     records: ReplicaRecords,
-    follow: (keys: readonly Uint8Array[]) => kvrpcpb.FollowedRows | undefined,
+    readFollowed: ReadAtOnce,
   ): Promise<Partial<Response>> {
     if (get !== undefined) {
       const row = await records.get(get);
       if (row === undefined || get.withEntry !== true) return answerIn('get', row);
-      const keys = targetsOfRows({ start: get.key, end: successorOf(get.key) }, [row], row.notFound);
-      return { get: { ...row, followed: follow(keys) } };
+      return { get: { ...row, followed: followRow(this.#steps, get.key, row, readFollowed) } };
     }
     if (scan === undefined) return count === undefined ? {} : answerIn('count', await records.count(count));
-    const { endKey: end = noKey, startKey: start, withCatalog = false, withEntries = false } = scan;
     const page = await records.scan(scan);
-    if (page === undefined || !(withCatalog || withEntries)) return answerIn('scan', page);
-    const rows = withEntries ? page.pairs.slice(0, this.#steps.limits.followedRows) : [];
-    return { scan: { ...page, followed: follow(targetsOfRows({ start, end }, rows, withCatalog)) } };
+    if (page === undefined || !(scan.withCatalog || scan.withEntries)) return answerIn('scan', page);
+    return { scan: { ...page, followed: followRows(this.#steps, scan, page, readFollowed) } };
   }
 
-  /** Reads the keys to which the rows of a lookup lead, in every region that this store can answer for at once. The client asks for the others. */
-  #follow(
-    keys: readonly Uint8Array[],
-    { regionAt }: ReplicaView,
-    version: bigint,
-    maxStaleMs: number,
-  ): kvrpcpb.FollowedRows | undefined {
-    const { bytesPerScan, followedRows } = this.#steps.limits;
-    const byRegion = new Map<metapb.Region, ReplicaRecords | undefined>();
-    const pairs: kvrpcpb.KvPair[] = [];
-    let bytes = 0;
-    for (const key of keys.slice(0, followedRows)) {
+  /** Reads the keys to which the rows of a lookup lead, in every region that this store can answer for at once. All reads are of one turn. */
+  #readerOfReplicas({ regionAt }: ReplicaView, version: bigint, maxStaleMs: number): ReadAtOnce {
+    let byRegion: Map<metapb.Region, ReplicaRecords | undefined> | undefined;
+    return (key) => {
       const region = regionAt(clusterKeyOf(key));
-      if (region === undefined) continue;
+      if (region === undefined) return undefined;
+      byRegion ??= new Map();
       if (!byRegion.has(region)) byRegion.set(region, this.#recordsAt(region, version, maxStaleMs));
-      const found = byRegion.get(region)?.getAtOnce(key);
-      if (found === undefined || found.notFound) continue;
-      const { commitTs = 0n, startTs = 0n, value } = found;
-      const pair = kvrpcpb.KvPair.create({ key, value, commitTs, startTs });
-      bytes += bytesOfPair(pair);
-      if (bytes > bytesPerScan) break;
-      pairs.push(pair);
-    }
-    return pairs.length === 0 ? undefined : { pairs };
+      return byRegion.get(region)?.getAtOnce(key);
+    };
   }
 
   /** The records of a region at a timestamp; `undefined` unless the replica has a watermark that reaches it. */
