@@ -2,6 +2,7 @@ import { type errorpb, type kvrpcpb, raft_cmdpb } from '@flotilla/protocol';
 import { dataDamaged, type RaftStore, type RaftStoreHandle, type RegionSnapshot } from '@flotilla/raftstore';
 import { successorOf } from '@flotilla/region';
 import { type Timers, TransientMap } from '@flotilla/runtime';
+import { clusterKeyOf } from '@flotilla/txn-format';
 import type {
   RecordChange,
   RecordSnapshot,
@@ -26,9 +27,10 @@ export function createRaftRegionStorage(
     context: kvrpcpb.Context,
     term: number,
     requests: readonly raft_cmdpb.Request[],
+    hasRecords?: true,
   ): Promise<{ readonly error: errorpb.Error | undefined; readonly snapshot: RegionSnapshot | undefined }> => {
     const { response, snapshot } = await store.execute(
-      raft_cmdpb.RaftCmdRequest.create({ header: headerOf(context, term), requests }),
+      raft_cmdpb.RaftCmdRequest.create({ header: headerOf(context, term, false, hasRecords), requests }),
     );
     return { error: response.header?.error, snapshot };
   };
@@ -76,15 +78,15 @@ export function createRaftRegionStorage(
       const outcome = store.leaderView(headerOf(context, context.term));
       return outcome.type === 'refused' ? outcome.error : dataDamaged(error, outcome.view.region);
     },
-    async snapshot(context) {
-      const snap = raft_cmdpb.Request.create({ cmdType: CmdType.Snap, snap: {} });
-      const { error, snapshot } = await execute(context, 0, [snap]);
+    async snapshot(context, range) {
+      // A step of a transaction has counted for the region's load at the door.
+      const { error, snapshot } = await execute(context, 0, [snapRequest(range)], true);
       if (error !== undefined) return { type: 'refused', error };
       return { type: 'done', value: toRecordSnapshot(snapshot as Required<RegionSnapshot>) };
     },
     write(context, term, changes, addsData, needsRoom): Promise<WriteOutcome> {
       const command = raft_cmdpb.RaftCmdRequest.create({
-        header: { ...headerOf(context, term, addsData !== true), hasRecords: true, needsRoom: needsRoom || undefined },
+        header: { ...headerOf(context, term, addsData !== true, true), needsRoom: needsRoom || undefined },
         requests: changes.map(toRequest),
       });
       return new Promise((resolve) => {
@@ -150,9 +152,20 @@ function isPassing(error: errorpb.Error): boolean {
   return error.outcomeUnknown !== undefined || error.serverIsBusy !== undefined;
 }
 
-function headerOf(context: kvrpcpb.Context, term: number, mayUseReserve = false): raft_cmdpb.RaftRequestHeader {
+function headerOf(
+  context: kvrpcpb.Context,
+  term: number,
+  mayUseReserve = false,
+  hasRecords?: true,
+): raft_cmdpb.RaftRequestHeader {
   const { peer, regionEpoch, regionId } = context;
-  return raft_cmdpb.RaftRequestHeader.create({ regionId, regionEpoch, peer, term, mayUseReserve });
+  return raft_cmdpb.RaftRequestHeader.create({ regionId, regionEpoch, peer, term, mayUseReserve, hasRecords });
+}
+
+function snapRequest(range: kvrpcpb.ReadRange | undefined): raft_cmdpb.Request {
+  const startKey = range && clusterKeyOf(range.startKey);
+  const endKey = range?.endKey.length ? clusterKeyOf(range.endKey) : undefined;
+  return raft_cmdpb.Request.create({ cmdType: CmdType.Snap, snap: { startKey, endKey } });
 }
 
 function toRequest({ family: cf, key, value }: RecordChange): raft_cmdpb.Request {

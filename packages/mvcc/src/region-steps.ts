@@ -266,15 +266,17 @@ export class RegionSteps {
     return this.storage.view(context);
   }
 
+  /** Reads a snapshot of the region, or of the part that holds the users' keys of `range`. */
   async withSnapshot<Response extends Answer>(
     request: { readonly context: kvrpcpb.Context | undefined },
     create: (fields: Partial<Response>) => Response,
     read: (snapshot: RecordSnapshot, safePoint: bigint, memory: LeaderMemory, view: RegionView) => Promise<Response>,
+    range?: kvrpcpb.ReadRange,
   ): Promise<Response> {
     const context = contextOf(request);
     const prepared = await this.prepared(context);
     if (prepared.type === 'refused') return create({ regionError: prepared.error } as Partial<Response>);
-    const opened = await this.storage.snapshot(context);
+    const opened = await this.storage.snapshot(context, range);
     if (opened.type === 'refused') return create({ regionError: opened.error } as Partial<Response>);
     const view = this.withSafePoint(this.storage.view(context));
     try {

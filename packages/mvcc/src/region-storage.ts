@@ -85,8 +85,8 @@ export interface RegionStorage {
   replicaView?(context: kvrpcpb.Context): RegionOutcome<ReplicaView> | undefined;
   /** Waits until a quorum has confirmed that the store led the region after the call began. */
   confirm(context: kvrpcpb.Context): Promise<errorpb.Error | undefined>;
-  /** The region as it is at some moment of the call. */
-  snapshot(context: kvrpcpb.Context): Promise<RegionOutcome<RecordSnapshot>>;
+  /** The region as it is at some moment of the call. With `range`, nothing outside will be read, so that writes there cost the snapshot nothing. */
+  snapshot(context: kvrpcpb.Context, range?: kvrpcpb.ReadRange): Promise<RegionOutcome<RecordSnapshot>>;
   /**
    * Writes all changes or none, and none once somebody else may have led since the view's term. A full disk refuses only the changes
    * that bring users' values, which `addsData` tells, and near the end of its reserve those with `needsRoom`.

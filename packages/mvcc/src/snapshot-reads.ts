@@ -93,7 +93,7 @@ export class SnapshotReads {
       };
       return scanRegion(snapshot, request, help);
     };
-    const response = await steps.withSnapshot(request, create, read).finally(() => {
+    const response = await steps.withSnapshot(request, create, read, request).finally(() => {
       recorder?.end();
       locks?.end();
     });

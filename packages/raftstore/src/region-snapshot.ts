@@ -10,7 +10,7 @@ import {
   userKey,
 } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
-import { isKeyInRegion } from '@flotilla/region';
+import { isKeyInRegion, isStrictlyWithin } from '@flotilla/region';
 import { CodedError, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { RegionSnapshot, SnapshotScanOptions } from './command-result.ts';
 import type { RegionFlow } from './peer/region-flow.ts';
@@ -51,12 +51,18 @@ export class RegionSnapshots {
     return this.#open.size;
   }
 
-  /** The region as it is now, for reads from `startKey` on; `undefined` when too many are open. */
-  open(region: metapb.Region, flow: RegionFlow, startKey?: Uint8Array): RegionSnapshot | undefined {
+  /** The region as it is now, for reads from `startKey` to just before `endKey`; `undefined` when too many are open. */
+  open(
+    region: metapb.Region,
+    flow: RegionFlow,
+    startKey?: Uint8Array,
+    endKey?: Uint8Array,
+  ): RegionSnapshot | undefined {
     const { maxRegionSnapshots, regionSnapshotMaxAgeMs } = this.#limits;
     if (this.#open.size >= maxRegionSnapshots) return undefined;
     const start = startKey !== undefined && isKeyInRegion(startKey, region) ? startKey : region.startKey;
-    const data = this.#engine.snapshot(dataRanges(start, region.endKey));
+    const end = endKey !== undefined && isStrictlyWithin(endKey, region) ? endKey : region.endKey;
+    const data = this.#engine.snapshot(dataRanges(start, end));
     const snapshot = new EngineRegionSnapshot(region, data, flow, () => this.#open.delete(snapshot));
     this.#open.set(snapshot, this.#runtime.clock.monotonicMs() + regionSnapshotMaxAgeMs);
     this.#timer ??= this.#runtime.timers.after(regionSnapshotMaxAgeMs, () => this.#expire());

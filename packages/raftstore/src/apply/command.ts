@@ -9,7 +9,7 @@ export type Operation =
   | { readonly type: 'get'; readonly family: StoredFamily; readonly key: Uint8Array }
   | { readonly type: 'put'; readonly family: StoredFamily; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'delete'; readonly family: StoredFamily; readonly key: Uint8Array }
-  | { readonly type: 'snap'; readonly startKey?: Uint8Array | undefined }
+  | { readonly type: 'snap'; readonly startKey?: Uint8Array | undefined; readonly endKey?: Uint8Array | undefined }
   | Call<true>
   | Call<false>;
 
@@ -32,7 +32,8 @@ type WriteOperation = Extract<Operation, { type: 'put' | 'delete' }>;
  */
 export function operationOf(request: raft_cmdpb.Request): Operation | undefined {
   const { CmdType } = raft_cmdpb;
-  if (request.cmdType === CmdType.Snap) return { type: 'snap', startKey: request.snap?.startKey };
+  if (request.cmdType === CmdType.Snap)
+    return { type: 'snap', startKey: request.snap?.startKey, endKey: request.snap?.endKey };
   if (request.cmdType === CmdType.Call) {
     const { call } = request;
     return call && { type: 'call', key: call.key, payload: call.payload, isRead: call.isRead };

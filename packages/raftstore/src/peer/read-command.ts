@@ -57,7 +57,7 @@ export function runRead(
       flow.noteRead(operation.key.length + (value?.length ?? 0), 1);
       responses.push(getResponse(value));
     } else if (operation.type === 'snap') {
-      snapshot ??= store.regionSnapshots.open(region, flow, operation.startKey);
+      snapshot ??= store.regionSnapshots.open(region, flow, operation.startKey, operation.endKey);
       if (snapshot === undefined) return failed(serverIsBusy('too many region snapshots are open'), term);
       responses.push(snapResponse(region));
     } else {
