@@ -278,7 +278,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       knownIndexes: indexes.knownIndexes,
       latest: (known, key, fields, options) =>
         !goesNearby(this.#deps, options?.maxStaleMs)
-          ? withinTime(this.#deps, options, (time) => lookUpLatest(this.#deps, known, key, fields, time))
+          ? withinTime(this.#deps, options, (time) => lookUpLatest(this.#deps, this.#shape, known, key, fields, time))
           : undefined,
       admit: (limits, weight, work) => this.#admit(limits, weight, work),
     });

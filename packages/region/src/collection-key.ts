@@ -8,7 +8,7 @@
 //   a lock's fence        RESERVED 'f' name
 //
 // So locks, splits, backups and the collection of old versions treat them as any transactional key. Other scans skip them.
-import { compareKeys, prefixEnd, successorOf } from './key-range.ts';
+import { compareKeys, hasPrefix, prefixEnd, successorOf } from './key-range.ts';
 
 /** The first transactional key that is reserved for collections. */
 export const reservedStart: Uint8Array = Uint8Array.of(0xff, 0xfe, 0x46, 0x4c, 0x54, 0xc0, 0x11, 0xec);
@@ -51,7 +51,7 @@ export function isEntryKey(key: Uint8Array): boolean {
 
 /** The prefix of a collection's entries. */
 export function collectionPrefix(name: string): Uint8Array {
-  return Buffer.concat([entriesPrefix, Buffer.from(name), Uint8Array.of(nameEnd)]);
+  return keyOfName(entryLetter, name, nameEnd);
 }
 
 /** The collection of an entry, and the entry's key within it; `undefined` for any other key. */
@@ -70,7 +70,7 @@ export function collectionNameIn(key: Uint8Array): Uint8Array {
 
 /** The key of the record that lists a collection's indexes. */
 export function indexCatalogKey(name: string): Uint8Array {
-  return Buffer.concat([entriesPrefix, Buffer.from(name), Uint8Array.of(catalogEnd)]);
+  return keyOfName(entryLetter, name, catalogEnd);
 }
 
 /** The inverse of `indexCatalogKey`; `undefined` for any other key. */
@@ -81,7 +81,7 @@ export function collectionOfCatalog(key: Uint8Array): string | undefined {
 
 /** The prefix of the rows of all indexes of a collection. */
 export function indexRowsPrefix(name: string): Uint8Array {
-  return Buffer.concat([reservedStart, Uint8Array.of(indexLetter), Buffer.from(name), Uint8Array.of(nameEnd)]);
+  return keyOfName(indexLetter, name, nameEnd);
 }
 
 /** The key of the record that exists while an index of the collection is being built or removed. */
@@ -97,11 +97,12 @@ export function rewriteKey(name: string, rewrite: string): Uint8Array {
 /** The collection to whose indexes all keys of a range belong; `undefined` for any other range. An empty end is open. */
 export function collectionOfIndexRange(start: Uint8Array, end: Uint8Array): string | undefined {
   if (!isEntryKey(start) || end.length === 0) return undefined;
-  const nameUpTo = (to: number, from = nameStart) => Buffer.from(start.subarray(from, to)).toString();
+  const nameUpTo = (to: number, from = nameStart) =>
+    (start instanceof Buffer ? start : Buffer.from(start)).toString('utf8', from, to);
   const isOnly = (key: Uint8Array) => compareKeys(key, start) === 0 && compareKeys(end, successorOf(key)) <= 0;
   const separator = start.indexOf(nameEnd, nameStart);
   if (start[reservedStart.length] === entryLetter) {
-    const name = separator < 0 ? nameUpTo(-1) : undefined;
+    const name = separator < 0 ? nameUpTo(start.length - 1) : undefined;
     return name !== undefined && isOnly(indexCatalogKey(name)) ? name : undefined;
   }
   if (separator < 0) return undefined;
@@ -109,7 +110,8 @@ export function collectionOfIndexRange(start: Uint8Array, end: Uint8Array): stri
   const name = isJob ? nameUpTo(start.length, nameStart + 1) : nameUpTo(separator);
   if (isJob) return isOnly(indexJobKey(name)) ? name : undefined;
   const rows = indexRowsPrefix(name);
-  return compareKeys(rows, start) <= 0 && compareKeys(end, prefixEnd(rows)) <= 0 ? name : undefined;
+  if (compareKeys(rows, start) > 0) return undefined;
+  return hasPrefix(end, rows) || compareKeys(end, prefixEnd(rows)) <= 0 ? name : undefined;
 }
 
 /** The key that holds the highest fencing token with which a transaction was committed under a lock. */
@@ -120,4 +122,14 @@ export function fenceKey(lockName: string): Uint8Array {
 /** The name of the lock, if the key is a fence. */
 export function lockNameOfFence(key: Uint8Array): Uint8Array | undefined {
   return key[reservedStart.length] === fenceLetter && isReservedKey(key) ? key.subarray(nameStart) : undefined;
+}
+
+/** Each lookup by an index makes several such keys, so they are made in one piece. */
+function keyOfName(letter: number, name: string, end: number): Uint8Array {
+  const key = Buffer.allocUnsafe(nameStart + Buffer.byteLength(name) + 1);
+  key.set(reservedStart);
+  key[reservedStart.length] = letter;
+  key.write(name, nameStart);
+  key[key.length - 1] = end;
+  return key;
 }

@@ -22,6 +22,7 @@ export {
 export {
   compareKeys,
   endsAfter,
+  hasPrefix,
   isKeyInRegion,
   isStrictlyWithin,
   type KeyRange,

@@ -16,6 +16,12 @@ export function compareKeys(left: Uint8Array, right: Uint8Array): number {
   return Math.sign(left.length - right.length);
 }
 
+/** Whether a key begins with a prefix. */
+export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
+  for (let at = 0; at < prefix.length; at += 1) if (key[at] !== prefix[at]) return false;
+  return true;
+}
+
 /** A key as a string with one character for each byte, for maps. Such strings sort as the keys do. */
 export function keyText(key: Uint8Array): string {
   return (key instanceof Buffer ? key : Buffer.from(key)).toString('latin1');

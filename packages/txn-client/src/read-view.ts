@@ -1,10 +1,11 @@
-import { compareKeys, isReservedKey, isReservedRange, prefixEnd } from '@flotilla/region';
+import { prefixEnd } from '@flotilla/region';
 import { optionCheck, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
-import type { ReadSet, ScanProgress } from './read-set.ts';
+import { MergedScan } from './merged-scan.ts';
+import type { ReadSet } from './read-set.ts';
 import type { ByteRange, SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 import { type BufferedWrite, checkKeySize, type WriteBuffer } from './write-buffer.ts';
@@ -108,17 +109,25 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   /** Scans keys as they are stored. */
   async *scanPairs(range: ByteRange, limit: number = Number.POSITIVE_INFINITY): AsyncGenerator<BytePair> {
+    for await (const run of this.scanRuns(range, limit)) for (const pair of run) yield pair;
+  }
+
+  /**
+   * As `scanPairs`, in runs that cost no promise for each pair. A run has to be read to its end before the next is asked for. A pair counts as
+   * read, and the reader's own writes take their places, only as the caller takes them.
+   */
+  async *scanRuns(range: ByteRange, limit: number): AsyncGenerator<Iterable<BytePair>> {
     if (limit === 0) return;
-    const progress: ScanProgress = { range, last: undefined, isWhole: false };
-    this.#options.reads?.addScan(progress);
-    let count = 0;
-    for await (const pair of this.#merged(range, limit)) {
-      count += 1;
-      progress.last = pair.key;
-      yield pair;
-      if (count >= limit) return;
+    const { guard, reads, time, writes } = this.#options;
+    const scan = new MergedScan(range, limit, writes);
+    reads?.addScan(scan.progress);
+    const firstPairs = Number.isFinite(limit) ? limit + Math.min(limit, writes?.size ?? 0) : firstPagePairs;
+    const pages = this.#reader.scan(range, time, firstPairs);
+    while (!scan.isAtLimit) {
+      const page = await guard(() => pages.next());
+      yield page.done === true ? scan.rest() : scan.merge(page.value);
+      if (page.done === true) return;
     }
-    progress.isWhole = true;
   }
 
   /** The reader's own writes; a snapshot has none. */
@@ -170,40 +179,6 @@ export class ViewReader<Data> implements ReadView<Data> {
     reads?.addKey(key);
     return guard(() => this.#reader.getPair(key, time));
   }
-
-  /** The snapshot's pairs with the own writes in their places. */
-  async *#merged(range: ByteRange, limit: number): AsyncGenerator<BytePair> {
-    const { guard, time, writes } = this.#options;
-    const own = visibleWrites(writes, range);
-    const isBefore = (left: Uint8Array, right: Uint8Array): boolean => {
-      const order = compareKeys(left, right);
-      return range.isReverse ? order > 0 : order < 0;
-    };
-    const firstPairs = Number.isFinite(limit) ? limit + Math.min(limit, writes?.size ?? 0) : firstPagePairs;
-    const pages = this.#reader.scan(range, time, firstPairs);
-    let write = own.next();
-    while (true) {
-      const page = await guard(() => pages.next());
-      if (page.done === true) break;
-      for (const pair of page.value) {
-        while (write.done !== true && isBefore(write.value.key, pair.key)) {
-          if (write.value.value !== undefined) yield write.value as BytePair;
-          write = own.next();
-        }
-        const isOwn = write.done !== true && compareKeys(write.value.key, pair.key) === 0;
-        if (!isOwn) yield pair;
-      }
-    }
-    for (; write.done !== true; write = own.next()) {
-      if (write.value.value !== undefined) yield write.value as BytePair;
-    }
-  }
-}
-
-/** The reader's own writes in a range. Only a scan of a collection sees those to collections. */
-function* visibleWrites(writes: WriteBuffer | undefined, range: ByteRange): Generator<BufferedWrite> {
-  const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
-  for (const write of writes?.within(range) ?? []) if (isOfCollections || !isReservedKey(write.key)) yield write;
 }
 
 /** The options of a scan as they are when it is called. Its generator reads them only when the first pair is asked for. */

@@ -67,15 +67,18 @@ export class SnapshotHold {
     const { config, runtime } = this.#deps;
     const beganMs = runtime.clock.monotonicMs();
     let usedMs = beganMs;
-    const view = {
-      get snapshotVersion(): bigint | undefined {
-        const version = typeof snapshot === 'bigint' ? snapshot : snapshot.version || undefined;
-        return runtime.clock.monotonicMs() - usedMs < holdLifeMs ? version : undefined;
-      },
-    };
+    // Most snapshots end before they are followed, and an object with a getter of its own is slow to make.
+    let view: Reader | undefined;
     return () => {
       usedMs = runtime.clock.monotonicMs();
-      if (usedMs - beganMs >= config.holdAfterMs / 2) this.follow(view);
+      if (usedMs - beganMs < config.holdAfterMs / 2) return;
+      view ??= {
+        get snapshotVersion(): bigint | undefined {
+          const version = typeof snapshot === 'bigint' ? snapshot : snapshot.version || undefined;
+          return runtime.clock.monotonicMs() - usedMs < holdLifeMs ? version : undefined;
+        },
+      };
+      this.follow(view);
     };
   }
 

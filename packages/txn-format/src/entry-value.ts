@@ -31,6 +31,15 @@ export function contentOf(value: Uint8Array): Uint8Array {
   return value.subarray(value[0] === lasting ? 1 : longHeadBytes);
 }
 
+/** The user's part of a short value behind a prefix, as a copy. A loop is quicker than a view and `Buffer.concat`. */
+export function prefixedContent(prefix: Uint8Array, value: Uint8Array): Uint8Array {
+  const from = Math.min(value[0] === lasting ? 1 : longHeadBytes, value.length);
+  const bytes = Buffer.allocUnsafe(prefix.length + value.length - from);
+  bytes.set(prefix);
+  for (let at = from; at < value.length; at += 1) bytes[prefix.length + at - from] = value[at] as number;
+  return bytes;
+}
+
 /** The number in a stored value; `NaN` for any other value. */
 export function numberIn(value: Uint8Array): number {
   const content = contentOf(value);

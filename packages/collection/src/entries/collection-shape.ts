@@ -174,6 +174,20 @@ export class CollectionShape<Value, Key> {
     return this.decodeContent(storedKey, contentOf(stored));
   }
 
+  /** The value of a pair, which may have been decoded already. */
+  valueIn({ decoded, key, value }: DecodedPair): Value {
+    return decoded === undefined ? this.decode(key, value) : (decoded as Value);
+  }
+
+  /** A stored value, if the collection reads it as its indexes do, so that one decoding serves both. Otherwise `undefined`. */
+  decodeAsIndexed(stored: Uint8Array): unknown {
+    try {
+      return this.#values.isAsIndexed && this.#values.decode(contentOf(stored));
+    } catch {
+      return undefined;
+    }
+  }
+
   decodeContent(storedKey: Uint8Array, content: Uint8Array): Value {
     try {
       return this.#values.decode(content) as Value;
@@ -201,9 +215,10 @@ export class CollectionShape<Value, Key> {
   }
 
   /** A transaction's own write has an empty version. */
-  entryOf({ commitTs, key, startTs = 0n, value }: BytePair): Entry<Value, Key> {
+  entryOf(pair: DecodedPair): Entry<Value, Key> {
+    const { commitTs, key, startTs = 0n, value } = pair;
     const version = commitTs === undefined ? '' : formatVersion(commitTs, startTs);
-    const entry = { key: this.keyOf(key), value: this.decode(key, value), version };
+    const entry = { key: this.keyOf(key), value: this.valueIn(pair), version };
     const expiresAtMs = expiryOf(value);
     return expiresAtMs === undefined ? entry : { ...entry, expiresAt: new Date(expiresAtMs) };
   }
@@ -221,6 +236,9 @@ export class CollectionShape<Value, Key> {
     return content;
   }
 }
+
+/** The pair of an entry, with what `decodeAsIndexed` has given for it. That value goes to one caller alone. */
+export type DecodedPair = BytePair & { readonly decoded?: unknown };
 
 /** @throws {TransactionError} with code `invalidArgument`. */
 export function checkedLimit({ limit, reverse }: { readonly limit?: unknown; readonly reverse?: unknown }): number {

@@ -64,17 +64,19 @@ async function readRows(
   const wanted: Row[] = [];
   let read = 0;
   let bytes = 0;
-  for await (const pair of tx.scanEntries(from?.after, limit)) {
-    const entry = indexedEntry(pair);
-    const own = rows.rowsOf(entry);
-    for (const at of rows.arrayFieldsOf(entry)) arrayFields.add(at);
-    checkRows(rows, own);
-    wanted.push(...own);
-    read += 1;
-    bytes += own.reduce((sum, { key }) => sum + key.length, pair.value.length);
-    if (read < limit && wanted.length < rowsPerEntry * limit && bytes < maxStepBytes) continue;
-    const entries = (from?.entries ?? 0) + read;
-    return { wanted, arrayFields, next: { indexId: rows.index.id, after: tx.cursorAt(pair.key), entries } };
+  for await (const run of tx.scanEntries(from?.after, limit)) {
+    for (const pair of run) {
+      const entry = indexedEntry(pair);
+      const own = rows.rowsOf(entry);
+      for (const at of rows.arrayFieldsOf(entry)) arrayFields.add(at);
+      checkRows(rows, own);
+      wanted.push(...own);
+      read += 1;
+      bytes += own.reduce((sum, { key }) => sum + key.length, pair.value.length);
+      if (read < limit && wanted.length < rowsPerEntry * limit && bytes < maxStepBytes) continue;
+      const entries = (from?.entries ?? 0) + read;
+      return { wanted, arrayFields, next: { indexId: rows.index.id, after: tx.cursorAt(pair.key), entries } };
+    }
   }
   return { wanted, arrayFields, next: undefined };
 }

@@ -4,6 +4,7 @@ import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import {
   collectionPrefix,
   compareKeys,
+  hasPrefix,
   indexCatalogKey,
   indexJobKey,
   indexRowsPrefix,
@@ -179,12 +180,12 @@ export class ConfinedTransaction {
     return readState(await this.#access.reader(), this.#collection);
   }
 
-  /** The entries from the first one on, or those behind `after`, which is a key without the collection's prefix. */
-  async *scanEntries(after: Uint8Array | undefined, limit: number): AsyncGenerator<BytePair> {
+  /** The entries from the first one on, or those behind `after`, which is a key without the collection's prefix. They come in runs. */
+  async *scanEntries(after: Uint8Array | undefined, limit: number): AsyncGenerator<Iterable<BytePair>> {
     const prefix = this.#entriesPrefix;
     const start = after === undefined ? prefix : successorOf(Buffer.concat([prefix, after]));
     const reader = await this.#access.reader();
-    yield* reader.scanPairs({ start, end: prefixEnd(prefix), isReverse: false }, limit);
+    yield* reader.scanRuns({ start, end: prefixEnd(prefix), isReverse: false }, limit);
   }
 
   /** An entry's stored key without the collection's prefix. */
@@ -237,8 +238,4 @@ async function readState(reader: PairReader, collection: string): Promise<Schema
     change: change && decodeSchemaChange(collection, change.value),
     changedAt: change?.commitTs,
   };
-}
-
-function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
-  return compareKeys(key.subarray(0, prefix.length), prefix) === 0;
 }

@@ -16,12 +16,13 @@ import {
 import { admittedItems } from '../entries/admitted-items.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
-import { type Page, type PageOptions, Pager, type PlacedPair, pageOptions } from '../entries/pager.ts';
+import { type Page, type PageOptions, Pager, pageOptions } from '../entries/pager.ts';
+import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';
 import type { Index, WholeIndexRange, WholeIndexScan, WholeIndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
 import { fieldsIn, isRange, rowRange, withoutEquals } from './index-range.ts';
 import { checkedFields } from './index-row.ts';
-import { ownRowsOf } from './own-rows.ts';
+import { type OwnRows, ownRowsOf } from './own-rows.ts';
 import type { KnownIndex, Lookup } from './unique-lookup.ts';
 
 /** Where the lookups of an index read. */
@@ -49,6 +50,14 @@ export interface LookupSource {
 
 /** A row, which may have outlived its entry. */
 type FoundRow = Pick<BytePair, 'key' | 'value'>;
+
+/** What one lookup needs to get from rows to their entries. */
+interface RowReading {
+  readonly reader: PairReader;
+  readonly rows: IndexRows;
+  readonly selection: RowSelection;
+  readonly shape: EntryDecoder;
+}
 
 /** The entries of a page are in memory together. */
 const [firstPageRows, maxPageRows] = [32, 256];
@@ -79,18 +88,35 @@ function readyIndexIn(catalog: BytePair | undefined, collection: string, name: s
   throw invalid(`collection ${shown(collection)} has no index ${shown(name)}${others}`);
 }
 
-/** The entries that rows give, in the order of the rows. */
+/** The entries that rows give, in the order of the rows. Each is checked and decoded when the caller takes it. */
 async function entriesOfRows(
-  reader: PairReader,
-  rows: IndexRows,
+  { reader, rows, selection, shape }: RowReading,
   found: readonly FoundRow[],
-  selection: RowSelection,
-): Promise<PlacedPair[]> {
+): Promise<Generator<FoundEntry, undefined>> {
   const open = found.filter((row) => !selection.isRepeat(row));
   const pairs = open.length === 0 ? [] : await reader.readPairs(open.map(({ value }) => rows.entryKeyOf(value)));
-  return open.flatMap((row, at) =>
-    selection.gives(row, pairs[at]) ? [{ rowKey: row.key, ...(pairs[at] as BytePair) }] : [],
-  );
+  return entriesGivenBy(open, pairs, selection, shape);
+}
+
+function* entriesGivenBy(
+  found: readonly FoundRow[],
+  pairs: readonly (BytePair | undefined)[],
+  selection: RowSelection,
+  shape: EntryDecoder,
+): Generator<FoundEntry, undefined> {
+  for (let at = 0; at < found.length; at += 1) {
+    const entry = entryGivenBy(found[at] as FoundRow, pairs[at], selection, shape);
+    if (entry !== undefined) yield entry;
+  }
+}
+
+/** The first items, as many as the budget has left. */
+function* within<Item>(budget: { left: number }, items: Iterable<Item>): Generator<Item> {
+  for (const item of items) {
+    budget.left -= 1;
+    yield item;
+    if (budget.left === 0) return;
+  }
 }
 
 /** The stored pairs of a range, in pages of `first` pairs and then of more, up to `most`. */
@@ -98,7 +124,7 @@ export async function* pagesOf(reader: PairReader, range: StoredRange, first: nu
   let rest = range;
   for (let size = first; ; size = Math.min(4 * size, most)) {
     const page: BytePair[] = [];
-    for await (const pair of reader.scanPairs(rest, size)) page.push(pair);
+    for await (const run of reader.scanRuns(rest, size)) for (const pair of run) page.push(pair);
     yield page;
     const last = page[size - 1]?.key;
     if (last === undefined) return;
@@ -107,12 +133,18 @@ export async function* pagesOf(reader: PairReader, range: StoredRange, first: nu
 }
 
 /** The entry that has all fields of a unique index. */
-async function uniqueEntry(reader: PairReader, rows: IndexRows, call: string, fields: readonly unknown[]) {
+async function uniqueEntry(
+  reader: PairReader,
+  rows: IndexRows,
+  shape: EntryDecoder,
+  call: string,
+  fields: readonly unknown[],
+) {
   const key = rows.keyOf(checkedFields(rows, call, fields));
   const places = rows.fits({ key }) ? rows.placesOf({ key, variant: rows.variantOf(fields) }) : [];
   const found = places.length === 0 ? [] : (await reader.readPairs(places)).filter((row) => row !== undefined);
   const selection = new RowSelection(rows, { start: key, end: prefixEnd(key), isReverse: false }, fields);
-  return (await entriesOfRows(reader, rows, found, selection)).at(0);
+  return (await entriesOfRows({ reader, rows, selection, shape }, found)).next().value;
 }
 
 /** The first scan of a lookup that gives up to `limit` entries. */
@@ -149,7 +181,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
 
   async get(fields: WholeIndexValue, options?: Options): Promise<Value | undefined> {
     const pair = await this.#admitFind('get', fields, options);
-    return pair && this.#shape.decode(pair.key, pair.value);
+    return pair && this.#shape.valueIn(pair);
   }
 
   async getEntry(fields: WholeIndexValue, options?: Options): Promise<Entry<Value, Key> | undefined> {
@@ -172,13 +204,13 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
       (all) => ({ range: all, pairs: countedPerPage }),
     );
     const selection = new RowSelection(rows, range, fields);
+    const reading = { reader, rows, selection, shape: this.#shape };
     let count = 0;
     for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
       const doubtful = page.filter((row) => !selection.isCertain(row));
       count += page.length - doubtful.length;
       for (let from = 0; from < doubtful.length; from += maxPageRows) {
-        const entries = await entriesOfRows(reader, rows, doubtful.slice(from, from + maxPageRows), selection);
-        count += entries.length;
+        for (const _ of await entriesOfRows(reading, doubtful.slice(from, from + maxPageRows))) count += 1;
       }
     }
     return count;
@@ -208,12 +240,13 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     given: unknown,
     options: Options | undefined,
     pager: Pager<Value, Key>,
-  ): AsyncGenerator<PlacedPair> {
+  ): AsyncGenerator<FoundEntry> {
     const known = { ...scanOptions, ...pageOptions };
     const { fields, range, reader, rows } = await this.#open('page', given, known, options, (all, _limit, { prefix }) =>
       scanForEntries(pager.rest(prefix, all), pager.scanLimit),
     );
-    yield* this.#entries(reader, rows, range, fields, pager.scanLimit, pager.rest(rows.prefix, range));
+    const runs = this.#entryRuns(reader, rows, range, fields, pager.scanLimit, pager.rest(rows.prefix, range));
+    for await (const run of runs) for (const pair of run) yield pair;
   }
 
   #admitScan(args: readonly [given?: unknown, options?: Options | undefined]): AsyncGenerator<Entry<Value, Key>> {
@@ -232,7 +265,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     return this.#source.admit?.({ signal, timeoutMs, ...options }, 2 * weightOfRange(limit), work) ?? work();
   }
 
-  #admitFind(call: string, given: WholeIndexValue, options: Options | undefined): Promise<BytePair | undefined> {
+  #admitFind(call: string, given: WholeIndexValue, options: Options | undefined): Promise<FoundEntry | undefined> {
     const find = () => this.#find(call, given, options);
     return this.#source.admit?.({ ...options }, 1, find) ?? find();
   }
@@ -245,14 +278,16 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
       args[1],
       scanForEntries,
     );
-    for await (const pair of this.#entries(reader, rows, range, fields, limit)) {
-      if (signal?.aborted === true)
-        throw new TransactionError('cancelled', 'the caller gave up', { cause: signal.reason });
-      yield this.#shape.entryOf(pair);
+    for await (const run of this.#entryRuns(reader, rows, range, fields, limit)) {
+      for (const pair of run) {
+        if (signal?.aborted === true)
+          throw new TransactionError('cancelled', 'the caller gave up', { cause: signal.reason });
+        yield this.#shape.entryOf(pair);
+      }
     }
   }
 
-  async #find(call: string, given: WholeIndexValue, options: Options | undefined): Promise<BytePair | undefined> {
+  async #find(call: string, given: WholeIndexValue, options: Options | undefined): Promise<FoundEntry | undefined> {
     const fields = fieldsIn(given);
     const bounds = { prefix: fields as WholeIndexValue };
     checkOptions(call, options, this.#source.options);
@@ -271,7 +306,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
         : undefined;
     const reader = await this.#source.reader({ ...options }, planned?.first);
     // A hit needs no look at the catalog: the rows of a dropped index are gone before `dropIndex` resolves, and before a namesake is built.
-    const hit = unique && (await uniqueEntry(reader, unique, call, fields));
+    const hit = unique && (await uniqueEntry(reader, unique, this.#shape, call, fields));
     if (hit !== undefined) return hit;
     const rows = await this.#readyIndex(reader);
     const range = await rowRange(reader, rows, this.#shape as CollectionShape<unknown, Key>, bounds, false, call);
@@ -281,8 +316,8 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     }
     if (id === unique?.index.id || !rows.fits({ key: range.start })) return undefined;
     if (rows.index.unique && ownRowsOf(reader.ownWrites, rows) === undefined)
-      return uniqueEntry(reader, rows, call, fields);
-    for await (const pair of this.#entries(reader, rows, range, fields, 1)) return pair;
+      return uniqueEntry(reader, rows, this.#shape, call, fields);
+    for await (const run of this.#entryRuns(reader, rows, range, fields, 1)) for (const pair of run) return pair;
     return undefined;
   }
 
@@ -353,32 +388,47 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     return { fields, limit, range, reader, rows, signal: limits.signal };
   }
 
-  /** The entries of a range, as far as their rows lie in `rest`. */
-  async *#entries(
+  /** The entries of a range, as far as their rows lie in `rest`. A run has to be read to its end before the next is asked for. */
+  async *#entryRuns(
     reader: PairReader,
     rows: IndexRows,
     range: StoredRange,
     fields: readonly unknown[],
     limit: number,
     rest: StoredRange = range,
-  ): AsyncGenerator<PlacedPair> {
-    let left = limit;
-    if (left === 0) return;
+  ): AsyncGenerator<Iterable<FoundEntry>> {
+    if (limit === 0) return;
+    const budget = { left: limit };
     const first = scanForEntries(rest, limit);
-    const selection = new RowSelection(rows, range, fields);
+    const reading = { reader, rows, selection: new RowSelection(rows, range, fields), shape: this.#shape };
     for await (const page of this.#rowPages(reader, rows, first.range, first.pairs, maxPageRows)) {
-      for (const pair of await entriesOfRows(reader, rows, page, selection)) {
-        yield pair;
-        left -= 1;
-        if (left === 0) return;
-      }
+      yield within(budget, await entriesOfRows(reading, page));
+      if (budget.left === 0) return;
     }
   }
 
   /** The rows of a range, with those of a transaction's own writes in their places. */
-  async *#rowPages(reader: PairReader, rows: IndexRows, range: StoredRange, first: number, most: number) {
+  #rowPages(
+    reader: PairReader,
+    rows: IndexRows,
+    range: StoredRange,
+    first: number,
+    most: number,
+  ): AsyncGenerator<readonly FoundRow[]> {
     const own = ownRowsOf(reader.ownWrites, rows);
-    if (own === undefined) return yield* pagesOf(reader, range, first, most);
+    return own === undefined
+      ? pagesOf(reader, range, first, most)
+      : this.#withOwnRows(reader, rows, own, range, first, most);
+  }
+
+  async *#withOwnRows(
+    reader: PairReader,
+    rows: IndexRows,
+    own: OwnRows,
+    range: StoredRange,
+    first: number,
+    most: number,
+  ) {
     const order = (left: FoundRow, right: FoundRow) => compareKeys(left.key, right.key) * (range.isReverse ? -1 : 1);
     const ownRows = own.within(range);
     let next = ownRows.next().value;

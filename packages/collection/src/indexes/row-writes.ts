@@ -39,18 +39,17 @@ export async function rowWrites(
   const removed: Row[] = [];
   const added: Row[] = [];
   for (const { after, before } of changes) {
-    const former = new Map(before.map((row) => [nameOf(row), row]));
+    const former = before.length === 0 ? undefined : new Map(before.map((row) => [identityOf(row), row]));
     const addedBefore = added.length;
     for (const row of after) {
-      const name = nameOf(row);
-      const kept = former.get(name);
-      former.delete(name);
+      const kept = former?.get(identityOf(row));
+      former?.delete(identityOf(row));
       if (kept === undefined || source.writesKeptRows === true || compareKeys(kept.value, row.value) !== 0)
         added.push(row);
     }
     if (added.length > addedBefore) checkRows(rows, after);
     // An entry from before the index may have a row that is too long to exist. The build fails on it, unless it has changed by then.
-    for (const row of former.values()) if (rows.fits(row)) removed.push(row);
+    for (const row of former?.values() ?? []) if (rows.fits(row)) removed.push(row);
   }
   if (!rows.index.unique) return [...removed.map(({ key }) => ({ key, value: undefined })), ...added];
   const touched = [...added, ...removed];
@@ -74,20 +73,28 @@ function presumedRows(
   { presumptions }: RowSource,
 ): StoredRows | undefined {
   if (presumptions === undefined) return undefined;
-  const former = changes.flatMap(({ before }) => before);
+  const former: Row[] = [];
+  for (const { before } of changes) for (const row of before) former.push(row);
   const isOdd = ({ value, variant }: Row) => variant !== '' || value.length > maxPresumedValueBytes;
   if (touched.some(isOdd) || former.some(isOdd)) return undefined;
-  const stored = new Map(former.map(({ key, value }) => [keyText(key), value]));
-  for (const { key } of touched) {
-    const value = stored.size === 0 ? undefined : stored.get(keyText(key));
+  const stored = new Map(former.map(({ name, value }) => [name, value]));
+  for (const { key, name } of touched) {
+    const value = stored.get(name);
     presumptions.add(key, value && { key, value });
   }
   return stored;
 }
 
 /** Differs between rows with different fields. */
-function nameOf({ key, variant }: Row): string {
-  return keyText(key) + variant;
+function identityOf({ name, variant }: Row): string {
+  return name + variant;
+}
+
+/** A key at which a row may be stored, with its `keyText`. */
+type Place = Pick<Row, 'key' | 'name'>;
+
+function placesOf(rows: IndexRows, row: Row): readonly Place[] {
+  return row.variant === '' ? [row] : rows.placesOf(row).map((key) => ({ key, name: keyText(key) }));
 }
 
 async function uniqueWrites(
@@ -100,48 +107,60 @@ async function uniqueWrites(
   const isOf = (row: Row, rowValue: Uint8Array | undefined): boolean =>
     rowValue !== undefined && compareKeys(rows.entryKeyOf(rowValue), rows.entryKeyOf(row.value)) === 0;
   /** What another entry has stored at a place of this row. */
-  const foreignValue = (row: Row, place: Uint8Array): Uint8Array | undefined => {
-    const value = stored.get(keyText(place));
+  const foreignValue = (row: Row, { name }: Place): Uint8Array | undefined => {
+    const value = stored.get(name);
     return isOf(row, value) ? undefined : value;
   };
 
-  // The owner of a stored row may have expired, or give the row up in this transaction.
-  const contested = added.flatMap((row) =>
-    rows.placesOf(row).flatMap((place) => {
-      const value = foreignValue(row, place);
-      return value === undefined ? [] : [{ place, owner: rows.entryKeyOf(value) }];
-    }),
-  );
-  const ownerKeys = new Map(contested.map(({ owner }) => [keyText(owner), owner]));
-  const owners = contested.length === 0 ? [] : await read([...ownerKeys.values()]);
-  const owned = new Map(owners.flatMap((pair) => (pair ? [[keyText(pair.key), rows.rowsOf(indexedEntry(pair))]] : [])));
-  const holders = new Map(
-    contested.map(({ owner, place }) => [keyText(place), rows.rowAt(place, owned.get(keyText(owner)) ?? [])]),
-  );
-
   // Every place is written, for the sake of the conflict. Another entry's row is written as it is; during a build even a removal may meet one.
   const writes = new Map<string, BufferedWrite>();
-  for (const row of [...removed, ...added]) {
-    for (const key of rows.placesOf(row)) {
-      const isGivenUp = writes.has(keyText(key)) && writes.get(keyText(key))?.value === undefined;
-      if (!isGivenUp) writes.set(keyText(key), { key, value: foreignValue(row, key) });
+  const contested: Contested[] = [];
+  for (const [at, row] of [...removed, ...added].entries()) {
+    for (const place of placesOf(rows, row)) {
+      const value = foreignValue(row, place);
+      if (value !== undefined && at >= removed.length) contested.push({ place, owner: rows.entryKeyOf(value) });
+      const earlier = writes.get(place.name);
+      const isGivenUp = earlier !== undefined && earlier.value === undefined;
+      if (!isGivenUp) writes.set(place.name, { key: place.key, value });
     }
   }
+  const holders = await holdersOf(rows, contested, read);
   for (const row of added) {
-    const free: Uint8Array[] = [];
+    const free: Place[] = [];
     const rivals: Row[] = [];
-    for (const place of rows.placesOf(row)) {
-      const holder = holders.get(keyText(place));
+    for (const place of placesOf(rows, row)) {
+      const holder = holders.get(place.name);
       if (holder === undefined || isOf(row, holder.value)) free.push(place);
       else rivals.push(holder);
     }
-    const key = free.find((place) => isOf(row, stored.get(keyText(place)))) ?? free[0];
+    const place = free.find(({ name }) => isOf(row, stored.get(name))) ?? free[0];
     const equal = rivals.find(({ variant }) => variant === row.variant);
-    if (equal !== undefined || key === undefined) throw duplicateOf(rows, equal ?? (rivals[0] as Row), row);
-    holders.set(keyText(key), row);
-    writes.set(keyText(key), { key, value: row.value });
+    if (equal !== undefined || place === undefined) throw duplicateOf(rows, equal ?? (rivals[0] as Row), row);
+    holders.set(place.name, row);
+    writes.set(place.name, { key: place.key, value: row.value });
   }
   return [...writes.values()];
+}
+
+/** A place that a new row needs, and the key of the other entry whose row is stored there. */
+interface Contested {
+  readonly place: Place;
+  readonly owner: Uint8Array;
+}
+
+/** The rows that their owners still have, by the names of their places. An owner may have expired, or give its row up in this transaction. */
+async function holdersOf(
+  rows: IndexRows,
+  contested: readonly Contested[],
+  read: ReadPairs,
+): Promise<Map<string, Row | undefined>> {
+  if (contested.length === 0) return new Map();
+  const ownerKeys = new Map(contested.map(({ owner }) => [keyText(owner), owner]));
+  const owners = await read([...ownerKeys.values()]);
+  const owned = new Map(owners.flatMap((pair) => (pair ? [[keyText(pair.key), rows.rowsOf(indexedEntry(pair))]] : [])));
+  return new Map(
+    contested.map(({ owner, place }) => [place.name, rows.rowAt(place.key, owned.get(keyText(owner)) ?? [])]),
+  );
 }
 
 function duplicateOf(rows: IndexRows, holder: Row, { parts, value }: Row): DuplicateError {

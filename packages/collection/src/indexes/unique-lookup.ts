@@ -2,9 +2,10 @@
 // them then. And there is no such entry if the row is absent at some moment, provided that the index is ready from before until after.
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { indexCatalogKey } from '@flotilla/region';
-import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
+import type { CallTime, ClientDependencies } from '@flotilla/txn-client';
 import { clusterKeyOf, type IndexRows, maxTimestamp, RowSelection } from '@flotilla/txn-format';
 import { readEntry } from '../entries/entry-calls.ts';
+import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';
 
 /** An index that a client has found ready, and the commit timestamp of the catalog that said so. */
 export interface KnownIndex {
@@ -14,12 +15,13 @@ export interface KnownIndex {
 
 /** The outcome of a lookup; `pair` is `undefined` if no entry has the fields. */
 export interface Lookup {
-  readonly pair: BytePair | undefined;
+  readonly pair: FoundEntry | undefined;
 }
 
 /** Reads the latest row at `key`, which is the only place of `fields`. Resolves with `undefined` where only a snapshot can tell. */
 export async function lookUpLatest(
   deps: ClientDependencies,
+  shape: EntryDecoder,
   { catalogCommit, rows }: KnownIndex,
   key: Uint8Array,
   fields: readonly unknown[],
@@ -37,5 +39,6 @@ export async function lookUpLatest(
   if (notFound) return pair !== undefined && pair.commitTs === catalogCommit ? { pair: undefined } : undefined;
   // The entry may have changed since its row was read.
   const selection = new RowSelection(rows, { start: key, end: key, isReverse: false }, fields);
-  return selection.gives({ key, value }, pair) ? { pair } : undefined;
+  const found = entryGivenBy({ key, value }, pair, selection, shape);
+  return found && { pair: found };
 }

@@ -22,9 +22,12 @@ export type ValueKind = 'json' | 'structured' | 'text' | 'bytes' | ValueSchema |
 export interface ContentCodec {
   encode(value: unknown): string | Uint8Array;
   decode(content: Uint8Array): unknown;
+  /** Whether a value that `decode` gives is the one in which indexes find their fields. */
+  readonly isAsIndexed?: true;
 }
 
 const json: ContentCodec = {
+  isAsIndexed: true,
   encode: exactJson,
   decode(content) {
     if (isStructured(content))
@@ -42,6 +45,7 @@ const codecs: Readonly<Record<string, ContentCodec>> = {
   json,
   // JSON is read too, so that a collection can change to structured values, and the tools can write to it.
   structured: {
+    isAsIndexed: true,
     encode: encodeStructured,
     decode: (content) => (isStructured(content) ? decodeStructured(content) : json.decode(content)),
   },

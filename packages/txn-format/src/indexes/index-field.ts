@@ -30,7 +30,7 @@ const position = /^\d+$/;
 export function decodedContent(content: Uint8Array): unknown {
   try {
     if (isStructured(content)) return decodeStructured(content);
-    return JSON.parse(Buffer.from(content.buffer, content.byteOffset, content.length).toString());
+    return JSON.parse((Buffer.isBuffer(content) ? content : Buffer.from(content)).toString());
   } catch {
     return undefined;
   }
@@ -110,7 +110,7 @@ function propertyOf(value: unknown, name: string): unknown {
 }
 
 function hasElements(value: unknown): value is readonly unknown[] | ReadonlySet<unknown> {
-  return Array.isArray(value) || types.isSet(value);
+  return typeof value === 'object' && (Array.isArray(value) || types.isSet(value));
 }
 
 function elementsOf(value: unknown): readonly unknown[] {

@@ -13,7 +13,7 @@
 // all that rows 2 add to the rows 1 of release 0.4, which therefore need no migration.
 import { types } from 'node:util';
 import { collectionPrefix, compareKeys, indexRowsPrefix, keyText } from '@flotilla/region';
-import { contentOf, expiryOf, storedValue } from '../entry-value.ts';
+import { contentOf, expiryOf, prefixedContent, storedValue } from '../entry-value.ts';
 import { testOf } from './field-condition.ts';
 import type { StoredIndex } from './index-catalog.ts';
 import {
@@ -37,6 +37,8 @@ export interface StoredPair {
 
 /** A row of an entry. */
 export interface Row extends StoredPair {
+  /** The `keyText` of the key. */
+  readonly name: string;
   /** The fields as the entry has them. */
   readonly parts: readonly RowField[];
   /** What `variantOf` gives for the parts. */
@@ -59,6 +61,8 @@ const rowGraceMs = 30_000;
 const maxRowKeyBytes = 8 * 1024;
 const separator = Uint8Array.of(0);
 const writtenAlike = /[\p{Surrogate}\ufffd]/gu;
+/** Also matches whole pairs of surrogates, but takes a fraction of the time. */
+const mayBeWrittenAlike = /[\ud800-\udfff\ufffd]/;
 
 /** Decodes a stored entry. */
 export function indexedEntry({ key, value }: StoredPair): IndexedEntry {
@@ -115,7 +119,8 @@ export class IndexRows {
     const { expiresAtMs } = entry;
     const value = storedValue(ownKey, expiresAtMs === undefined ? undefined : expiresAtMs + rowGraceMs);
     if (this.eachAt >= 0) return this.#elementRows(entry, parts, value);
-    return [{ key: this.keyOf(parts, entry.key), value, parts, variant: this.variantOf(parts) }];
+    const name = this.#nameOf(parts, entry.key);
+    return [{ key: Buffer.from(name, 'latin1'), name, value, parts, variant: this.variantOf(parts) }];
   }
 
   /** Why the rows of one entry cannot be stored, as the rest of a sentence that names the entry. */
@@ -158,7 +163,9 @@ export class IndexRows {
   variantOf(parts: readonly unknown[]): string {
     if (this.index.kind !== undefined) return '';
     let variant = '';
-    for (const part of parts) if (typeof part === 'string') variant += part.match(writtenAlike)?.join('') ?? '';
+    for (const part of parts) {
+      if (typeof part === 'string' && mayBeWrittenAlike.test(part)) variant += part.match(writtenAlike)?.join('') ?? '';
+    }
     return variant;
   }
 
@@ -176,8 +183,7 @@ export class IndexRows {
 
   /** The beginning of the keys of the rows with these first fields. With all fields and the stored key of an entry, the whole key. */
   keyOf(parts: readonly RowField[], entryKey?: Uint8Array): Uint8Array {
-    const ending = entryKey === undefined ? '' : this.#endingOf(entryKey);
-    return Buffer.from(this.#prefixText + this.#textOf(parts, 0) + ending, 'latin1');
+    return Buffer.from(this.#nameOf(parts, entryKey), 'latin1');
   }
 
   /** The beginning of the keys of the rows whose first field is a string that begins with `beginning`. */
@@ -188,7 +194,7 @@ export class IndexRows {
 
   /** The stored key of the entry that a row's value names. */
   entryKeyOf(rowValue: Uint8Array): Uint8Array {
-    return Buffer.concat([this.#entriesPrefix, contentOf(rowValue)]);
+    return prefixedContent(this.#entriesPrefix, rowValue);
   }
 
   fits({ key }: Pick<Row, 'key'>): boolean {
@@ -206,8 +212,9 @@ export class IndexRows {
       if (part === undefined) continue;
       const text = this.#textOf([part], eachAt);
       if (rows.has(text)) continue;
-      const key = Buffer.from(before + text + behind, 'latin1');
-      rows.set(text, { key, value, parts: parts.with(eachAt, part), variant: '' });
+      const name = before + text + behind;
+      const key = Buffer.from(name, 'latin1');
+      rows.set(text, { key, name, value, parts: parts.with(eachAt, part), variant: '' });
       if (rows.size > maxRowsPerEntry || !this.fits({ key })) break;
     }
     return [...rows.values()];
@@ -217,6 +224,10 @@ export class IndexRows {
   #fieldOf(found: unknown, at: number): RowField | undefined {
     if (found === undefined || found === null) return this.kinds[at]?.nulls === true ? null : undefined;
     return isIndexPart(found) ? found : undefined;
+  }
+
+  #nameOf(parts: readonly RowField[], entryKey: Uint8Array | undefined): string {
+    return this.#prefixText + this.#textOf(parts, 0) + (entryKey === undefined ? '' : this.#endingOf(entryKey));
   }
 
   /** `first` is the position of the first of these fields. */
@@ -229,7 +240,9 @@ export class IndexRows {
   }
 
   #written(text: string): string {
-    return this.index.kind === undefined ? text.replace(writtenAlike, '\u{fffd}') : text;
+    return this.index.kind === undefined && mayBeWrittenAlike.test(text)
+      ? text.replace(writtenAlike, '\u{fffd}')
+      : text;
   }
 
   #endingOf(entryKey: Uint8Array): string {

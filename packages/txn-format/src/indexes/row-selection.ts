@@ -1,6 +1,6 @@
 import { compareKeys, keyText } from '@flotilla/region';
 import { contentOf, expiryOf } from '../entry-value.ts';
-import { type IndexRows, indexedEntry, type Row, type StoredPair } from './index-rows.ts';
+import type { IndexedEntry, IndexRows, Row, StoredPair } from './index-rows.ts';
 
 /** The keys of the rows that a lookup asks for, and the direction in which it reads them. */
 export interface RowRange {
@@ -48,10 +48,10 @@ export class RowSelection {
   }
 
   /** Whether a row gives its entry. */
-  gives(row: StoredPair, entry: StoredPair | undefined): boolean {
-    if (entry === undefined || this.isRepeat(row)) return false;
+  gives(row: StoredPair, entry: IndexedEntry): boolean {
+    if (this.isRepeat(row)) return false;
     const rows = this.#rows;
-    const own = rows.rowsOf(indexedEntry(entry));
+    const own = rows.rowsOf(entry);
     const found = rows.rowAt(row.key, this.#hasRepeats && own.length > 1 ? this.#firstOf(own) : own);
     return found !== undefined && rows.variantOf(found.parts.slice(0, this.#fieldCount)) === this.#variant;
   }

@@ -1,5 +1,5 @@
 import { collectionOfIndexRange, collectionPrefix, indexCatalogKey } from '@flotilla/region';
-import { contentOf } from '../entry-value.ts';
+import { prefixedContent } from '../entry-value.ts';
 
 /** The limit of a transactional key. A row that a user has written may name a longer one. */
 const maxKeyBytes = 8 * 1024;
@@ -18,8 +18,10 @@ export function targetsOfRows(
   const keys = withCatalog ? [indexCatalogKey(collection)] : [];
   const prefix = collectionPrefix(collection);
   for (const { value } of rows) {
-    const ownKey = contentOf(value);
-    if (value.length > 0 && prefix.length + ownKey.length <= maxKeyBytes) keys.push(Buffer.concat([prefix, ownKey]));
+    // A longer value is not even copied.
+    if (value.length === 0 || value.length > maxKeyBytes) continue;
+    const key = prefixedContent(prefix, value);
+    if (key.length <= maxKeyBytes) keys.push(key);
   }
   return keys;
 }

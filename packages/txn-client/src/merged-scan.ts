@@ -1,0 +1,63 @@
+import { compareKeys, isReservedKey, isReservedRange } from '@flotilla/region';
+import type { BytePair } from './byte-pair.ts';
+import type { ScanProgress } from './read-set.ts';
+import type { ByteRange } from './snapshot-reader.ts';
+import type { BufferedWrite, WriteBuffer } from './write-buffer.ts';
+
+/** Puts a reader's own writes in their places among the pages of a scan, and notes how far the caller has read. */
+export class MergedScan {
+  readonly progress: ScanProgress;
+  readonly #own: Iterator<BufferedWrite, undefined> | undefined;
+  /** The next own write of the range. */
+  #write: BufferedWrite | undefined;
+  #left: number;
+
+  constructor(range: ByteRange, limit: number, writes: WriteBuffer | undefined) {
+    this.progress = { range, last: undefined, isWhole: false };
+    this.#left = limit;
+    this.#own = writes && visibleWrites(writes, range);
+    this.#write = this.#own?.next().value;
+  }
+
+  get isAtLimit(): boolean {
+    return this.#left <= 0;
+  }
+
+  /** The pairs of the snapshot's next page, with the own writes up to the last of them. */
+  *merge(page: readonly BytePair[]): Generator<BytePair> {
+    const direction = this.progress.range.isReverse ? -1 : 1;
+    for (const pair of page) {
+      for (; this.#write !== undefined && compareKeys(this.#write.key, pair.key) * direction < 0; this.#nextWrite()) {
+        if (this.#write.value !== undefined) yield this.#take(this.#write as BytePair);
+        if (this.isAtLimit) return;
+      }
+      if (this.#write === undefined || compareKeys(this.#write.key, pair.key) !== 0) yield this.#take(pair);
+      if (this.isAtLimit) return;
+    }
+  }
+
+  /** The own writes behind the snapshot's last page. */
+  *rest(): Generator<BytePair> {
+    for (; this.#write !== undefined; this.#nextWrite()) {
+      if (this.#write.value !== undefined) yield this.#take(this.#write as BytePair);
+      if (this.isAtLimit) return;
+    }
+    this.progress.isWhole = true;
+  }
+
+  #take(pair: BytePair): BytePair {
+    this.#left -= 1;
+    this.progress.last = pair.key;
+    return pair;
+  }
+
+  #nextWrite(): void {
+    this.#write = this.#own?.next().value;
+  }
+}
+
+/** The reader's own writes in a range. Only a scan of a collection sees those to collections. */
+function* visibleWrites(writes: WriteBuffer, range: ByteRange): Generator<BufferedWrite, undefined> {
+  const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
+  for (const write of writes.within(range)) if (isOfCollections || !isReservedKey(write.key)) yield write;
+}
