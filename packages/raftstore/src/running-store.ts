@@ -106,7 +106,10 @@ export class RunningStore implements RaftStore {
   }
 
   submit(request: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void): void {
-    const reply = replyOnce(hear);
+    this.#submit(request, replyOnce(hear), true);
+  }
+
+  #submit(request: raft_cmdpb.RaftCmdRequest, reply: Reply, mayPostpone: boolean): void {
     if (this.health.value.status !== 'serving') {
       const regionId = request.header?.regionId;
       reply(failed(this.#damageRefusal(regionId) ?? this.#stoppedRefusal(regionId)));
@@ -116,9 +119,11 @@ export class RunningStore implements RaftStore {
       reply(failed(serverIsBusy('the store waits for its scheduler')));
       return;
     }
-    const read = this.#soleReads.run(this.#wiring.raftWorker.peers.get(request.header?.regionId ?? 0), request);
+    const peer = this.#wiring.raftWorker.peers.get(request.header?.regionId ?? 0);
+    const read = this.#soleReads.run(peer, request);
     if (read !== undefined) reply(read);
-    else this.#wiring.flow.admit(request, reply, () => this.#route(request, reply));
+    else if (!mayPostpone || !this.#soleReads.postpone(peer, request, () => this.#submit(request, reply, false)))
+      this.#wiring.flow.admit(request, reply, () => this.#route(request, reply));
   }
 
   /** The answer of a store that does not serve. One that the scheduler has dismissed never will, so its callers are sent elsewhere. */

@@ -12,8 +12,8 @@ import { runRead } from './peer/read-command.ts';
  * Answers gets and snapshots of a region that has no other replica at once, without the mailbox and a ReadIndex round. No other store can lead such a
  * region or have applied more of it, and a write is acknowledged only when the engine shows it.
  *
- * Reads are answered at once only for a short time after a turn of the event loop, and only so many. The next one goes through the mailbox,
- * which lets the loop turn. A caller that reads in a loop would otherwise starve all I/O, and the engine would not hear that another
+ * Reads are answered at once only for a short time after a turn of the event loop, and only so many. The next ones wait for another turn,
+ * and those beyond one burst go through the mailbox. A caller that reads in a loop would otherwise starve all I/O, and the engine would not hear that another
  * program has written to one of its tables.
  */
 export class SoleReplicaReads {
@@ -21,15 +21,16 @@ export class SoleReplicaReads {
   #readsLeft = 0;
   #burstEndsMs = 0;
   #awaitsTurn = false;
+  /** The reads that wait for the turn. */
+  readonly #waiting: (() => void)[] = [];
 
   constructor(runtime: Pick<Runtime, 'clock' | 'timers'>) {
     this.#runtime = runtime;
   }
 
-  /** Returns `undefined` for a command that has to go through the mailbox, which also words the refusals and handles the failures. */
+  /** Returns `undefined` for a command that has to be postponed or to go through the mailbox, which also words the refusals and handles the failures. */
   run(peer: Peer | undefined, request: raft_cmdpb.RaftCmdRequest): CommandResult | undefined {
-    const type = request.requests[0]?.cmdType;
-    if (peer === undefined || (type !== raft_cmdpb.CmdType.Get && type !== raft_cmdpb.CmdType.Snap)) return undefined;
+    if (peer === undefined || !beginsWithRead(request)) return undefined;
     if (!isServingAlone(peer) || !this.#takeFromBurst(peer)) return undefined;
     const { config, machines, metrics } = peer.context;
     const command = parseCommand(request, config);
@@ -45,6 +46,14 @@ export class SoleReplicaReads {
     } catch {
       return undefined;
     }
+  }
+
+  /** Calls `retry` when the next burst begins, for a read that `run` has left because a burst was over. Returns false for any other command. */
+  postpone(peer: Peer | undefined, request: raft_cmdpb.RaftCmdRequest, retry: () => void): boolean {
+    if (!this.#awaitsTurn || peer === undefined || !beginsWithRead(request) || !isServingAlone(peer)) return false;
+    if (this.#waiting.length >= (peer.context.config.soleReadsPerBurst ?? 0)) return false;
+    this.#waiting.push(retry);
+    return true;
   }
 
   /** Whether a read of the peer's data may be answered now, without a round. */
@@ -66,9 +75,15 @@ export class SoleReplicaReads {
       this.#awaitsTurn = false;
       this.#readsLeft = config.soleReadsPerBurst ?? 0;
       this.#burstEndsMs = clock.monotonicMs() + (config.soleReadBurstMs ?? 0);
+      for (const retry of this.#waiting.splice(0)) retry();
     });
     return false;
   }
+}
+
+function beginsWithRead({ requests }: raft_cmdpb.RaftCmdRequest): boolean {
+  const type = requests[0]?.cmdType;
+  return type === raft_cmdpb.CmdType.Get || type === raft_cmdpb.CmdType.Snap;
 }
 
 function isServingAlone(peer: Peer): boolean {
