@@ -1,39 +1,12 @@
-import { flotillapb, type MethodDefinition, metapb, type raft_serverpb } from '@flotilla/protocol';
+import { flotillapb, type MethodDefinition, metapb } from '@flotilla/protocol';
 import { compareKeys, epochOf, RegionTree } from '@flotilla/region';
-import { backoffMs, type TimerHandle } from '@flotilla/runtime';
+import { backoffMs } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
-import { damageError, refusedError } from './call-failure.ts';
+import { refusedError } from './call-failure.ts';
 import { RejectedError, UnavailableError } from './client-error.ts';
+import { type ClusterCut, endPart, OpenClusterCut, type Part } from './cut-reader.ts';
 import type { StoreCallParts } from './store-channels.ts';
-
-/** Pairs of one column family, with their keys as the cluster has them. */
-export interface CutPage {
-  readonly columnFamily: string;
-  readonly pairs: readonly raft_serverpb.KeyValue[];
-}
-
-/** Everything that a cluster held at one moment: raw keys, transactions, state machines. */
-export interface ClusterCut {
-  /** Bytes of all keys and values, roughly. */
-  readonly approximateBytes: number;
-  /**
-   * Reads all pairs of the cut, once, in no order. The stores keep what is overwritten until it has been
-   * read, and give the cut up when the reader pauses for more than ten minutes.
-   *
-   * @throws {ClientError} with code `unavailable` when a store has gone, and its part with it.
-   */
-  pages(): AsyncIterable<CutPage>;
-  /** Has the stores forget what was not read. */
-  close(): Promise<void>;
-}
-
-/** A store's part of the cut. */
-interface Part {
-  readonly storeId: number;
-  readonly cutId: number;
-  readonly regions: readonly flotillapb.RegionStatus[];
-}
 
 interface LedRegion {
   readonly region: metapb.Region;
@@ -45,10 +18,6 @@ const maxHoldMs = 10_000;
 /** Each attempt holds writes for longer, and pauses for longer after a failure. */
 const holds = { backoffInitialMs: 1_000, backoffMaxMs: maxHoldMs };
 const pauses = { backoffInitialMs: 50, backoffMaxMs: 1_000 };
-/** A store drops a cut after a minute without a request. */
-const keepAliveMs = 15_000;
-/** A reader that takes no page for this long loses the cut, because the stores keep all that is overwritten meanwhile. */
-const maxReaderPauseMs = 600_000;
 const { Backups } = flotillapb;
 
 /**
@@ -99,7 +68,8 @@ class CutTaker {
       if (gap !== undefined) return gap;
       if (released.includes(false)) return 'it took too long';
       isTaken = true;
-      return new OpenClusterCut(this.#parts, begun, led);
+      const approximateBytes = [...led.entries()].reduce((sum, { bytes }) => sum + bytes, 0);
+      return new OpenClusterCut(this.#parts, begun, approximateBytes);
     } finally {
       if (!isTaken) await Promise.all(begun.map((part) => endPart(this.#parts, part)));
     }
@@ -154,94 +124,6 @@ class CutTaker {
   ) {
     return this.#parts.channels.attempt(storeId, method, request, this.#signal, timeoutMs);
   }
-}
-
-interface PartPage {
-  readonly part: Part;
-  readonly page: flotillapb.CutPage;
-}
-
-class OpenClusterCut implements ClusterCut {
-  readonly approximateBytes: number;
-  readonly #options: StoreCallParts;
-  readonly #parts: Set<Part>;
-  readonly #closing = new AbortController();
-  readonly #keepAlive: TimerHandle;
-  /** The monotonic time at which the reader last took a page. */
-  #readMs: number;
-  #isGivenUp = false;
-
-  constructor(options: StoreCallParts, parts: readonly Part[], led: RegionTree<LedRegion>) {
-    this.#options = options;
-    this.#parts = new Set(parts);
-    this.approximateBytes = [...led.entries()].reduce((sum, { bytes }) => sum + bytes, 0);
-    this.#readMs = options.runtime.clock.monotonicMs();
-    this.#keepAlive = options.runtime.timers.every(keepAliveMs, () => this.#keepParts());
-    this.#keepAlive.keepAlive?.(false);
-  }
-
-  async *pages(): AsyncGenerator<CutPage> {
-    const next = new Map([...this.#parts].map((part) => [part, this.#read(part)]));
-    while (next.size > 0) {
-      const { page, part } = await Promise.race(next.values());
-      this.#readMs = this.#options.runtime.clock.monotonicMs();
-      // Of the pages that have come, the race gives the first. The store goes to the end, so that the stores take turns.
-      next.delete(part);
-      if (page.isLast) this.#parts.delete(part);
-      else next.set(part, this.#read(part));
-      if (page.pairs.length > 0) yield { columnFamily: page.cf, pairs: page.pairs };
-    }
-    this.#keepAlive.cancel();
-  }
-
-  async close(): Promise<void> {
-    this.#keepAlive.cancel();
-    this.#closing.abort(new Error('the cut was closed'));
-    await Promise.all([...this.#parts].map((part) => endPart(this.#options, part)));
-  }
-
-  /** Keeps the stores from dropping their parts while the reader is slow. Releasing the writes again changes nothing, and every release knows that request. */
-  #keepParts(): void {
-    const { channels, config, runtime } = this.#options;
-    if (runtime.clock.monotonicMs() - this.#readMs > maxReaderPauseMs) {
-      this.#isGivenUp = true;
-      this.#keepAlive.cancel();
-      return;
-    }
-    for (const { cutId, storeId } of this.#parts) {
-      // The next read finds out about a store that is lost.
-      channels
-        .attempt(storeId, Backups.releaseWrites, { cutId }, this.#closing.signal, config.attemptTimeoutMs)
-        .catch(() => {});
-    }
-  }
-
-  /** Begins to read the next page of a store. */
-  #read(part: Part): Promise<PartPage> {
-    const page = this.#readPage(part);
-    // Whoever goes on reading hears of its failure.
-    page.catch(() => {});
-    return page;
-  }
-
-  async #readPage(part: Part): Promise<PartPage> {
-    const { channels, config } = this.#options;
-    const { cutId, storeId } = part;
-    const { signal } = this.#closing;
-    const outcome = await channels.attempt(storeId, Backups.readCut, { cutId }, signal, config.requestTimeoutMs);
-    if (outcome.type === 'answered') return { part, page: outcome.response };
-    const { cause } = outcome;
-    const lost = this.#isGivenUp
-      ? `store ${storeId} has dropped its snapshot for the backup, because the target took nothing for over ten minutes`
-      : `store ${storeId} was lost together with its snapshot for the backup`;
-    throw damageError('backup', cause) ?? new UnavailableError(lost, { cause });
-  }
-}
-
-/** Best effort: a store forgets a cut that nobody reads. */
-async function endPart({ channels, config }: StoreCallParts, { cutId, storeId }: Part): Promise<void> {
-  const { signal } = new AbortController();
-  await channels.attempt(storeId, Backups.endCut, { cutId }, signal, config.attemptTimeoutMs);
 }
 
 /** The leader of each region. When stores disagree, the later region version, or the later term, wins. */

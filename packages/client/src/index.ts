@@ -25,7 +25,6 @@ export {
   RejectedError,
   UnavailableError,
 } from './client-error.ts';
-export type { ClusterCut, CutPage } from './cluster-cut.ts';
 export {
   defaultRawClientConfig,
   type RawClientConfig,
@@ -34,6 +33,7 @@ export {
   resolveRawClientConfig,
   testRawClientConfig,
 } from './config.ts';
+export type { ClusterCut, CutPage } from './cut-reader.ts';
 export type { DeletedRange, DeleteRangeOptions } from './delete-range.ts';
 export { findStoreAt } from './find-store.ts';
 export { FramedStoreChannels, type FramedStoreChannelsOptions } from './framed-store-channels.ts';

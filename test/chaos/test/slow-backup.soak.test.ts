@@ -13,9 +13,13 @@ const mib = 1024 * 1024;
 const totalMib = Number(process.env['FLOTILLA_SOAK_MIB'] ?? 3_072);
 /** Each store's part takes more than the minute for which a store keeps a snapshot that nobody asks for. */
 const readingMs = Number(process.env['FLOTILLA_SOAK_READING_MS'] ?? 210_000);
+/** A node stands still for longer than a connection or a request waits for it. */
+const stallMs = 25_000;
 const letters = ['a', 'b', 'c'];
 
-test('three stores with 3 GiB are backed up to a reader that takes minutes', { timeout: 3_600_000 }, async () => {
+test('three stores with 3 GiB are backed up to a reader that takes minutes, while a node stalls', {
+  timeout: 3_600_000,
+}, async () => {
   // With one replica, each store has a part that no other has.
   const cluster = await ProcessCluster.create({ programs, schedulerOptions: ['--max-peer-count', '1'] });
   onTestFinished(() => cluster.close());
@@ -50,18 +54,26 @@ test('three stores with 3 GiB are backed up to a reader that takes minutes', { t
     for (const child of [backup, check]) child.kill('SIGKILL');
   });
   const ends = Promise.all([once(backup, 'close'), once(check, 'close'), check.stdout.toArray()]);
+  async function stallNode(): Promise<void> {
+    cluster.pause(0);
+    await sleep(stallMs);
+    cluster.resume(0);
+  }
   async function* slowly(chunks: AsyncIterable<Buffer>) {
     let beganMs: number | undefined;
     let bytes = 0;
+    let stall: Promise<void> | undefined;
     for await (const chunk of chunks) {
       // What is deleted while the backup is read stays in it.
       if (beganMs === undefined) for (const number of [1, 2, 3]) await db.delete(keyOf(totalMib - number));
       beganMs ??= performance.now();
       bytes += chunk.length;
+      if (bytes > (totalMib * mib) / 3) stall ??= stallNode();
       const earlyMs = beganMs + (readingMs * bytes) / (totalMib * mib) - performance.now();
       if (earlyMs > 20) await sleep(earlyMs);
       yield chunk;
     }
+    await stall;
   }
   // The check ends at the backup's last block, perhaps before its input does. The exit codes tell what has happened.
   await pipeline(backup.stdout, slowly, check.stdin).catch(() => {});

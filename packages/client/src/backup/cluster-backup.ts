@@ -1,5 +1,5 @@
 import { flotillapb } from '@flotilla/protocol';
-import type { FileWrite, Runtime } from '@flotilla/runtime';
+import { type FileWrite, type Runtime, whenAborted } from '@flotilla/runtime';
 import {
   type OperatorClient,
   type SchedulerClient,
@@ -7,7 +7,7 @@ import {
   unlessUnimplemented,
 } from '@flotilla/scheduler-client';
 import { CancelledError, RejectedError, UnavailableError } from '../client-error.ts';
-import type { ClusterCut } from '../cluster-cut.ts';
+import type { ClusterCut } from '../cut-reader.ts';
 import { type BackupSize, backupFormat, writeBackup } from './backup-writer.ts';
 
 /** Tells that a restore is under way, and of which backup. No client's keys begin with its letter. */
@@ -85,6 +85,8 @@ export async function backUpCluster(
 async function writeCut(source: BackupSource, observer: BackupObserver, write: FileWrite): Promise<BackupSize> {
   const cut = await source.takeCut(observer.signal);
   const { approximateBytes } = cut;
+  // The reader may be waiting for a silent store.
+  const stopListening = whenAborted(observer.signal, () => void cut.close());
   try {
     return await writeBackup(write, {
       header: await headerOf(source, observer.signal),
@@ -95,6 +97,7 @@ async function writeCut(source: BackupSource, observer: BackupObserver, write: F
       },
     });
   } finally {
+    stopListening();
     await cut.close();
   }
 }

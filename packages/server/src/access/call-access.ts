@@ -146,7 +146,7 @@ const tables = [
     holdWrites: call(admin, cluster.holdWrites),
     takeCut: call(order, cluster.takeCut),
     releaseWrites: call(admin, ofCut),
-    readCut: call(admin, ofCut),
+    readCut: call(admin, cluster.readCut),
     endCut: call(admin, ofCut),
   }),
   rulesOf(flotillapb.Members, {

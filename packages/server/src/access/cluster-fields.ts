@@ -82,6 +82,7 @@ export const clusterFields = {
   regionHash: { regionId: compared, compute: flag },
   storeHistory: { sinceMs: compared, maxHeatRegions: boundedByHandler, copyOf: compared },
   holdWrites: { holdMs: boundedByHandler },
+  readCut: { ...ofCut, page: compared },
   takeCut: { ...ofCut, regionIds: ids },
   ofArchive: { context },
   startArchive: { context, url: text, keepMs: boundedByHandler, keyFile: text, allowsOutage: flag },

@@ -34,7 +34,8 @@ export function createBackupCalls(store: RaftStoreHandle, runtime: Runtime): Bac
     [Backups.releaseWrites.path]: async ({ cutId }: flotillapb.ReleaseWritesRequest) => {
       return { wereHeld: cuts.find(cutId).cut.releaseWrites() };
     },
-    [Backups.readCut.path]: async ({ cutId }: flotillapb.ReadCutRequest) => {
+    [Backups.readCut.path]: async ({ cutId, page: number = 0 }: flotillapb.ReadCutRequest) => {
+      if (number > 0) return cuts.find(cutId).pageAt(number);
       const page = await cuts.find(cutId).nextPage();
       if (page.isLast) await cuts.end(cutId);
       return page;
@@ -72,7 +73,7 @@ class OpenCuts {
     const cut = this.#store.beginCut?.(holdMs);
     if (cut === undefined) throw new RequestError('unimplemented', 'this store does not support backups');
     this.#open.set(cutId, new ServedCut(cut, this.#runtime, () => void this.end(cutId)));
-    return { cutId, regions: [...cut.regions] };
+    return { cutId, regions: [...cut.regions], repeatsPages: true };
   }
 
   /** @throws {RequestError} with code `invalidArgument` when there is no such cut, or no longer. */
@@ -101,6 +102,8 @@ class ServedCut {
   readonly #onIdle: () => void;
   readonly #pages: AsyncIterator<CutPairs>;
   #ahead: CutPairs | undefined;
+  /** Kept for a reader that has not got the answer. */
+  #latest: { readonly number: number; readonly page: Promise<flotillapb.CutPage> } | undefined;
   #timer: TimerHandle | undefined;
 
   constructor(cut: StoreCut, runtime: Runtime, onIdle: () => void) {
@@ -114,6 +117,16 @@ class ServedCut {
   touch(): void {
     this.#timer?.cancel();
     this.#timer = this.#runtime.timers.after(idleTimeoutMs, this.#onIdle);
+  }
+
+  /** The next page, or the latest one again. @throws {RequestError} with code `invalidArgument` for any other number. */
+  pageAt(number: number): Promise<flotillapb.CutPage> {
+    const latest = this.#latest;
+    if (number === latest?.number) return latest.page;
+    const next = (latest?.number ?? 0) + 1;
+    if (number !== next) throw new RequestError('invalidArgument', `page: ${number}, but the next page is ${next}`);
+    this.#latest = { number, page: this.nextPage() };
+    return this.#latest.page;
   }
 
   /** As many pairs of one column family as make a page. */

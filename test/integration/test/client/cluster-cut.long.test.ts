@@ -1,9 +1,17 @@
 import { type ClusterCut, createRawClient, type RawClient, type StoreChannels } from '@flotilla/client';
+import { flotillapb } from '@flotilla/protocol';
 import { type SimulatedClient, TestCluster, type TestNode } from '@flotilla/test-harness';
 import { describe, expect, it } from 'vitest';
 
 /** In the order in which each round writes them; regions end between them. */
 const keys = ['t', 'c', 'p', 'a', 'x'] as const;
+
+const { holdWrites, readCut } = flotillapb.Backups;
+const broken = { type: 'broken', cause: new Error('the connection was lost') } as const;
+
+type Outcome = Awaited<ReturnType<StoreChannels['attempt']>>;
+/** Stands between a client and the stores. */
+type Meddle = (method: unknown, request: unknown, send: () => Promise<Outcome>) => Promise<Outcome>;
 
 /** Numbers as writers have them, and how far each number may have come. */
 interface Rounds {
@@ -76,9 +84,11 @@ describe('a cut through the cluster', () => {
   }
 });
 
-describe('a slow reader of a cut', () => {
+describe('the reader of a cut', () => {
+  const all = 'a'.repeat(8) + 'b'.repeat(8) + 'c'.repeat(8);
+
   /** Reads 4 MB of each of three stores, and pauses after the first page. Gives the first letters of the keys. */
-  async function readWithPause(pauseMs: number): Promise<string> {
+  async function readWithPause(pauseMs: number, meddle?: Meddle): Promise<string> {
     await using cluster = await TestCluster.start(3, { seed: 1 });
     for (const splitKey of ['b', 'c']) await cluster.orders.split(splitKey);
     const writer = cluster.createClient('writer');
@@ -87,7 +97,7 @@ describe('a slow reader of a cut', () => {
     }
     spreadLeaders(cluster, 0);
     await cluster.world.advance(1_000);
-    const cut = await cluster.run(createTaker(cluster).takeCut(), 200_000);
+    const cut = await cluster.run(createTaker(cluster, meddle).takeCut(), 200_000);
     const read = async (): Promise<string> => {
       let letters = '';
       for await (const { pairs } of cut.pages()) {
@@ -96,12 +106,40 @@ describe('a slow reader of a cut', () => {
       }
       return letters;
     };
-    return await cluster.run(read(), pauseMs + 60_000);
+    return await cluster.run(read(), pauseMs + 120_000);
   }
 
   it('gets all of it, although the stores are asked for no page for over a minute', async () => {
     const letters = await readWithPause(90_000);
-    expect([...letters].sort().join('')).toBe('a'.repeat(8) + 'b'.repeat(8) + 'c'.repeat(8));
+    expect([...letters].sort().join('')).toBe(all);
+  });
+
+  it('gets each page once although answers are lost, the last ones too', async () => {
+    const seen = new Set<string>();
+    const letters = await readWithPause(0, async (method, request, send) => {
+      const outcome = await send();
+      const name = JSON.stringify(request);
+      if (method !== readCut || seen.has(name)) return outcome;
+      seen.add(name);
+      return broken;
+    });
+    expect([...letters].sort().join('')).toBe(all);
+  });
+
+  it('gives up a store that stays silent', async () => {
+    const reading = readWithPause(0, async (method, _, send) => (method === readCut ? broken : send()));
+    await expect(reading).rejects.toThrow('was lost together with its snapshot');
+  });
+
+  it('does not ask a store of an earlier release again, which would leave a page out', async () => {
+    let reads = 0;
+    const reading = readWithPause(0, async (method, _, send) => {
+      const outcome = await send();
+      if (method === readCut) return ++reads === 1 ? broken : outcome;
+      if (method !== holdWrites || outcome.type !== 'answered') return outcome;
+      return { ...outcome, response: { ...(outcome.response as object), repeatsPages: false } };
+    });
+    await expect(reading).rejects.toThrow('was lost together with its snapshot');
   });
 
   it('loses it after more than ten minutes, and is told why', async () => {
@@ -110,11 +148,12 @@ describe('a slow reader of a cut', () => {
 });
 
 /** A client whose requests reach the stores far apart, so that others write in between. */
-function createTaker(cluster: TestCluster): RawClient {
+function createTaker(cluster: TestCluster, meddle?: Meddle): RawClient {
   const through = (channels: StoreChannels): StoreChannels => ({
     attempt: async (storeId, method, request, signal, timeoutMs) => {
       await cluster.clock.timers.sleep(cluster.world.random.integer(0, 100));
-      return channels.attempt(storeId, method, request, signal, timeoutMs);
+      const send = () => channels.attempt(storeId, method, request, signal, timeoutMs);
+      return (meddle?.(method, request, send) ?? send()) as ReturnType<typeof send>;
     },
     stream: (storeId, method, request) => channels.stream(storeId, method, request),
     doubt: (storeId) => channels.doubt(storeId),
