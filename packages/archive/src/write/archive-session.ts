@@ -1,4 +1,4 @@
-import { backoffMs, whenAborted } from '@flotilla/runtime';
+import { whenAborted } from '@flotilla/runtime';
 import { type ArchiveAccess, ArchiveFiles } from '../archive-files.ts';
 import { isBackupError } from '../backup-error.ts';
 import { type Claim, claimArchive } from './archive-claim.ts';
@@ -6,7 +6,8 @@ import type { ArchivedDatabase } from './archived-database.ts';
 import { BackupSchedule } from './backup-schedule.ts';
 import { ChangeLog } from './change-log.ts';
 import { ChangeRounds } from './change-rounds.ts';
-import { retryPauses, type SessionParts } from './session-parts.ts';
+import { persist } from './persist.ts';
+import type { SessionParts } from './session-parts.ts';
 
 /** The dependencies of a session, and who hears of its steps. */
 export interface SessionOptions extends Omit<SessionParts, 'files' | 'patientFiles'> {
@@ -90,21 +91,15 @@ export class ArchiveSession {
   }
 
   /** Waits for a target that is down. */
-  async #claim(): Promise<Claim> {
+  #claim(): Promise<Claim> {
     const { makesPlace, mayBeginAnew } = this.#options;
-    const { files, ledger, progress, runtime, signal } = this.#parts;
-    for (let failures = 1; ; failures += 1) {
-      try {
-        if (makesPlace) await files.prepare();
-        const claim = await claimArchive(files, ledger, { mayBeginAnew, random: runtime.random });
-        progress.succeed('upload');
-        return claim;
-      } catch (error) {
-        if (signal.aborted || isBackupError(error, 'archiveInUse', 'wrongKey', 'invalidSetting', 'backupDamaged'))
-          throw error;
-        progress.fail('upload', error);
-      }
-      await runtime.timers.sleep(backoffMs(failures, retryPauses, runtime.random), signal);
-    }
+    const { files, ledger, runtime } = this.#parts;
+    const claim = async (): Promise<Claim> => {
+      if (makesPlace) await files.prepare();
+      return claimArchive(files, ledger, { mayBeginAnew, random: runtime.random });
+    };
+    return persist(this.#parts, 'upload', claim, {
+      isFatal: (error) => isBackupError(error, 'archiveInUse', 'wrongKey', 'invalidSetting', 'backupDamaged'),
+    });
   }
 }

@@ -1,10 +1,11 @@
-import { backoffMs, Semaphore } from '@flotilla/runtime';
+import { Semaphore } from '@flotilla/runtime';
 import type { ChangeFileHeader, Manifest } from '../format/file-content.ts';
 import { baseSequenceOf, changeFileOf, fullBackupName } from '../format/file-names.ts';
 import { unlessDamaged } from '../read/last-file.ts';
 import { drawId } from './archive-claim.ts';
-import { OvertakenError } from './change-log.ts';
+import { isOvertaken } from './change-log.ts';
 import { type BackupParts, writeFullBackup } from './full-backup.ts';
+import { persist } from './persist.ts';
 import { readRawDigest } from './raw-digest.ts';
 import { removeOldFiles, removeParts } from './retention.ts';
 import { Wakeup } from './wakeup.ts';
@@ -13,7 +14,8 @@ import { Wakeup } from './wakeup.ts';
 type Need = 'none' | 'due' | 'urgent';
 
 /** Each attempt holds the database's writes for a moment, and may have read much before it fails. */
-const failurePauses = { backoffInitialMs: 500, backoffMaxMs: 300_000 };
+const firstPauseMs = 500;
+const longestPauseMs = 300_000;
 /** Full backups that are due by size take a twentieth of the time at most. */
 const pausePerDuration = 20;
 
@@ -53,12 +55,9 @@ export class BackupSchedule {
   /** Makes full backups until the session ends. @throws {OvertakenError} */
   async runBackups(): Promise<never> {
     const { limits, runtime, signal } = this.#parts;
-    for (let failures = 0; ; ) {
-      failures = (await this.#attempt('backup', () => this.#backUpIfNeeded(false))) ? 0 : failures + 1;
-      await runtime.timers.sleep(
-        failures > 0 ? backoffMs(failures, failurePauses, runtime.random) : limits.roundMs,
-        signal,
-      );
+    while (true) {
+      await this.#persist('backup', longestPauseMs, () => this.#backUpIfNeeded(false));
+      await runtime.timers.sleep(limits.roundMs, signal);
     }
   }
 
@@ -66,9 +65,9 @@ export class BackupSchedule {
   async runRetention(): Promise<never> {
     const { keepMs, limits, log, runtime, signal } = this.#parts;
     const everyMs = Math.min(limits.retentionEveryMs, keepMs / 4);
-    for (let failures = 0; ; ) {
+    while (true) {
       await this.#changed.until(signal, () => this.#latest !== 'unknown');
-      const isDone = await this.#attempt('retention', async () => {
+      await this.#persist('retention', everyMs, async () => {
         await log.confirm();
         const names = await this.#look();
         await this.#checkChanges();
@@ -79,8 +78,7 @@ export class BackupSchedule {
           manifestOf: (name) => this.#manifestOf(name),
         });
       });
-      failures = isDone ? 0 : failures + 1;
-      await runtime.timers.sleep(isDone ? everyMs : Math.min(everyMs, backoffMs(failures, failurePauses)), signal);
+      await runtime.timers.sleep(everyMs, signal);
     }
   }
 
@@ -90,22 +88,12 @@ export class BackupSchedule {
     await this.#changed.until(signal, () => this.#latest !== 'unknown');
     await log.drained();
     if (!this.#isSmall() && this.#need() !== 'urgent') return;
-    while (!(await this.#attempt('backup', () => this.#backUpIfNeeded(true)))) {
-      await this.#parts.runtime.timers.sleep(failurePauses.backoffInitialMs, signal);
-    }
+    await this.#persist('backup', firstPauseMs, () => this.#backUpIfNeeded(true));
   }
 
-  async #attempt(task: 'backup' | 'retention', work: () => Promise<void>): Promise<boolean> {
-    const { progress, signal } = this.#parts;
-    try {
-      await work();
-      progress.succeed(task);
-      return true;
-    } catch (error) {
-      if (signal.aborted || error instanceof OvertakenError) throw error;
-      progress.fail(task, error);
-      return false;
-    }
+  #persist(task: 'backup' | 'retention', maxPauseMs: number, work: () => Promise<void>): Promise<void> {
+    const pauses = { backoffInitialMs: firstPauseMs, backoffMaxMs: Math.min(maxPauseMs, longestPauseMs) };
+    return persist(this.#parts, task, work, { pauses, isFatal: isOvertaken });
   }
 
   #backUpIfNeeded(isClosing: boolean): Promise<void> {

@@ -4,13 +4,14 @@
 // - Everything that was committed up to a mark stands before the mark, within the mark's chain or in a full backup of that chain.
 // - The marks of a chain rise, and the times of all marks of an archive never fall.
 // - The ledger's position is never ahead of what the archive has. A new writer may repeat changes, and readers expect that.
-import { assert, backoffMs } from '@flotilla/runtime';
+import { assert } from '@flotilla/runtime';
 import type { KnownArchive, Position } from '../archive-record.ts';
 import { BackupError } from '../backup-error.ts';
 import { type Block, type ChangeFileHeader, encodeChangeFile, type Mark, sizeOf } from '../format/file-content.ts';
 import { changeFileOf } from '../format/file-names.ts';
 import { type Claim, drawId } from './archive-claim.ts';
-import { retryPauses, type SessionParts } from './session-parts.ts';
+import { persist } from './persist.ts';
+import type { SessionParts } from './session-parts.ts';
 import { Wakeup } from './wakeup.ts';
 
 /** Why a mark is written although nothing has changed. */
@@ -33,6 +34,11 @@ type Item = MarkItem | { readonly block: Block; readonly bytes: number };
 
 /** Another writer has a file where this one's next belongs. The session ends, and the next one finds out whose file that is. */
 export class OvertakenError extends Error {}
+
+/** Whether a failure is an `OvertakenError`. */
+export function isOvertaken(error: unknown): boolean {
+  return error instanceof OvertakenError;
+}
 
 /** A writer that has not heard of the archive for this long looks for later files first: its next number may have been used and removed. */
 const trustMs = 60_000;
@@ -272,19 +278,8 @@ export class ChangeLog {
   }
 
   /** Repeats a step until it succeeds. The queue waits meanwhile. */
-  async #persist<Result>(step: () => Promise<Result>): Promise<Result> {
-    const { progress, runtime, signal } = this.#parts;
-    for (let failures = 1; ; failures += 1) {
-      try {
-        const result = await step();
-        progress.succeed('upload');
-        return result;
-      } catch (error) {
-        if (signal.aborted || error instanceof OvertakenError) throw error;
-        progress.fail('upload', error);
-      }
-      await runtime.timers.sleep(backoffMs(failures, retryPauses, runtime.random), signal);
-    }
+  #persist<Result>(step: () => Promise<Result>): Promise<Result> {
+    return persist(this.#parts, 'upload', step, { isFatal: isOvertaken });
   }
 }
 

@@ -3,7 +3,7 @@
 import { HalfRestoredError, restoreMarkKey } from '@flotilla/client';
 import { machineRange } from '@flotilla/coordination/machine';
 import type { KeyRange } from '@flotilla/region';
-import { backoffMs, untilAborted } from '@flotilla/runtime';
+import { untilAborted } from '@flotilla/runtime';
 import { timestampCallsOf } from '@flotilla/scheduler-client';
 import { maxTimestamp, physicalOf, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
 import type { Position } from '../archive-record.ts';
@@ -13,9 +13,10 @@ import type { ChangeLog, MarkReason, StoredMark } from './change-log.ts';
 import { CommitReader, HistoryGoneError } from './commit-reader.ts';
 import { LogPositions } from './log-positions.ts';
 import { MachineReader, type Revisions } from './machine-reader.ts';
+import { persist } from './persist.ts';
 import { hasRawKeys, rawRange } from './raw-digest.ts';
 import { type LedRegion, RegionSurvey, rangesOutside, stateOf } from './region-survey.ts';
-import { retryPauses, type SessionParts } from './session-parts.ts';
+import type { SessionParts } from './session-parts.ts';
 import { Wakeup } from './wakeup.ts';
 
 /** A wish for a round that begins after it. */
@@ -72,29 +73,31 @@ export class ChangeRounds {
 
   /** Goes on from a position, or begins a new chain, until the session ends. `onRound` hears the end of each round, whatever its outcome. */
   async run(from: Position | undefined, onRound: () => void): Promise<never> {
-    const { limits, progress, runtime, signal } = this.#parts;
+    const { limits, runtime, signal } = this.#parts;
     this.#mark = from?.mark;
     this.#positions = LogPositions.fromIndexes(from?.logIndexes ?? {});
-    for (let failures = 0; ; ) {
-      const beganMs = runtime.clock.monotonicMs();
-      const wishes = [...this.#wishes];
-      try {
-        const whenStored = await this.#step(wishes);
-        for (const wish of wishes) if (whenStored !== undefined) wish.whenStored = whenStored;
-        this.#wishes = this.#wishes.filter((wish) => wish.whenStored === undefined);
-        this.#changed.wake();
-        progress.succeed('round');
-        failures = 0;
-      } catch (error) {
-        signal.throwIfAborted();
-        progress.fail('round', error);
-        failures += 1;
-      }
-      onRound();
-      const restMs = limits.roundMs - (runtime.clock.monotonicMs() - beganMs);
-      if (failures > 0) await runtime.timers.sleep(backoffMs(failures, retryPauses, runtime.random), signal);
-      else if (this.#wishes.length === 0 && restMs > 0) await this.#changed.wait(signal, restMs);
+    while (true) {
+      const nextMs = await persist(this.#parts, 'round', async () => {
+        const beganMs = runtime.clock.monotonicMs();
+        try {
+          await this.#serveWishes();
+        } finally {
+          if (!signal.aborted) onRound();
+        }
+        return beganMs + limits.roundMs;
+      });
+      const restMs = nextMs - runtime.clock.monotonicMs();
+      if (this.#wishes.length === 0 && restMs > 0) await this.#changed.wait(signal, restMs);
     }
+  }
+
+  /** Takes a step, which fulfils the wishes from before it. */
+  async #serveWishes(): Promise<void> {
+    const wishes = [...this.#wishes];
+    const whenStored = await this.#step(wishes);
+    for (const wish of wishes) if (whenStored !== undefined) wish.whenStored = whenStored;
+    this.#wishes = this.#wishes.filter((wish) => wish.whenStored === undefined);
+    this.#changed.wake();
   }
 
   async #step(wishes: readonly Wish[]): Promise<Ending | undefined> {

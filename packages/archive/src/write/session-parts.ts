@@ -18,6 +18,3 @@ export interface SessionParts {
   /** Aborts at the end of the session. */
   readonly signal: AbortSignal;
 }
-
-/** The pauses before a task that has failed is tried again. */
-export const retryPauses = { backoffInitialMs: 200, backoffMaxMs: 2_000 };
