@@ -44,9 +44,26 @@ test('a file is created only if its name is free', async () => {
   expect(requests[0]).toMatchObject({ url: '/bucket/a%26b/one', headers: { 'if-none-match': '*' } });
 });
 
+test('a file comes with the digest that a bucket with Object Lock demands', async () => {
+  const { requests, target } = await targetOf({ status: 200 });
+  await target.create('one', file, signal);
+  expect(requests[0]?.headers['content-md5']).toBe('mgNkuembtIDdJeHwKEyFVQ==');
+});
+
+test('an error within an answer of 200 is no success', async () => {
+  const late = { status: 200, body: `<?xml version="1.0"?>\n  ${refusal(200, 'InternalError').body}` };
+  const { target } = await targetOf(late, late, late);
+  const failure = { code: 'archiveUnavailable', message: expect.stringContaining('200 InternalError') };
+  await expect(target.create('one', file, signal)).rejects.toMatchObject(failure);
+  await expect(target.remove('one', signal)).rejects.toMatchObject(failure);
+  await expect(target.list('changes/', '', signal)).rejects.toMatchObject(failure);
+});
+
 test.each([
   [503, 'SlowDown', 'archiveUnavailable'],
   [409, 'ConditionalRequestConflict', 'archiveUnavailable'],
+  [400, 'BadDigest', 'archiveUnavailable'],
+  [307, 'TemporaryRedirect', 'archiveUnavailable'],
   [403, 'InvalidToken', 'archiveDenied'],
   [404, 'NoSuchBucket', 'archiveDenied'],
   [501, 'NotImplemented', 'invalidSetting'],
@@ -70,21 +87,24 @@ test('a redirect is not followed, and tells the region', async () => {
   expect(requests).toHaveLength(1);
 });
 
-test('a listing goes on behind an empty page, and one that is cut off is refused', async () => {
+test('a listing goes on behind an empty page, one that is cut off may be tried again, and a web page is refused', async () => {
   const page = (content: string): Answer => ({ status: 200, body: `<ListBucketResult>${content}</ListBucketResult>` });
   const { requests, target } = await targetOf(
     page('<IsTruncated>true</IsTruncated><NextContinuationToken>next</NextContinuationToken>'),
     page('<Key>a&amp;b/changes/2</Key><IsTruncated>false</IsTruncated>'),
     { status: 200, body: '<ListBucketResult>' },
+    { status: 200, body: '<!doctype html><html></html>' },
   );
   expect(await target.list('changes/', 'changes/1', signal)).toEqual({ names: ['changes/2'], hasMore: false });
   expect(requests[1]?.url).toContain('continuation-token=next');
-  await expect(target.list('changes/', '', signal)).rejects.toThrow(/cannot list/);
+  await expect(target.list('changes/', '', signal)).rejects.toMatchObject({ code: 'archiveUnavailable' });
+  await expect(target.list('changes/', '', signal)).rejects.toMatchObject({ code: 'archiveDenied' });
 });
 
 test('the address of a bucket comes from the variables', () => {
   expect(addressOf('shop', { AWS_REGION: 'eu-west-1' }).base).toBe('https://shop.s3.eu-west-1.amazonaws.com');
   expect(addressOf('my.shop', {}).base).toBe('https://s3.us-east-1.amazonaws.com/my.shop');
+  expect(() => addressOf('shop--euw1-az1--x-s3', {})).toThrow(/general purpose bucket/);
   expect(() => addressOf('shop', { AWS_REGION: 'example.org/' })).toThrow(/name of a region/);
   expect(() => addressOf('shop', { AWS_ENDPOINT_URL: 'http://me:secret@127.0.0.1' })).toThrow(/without credentials/);
 });

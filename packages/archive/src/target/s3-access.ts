@@ -24,6 +24,9 @@ export function addressOf(bucket: string, environment: Environment): BucketAddre
   if (!/^[\w-]{1,64}$/.test(region)) throw invalid('AWS_REGION must be the name of a region, such as eu-west-1');
   const endpoint = environment['AWS_ENDPOINT_URL_S3'] || environment['AWS_ENDPOINT_URL'];
   if (endpoint) return { base: `${checkedEndpoint(endpoint)}/${bucket}`, region };
+  if (bucket.endsWith('--x-s3')) {
+    throw invalid('an archive needs a general purpose bucket, since a directory bucket lists its files in no order');
+  }
   const host = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
   // The server's certificate covers no name with further dots.
   return { base: bucket.includes('.') ? `https://${host}/${bucket}` : `https://${bucket}.${host}`, region };

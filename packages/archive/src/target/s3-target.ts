@@ -1,6 +1,6 @@
 // The four calls of S3 that an archive needs: PutObject with `If-None-Match`, GetObject, ListObjectsV2 and DeleteObject. Files stay far
 // below the 5 GB of a single PutObject, so no upload has several parts, and an interrupted one leaves nothing behind.
-import { subtle } from 'node:crypto';
+import { createHash, getFips, subtle } from 'node:crypto';
 import type { Runtime } from '@flotilla/runtime';
 import { whenAborted } from '@flotilla/runtime';
 import { AwsV4Signer } from 'aws4fetch';
@@ -28,7 +28,9 @@ interface S3Response {
 const maxBodyBytes = 256 * 1024 * 1024;
 /** Refusals that pass, beside those with a status from 500 on. With 409, S3 answers a conditional write that another write has overtaken. */
 const passingStatuses = [408, 409, 429];
-const passingCodes = ['RequestTimeout', 'IncompleteBody', 'XAmzContentSHA256Mismatch'];
+const passingCodes = ['RequestTimeout', 'IncompleteBody', 'BadDigest', 'XAmzContentSHA256Mismatch'];
+/** S3 sends requests elsewhere until the name of a new bucket has spread. */
+const passingRedirect = 307;
 const entities: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 
 /** An archive under a prefix in a bucket of S3, or of a server that speaks its protocol. */
@@ -54,8 +56,10 @@ export class S3Target implements ArchiveTarget {
   async prepare(): Promise<void> {}
 
   async create(name: string, body: Uint8Array, signal: AbortSignal): Promise<boolean> {
-    const response = await this.#send({ method: 'PUT', name, headers: { 'if-none-match': '*' }, body }, signal);
-    if (response.status === 200 || response.status === 412) return response.status === 200;
+    const headers = { 'if-none-match': '*', ...digestOf(body) };
+    const response = await this.#send({ method: 'PUT', name, headers, body }, signal);
+    if (isSuccess(response, 200)) return true;
+    if (response.status === 412) return false;
     throw this.#refusal('write to', response);
   }
 
@@ -86,7 +90,7 @@ export class S3Target implements ArchiveTarget {
 
   async remove(name: string, signal: AbortSignal): Promise<void> {
     const response = await this.#send({ method: 'DELETE', name }, signal);
-    const isGone = response.status === 204 || response.status === 200 || errorCodeOf(response) === 'NoSuchKey';
+    const isGone = isSuccess(response, 200, 204) || errorCodeOf(response) === 'NoSuchKey';
     if (!isGone) throw this.#refusal('remove a file of', response);
   }
 
@@ -153,12 +157,11 @@ export class S3Target implements ArchiveTarget {
     const code = errorCodeOf(response);
     const text = `cannot ${doing} the archive ${this.url}: the server answers ${status}${code ? ` ${code}` : ''}`;
     if (status === 501) return new BackupError('invalidSetting', `${text}; an archive needs conditional writes`);
-    if (status >= 500 || passingStatuses.includes(status) || passingCodes.includes(code ?? '')) {
-      return new BackupError('archiveUnavailable', text);
-    }
+    if (isPassing(response)) return new BackupError('archiveUnavailable', text);
     const region = /^[\w-]{1,64}$/.exec(headers.get('x-amz-bucket-region') ?? '')?.[0];
     const isElsewhere = region !== undefined && region !== this.#address.region;
-    return new BackupError('archiveDenied', isElsewhere ? `${text}; set AWS_REGION to ${region}` : text);
+    if (isElsewhere) return new BackupError('archiveDenied', `${text}; set AWS_REGION to ${region}`);
+    return new BackupError(status === passingRedirect ? 'archiveUnavailable' : 'archiveDenied', text);
   }
 }
 
@@ -167,8 +170,30 @@ function encode(text: string): string {
   return encodeURIComponent(text).replace(/[!'()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 
-function errorCodeOf({ body, status }: S3Response): string | undefined {
-  return status < 300 ? undefined : /<Code>([\w.]{1,64})<\/Code>/.exec(body.toString())?.[1];
+/** A bucket with Object Lock takes no file without this header. OpenSSL has no MD5 in FIPS mode. */
+function digestOf(body: Uint8Array): Record<string, string> {
+  return getFips() === 1 ? {} : { 'content-md5': createHash('md5').update(body).digest('base64') };
+}
+
+/** S3 may have sent the status 200 before a request fails. The body then has the error. */
+function isSuccess(response: S3Response, ...statuses: readonly number[]): boolean {
+  return statuses.includes(response.status) && rootOf(response) !== 'Error';
+}
+
+/** Whether another attempt may succeed. A 200 with another document than S3's comes from a server that does not speak its protocol. */
+function isPassing(response: S3Response): boolean {
+  const { status } = response;
+  if (status === 200) return [undefined, 'Error', 'ListBucketResult'].includes(rootOf(response));
+  return status >= 500 || passingStatuses.includes(status) || passingCodes.includes(errorCodeOf(response) ?? '');
+}
+
+/** The name of the first element. */
+function rootOf({ body }: S3Response): string | undefined {
+  return /<(\w+)[\s>]/.exec(body.toString())?.[1];
+}
+
+function errorCodeOf({ body }: S3Response): string | undefined {
+  return /<Code>([\w.]{1,64})<\/Code>/.exec(body.toString())?.[1];
 }
 
 /** The texts of all elements with a name. The elements that are read have neither attributes nor children. */
