@@ -79,7 +79,9 @@ export class CommitList {
   /** Adds the commits after a timestamp to `found`. */
   gather(after: bigint, found: EarliestChanges): void {
     for (const block of itemsAfter(this.#blocks, after)) {
-      if (block.earliest <= found.upTo) for (const change of changesIn(block, after, found)) found.add(change);
+      if (block.earliest > found.upTo) continue;
+      for (const change of changesIn(block, after, found)) found.add(change);
+      found.mayEndAt(block.latest);
     }
     for (const change of this.#newestIn(after, found)) found.add(change);
   }
@@ -111,8 +113,14 @@ export class CommitList {
 
 function blockOf(changes: RecentChange[], latest: bigint): Block {
   const names = changes.sort((left, right) => (left.name < right.name ? -1 : 1)).map(({ name }) => name);
-  const commits = BigUint64Array.from(changes, ({ commit }) => commit);
-  return { names, commits, earliest: commits.toSorted()[0] as bigint, latest, bytes: bytesOfCommits(names) };
+  const commits = new BigUint64Array(changes.length);
+  let earliest = latest;
+  for (let at = 0; at < changes.length; at += 1) {
+    const { commit } = changes[at] as RecentChange;
+    commits[at] = commit;
+    if (commit < earliest) earliest = commit;
+  }
+  return { names, commits, earliest, latest, bytes: bytesOfCommits(names) };
 }
 
 function changesIn({ commits, names }: Block, after: bigint, { from, to }: NameRange): RecentChange[] {

@@ -38,6 +38,11 @@ export class EarliestChanges implements NameRange {
     this.to = `${this.changes.map(({ name }) => name).sort()[this.#wanted - 1]}\0`;
     this.changes = this.changes.filter(({ name }) => name < this.to);
   }
+
+  /** Lowers the timestamp to one that no gathered commit exceeds, if there are enough. That spares gathering commits only to drop them. */
+  mayEndAt(latest: bigint): void {
+    if (this.changes.length >= this.#wanted && latest < this.upTo) this.upTo = latest;
+  }
 }
 
 /** The memory that commits take in a list of names beside one of timestamps. */
