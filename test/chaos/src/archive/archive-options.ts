@@ -9,12 +9,16 @@ export interface ArchiveChaosOptions {
   readonly seed: number;
 }
 
+/** A run with fewer acknowledged transfers shows too little, and fails. */
+export const leastTransfers = 300;
+
 /** The text of `--help`. */
 export const archiveUsage = `usage: npm run chaos -- archive [option ...]
 
 Makes transfers on three nodes that write an archive to S3, while nodes are killed, regions are split, and the S3 server comes and goes.
 Then all directories of the cluster are deleted. Each restore to a drawn moment has to equal the ledger at that moment, and a new cluster
-has to get all that was acknowledged. It needs SeaweedFS's weed on the PATH. The last line is "N passed, M failed".
+has to get all that was acknowledged. The faults go on for up to four more minutes until ${leastTransfers} transfers have succeeded and one node has
+taken the archive over from another; otherwise the run fails. It needs SeaweedFS's weed on the PATH. The last line is "N passed, M failed".
 
   --seconds S        how long faults begin (90)
   --moments N        the moments that are restored (20)

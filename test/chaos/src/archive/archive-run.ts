@@ -6,7 +6,7 @@ import { accountCount, type LedgerState, TransferLedger } from '@flotilla/sim/ar
 import { S3Server, waitUntil } from '@flotilla/test-harness';
 import type { Database } from 'flotilla';
 import { importPackage } from '../package-under-test.ts';
-import type { ArchiveChaosOptions } from './archive-options.ts';
+import { type ArchiveChaosOptions, leastTransfers } from './archive-options.ts';
 import { ArchivedCluster } from './archived-cluster.ts';
 
 type Say = (line: string) => void;
@@ -54,6 +54,7 @@ class ArchiveRun {
   readonly #random: Random;
   readonly #ledger = new TransferLedger(Date.now);
   #startMs = Date.now();
+  #takeovers = 0;
 
   constructor(options: ArchiveChaosOptions, site: Site) {
     this.#options = options;
@@ -108,8 +109,7 @@ class ArchiveRun {
       this.#repeat('server', 10_000, (random) => this.#troubleServer(random)),
       this.#repeat('splits', 8_000, (random) => this.#split(cluster, random)),
     ]);
-    if (this.#ledger.acknowledged <= 1)
-      throw new Error(`no further transfer has succeeded: ${this.#ledger.lastFailure}`);
+    this.note(`${this.#ledger.acknowledged} transfers and ${this.#takeovers} takeovers`, this.#shortfall());
     const last = await readAndClose(database);
     const readMs = Date.now();
     const hasCaughtUp = async (): Promise<boolean> => Date.now() - (await status()).lagMs > readMs;
@@ -118,18 +118,26 @@ class ArchiveRun {
       await cluster.processes.kill(node);
       await rm(dataDir, { recursive: true });
     }
-    this.#tell(
-      `${this.#ledger.acknowledged} transfers were acknowledged; all nodes are killed, and their data deleted`,
-    );
+    this.#tell('all nodes are killed, and their data deleted');
     return last;
   }
 
+  /** Why the run has done too little to show anything, if it has. */
+  #shortfall(): string | undefined {
+    const { acknowledged, lastFailure } = this.#ledger;
+    if (acknowledged < leastTransfers)
+      return `${leastTransfers} transfers are needed; the last failure: ${lastFailure}`;
+    return this.#takeovers === 0 ? 'no node has taken the archive over from another' : undefined;
+  }
+
+  /** A slow machine gets more time. */
   async #repeat(who: string, meanPauseMs: number, step: (random: Random) => Promise<unknown>): Promise<void> {
     const random = this.#random.fork(who);
     const endMs = this.#startMs + this.#options.seconds * 1_000;
     while (true) {
       const pauseMs = random.fraction() * 2 * meanPauseMs;
-      if (Date.now() + pauseMs > endMs) return;
+      const overMs = Date.now() + pauseMs - endMs;
+      if (overMs > limitMs || (overMs > 0 && this.#shortfall() === undefined)) return;
       await this.#site.runtime.timers.sleep(pauseMs);
       await step(random);
     }
@@ -137,13 +145,31 @@ class ArchiveRun {
 
   async #killNode(cluster: ArchivedCluster, random: Random): Promise<void> {
     const drawn = random.integer(0, nodes);
-    const writer = random.fraction() < 0.6 ? await cluster.writer() : undefined;
+    const lot = random.fraction();
+    // Otherwise the node may be back before the others have elected a leader, and go on with the archive itself.
+    const awaitsTakeover = lot < 0.3 || this.#takeovers === 0;
+    const writer = lot < 0.6 || awaitsTakeover ? (await cluster.writer())?.node : undefined;
     const node = writer ?? drawn;
     this.#tell(`node ${node} is killed${writer === undefined ? '' : ', which writes the archive'}`);
     await cluster.processes.kill(node);
+    if (writer !== undefined && awaitsTakeover) await this.#awaitTakeover(cluster);
     await this.#site.runtime.timers.sleep(random.integer(500, 5_000));
     cluster.processes.spawn(node);
     await cluster.processes.awaitReady(node, limitMs);
+  }
+
+  /** Waits until another node has brought the archive up to a time after it began to write it. */
+  async #awaitTakeover(cluster: ArchivedCluster): Promise<void> {
+    await waitUntil('another writer of the archive', () => cluster.writer(), limitMs);
+    const beganMs = Date.now();
+    const hasTakenOver = async (): Promise<boolean> => {
+      const writer = await cluster.writer();
+      if (writer === undefined || writer.coveredMs <= beganMs) return false;
+      this.#tell(`node ${writer.node} has taken the archive over`);
+      return true;
+    };
+    await waitUntil('another node to take the archive over', hasTakenOver, limitMs);
+    this.#takeovers += 1;
   }
 
   async #troubleServer(random: Random): Promise<void> {

@@ -11,6 +11,13 @@ import { programs } from '../programs.ts';
 const split = 5;
 const limitMs = 240_000;
 
+/** The node that writes an archive. */
+export interface WritingNode {
+  readonly node: number;
+  /** The Unix time up to which the archive has everything, as the node's lag tells. */
+  readonly coveredMs: number;
+}
+
 /** Nodes with default settings that run the scheduler themselves, and have the credentials of an S3 server. */
 export class ArchivedCluster implements AsyncDisposable {
   readonly processes: ProcessCluster;
@@ -73,13 +80,15 @@ export class ArchivedCluster implements AsyncDisposable {
   }
 
   /** The node that writes the archive, if one answers. */
-  async writer(): Promise<number | undefined> {
-    const writes = async ({ http }: { readonly http: string }): Promise<boolean> => {
+  async writer(): Promise<WritingNode | undefined> {
+    const ask = async (http: string, node: number): Promise<WritingNode | undefined> => {
+      const askedMs = Date.now();
       const metrics = await fetch(`http://${http}/metrics`, { signal: AbortSignal.timeout(2_000) });
-      return /^flotilla_archive_lag_seconds/m.test(await metrics.text());
+      const lag = /^flotilla_archive_lag_seconds\S* (\S+)/m.exec(await metrics.text())?.[1];
+      return lag === undefined ? undefined : { node, coveredMs: askedMs - 1_000 * Number(lag) };
     };
-    const answers = await Promise.all(this.processes.plans.map((plan) => writes(plan).catch(() => false)));
-    return answers.includes(true) ? answers.indexOf(true) : undefined;
+    const answers = this.processes.plans.map(({ http }, node) => ask(http, node).catch(() => undefined));
+    return (await Promise.all(answers)).find((answer) => answer !== undefined);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
