@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { median } from '../cluster/statistics.ts';
 import type { CountingProxy, Traffic } from './counting-proxy.ts';
 import type { ArchivingSystem } from './systems.ts';
+import type { Writer } from './writer.ts';
 
 /** What all measures share. */
 export interface MeasureSite {
@@ -18,9 +19,17 @@ export interface MeasureSite {
 /** Pairs of a row's title and its cell. */
 export type Cells = [string, string][];
 
+/** `cpuUs` is for one put, and includes the work that has followed the writes. */
+interface Turn {
+  readonly puts: number;
+  readonly cpuUs: number;
+}
+
 /** Lets an archive finish what it does at its start, or after the last write. */
 const settleMs = 3_000;
 const warmUpMs = 1_000;
+/** Longer than the second after which an archive has the last writes. */
+const turnPauseMs = 1_500;
 
 /** The measures of one system. Each has directories and archives of its own. */
 export class Measures {
@@ -33,7 +42,7 @@ export class Measures {
     this.#site = site;
   }
 
-  /** Two databases take turns, so that other work of the machine meets both alike. The pause lets the archive catch up. */
+  /** Two databases take turns, so that other work of the machine meets both alike. */
   async rate(): Promise<Cells> {
     const { ms, rounds } = this.#site;
     const { directory, url } = this.#place();
@@ -41,16 +50,19 @@ export class Measures {
     const archived = await this.#system.open(directory, url);
     const cells: Cells = [];
     for (const callers of [1, 100]) {
-      const rates: { readonly without: number; readonly within: number }[] = [];
-      for (const { writer } of [plain, archived]) await writer.ask({ type: 'write', ms: warmUpMs, callers });
+      const turns: { readonly without: Turn; readonly within: Turn }[] = [];
+      for (const { writer } of [plain, archived]) await takeTurn(writer, warmUpMs, callers);
       for (let round = 0; round < rounds; round += 1) {
-        await sleep(warmUpMs);
-        const without = await plain.writer.ask({ type: 'write', ms, callers });
-        rates.push({ without, within: await archived.writer.ask({ type: 'write', ms, callers }) });
+        const without = await takeTurn(plain.writer, ms, callers);
+        turns.push({ without, within: await takeTurn(archived.writer, ms, callers) });
       }
-      const rate = Math.round((1_000 * median(rates.map(({ within }) => within))) / ms);
-      const share = median(rates.map(({ within, without }) => within / without));
-      cells.push([`puts a second of ${callers}, and their share of those without`, `${rate} (${share.toFixed(2)})`]);
+      const rate = Math.round((1_000 * median(turns.map(({ within }) => within.puts))) / ms);
+      const share = median(turns.map(({ within, without }) => within.puts / without.puts));
+      const cpuOf = (side: 'within' | 'without'): string => median(turns.map((turn) => turn[side].cpuUs)).toFixed(1);
+      cells.push(
+        [`puts a second of ${callers}, and their share of those without`, `${rate} (${share.toFixed(2)})`],
+        [`µs of the writer's CPU for a put of ${callers}, and without`, `${cpuOf('within')} (${cpuOf('without')})`],
+      );
     }
     await Promise.all([plain.end('kill'), archived.end('kill')]);
     return cells;
@@ -135,4 +147,12 @@ export class Measures {
     const name = `${this.#system.name}-${this.#places}`;
     return { directory: join(this.#site.directory, name), url: `s3://${this.#site.bucket}/${name}` };
   }
+}
+
+/** Writes for some time, and then pauses, so that what the writes have left to do does not meet the other database's turn. */
+async function takeTurn(writer: Writer, ms: number, callers: number): Promise<Turn> {
+  const beforeUs = await writer.ask({ type: 'cpu' });
+  const puts = await writer.ask({ type: 'write', ms, callers });
+  await sleep(turnPauseMs);
+  return { puts, cpuUs: ((await writer.ask({ type: 'cpu' })) - beforeUs) / puts };
 }

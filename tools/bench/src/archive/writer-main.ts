@@ -35,6 +35,10 @@ function nextEntry(bytes: number): [string, string] {
 
 async function obey(order: WriterOrder): Promise<number> {
   if (order.type === 'count') return table.count();
+  if (order.type === 'cpu') {
+    const { system, user } = process.cpuUsage();
+    return system + user;
+  }
   if (order.type === 'fill') {
     for (let mib = 0; mib < order.mib; mib += 1) await table.put(Array.from({ length: 256 }, () => nextEntry(4 * kib)));
     return written;

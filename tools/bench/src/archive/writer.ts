@@ -12,9 +12,10 @@ export interface WriterPlan {
   readonly sqliteProject?: string | undefined;
 }
 
-/** Each is answered with a number of entries. */
+/** `cpu` is answered with the microseconds that the process has used, and each other with a number of entries. */
 export type WriterOrder =
   | { readonly type: 'count' }
+  | { readonly type: 'cpu' }
   | { readonly type: 'fill'; readonly mib: number }
   | {
       readonly type: 'write';
