@@ -79,7 +79,7 @@ export function spreadLoad(view: ClusterView, load: LoadView, notes: Notes): Ope
     return undefined;
   }
   const stores = [...loadedStores(view, load).values()].sort((left, right) => strainOf(left) - strainOf(right));
-  const sources = stores.filter(({ isTooBusy }) => isTooBusy).reverse();
+  const sources = stores.filter(({ isTooBusy, store }) => isTooBusy && load.isBusyNow(store.id)).reverse();
   if (sources.length === 0) notes(() => 'no store is clearly busier than the others');
   for (const source of sources) {
     const targets = stores.filter((other) => other !== source && other.store.namespace === source.store.namespace);
@@ -155,7 +155,9 @@ function reliefsOf(replica: LoadedReplica, share: number, { load, source, target
     return { replica, target, movesData, isWithinLimit, strain: Math.max(after, strainOf(source, -share * taken)) };
   };
   if (isLeader && !may('giveLeader', source.store, view)) return [];
-  const mayMove = peers.length === view.settings.maxReplicas && may('givePeer', source.store, view);
+  // A store within its limit gives up only leadership. Copying costs CPU time itself, which would lead to the next move.
+  const isWorthCopying = source.cores > source.limitCores;
+  const mayMove = isWorthCopying && peers.length === view.settings.maxReplicas && may('givePeer', source.store, view);
   let transfer: Relief | undefined;
   let move: Relief | undefined;
   for (const target of targets) {

@@ -123,6 +123,10 @@ export class ClusterLoad implements LoadView {
     return this.#clock.monotonicMs() <= this.#lastingUntilMs;
   }
 
+  isBusyNow(storeId: number): boolean {
+    return this.#stores.get(storeId)?.reports.at(-1)?.isBusy === true;
+  }
+
   baseOf(storeId: number): number | undefined {
     return this.#stores.get(storeId)?.base;
   }

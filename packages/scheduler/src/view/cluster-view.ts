@@ -86,6 +86,8 @@ export interface LoadView {
   readonly isLasting: boolean;
   /** Whether a region was moved or split for its load within the load window. */
   readonly isInMotion: boolean;
+  /** Whether a store's latest report shows it busy. The other figures are means, which outlast a load. */
+  isBusyNow(storeId: number): boolean;
   /** The cores of a store that belong to none of the regions below; `undefined` until the store has reported. */
   baseOf(storeId: number): number | undefined;
   /** The regions with a noticeable load. */
