@@ -28,6 +28,19 @@ test('a light load keeps the memory close to what is in use', async () => {
   expect(mb).toBeLessThan(220);
 });
 
+test('memory that is freed just after a trim is given back, although the resident memory does not grow again', async () => {
+  const world = new SimulatedWorld(1);
+  let bytes = 200e6;
+  const trim = () => {
+    if (world.nowMs > 20_000) bytes = 200e6;
+  };
+  const trimmer = keepMemoryTrimmed({ residentBytes: () => bytes, trim, cpuMs: () => 0 }, world.createRuntime('node'));
+  bytes = 300e6;
+  await world.advance(60_000);
+  trimmer.cancel();
+  expect(bytes).toBe(200e6);
+});
+
 test('an idle node and a busy one trim nothing, and a C library that cannot is asked once', async () => {
   expect((await play(0, 0.02)).trims).toBe(0);
   expect((await play(5, 0.9)).trims).toBe(0);
