@@ -1,7 +1,7 @@
 import { RegionRefusalError } from '@flotilla/client';
 import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { leaderTimestamp } from '@flotilla/txn-format';
+import { leaderTimestamp, type TransactionFate } from '@flotilla/txn-format';
 import { batchLimitOf } from './batching.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
@@ -90,7 +90,7 @@ export class Committer {
           ? this.leftByConflict !== undefined || !prewriter.hasLostAnswer
           : !(prewriter.hasLostAnswer || isSecondTry || error instanceof LockLostError);
       if (!isCertain && isComputed) {
-        await this.#findOut(groups, error);
+        await this.#findOut(groups, error, prewriter.time);
         return;
       }
       if (!(error instanceof LockLostError)) throw time.explain(error);
@@ -141,7 +141,7 @@ export class Committer {
         const request = { ...this.#commitRequest(commit), onUnknownOutcome };
         const { items, response } = await requests.group(ordered, request, time.renewed().options);
         if (response.error === undefined) {
-          if (mayBeCommitted) return this.#findOut(groups, undefined);
+          if (mayBeCommitted) return this.#findOut(groups, undefined, time);
           this.#commitRest([without(ordered, items), ...without(groups, [first])], commit);
           return;
         }
@@ -155,7 +155,7 @@ export class Committer {
       }
     } catch (error) {
       if (!hasLostAnswer && !mayBeCommitted) throw time.explain(error);
-      await this.#findOut(groups, error);
+      await this.#findOut(groups, error, time);
     }
   }
 
@@ -190,16 +190,11 @@ export class Committer {
    * @throws {TransactionError} with code `conflict`, `cancelled` or `unavailable` when it certainly was not committed, `outcomeUnknown` when nobody
    * could be asked or the record of the commit may have been collected.
    */
-  async #findOut(groups: Groups, cause: unknown): Promise<void> {
-    const { config, resolver } = this.#deps;
-    const { primary, start } = this.#plan;
-    const time = new CallTime(this.#deps, { timeoutMs: config.requestTimeoutMs });
+  async #findOut(groups: Groups, cause: unknown, time: CallTime): Promise<void> {
     const reason = cause instanceof Error ? ` (${cause.message})` : '';
-    let fate: Awaited<ReturnType<typeof resolver.finish>>;
+    let fate: TransactionFate;
     try {
-      fate = await resolver.finish(start, primary, time);
-      // Below the safe point the record of a commit may have been collected; a read there is refused.
-      if (fate.type !== 'committed') await this.#checkNotCollected(time);
+      fate = await this.#askForFate(time);
     } catch {
       const text = `the commit was sent and no answer came; it may or may not have been applied${reason}`;
       throw new TransactionError('outcomeUnknown', text, { cause });
@@ -214,6 +209,23 @@ export class Committer {
     if (error.code === 'cancelled' || isDiskFull) throw error;
     const text = `the commit did not arrive in time, and the transaction was undone${reason}`;
     throw new TransactionError('conflict', text, { cause });
+  }
+
+  /** Asks once even after the call has ended, and again for as long as the call has time. */
+  async #askForFate(callTime: CallTime): Promise<TransactionFate> {
+    const { config, resolver } = this.#deps;
+    const { primary, start } = this.#plan;
+    while (true) {
+      const time = new CallTime(this.#deps, { timeoutMs: config.requestTimeoutMs });
+      try {
+        const fate = await resolver.finish(start, primary, time);
+        // Below the safe point the record of a commit may have been collected; a read there is refused.
+        if (fate.type !== 'committed') await this.#checkNotCollected(time);
+        return fate;
+      } catch (error) {
+        if (!time.isTooLateToAsk || callTime.ended !== undefined) throw error;
+      }
+    }
   }
 
   async #checkNotCollected(time: CallTime): Promise<void> {

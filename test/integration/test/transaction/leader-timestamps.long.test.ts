@@ -251,6 +251,29 @@ test.each([1, 2])(
   },
 );
 
+test('after a lost answer and a wrong presumption, a put finds out its outcome for as long as it has time', async () => {
+  await using cluster = await indexedCluster(1);
+  let awayUntilMs: number | undefined;
+  let losesNext = false;
+  const losing = intercepting('KvPrewrite', async (send) => {
+    const outcome = await send();
+    if (!losesNext) return outcome;
+    losesNext = false;
+    return lostAnswer;
+  });
+  const away = intercepting('KvCheckTxnStatus', async (send) => {
+    awayUntilMs ??= cluster.world.nowMs + 12_000;
+    return cluster.world.nowMs < awayUntilMs ? { type: 'notSent', cause: new Error('the store is away') } : send();
+  });
+  const client = cluster.createTransactionClient('client', { through: (inner) => away(losing(inner)) });
+  const users = client.collection('users');
+  for (const name of ['ada', 'bob', 'cyd']) await cluster.run(users.put(name, { email: name }));
+  losesNext = true;
+  await cluster.run(users.put('ada', { email: 'new' }, { timeoutMs: 30_000 }), 60_000);
+  expect(awayUntilMs).toBeDefined();
+  expect(await cluster.run(users.get('ada'))).toEqual({ email: 'new' });
+});
+
 function answerOf<Response>(outcome: AttemptOutcome<Response>): Response {
   if (outcome.type !== 'answered') throw outcome.cause;
   return outcome.response;
