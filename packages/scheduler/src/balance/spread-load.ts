@@ -31,6 +31,8 @@ import { type LoadedReplica, type LoadedStore, loadedStores } from './store-load
 
 /** After a move the target has at most this share of what the source had. */
 const clearlyLess = 0.9;
+/** The same for data that leave a store within its limit. Copying costs CPU time itself, which would lead to the next move. */
+const farLess = 0.7;
 /** A move that relieves its source by less than this share of its mean replica is not worth its disturbance. */
 const leastRelief = 0.2;
 /** The heaviest replicas of a store that one run considers. */
@@ -149,15 +151,13 @@ function reliefsOf(replica: LoadedReplica, share: number, { load, source, target
   const { id, peers } = region.region;
   const judge = (target: LoadedStore, movesData: boolean, taken: number, given: number): Relief | undefined => {
     const after = strainOf(target, share * given);
-    if (taken < (leastRelief * source.cores) / source.replicas.length || after > clearlyLess * strainOf(source))
-      return undefined;
+    const mostAfter = (movesData && source.cores <= source.limitCores ? farLess : clearlyLess) * strainOf(source);
+    if (taken < (leastRelief * source.cores) / source.replicas.length || after > mostAfter) return undefined;
     const isWithinLimit = target.cores + share * given <= target.limitCores;
     return { replica, target, movesData, isWithinLimit, strain: Math.max(after, strainOf(source, -share * taken)) };
   };
   if (isLeader && !may('giveLeader', source.store, view)) return [];
-  // A store within its limit gives up only leadership. Copying costs CPU time itself, which would lead to the next move.
-  const isWorthCopying = source.cores > source.limitCores;
-  const mayMove = isWorthCopying && peers.length === view.settings.maxReplicas && may('givePeer', source.store, view);
+  const mayMove = peers.length === view.settings.maxReplicas && may('givePeer', source.store, view);
   let transfer: Relief | undefined;
   let move: Relief | undefined;
   for (const target of targets) {
