@@ -138,6 +138,7 @@ export class ArchiveKeeper {
     const ledger = this.#ledger;
     const order = ledger?.record.order;
     if (ledger === undefined || order?.clusterId !== ledger.clusterId || this.#writer !== undefined) return;
+    runtime.logger.info('this node takes over the writing of the archive', { url: order.url });
     await this.#beginWriter({ ledger, settings: order, beginsAnew: 'never' });
   }
 
