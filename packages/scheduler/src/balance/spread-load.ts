@@ -132,11 +132,15 @@ function mostLeaderCores({ cores, limitCores }: LoadedStore): number {
  * Whether enough is known of a replica. A region that has to be split anyway waits for its samples, and its followers wait for the split:
  * its parts are less to copy, and a move would hold the split up.
  */
-function isReady({ isLeader, region: { leader, region } }: LoadedReplica, { load, source, view }: Scene): boolean {
+function isReady(replica: LoadedReplica, { load, source, targets, view }: Scene): boolean {
+  const { isLeader } = replica;
+  const { leader, neverMerges, region } = replica.region;
   if (!load.isSettled(region.id, source.store.id, isLeader)) return false;
-  const isTooHeavy = load.coresOf(region.id, leader?.storeId ?? 0, true) > mostLeaderCores(source);
-  if (!isTooHeavy || !loadSettingsOf(view.settings).splitByLoad) return true;
-  return !load.isSampling(region) && (isLeader || load.cutOf(region)?.type !== 'cut');
+  const leading = isLeader ? source : targets.find(({ store }) => store.id === leader?.storeId);
+  if (leading === undefined || !loadSettingsOf(view.settings).splitByLoad) return true;
+  if (load.coresOf(region.id, leading.store.id, true) <= mostLeaderCores(leading)) return true;
+  if (load.isSampling(region)) return false;
+  return isLeader || !leading.isFarAbove || neverMerges === true || load.cutOf(region)?.type !== 'cut';
 }
 
 function isAtRest(region: RegionView, view: ClusterView): boolean {
