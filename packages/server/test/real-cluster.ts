@@ -6,6 +6,7 @@ import {
   MemorySnapshotDirectory,
   openRaftStore,
   type RaftStore,
+  type RaftStoreConfig,
   type RegionMachineKind,
   testRaftStoreConfig,
 } from '@flotilla/raftstore';
@@ -51,8 +52,14 @@ export class RealCluster {
 
   readonly #machines: readonly RegionMachineKind[];
   readonly #config: ServerConfig;
+  readonly #storeConfig: Partial<RaftStoreConfig>;
 
-  constructor(machines: readonly RegionMachineKind[] = [], config: Partial<ServerConfig> = {}) {
+  constructor(
+    machines: readonly RegionMachineKind[] = [],
+    config: Partial<ServerConfig> = {},
+    storeConfig: Partial<RaftStoreConfig> = {},
+  ) {
+    this.#storeConfig = storeConfig;
     this.#machines = machines;
     this.#config = resolveServerConfig(config);
   }
@@ -61,8 +68,9 @@ export class RealCluster {
     size: number,
     machines?: readonly RegionMachineKind[],
     config?: Partial<ServerConfig>,
+    storeConfig?: Partial<RaftStoreConfig>,
   ): Promise<RealCluster> {
-    const cluster = new RealCluster(machines, config);
+    const cluster = new RealCluster(machines, config, storeConfig);
     onTestFinished(async () => {
       await Promise.all(cluster.nodes.map((node) => cluster.crash(node)));
     });
@@ -95,7 +103,7 @@ export class RealCluster {
     const store = await openRaftStore({
       ...node,
       runtime,
-      config: { ...testRaftStoreConfig, tickIntervalMs: 20 },
+      config: { ...testRaftStoreConfig, tickIntervalMs: 20, ...this.#storeConfig },
       transport,
       schedulerClient,
       storeAddress: node.address,

@@ -7,7 +7,8 @@ import { RealCluster } from './real-cluster.ts';
 const context = Buffer.from('key');
 
 it('tells every stage of a command as a histogram, and the tasks of every worker', async () => {
-  const cluster = await RealCluster.start(1);
+  // A sole replica's reads would wait for nothing, and so count with no time.
+  const cluster = await RealCluster.start(1, undefined, undefined, { soleReadsPerBurst: 0 });
   const store = cluster.nodes[0]?.running?.store;
   if (store === undefined) throw new Error('the store is not open');
   const client = cluster.client();
