@@ -1,4 +1,4 @@
-// Under any lasting load, however light, Node 24 lets the young generation of the heap grow to 128 MiB, four times that of Node 20 and 22.
+// Under any lasting load, however light, Node 24 lets the young generation of the heap grow to 128 MiB, four times that of Node 20.
 // Only a flag at the start of the process limits it. So before anything is loaded, the process replaces itself by one with that flag, and keeps
 // its id, its environment and its standard streams. Unlike `--max-semi-space-size`, this flag leaves the smaller limits of worker threads in force.
 const flag = '--scavenger-max-new-space-capacity-mb=8';
