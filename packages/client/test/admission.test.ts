@@ -63,6 +63,45 @@ test('a call with hardly any time left does not begin, even before anything is k
   expect(await all(calls)).toEqual([500, expect.stringContaining('not done within 520 ms'), 550]);
 });
 
+test('where most calls wait in vain, those that begin have time enough to outlast a pause', async () => {
+  const { all, run, sleep, world } = admissionOf(1, 1_600);
+  await world.advance(3_000);
+  const timesLeft: number[] = [];
+  // A burst that the program has taken three seconds to make.
+  const calls = times(3_000, (sinceMs) => {
+    const work = () => {
+      timesLeft.push(sinceMs + 1_600 - world.nowMs);
+      return sleep(50);
+    };
+    return run(work, { sinceMs });
+  });
+  await all(calls);
+  // The first call found room, and did not wait.
+  expect(Math.min(...timesLeft.slice(1, 10))).toBeGreaterThan(600);
+});
+
+test('a burst that nearly fits is served in its order to the end, although further calls come', async () => {
+  const { all, run, sleep } = admissionOf(1, 1_000);
+  const short = run(() => sleep(50)).then(() => run(() => sleep(50), { timeoutMs: 60 }));
+  const burst = times(100, () => run(() => sleep(50)));
+  const trickle = times(9, (at) => sleep(100 * at).then(() => run(() => sleep(50))));
+  const ends = (await all([...burst, short, ...trickle])).slice(0, 100);
+  expect(Math.max(...ends.filter((end) => typeof end === 'number'))).toBeGreaterThan(700);
+});
+
+test('the refusals of a huge burst leave the thread to the calls that still wait, for one timeout at most', async () => {
+  const { all, run, sleep, world } = admissionOf(1, 100);
+  let refused = 0;
+  const patient = times(100, () => run(() => sleep(400), { timeoutMs: Number.POSITIVE_INFINITY }));
+  const burst = times(2_000, () => run(() => expect.unreachable()).then(() => (refused += 1)));
+  await world.advance(150);
+  expect(refused).toBeGreaterThan(0);
+  expect(refused).toBeLessThan(500);
+  await world.advance(70);
+  expect(refused).toBe(2_000);
+  await all([...patient, ...burst]);
+});
+
 test('the limit rises where calls only wait for the network, and falls back after the burst', async () => {
   const { all, run, sleep, world } = admissionOf(4);
   expect((await all(times(60, () => run(() => sleep(100))))).at(-1)).toBe(400);

@@ -8,6 +8,8 @@ export interface Round {
   readonly timeoutMs: number;
   /** Whether calls waited all the time. Otherwise a long round may only show that few calls came. */
   readonly wasCrowded: boolean;
+  /** Whether most calls wait in vain. Those that begin then have about half of their time left. */
+  readonly isOverrun: boolean;
 }
 
 /** The limit stays between these multiples of its initial value. */
@@ -16,6 +18,8 @@ const mostShare = 8;
 /** A call should take at most this part of its timeout once it has begun, and at most this long. */
 const timeoutShare = 1 / 16;
 const longestTargetMs = 500;
+/** In a queue that is overrun, the refused calls make every turn long, and more calls have to share each turn. */
+const overrunTimeoutShare = 1 / 8;
 /** A call that has waited begins only if it has this many times the usual duration of a call left, or half of its timeout. */
 const neededDurations = 3;
 /** And never with less than this part of its timeout: calls that their deadlines cut off would show no duration to learn from. */
@@ -56,9 +60,9 @@ export class AdmissionLimit {
     return Math.min(Math.max(neededDurations * this.#usualDurationMs, timeoutMs * leastNeededShare), timeoutMs / 2);
   }
 
-  adjust({ durationMs, elapsedMs, finishedWeight, timeoutMs, wasCrowded }: Round): void {
+  adjust({ durationMs, elapsedMs, finishedWeight, isOverrun, timeoutMs, wasCrowded }: Round): void {
     const callMs = (elapsedMs * this.#weight) / finishedWeight;
-    const wantedMs = Math.min(timeoutMs * timeoutShare, longestTargetMs);
+    const wantedMs = Math.min(timeoutMs * (isOverrun ? overrunTimeoutShare : timeoutShare), longestTargetMs);
     const targetMs = Math.max(wantedMs, Math.min(1.5 * this.#inherentMs, timeoutMs / 3));
     const isSlow = callMs > targetMs;
     if (isSlow && !wasCrowded) return;

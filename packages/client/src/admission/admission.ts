@@ -47,8 +47,9 @@ export class Admission {
   readonly #queue: WaitQueue<AdmittedCall>;
   readonly #account: CallAccount;
   #round: OpenRound | undefined;
-  /** The timeout of the call that has joined the queue last. */
+  /** The timeout of the call that has joined the queue last, and when its time began to run. */
   #latestTimeoutMs = 0;
+  #latestSinceMs = 0;
   #tick: TimerHandle | undefined;
   #hasQueuedSinceTick = false;
   #isTurnDue = false;
@@ -96,6 +97,7 @@ export class Admission {
     const admitted = this.#queue.join(arrival);
     this.#options.onCallWaits?.();
     this.#latestTimeoutMs = arrival.timeoutMs;
+    this.#latestSinceMs = call.sinceMs ?? 0;
     this.#hasQueuedSinceTick = true;
     this.#tickSoon();
     this.#admitSoon();
@@ -158,7 +160,7 @@ export class Admission {
     if (round.finishedWeight < round.quota) return;
     this.#round = undefined;
     const durationMs = round.timedMs / Math.max(1, round.timedCalls);
-    this.#limit.adjust({ ...round, durationMs, elapsedMs: nowMs - round.startMs });
+    this.#limit.adjust({ ...round, durationMs, elapsedMs: nowMs - round.startMs, isOverrun: this.#queue.isOverrun });
     if (!this.#queue.isEmpty) this.#admitSoon();
   }
 
@@ -187,7 +189,7 @@ export class Admission {
     const round = this.#round;
     // The caller of a nested call has begun, and what it has done would be lost.
     const canFinish = ({ deadlineMs, isUrgent, timeoutMs }: Arrival<AdmittedCall>): boolean =>
-      deadlineMs - nowMs > (isUrgent ? 0 : limit.neededMs(timeoutMs));
+      deadlineMs - nowMs > (isUrgent ? 0 : this.#neededMs(timeoutMs, nowMs));
     while (this.#running.weight < limit.weight) {
       const arrival = this.#queue.take(canFinish);
       if (arrival === undefined) {
@@ -198,6 +200,16 @@ export class Admission {
       arrival.call.admittedAtMs = nowMs;
       arrival.call.beginStep();
     }
+  }
+
+  /**
+   * The time that a call must have left to begin. In a queue that is overrun the oldest call always has just that time, and a pause
+   * of the garbage collector would fail all that run. There are enough younger calls then, so a call needs half of what the newest has.
+   */
+  #neededMs(timeoutMs: number, nowMs: number): number {
+    const neededMs = this.#limit.neededMs(timeoutMs);
+    if (!this.#queue.isOverrun || !Number.isFinite(timeoutMs)) return neededMs;
+    return Math.max(neededMs, (timeoutMs - (nowMs - this.#latestSinceMs)) / 2);
   }
 
   #tickSoon(): void {

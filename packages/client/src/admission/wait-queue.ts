@@ -49,6 +49,8 @@ interface Slot<Call> {
 const slotMs = 4;
 
 const refusalsPerTurn = 64;
+/** The pause between two turns of refusals while other calls still wait to begin. */
+const refusalPauseMs = 20;
 
 const nothing = (): void => {};
 
@@ -66,6 +68,8 @@ export class WaitQueue<Call> {
   readonly #overdue: Slot<Call>[] = [];
   /** Since the latest refusals. */
   #arrivals = 0;
+  /** The calls that have lost their places less those that have begun, since the queue was last empty. */
+  #excess = 0;
 
   constructor(runtime: Pick<Runtime, 'clock' | 'timers'>) {
     this.#runtime = runtime;
@@ -75,12 +79,18 @@ export class WaitQueue<Call> {
     return this.#ordinary.oldest === undefined && this.#urgent.oldest === undefined;
   }
 
+  /** Whether most calls have waited in vain since the queue was last empty, so that there are at least twice as many as can be served. */
+  get isOverrun(): boolean {
+    return this.#excess > 0;
+  }
+
   /** Resolves once `take` has returned the arrival. */
   join(arrival: Arrival<Call>): Promise<void> {
     return new Promise((resolve, reject) => {
       const lane = arrival.isUrgent ? this.#urgent : this.#ordinary;
       const slot = this.#slotOf(arrival.deadlineMs);
       const older = lane.newest;
+      if (this.isEmpty) this.#excess = 0;
       const place: Place<Call> = { arrival, lane, older, newer: undefined, slot, resolve, reject, unlisten: undefined };
       if (older === undefined) lane.oldest = place;
       else older.newer = place;
@@ -101,7 +111,9 @@ export class WaitQueue<Call> {
       if (place?.arrival === undefined) return undefined;
       const { arrival } = place;
       this.#unlink(place);
-      if (!canFinish(arrival)) continue;
+      const begins = canFinish(arrival);
+      this.#excess += begins ? -1 : 1;
+      if (!begins) continue;
       this.#end(place, undefined);
       return arrival;
     }
@@ -131,14 +143,17 @@ export class WaitQueue<Call> {
     if (this.#overdue.length === 0) this.#arrivals = 0;
     this.#slots.delete(slot.endMs);
     slot.places.reverse();
-    if (this.#overdue.push(slot) === 1) this.#refuseOverdue();
+    if (this.#overdue.push(slot) > 1) return;
+    const timeoutMs = slot.places.find(({ arrival }) => arrival !== undefined)?.arrival?.timeoutMs ?? 0;
+    this.#refuseOverdue(this.#runtime.clock.monotonicMs() + timeoutMs);
   }
 
   /**
    * Refuses a few overdue calls in each turn, and more than have come meanwhile. After a burst that the program took seconds to make,
-   * refusing its first calls all at once would use up the time of its last ones.
+   * refusing its first calls at full speed would use up the time of its last ones. So while calls still wait, the turns are rare until
+   * `hurryAtMs`, by which the last calls of the burst have had their time.
    */
-  #refuseOverdue(): void {
+  #refuseOverdue(hurryAtMs: number): void {
     let left = refusalsPerTurn + 2 * this.#arrivals;
     this.#arrivals = 0;
     const { stackTraceLimit } = Error;
@@ -152,7 +167,10 @@ export class WaitQueue<Call> {
       left -= 1;
     }
     Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
-    if (this.#overdue.length > 0) this.#runtime.timers.defer(() => this.#refuseOverdue());
+    if (this.#overdue.length === 0) return;
+    const { clock, timers } = this.#runtime;
+    if (this.isEmpty || clock.monotonicMs() >= hurryAtMs) timers.defer(() => this.#refuseOverdue(hurryAtMs));
+    else timers.after(refusalPauseMs, () => this.#refuseOverdue(hurryAtMs));
   }
 
   #end(place: Place<Call>, error: Error | undefined): void {
