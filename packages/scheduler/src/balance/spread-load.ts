@@ -45,6 +45,8 @@ const leastSplitShare = 0.25;
  */
 const overloadFactor = 1.3;
 const portableShare = 0.8;
+/** A new replica does not explain a load above this multiple of a store's limit. */
+const coldFactor = 1.6;
 
 /** What one run decides from. */
 interface Scene {
@@ -106,6 +108,7 @@ function relieve(scene: Scene): OperatorPlan | undefined {
   const replicas = ready.filter(({ region }) => isAtRest(region, view));
   const reliefs = replicas
     .flatMap((replica) => reliefsOf(replica, 1, scene))
+    .filter(({ movesData, replica }) => !(movesData && staysForNow(replica, scene)))
     .sort((left, right) => Number(left.movesData) - Number(right.movesData) || left.strain - right.strain);
   const fitting = reliefs.find(({ isWithinLimit }) => isWithinLimit);
   if (fitting?.movesData === false) return planRelief(fitting, scene);
@@ -119,8 +122,17 @@ function relieve(scene: Scene): OperatorPlan | undefined {
   if (relief !== undefined) return planRelief(relief, scene);
   // A replica that cannot be moved yet may make a split needless.
   const isWaiting =
-    ready.length < considered.length || ready.some(({ region }) => view.operators.has(region.region.id));
+    ready.length < considered.length ||
+    ready.some((replica) => view.operators.has(replica.region.region.id) || staysForNow(replica, scene));
   return isWaiting ? undefined : planSplit(splittable, scene);
+}
+
+/**
+ * Whether a replica has just been copied to its store, and is not copied again yet. The copying and V8's cold code make a store look
+ * busier than it stays. They would do the same to the next store, so that the replica would wander from one to another.
+ */
+function staysForNow({ region }: LoadedReplica, { load, source }: Scene): boolean {
+  return load.isNew(region.region.id, source.store.id) && source.cores <= coldFactor * source.limitCores;
 }
 
 /** The load of a leader above which its region is split before anything is moved. */

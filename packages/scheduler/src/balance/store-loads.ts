@@ -96,7 +96,7 @@ export function guardLoad(view: ClusterView): LoadGuard {
     const region = view.regions.getById(regionId);
     if (region === undefined) return false;
     // While regions move for their load, the counts of the stores are not final.
-    if (load.isInMotion || (load.isLasting && load.isWarm(regionId))) return true;
+    if (load.isInMotion || (load.isLastingOrPaused && load.isWarm(regionId))) return true;
     const before = replicasAfter([], region, load);
     for (const [storeId, { cores }] of replicasAfter(steps, region, load)) {
       const added = cores - (before.get(storeId)?.cores ?? 0);

@@ -25,6 +25,10 @@ const warmShare = 0.1;
 const warmWindows = 15;
 /** A replica is settled after this share of the load window. The parts of a split are as old as the whole. */
 const settledShare = 0.75;
+/** A replica is new on its store for so many load windows. */
+const newWindows = 4;
+/** A lasting load counts as paused, and not as ended, for so many load windows. */
+const pauseWindows = 6;
 /** Samples count for a cut once they cover this share of the load window, and are kept for twice as long. */
 const sampledShare = 0.25;
 
@@ -51,6 +55,8 @@ interface ReplicaLoad {
   readonly coveredMs: number;
   /** Since when it has reported in this role. */
   readonly sinceMs: number;
+  /** When it was first reported, if its region had a load on other stores before. */
+  readonly arrivedAtMs: number | undefined;
   readonly expiresAtMs: number;
 }
 
@@ -123,6 +129,10 @@ export class ClusterLoad implements LoadView {
     return this.#clock.monotonicMs() <= this.#lastingUntilMs;
   }
 
+  get isLastingOrPaused(): boolean {
+    return this.#clock.monotonicMs() <= this.#lastingUntilMs + pauseWindows * this.#windowMs;
+  }
+
   isBusyNow(storeId: number): boolean {
     return this.#stores.get(storeId)?.reports.at(-1)?.isBusy === true;
   }
@@ -155,6 +165,11 @@ export class ClusterLoad implements LoadView {
     const replica = this.#regions.get(regionId)?.replicas.get(storeId);
     if (replica?.isLeader !== isLeader) return false;
     return this.#clock.monotonicMs() - replica.sinceMs >= settledShare * this.#windowMs;
+  }
+
+  isNew(regionId: number, storeId: number): boolean {
+    const arrivedAtMs = this.#regions.get(regionId)?.replicas.get(storeId)?.arrivedAtMs;
+    return arrivedAtMs !== undefined && this.#clock.monotonicMs() - arrivedAtMs < newWindows * this.#windowMs;
   }
 
   isSampling({ id, regionEpoch }: metapb.Region): boolean {
@@ -220,7 +235,10 @@ export class ClusterLoad implements LoadView {
     const nowMs = this.#clock.monotonicMs();
     const sinceMs = before?.isLeader === isLeader ? before.sinceMs : nowMs - intervalMs;
     const expiresAtMs = nowMs + Math.max(this.#windowMs / 2, 3.5 * intervalMs);
-    region.replicas.set(storeId, { isLeader, cores: mean, coveredMs, sinceMs, expiresAtMs });
+    const isArriving =
+      before === undefined && [...region.replicas.values()].some((other) => nowMs - other.sinceMs > this.#windowMs);
+    const arrivedAtMs = isArriving ? nowMs : before?.arrivedAtMs;
+    region.replicas.set(storeId, { isLeader, cores: mean, coveredMs, sinceMs, arrivedAtMs, expiresAtMs });
     if (!isLeader) return;
     region.leaderCores = mean;
     if (mean >= warmShare * loadSettingsOf(this.#settings()).busyCores) this.#noteWarm(regionId);

@@ -84,6 +84,8 @@ export interface HeatView {
 export interface LoadView {
   /** Whether some store has been busy for the load window. A shorter burst moves nothing. */
   readonly isLasting: boolean;
+  /** Whether the load is lasting, or was so lately that it may only pause. */
+  readonly isLastingOrPaused: boolean;
   /** Whether a region was moved or split for its load within the load window. */
   readonly isInMotion: boolean;
   /** Whether a store's latest report shows it busy. The other figures are means, which outlast a load. */
@@ -96,6 +98,8 @@ export interface LoadView {
   coresOf(regionId: number, storeId: number, isLeader: boolean): number;
   /** Whether a replica has had its role on a store for long enough to be judged. Its first seconds are dearer than the later ones. */
   isSettled(regionId: number, storeId: number, isLeader: boolean): boolean;
+  /** Whether a replica has come to a store only lately, from one where it had a load. */
+  isNew(regionId: number, storeId: number): boolean;
   /** Whether the region has had its range for too short a time to tell where its load halves. */
   isSampling(region: metapb.Region): boolean;
   /** Where a split would halve the region's load, or why nowhere; `undefined` while there are too few samples. */

@@ -12,6 +12,8 @@ const idleCores = 0.02;
 const followerShare = 0.3;
 /** The counted cost is this share of the CPU time. It errs in favour of followers, as a real count may. */
 const countedShare = { leader: 0.5, follower: 0.7 } as const;
+/** How long a store compacts the data of a new replica. */
+const ticksAfterCopy = 25;
 /** A reported CPU time is off by up to this share, and one report in twenty has a compaction in it that doubles it. */
 const noise = 0.15;
 const zipfianKeys = 100_000;
@@ -34,6 +36,9 @@ export class SimulatedLoad {
   #stamps = new Map<number, string>();
   /** By store and role, the tick of the first request. */
   readonly #firstTicks = new Map<string, number>();
+  /** The stores of each region in the last interval, and when each store last got a replica. */
+  readonly #holders = new Map<number, readonly number[]>();
+  readonly #copyTicks = new Map<number, number>();
 
   constructor(load: StatedLoad, random: Random) {
     this.#load = load;
@@ -49,6 +54,7 @@ export class SimulatedLoad {
       const version = region.regionEpoch?.version ?? 0;
       stamps.set(region.id, `${version} ${leader}`);
       const isSteady = this.#stamps.get(region.id) === stamps.get(region.id);
+      this.#noteCopies(region.id, stores, tick);
       const leaderCores = this.#load.cores * (samples.length / draws) ** (this.#load.exponent ?? 1);
       for (const storeId of stores) {
         const sum = work.get(storeId);
@@ -73,10 +79,21 @@ export class SimulatedLoad {
     for (const [storeId, { cores, cost, replicas }] of work) {
       this.cores.set(storeId, cores);
       const error = this.#random.fraction() < 0.05 ? 2 : 1 + noise * (2 * this.#random.fraction() - 1);
-      const cpuMicros = microsOf(error * (idleCores + cores));
+      const cpuMicros = microsOf(error * (idleCores + cores + this.#copyCoresOf(storeId, tick)));
       reports.set(storeId, { intervalMs: 1000 * loadReportTicks, cpuMicros, cost, replicas, unlistedCost: 0 });
     }
     return reports;
+  }
+
+  #noteCopies(regionId: number, stores: readonly number[], tick: number): void {
+    const former = this.#holders.get(regionId) ?? stores;
+    for (const storeId of stores) if (!former.includes(storeId)) this.#copyTicks.set(storeId, tick);
+    this.#holders.set(regionId, [...stores]);
+  }
+
+  #copyCoresOf(storeId: number, tick: number): number {
+    const isDigesting = tick - (this.#copyTicks.get(storeId) ?? Number.NEGATIVE_INFINITY) < ticksAfterCopy;
+    return isDigesting ? (this.#load.copyCores ?? 0) : 0;
   }
 
   /** How many times the usual CPU time a store takes in a role, while V8 has not optimized that code. */

@@ -49,6 +49,8 @@ export interface StatedLoad {
   readonly exponent?: number;
   /** A store's first requests, and its first as a leader, take twice the CPU time. That ends gradually within so many ticks. */
   readonly warmUpTicks?: number;
+  /** The cores that a store reports beyond its requests for a while after it has got a replica. */
+  readonly copyCores?: number;
   readonly fromTick?: number;
   readonly untilTick?: number;
 }
