@@ -4,7 +4,7 @@ import { metapb } from '../src/index.ts';
 import { messageOf, reflectedMessages, toReflected } from './reflected-message.ts';
 
 /** Random messages for each type. */
-const numRuns = process.env['FLOTILLA_SOAK'] === '1' ? 40 : 10;
+const numRuns = process.env['FLOTILLA_SOAK'] === '1' ? 40 : 6;
 
 const plain = (bytes: Uint8Array): Uint8Array => Uint8Array.from(bytes);
 

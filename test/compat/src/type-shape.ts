@@ -43,6 +43,7 @@ export class TypeShapes {
   readonly #checker: Checker;
   readonly #isOwnFile: (path: string) => boolean;
   readonly #members = new Map<Type, ReadonlyMap<string, Member>>();
+  readonly #descriptions = new Map<Type, string>();
 
   /** `isOwnFile` tells the compared packages' files from those of libraries and of the language. */
   constructor(checker: Checker, isOwnFile: (path: string) => boolean) {
@@ -133,8 +134,12 @@ export class TypeShapes {
 
   /** The type as a finding names it. */
   describe(type: Type): string {
+    const known = this.#descriptions.get(type);
+    if (known !== undefined) return known;
     const [tag] = this.tagsOf(type);
-    return tag === undefined ? this.#checker.typeToString(type) : `{${tag}}`;
+    const description = tag === undefined ? this.#checker.typeToString(type) : `{${tag}}`;
+    this.#descriptions.set(type, description);
+    return description;
   }
 
   #isOwn(symbol: TypeSymbol): boolean {

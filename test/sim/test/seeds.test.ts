@@ -11,26 +11,21 @@ import { profiles } from '../src/plan.ts';
 const isThorough = process.env['FLOTILLA_THOROUGH'] !== '0';
 const isSoak = process.env['FLOTILLA_SOAK'] === '1';
 
-/**
- * These profiles play the same simulation as `storm`, each with a part of its disturbances. They and `swarm` have the slowest seeds, so
- * a quick run plays `storm` in their place.
- */
-const partsOfStorm = ['network', 'crash', 'disks', 'regions', 'ambush', 'leases', 'upheaval', 'transactions', 'reads'];
+/** A quick run plays these profiles, whose seeds are short. `storm` has all the disturbances of the profiles that play raw keys. */
+const quickProfiles = ['storm', 'collections', 'liveness', 'schedulers', 'turnover', 'recovery', 'life'];
 
 function seedsOf(profile: string): number {
   const thorough: Record<string, number> = {
     collections: isSoak ? 8 : 4,
-    swarm: isSoak ? 20 : 4,
+    swarm: isSoak ? 20 : 2,
     recovery: setbacks.length,
     life: lifeActions.length,
   };
-  const usual = isSoak || !partsOfStorm.includes(profile) ? 2 : 1;
-  return isThorough ? (thorough[profile] ?? usual) : 1;
+  return isThorough ? (thorough[profile] ?? (isSoak ? 2 : 1)) : 1;
 }
 
 describe('whole clusters under faults hold', () => {
-  const leftOut = isThorough ? ['swarm'] : ['swarm', 'nearby', 'application', 'archive', ...partsOfStorm];
-  for (const profile of Object.keys(profiles).filter((name) => !leftOut.includes(name))) {
+  for (const profile of isThorough ? Object.keys(profiles).filter((name) => name !== 'swarm') : quickProfiles) {
     const seeds = seedsOf(profile);
     it(`for ${seeds} seeds of the profile ${profile}`, { timeout: 1_800_000 }, async () => {
       for (let seed = 1; seed <= seeds; seed += 1) {

@@ -133,14 +133,14 @@ function groupJobs() {
 }
 
 function quickTests() {
-  return inLanes(3, [...groupJobs(), () => mainJob('main job', process.execPath), mainJobOnOtherNodes]);
+  return inLanes(4, [...groupJobs(), () => mainJob('main job', process.execPath), mainJobOnOtherNodes]);
 }
 
 async function thoroughTests() {
   const endToEnd = () =>
     tests('end-to-end tests', ['--root', endToEndProject, '--maxWorkers=2', `--exclude=**/${loneTests.npmStart}`]);
   const powerCuts = () =>
-    step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '3'));
+    step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '2'));
   await inLanes(3, [endToEnd, ...groupJobs(), powerCuts, mainJobOnOtherNodes]);
   await tests('tests that run alone', [
     '--maxWorkers=1',
@@ -157,7 +157,15 @@ async function thoroughTests() {
   }
 }
 
+/** Node 20 takes three times as long to start with further certificate authorities. Of the thousands of processes only npm needs them. */
+function leaveAuthoritiesToNpm() {
+  if (isSoak || process.env.NODE_EXTRA_CA_CERTS === undefined) return;
+  process.env.FLOTILLA_NPM_CA_CERTS = process.env.NODE_EXTRA_CA_CERTS;
+  delete process.env.NODE_EXTRA_CA_CERTS;
+}
+
 setUp();
+leaveAuthoritiesToNpm();
 // What takes seconds comes first, and its failure ends the run.
 const isSound =
   (await step('lint', lint)) &&

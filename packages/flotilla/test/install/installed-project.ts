@@ -148,7 +148,9 @@ export class InstalledProject {
 /** Runs npm and returns its output. On Windows npm is a batch file, which only a shell starts. */
 async function npm(cwd: string, args: readonly string[]): Promise<string> {
   const shell = process.platform === 'win32';
-  const options = { cwd, shell, env: environment(), timeout: 1_000_000, maxBuffer: 64 * 1024 * 1024 };
+  const authorities = process.env['FLOTILLA_NPM_CA_CERTS'];
+  const env = authorities === undefined ? environment() : { ...environment(), NODE_EXTRA_CA_CERTS: authorities };
+  const options = { cwd, shell, env, timeout: 1_000_000, maxBuffer: 64 * 1024 * 1024 };
   return (await run('npm', shell ? args.map((argument) => `"${argument}"`) : args, options)).stdout;
 }
 

@@ -62,9 +62,13 @@ export async function checkTypes(project: InstalledProject): Promise<string | un
     const compilerOptions = { ...target, ...options, target: 'es2022', skipLibCheck: false };
     const path = `types/${target.moduleResolution}.json`;
     await project.write(path, JSON.stringify({ compilerOptions, include }));
-    // 5.9 is slow, and the declarations are the same for every target, so it looks into them once.
+    // 5.9 is slow, and the declarations are the same for every target, so it looks into them once. Only the soak gives it the other targets.
     const skipped = target.module === 'nodenext' ? '--skipDefaultLibCheck' : '--skipLibCheck';
-    const ends = await Promise.all([project.runFile(own, '-p', path), project.runFile(older, '-p', path, skipped)]);
+    const isOlderAsked = target.module === 'nodenext' || process.env['FLOTILLA_SOAK'] !== '0';
+    const ends = await Promise.all([
+      project.runFile(own, '-p', path),
+      ...(isOlderAsked ? [project.runFile(older, '-p', path, skipped)] : []),
+    ]);
     for (const end of ends) expect({ ...target, ...end }).toEqual({ ...target, code: 0, output: '' });
   }
   return undefined;

@@ -142,7 +142,7 @@ describe('the reader of a cut', () => {
     await expect(reading).rejects.toThrow('was lost together with its snapshot');
   });
 
-  it('loses it after more than ten minutes, and is told why', async () => {
+  it.skipIf(process.env['FLOTILLA_SOAK'] === '0')('loses it after more than ten minutes, and is told why', async () => {
     await expect(readWithPause(700_000)).rejects.toThrow('the target took nothing');
   });
 });

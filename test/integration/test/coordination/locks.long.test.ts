@@ -133,7 +133,7 @@ describe('locks over a cluster', () => {
     expect(cluster.world.nowMs - killedAtMs).toBeLessThan(ttlMs + 2_000);
   });
 
-  const seeds = Number(process.env['LOCK_SEEDS'] ?? 3);
+  const seeds = Number(process.env['LOCK_SEEDS'] ?? (process.env['FLOTILLA_SOAK'] === '0' ? 1 : 3));
   const firstSeed = Number(process.env['LOCK_FIRST_SEED'] ?? 1);
   it('are held by one at a time, whatever becomes of holders and stores', async () => {
     const totals = { grants: 0, losses: 0, stale: 0, guarded: 0, refusedGuarded: 0 };

@@ -8,8 +8,8 @@ const crashes: readonly ((count: number) => CrashOptions)[] = [
   (count) => (count % 2 === 0 ? { keepsFileNames: true } : { keepsPageCache: true }),
 ];
 
-/** Each step takes a cluster of its own, so `npm test -- --thorough` crashes at every seventh, and the soak at all. */
-const stride = process.env['FLOTILLA_SOAK'] === '0' ? 7 : 1;
+/** Each step takes a cluster of its own, so `npm test -- --thorough` crashes at every eleventh, and the soak at all. */
+const stride = process.env['FLOTILLA_SOAK'] === '0' ? 11 : 1;
 const timeout = 900_000;
 
 interface PowerCut {

@@ -16,7 +16,7 @@ async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
 
 const keys = Array.from({ length: 40 }, (_, at) => `${'abcd'[at % 4]}${at}`);
 
-test.each([1, 2, 3])(
+test.each(process.env['FLOTILLA_SOAK'] === '0' ? [1] : [1, 2, 3])(
   'a collection answers as a map does, and a watch keeps a copy equal, from seed %i',
   async (seed) => {
     await using cluster = await TestCluster.start(1, { seed, sweepsExpiredKeys: true });

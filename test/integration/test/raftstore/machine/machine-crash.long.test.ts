@@ -63,27 +63,30 @@ describe('calls of a machine', () => {
     },
   );
 
-  it.each([1, 2, 3, 4])('are applied once on all of three stores that crash in turn, with seed %d', async (seed) => {
-    const trace: CounterTrace = { machines: [] };
-    const cluster = await startMachineCluster(3, { trace, seed, syncMs: { min: 1, max: 9 } });
-    const random = cluster.world.random.fork('crashes');
-    const caller = new Caller(cluster);
-    void caller.run();
-    for (let round = 0; round < 12; round += 1) {
-      await cluster.sleep(random.integer(10, 800));
-      const node = cluster.nodes[random.integer(0, 3)]!;
-      cluster.crash(node, { keptShare: random.fraction() });
-      await cluster.sleep(random.integer(0, 300));
-      await cluster.restart(node);
-    }
-    caller.isOver = true;
-    const sum = Number(await callCounter(cluster, '100000'));
-    const counters = (): (CounterMachine | undefined)[] => cluster.nodes.map((node) => counterOn(trace, node));
-    await cluster.until('all replicas have the same', () => counters().every((counter) => counter?.sum === sum));
-    const [first, ...others] = counters();
-    expectOnce(first!.entries, caller.acknowledged);
-    for (const counter of others) expect(counter!.entries).toEqual(first!.entries);
-    expect(caller.acknowledged.length).toBeGreaterThan(50);
-    await cluster.close();
-  });
+  it.each(process.env['FLOTILLA_SOAK'] === '0' ? [1, 2] : [1, 2, 3, 4])(
+    'are applied once on all of three stores that crash in turn, with seed %d',
+    async (seed) => {
+      const trace: CounterTrace = { machines: [] };
+      const cluster = await startMachineCluster(3, { trace, seed, syncMs: { min: 1, max: 9 } });
+      const random = cluster.world.random.fork('crashes');
+      const caller = new Caller(cluster);
+      void caller.run();
+      for (let round = 0; round < 12; round += 1) {
+        await cluster.sleep(random.integer(10, 800));
+        const node = cluster.nodes[random.integer(0, 3)]!;
+        cluster.crash(node, { keptShare: random.fraction() });
+        await cluster.sleep(random.integer(0, 300));
+        await cluster.restart(node);
+      }
+      caller.isOver = true;
+      const sum = Number(await callCounter(cluster, '100000'));
+      const counters = (): (CounterMachine | undefined)[] => cluster.nodes.map((node) => counterOn(trace, node));
+      await cluster.until('all replicas have the same', () => counters().every((counter) => counter?.sum === sum));
+      const [first, ...others] = counters();
+      expectOnce(first!.entries, caller.acknowledged);
+      for (const counter of others) expect(counter!.entries).toEqual(first!.entries);
+      expect(caller.acknowledged.length).toBeGreaterThan(50);
+      await cluster.close();
+    },
+  );
 });

@@ -207,7 +207,7 @@ test('a permanent error fails its job at once, is kept with its causes, and is a
     error: 'no such address',
     lastError: {
       name: 'PermanentError',
-      stack: expect.stringContaining('queue-features.test.ts'),
+      stack: expect.stringContaining('queue-features.long.test.ts'),
       cause: { name: 'RangeError', code: 'ECONNREFUSED', cause: { message: 'by the peer' } },
     },
   });
