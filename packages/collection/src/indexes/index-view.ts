@@ -60,7 +60,8 @@ interface RowReading {
 }
 
 /** The entries of a page are in memory together. */
-const [firstPageRows, maxPageRows] = [32, 256];
+const firstPageRows = 32;
+const maxPageRows = 256;
 const countedPerPage = 1_024;
 
 const countOptions = { ...boundOptions, equals: true };

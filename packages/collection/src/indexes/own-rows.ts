@@ -30,7 +30,8 @@ export function ownRowsOf(writes: WriteBuffer | undefined, index: IndexRows): Ow
   const table = updatedTable(writes, index);
   if (table.places.size === 0) return undefined;
   // These copies share their nodes with the table until it changes.
-  const [places, rows] = [table.places.clone(), table.rows.clone()];
+  const places = table.places.clone();
+  const rows = table.rows.clone();
   return { hasWritten: (entryKey) => places.has(keyText(entryKey)), within: (range) => rowsWithin(rows, range) };
 }
 
@@ -62,7 +63,8 @@ function updatedTable(writes: WriteBuffer, index: IndexRows): Table {
 function* rowsWithin(rows: KeyTextMap<Row>, { end, isReverse, start }: StoredRange): Generator<Row, undefined> {
   // A row's place may lie a little behind its key, and so behind the end.
   for (const [, row] of isReverse ? rows.entriesReversed(`${keyText(end)}\u{100}`) : rows.entries(keyText(start))) {
-    const [isBelow, isAbove] = [compareKeys(row.key, start) < 0, compareKeys(row.key, end) >= 0];
+    const isBelow = compareKeys(row.key, start) < 0;
+    const isAbove = compareKeys(row.key, end) >= 0;
     if (isReverse ? isBelow : isAbove) return;
     if (!isBelow && !isAbove) yield row;
   }

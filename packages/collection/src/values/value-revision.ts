@@ -95,7 +95,8 @@ export async function revisedOutput(
 
 /** Advice for a refusal of a part that the function has only taken over from the stored value. */
 function hintAt(issues: readonly SchemaIssue[], stored: unknown, given: unknown): string {
-  const [isStored, wanted] = [storedPartsOf(opened(stored)), opened(given)];
+  const isStored = storedPartsOf(opened(stored));
+  const wanted = opened(given);
   const isOfStored = issues.map(stepsOf).some((path) => isStored(path, partAt(wanted, path)));
   return isOfStored ? ` (the schema refuses this part as it is stored; ${remedy})` : '';
 }

@@ -114,7 +114,8 @@ export class HistoryIndex {
   }
 
   #addChunk(found: RecentChange[]): void {
-    const [lowestName, highestName] = [found[0]?.name, found.at(-1)?.name];
+    const lowestName = found[0]?.name;
+    const highestName = found.at(-1)?.name;
     if (lowestName === undefined || highestName === undefined) return;
     const names = found.sort((left, right) => (left.commit < right.commit ? -1 : 1)).map(({ name }) => name);
     this.#chunks.push({ lowestName, highestName, names, commits: BigUint64Array.from(found, ({ commit }) => commit) });

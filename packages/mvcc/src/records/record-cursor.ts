@@ -77,7 +77,8 @@ export class RecordCursor {
     const last = this.#page.at(-1)?.key;
     if (last !== undefined && this.#isReverse) this.#end = last;
     else if (last !== undefined) this.#start = successorOf(last);
-    const [limit, pageBytes] = [Math.min(wantedPairs, this.#pagePairs, maxPagePairs), this.#pageBytes];
+    const limit = Math.min(wantedPairs, this.#pagePairs, maxPagePairs);
+    const pageBytes = this.#pageBytes;
     this.#pagePairs = limit * 2;
     const range = { start: this.#start, end: this.#end, limit, maxBytes: pageBytes, isReverse: this.#isReverse };
     const isEmpty = compareKeys(this.#start, this.#end) >= 0;

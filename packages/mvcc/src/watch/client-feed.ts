@@ -103,7 +103,8 @@ export class ClientFeed {
   }
 
   #take(): kvrpcpb.FeedMessage {
-    const [notices, watermarks] = [[...this.#notices.values()], [...this.#watermarks.values()]];
+    const notices = [...this.#notices.values()];
+    const watermarks = [...this.#watermarks.values()];
     const message = kvrpcpb.FeedMessage.create({ changes: this.#changes, notices, ended: this.#ended, watermarks });
     this.#changes = [];
     this.#notices.clear();
