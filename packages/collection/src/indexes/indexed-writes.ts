@@ -3,7 +3,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import type { BytePair, CallTime } from '@flotilla/txn-client';
-import { TransactionError } from '@flotilla/txn-client';
+import { TransactionError, toTransactionError } from '@flotilla/txn-client';
 import type { Ruling } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import type { StoredRange } from '../entries/collection-shape.ts';
@@ -98,6 +98,9 @@ async function writeInTransaction(
   const { ruling, tx } = await running.catch((error: unknown) => {
     // For a single write, `conflict` means a condition that has failed.
     if (!(error instanceof TransactionError && error.isRetryable)) throw error;
+    // A commit that got no answer counts as a conflict only so that it is run again.
+    if (error.cause !== undefined && toTransactionError(error.cause).code === 'unavailable')
+      throw new TransactionError('unavailable', error.message, { cause: error });
     throw new TransactionError('lockTimeout', `others kept changing the key: ${error.message}`, { cause: error });
   });
   return outcomeOf(ruling, ruling.write === undefined ? undefined : tx.committed);

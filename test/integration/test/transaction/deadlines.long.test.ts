@@ -1,7 +1,7 @@
 import { TestCluster } from '@flotilla/test-harness';
 import { createTransactionClient, type TransactionError, type WholeTransactionClient } from '@flotilla/transaction';
 import { expect, test, vi } from 'vitest';
-import { intercepting } from './faulty-channels.ts';
+import { intercepting, lostAnswer } from './faulty-channels.ts';
 
 type Calls = Record<string, (db: WholeTransactionClient<Uint8Array>, limit: { timeoutMs: number }) => Promise<unknown>>;
 
@@ -73,6 +73,17 @@ test('a commit that has reached no store certainly failed, and says so at its de
   await cluster.run(db.collection('ships').put('Fram', 0));
   cluster.crash(cluster.nodes[0]!);
   await expectEnds(cluster, db, { ...writes, ...reads }, 700, 'unavailable');
+});
+
+test('an indexed put whose prewrites get no answer blames no other writer', async () => {
+  await using cluster = await TestCluster.start(1);
+  await cluster.run(cluster.createTransactionClient('builder').collection('ships').createIndex('n', { on: 'n' }));
+  const through = intercepting('KvPrewrite', () => cluster.clock.timers.sleep(200).then(() => lostAnswer));
+  // Without the leader's timestamps the put is an ordinary transaction, as it is after a wrong presumption.
+  const config = { leaderTimestamps: false };
+  const ships = cluster.createTransactionClient('client', { through, config }).collection('ships');
+  const error = await cluster.run(ships.put('Fram', { n: 1 }, { timeoutMs: 700 }).catch((failure) => failure));
+  expect(error).toMatchObject({ code: 'unavailable', message: expect.stringMatching(/^the commit did not arrive/) });
 });
 
 test('a wait for a lock ends as lockTimeout at the deadline, however slow its requests are', async () => {
