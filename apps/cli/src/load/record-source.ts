@@ -83,7 +83,7 @@ function tableOf(
   const head = input.head.toString('utf8');
   if (format === 'csv') return tableShape(head, input.name, options);
   const { key, value, header, separator, quotes } = options;
-  const tabbed = { ...options, separator: separator ?? '\t' };
+  const tabbed = { ...options, separator: separator ?? '\t', keepsQuotes: quotes === 'keep' };
   if (key !== undefined || value !== undefined || header === true || separator !== undefined) {
     return tableShape(head, input.name, tabbed);
   }

@@ -26,6 +26,7 @@ export async function* readTable(
   const parser = parse({
     delimiter: table.separator,
     record_delimiter: ['\r\n', '\n', '\r'],
+    quote: table.keepsQuotes !== true,
     relax_column_count: true,
     ltrim: table.isSpaced,
     skip_empty_lines: true,
@@ -39,20 +40,21 @@ export async function* readTable(
   source.on('error', (error) => parser.destroy(error));
   let offset = 0;
   for await (const { record, info } of source.pipe(parser) as AsyncIterable<Row>) {
-    while (broken[0] !== undefined && lineOf(broken[0]) <= info.lines) yield complaint(broken.shift()!, offset);
+    while (broken[0] !== undefined && lineOf(broken[0]) <= info.lines) yield complaint(broken.shift()!, offset, table);
     offset = info.bytes;
     const content = info.lines <= table.linesBefore ? ({ type: 'blank' } as const) : rowContent(record, table, shape);
     yield { number: info.lines, endOffset: offset, content };
   }
-  for (const error of broken) yield complaint(error, offset);
+  for (const error of broken) yield complaint(error, offset, table);
 }
 
-function complaint(error: CsvError, endOffset: number): InputRecord {
+function complaint(error: CsvError, endOffset: number, { separator }: TableShape): InputRecord {
+  const advice = separator === '\t' ? '; in TSV, --quotes keep takes quotes as part of the value' : '';
   const reasons: Partial<Record<CsvError['code'], string>> = {
     CSV_INVALID_CLOSING_QUOTE: 'text follows the quote that ends a field; a quote inside a field is written twice',
     CSV_QUOTE_NOT_CLOSED: 'a field begins with a quote that nothing ends',
     CSV_MAX_RECORD_SIZE: 'the record is too long; a quote may be missing',
-    INVALID_OPENING_QUOTE: 'a quote stands inside a field that does not begin with one',
+    INVALID_OPENING_QUOTE: `a quote stands inside a field that does not begin with one${advice}`,
   };
   return { number: lineOf(error), endOffset, content: malformed(reasons[error.code] ?? error.message) };
 }

@@ -15,6 +15,8 @@ export interface TableShape {
   readonly encoding: number | undefined;
   /** Whether a space follows each separator, as in hand-typed files; it belongs to no cell then. */
   readonly isSpaced: boolean;
+  /** Whether quotes are ordinary characters. */
+  readonly keepsQuotes?: boolean | undefined;
   /** The heading, which may stand in the middle again where files were put together. */
   readonly heading: readonly string[] | undefined;
 }
@@ -45,20 +47,25 @@ interface HeadRow {
  *
  * @throws {CommandError} that says what was seen and which option decides, when they leave it open.
  */
-export function tableShape(head: string, name: string, options: TableOptions): TableShape {
+export function tableShape(
+  head: string,
+  name: string,
+  options: TableOptions & Pick<TableShape, 'keepsQuotes'>,
+): TableShape {
+  const { keepsQuotes = false } = options;
   const text = head.replace(/^\ufeff/, '');
   const told = /^"?sep=(.)"?\r?\n/i.exec(text)?.[1];
   const chosen = options.separator ?? told;
   const candidates = (chosen === undefined ? separators : [chosen]).map((separator) => ({
     separator,
-    rows: firstRows(text, separator),
+    rows: firstRows(text, separator, keepsQuotes),
   }));
   const found = candidates.flatMap(({ separator, rows }) => {
     const shape = options.header === false ? bareShape(rows, separator, options) : namedShape(rows, separator, options);
     return shape === undefined ? [] : [shape];
   });
   const [shape, other] = found;
-  if (shape !== undefined && other === undefined) return shape;
+  if (shape !== undefined && other === undefined) return { ...shape, keepsQuotes };
   if (shape !== undefined) {
     throw new CommandError(`${name} can be read with more than one separator`, exitCode.badData, {
       hint: `--separator decides; found ${found.map(({ separator }) => JSON.stringify(separator)).join(' and ')}`,
@@ -67,7 +74,7 @@ export function tableShape(head: string, name: string, options: TableOptions): T
   throw refusal(name, candidates, options);
 }
 
-function firstRows(text: string, separator: string): readonly HeadRow[] {
+function firstRows(text: string, separator: string, keepsQuotes: boolean): readonly HeadRow[] {
   // The last line may be cut off.
   const whole =
     text.length < 1_000 ? text : text.slice(0, Math.max(text.lastIndexOf('\n'), text.lastIndexOf('\r')) + 1);
@@ -75,6 +82,7 @@ function firstRows(text: string, separator: string): readonly HeadRow[] {
     delimiter: separator,
     record_delimiter: ['\r\n', '\n', '\r'],
     relax_column_count: true,
+    quote: !keepsQuotes,
     relax_quotes: true,
     skip_empty_lines: true,
     skip_records_with_error: true,

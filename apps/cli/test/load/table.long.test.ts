@@ -112,6 +112,12 @@ test('a key "key" among the lines of scan is no heading', async () => {
   expect(await loaded('a.tsv', 'a\tb\nkey\tvalue\nz\t\n')).toEqual({ a: 'b', key: 'value', z: '' });
 });
 
+test('--quotes keep also holds for TSV with a heading, and the refusal without it names the option', async () => {
+  const content = 'key\tvalue\nc\t"x y"\nd\t{"n":1}\n';
+  expect(await loaded('a.tsv', content, '--quotes', 'keep')).toEqual({ c: '"x y"', d: '{"n":1}' });
+  expect(await loaded('b.tsv', content)).toContain('--quotes keep');
+});
+
 test('a field of TSV that holds a tab or a line end in quotes is one field', async () => {
   expect(await loaded('a.tsv', 'a\t"one\ttwo"\nb\t"three\nfour"\n')).toEqual({ a: 'one\ttwo', b: 'three\nfour' });
 });
