@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { Deadline, type DeadlineErrors, type Runtime } from '@flotilla/runtime';
 import { CancelledError, type ClientError, DeadlineExceededError, InvalidArgumentError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
@@ -29,7 +30,7 @@ export class CallDeadline extends Deadline<ClientError> {
     startMs?: number,
   ) {
     if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0)) {
-      throw new InvalidArgumentError(`timeoutMs: must be a number of at least 0, got ${String(timeoutMs)}`);
+      throw new InvalidArgumentError(`timeoutMs: must be a number of at least 0, got ${inspect(timeoutMs)}`);
     }
     super(runtime, { signal, startMs, timeoutMs }, errors);
     // Arms the timer now, so that a call whose time is over still begins one attempt.

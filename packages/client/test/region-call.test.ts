@@ -160,12 +160,16 @@ describe('what a failure means', () => {
     await expect(client.get(bytes('a'), { timeoutMs: 50 })).rejects.toMatchObject({ code: 'deadlineExceeded' });
   });
 
-  it.each([Number.NaN, -1, '5000'])('refuses the time limit %s, also once the fast path is open', async (timeoutMs) => {
+  it.each([
+    [Number.NaN, 'NaN'],
+    [-1, '-1'],
+    ['5000', "'5000'"],
+  ])('refuses the time limit %s, also once the fast path is open', async (timeoutMs, shown) => {
     const { client } = await startTestCluster();
     await client.put(bytes('a'), bytes('1'));
     await expect(client.get(bytes('a'), { timeoutMs: timeoutMs as number })).rejects.toMatchObject({
       code: 'invalidArgument',
-      message: `timeoutMs: must be a number of at least 0, got ${timeoutMs}`,
+      message: `timeoutMs: must be a number of at least 0, got ${shown}`,
     });
   });
 

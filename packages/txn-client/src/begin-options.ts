@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { TransactionError } from './transaction-error.ts';
 
 /** The options with which a transaction begins. */
@@ -26,7 +27,7 @@ export interface LockOptions {
 export function checkMs(field: string, ms: number | undefined): void {
   // Endless is a time, too.
   if (ms === undefined || (typeof ms === 'number' && ms >= 0)) return;
-  throw new TransactionError('invalidArgument', `${field}: must be a number of at least 0, got ${String(ms)}`);
+  throw new TransactionError('invalidArgument', `${field}: must be a number of at least 0, got ${inspect(ms)}`);
 }
 
 /** @throws {TransactionError} with code `invalidArgument`: a misspelt isolation would be a weaker one. */

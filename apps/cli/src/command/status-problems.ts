@@ -41,9 +41,14 @@ function replicaProblemsOf({ regions, stores }: ClusterOverview, maxReplicas: nu
     ({ report }) => report.type === 'answered' && report.store.state === metapb.StoreState.Up,
   ).length;
   const least = short.reduce((lowest, region) => Math.min(lowest, answering(region)), maxReplicas);
+  const existing = stores.filter(({ report }) => report.store.state === metapb.StoreState.Up).length;
+  const remedy =
+    existing >= maxReplicas
+      ? 'start the stores that do not answer, or add nodes in their place'
+      : 'start or add nodes, or lower maxReplicas with flotilla scheduler set';
   const step =
     usable >= maxReplicas
       ? `flotilla region explain ${example.region.id} tells what the scheduler waits for.`
-      : `${usable === 1 ? 'Only 1 store is' : `Only ${usable} stores are`} in service: start or add nodes, or lower maxReplicas with flotilla scheduler set.`;
+      : `${usable === 1 ? 'Only 1 store is' : `Only ${usable} stores are`} in service: ${remedy}.`;
   return [...problems, `${have(short)} too few replicas: ${least} of ${maxReplicas}. ${step}`];
 }
