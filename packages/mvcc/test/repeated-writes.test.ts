@@ -20,7 +20,7 @@ function openStore() {
   const store = new TransactionStore({ storage, runtime, hasHistoryFamily: true });
   const write = (start: number, fields: Partial<kvrpcpb.WriteEntryRequest>) =>
     store.entries.write(kvrpcpb.WriteEntryRequest.create({ ...increment, key, startTs: BigInt(start), ...fields }));
-  return { commands, write };
+  return { commands, store, write };
 }
 
 test('repetitions of many writes to one key share a few commands, and each write is applied once', async () => {
@@ -45,4 +45,16 @@ test('repetitions that are given up among others keep their late first copies ou
   const late = await Promise.all(starts.filter(isGivenUp).map((start) => write(start, {})));
   expect(late.map(({ error }) => error?.retryable)).toEqual(late.map(() => 'the write was given up'));
   expect((await write(1000, {})).number).toBe(4);
+});
+
+test('the late first copy of a prewrite without a snapshot does not undo a later write', async () => {
+  const { store, write } = openStore();
+  const mutations = [kvrpcpb.Mutation.create({ key, value: storedValue(Buffer.from('5'), undefined) })];
+  const request = { mutations, primaryLock: key, startVersion: 100n, tryOnePc: true, hasNoSnapshot: true };
+  const prewrite = (minCommitTs: bigint, isRepeated: boolean) =>
+    store.prewrite(kvrpcpb.PrewriteRequest.create({ ...request, minCommitTs, isRepeated }));
+  const { onePcCommitTs } = await prewrite(200n, true);
+  expect((await write(300, {})).number).toBe(6);
+  expect(await prewrite(400n, false)).toMatchObject({ onePcCommitTs });
+  expect((await write(500, {})).number).toBe(7);
 });

@@ -89,13 +89,13 @@ export class Life {
       ): Promise<AttemptOutcome<Response>> => {
         if (!this.#step()) return never;
         const { timers } = this.#cluster.clock;
-        const send = async (until = signal): Promise<AttemptOutcome<Response>> => {
-          const judge = this.#answers.expect(method.path, request);
-          const outcome = await inner.attempt(storeId, method, request, until, timeoutMs);
+        const send = async (until = signal, sent = request): Promise<AttemptOutcome<Response>> => {
+          const judge = this.#answers.expect(method.path, sent);
+          const outcome = await inner.attempt(storeId, method, sent, until, timeoutMs);
           if (outcome.type === 'answered') judge(outcome.response);
           return outcome;
         };
-        const { startVersion = 0n } = request as Partial<kvrpcpb.PrewriteRequest>;
+        const { hasNoSnapshot, startVersion = 0n } = request as Partial<kvrpcpb.PrewriteRequest>;
         let hasCopy = false;
         if (method.path === tinykvpb.TinyKv.kvPrewrite.path) {
           const dice = this.#random.fraction();
@@ -106,7 +106,8 @@ export class Life {
           hasCopy = dice > 0.9;
           if (hasCopy) timers.after(lateMs, repeat);
         }
-        const outcome = await send();
+        // A late copy is an attempt that its sender has given up, so the attempt that is answered says that it is a repetition.
+        const outcome = await send(signal, hasCopy && hasNoSnapshot ? { ...request, isRepeated: true } : request);
         // The worst moment for a copy: no other transaction has taken the keys yet.
         if (method.path === tinykvpb.TinyKv.kvBatchRollback.path) repeatLastPrewrite.get(startVersion)?.();
         if (!this.#step()) return never;
