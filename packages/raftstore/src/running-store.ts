@@ -268,6 +268,7 @@ export class RunningStore implements RaftStore {
     await this.#wiring.snapshots.close();
     for (const actor of this.#actors) failPending(await actor.stop(), reason);
     this.#wiring.machines.close();
+    await this.#wiring.machines.filesWritten();
     await this.#wiring.consistency.close();
     await this.#options.version.close();
     await this.#wiring.host.regionSnapshots.close();

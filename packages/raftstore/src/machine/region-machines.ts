@@ -8,7 +8,7 @@ import { CacheFile } from './cache-file.ts';
 import { MachineKinds } from './machine-kinds.ts';
 import { createMachineReader, MachineReplica, type ReplicaSubscription } from './machine-replica.ts';
 import { notesFile } from './notes-file.ts';
-import type { MachineNotes, RegionMachineKind } from './region-machine.ts';
+import type { MachineCache, MachineNotes, RegionMachineKind } from './region-machine.ts';
 
 /** The services of the store that its machines use. */
 export interface RegionMachinesOptions {
@@ -34,6 +34,9 @@ export class RegionMachines {
   readonly kinds: MachineKinds;
   readonly #options: RegionMachinesOptions;
   readonly #replicas = new Map<number, MachineReplica>();
+  /** The writes of notes and caches that are under way. None of them rejects. */
+  readonly #fileWrites = new Set<Promise<void>>();
+  #isClosed = false;
 
   constructor(options: RegionMachinesOptions) {
     this.#options = options;
@@ -90,18 +93,35 @@ export class RegionMachines {
 
   close(): void {
     for (const regionId of [...this.#replicas.keys()]) this.detach(regionId);
+    this.#isClosed = true;
+  }
+
+  /** Resolves when the writes of files that the machines have begun are over. After `close` the machines begin no more. */
+  async filesWritten(): Promise<void> {
+    await Promise.all(this.#fileWrites);
   }
 
   #notesOf(regionId: number): MachineNotes | undefined {
     const { path } = this.#options.kvEngine;
-    return path === undefined ? undefined : notesFile(join(path, `machine-${regionId}.notes`));
+    if (path === undefined) return undefined;
+    const file = notesFile(join(path, `machine-${regionId}.notes`));
+    return { read: () => file.read(), write: (notes) => this.#writeFile(() => file.write(notes)) };
   }
 
-  #cacheOf(regionId: number, isCurrent: () => boolean): CacheFile | undefined {
+  #cacheOf(regionId: number, isCurrent: () => boolean): MachineCache | undefined {
     const { kvEngine, runtime } = this.#options;
     if (kvEngine.path === undefined) return undefined;
     const path = join(kvEngine.path, `machine-${regionId}.cache`);
-    return new CacheFile({ path, regionId, kvEngine, logger: runtime.logger, isCurrent });
+    const file = new CacheFile({ path, regionId, kvEngine, logger: runtime.logger, isCurrent });
+    return { read: () => file.read(), write: (pieces) => this.#writeFile(() => file.write(pieces)) };
+  }
+
+  async #writeFile(write: () => Promise<void>): Promise<void> {
+    if (this.#isClosed) return;
+    const written = write();
+    this.#fileWrites.add(written);
+    await written;
+    this.#fileWrites.delete(written);
   }
 
   /** A machine's region is never split, so the epoch version that the machine was created with stays valid. */
