@@ -10,6 +10,7 @@ import { firstActionOf, simulateLife } from './life/life-simulation.ts';
 import { simulateLiveness } from './liveness/liveness-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
 import { drawNearbyPlan, simulateNearby } from './nearby/nearby-simulation.ts';
+import { overtakenCommit } from './overtaken-commit.ts';
 import { describePlan, drawPlan } from './plan.ts';
 import { drawQueuesPlan, simulateQueues } from './queues/queue-simulation.ts';
 import { setbackOf, simulateRecovery } from './recovery/recovery-simulation.ts';
@@ -55,6 +56,9 @@ const hostileProfile = 'hostile';
 
 /** The profile whose seeds play the producers and workers of a queue. */
 const queuesProfile = 'queues';
+
+/** The profile whose seeds have the most transactions. */
+const transactionsProfile = 'transactions';
 
 /** The profile whose seeds play an operator's actions. */
 const lifeProfile = 'life';
@@ -103,6 +107,8 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === applicationProfile) return simulateApplication(seed);
   if (profile === hostileProfile) return simulateHostile(seed, keepsHistory);
   if (profile === queuesProfile) return simulateQueues(seed);
+  if (profile === transactionsProfile)
+    return simulate(drawPlan(seed, profile), { keepsHistory, extension: overtakenCommit });
   if (profile === membersProfile) return simulateMembers(seed);
   if (profile === schedulingProfile) return simulateScheduling(seed);
   const outcome = await simulate(drawPlan(seed, profile), { keepsHistory });

@@ -2,6 +2,7 @@ import { EventTrace } from '../event-trace.ts';
 import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure } from '../violation-error.ts';
 import { type LifeAction, LifeModel, lifeActions } from './life-model.ts';
+import { scanReusedRegions } from './reused-regions.ts';
 import { SimulatedDriver } from './simulated-driver.ts';
 
 const lifeLimitMs = 7_200_000;
@@ -27,7 +28,8 @@ export async function simulateLife(seed: number, driver = new SimulatedDriver(se
     await model.settle();
     await model.sicken(driver);
   };
-  const message = await cluster.run(live(), lifeLimitMs).then(() => undefined, describeFailure);
+  let message = await cluster.run(live(), lifeLimitMs).then(() => undefined, describeFailure);
+  if (firstActionOf(seed) === 'restore') message ??= await scanReusedRegions(seed);
   return {
     ...cluster.coverage,
     seed,
