@@ -11,7 +11,7 @@ import {
 } from '@flotilla/security';
 import { type Access, guardedCalls } from './call-access.ts';
 import type { HoldQuota } from './hold-quota.ts';
-import { readsKeys, writesKeys } from './key-demand.ts';
+import { collectionNoteOf, readsKeys, writesKeys } from './key-demand.ts';
 import { admitMachineCall, admitSubscription, isMachineRefusal, type MachineGuard } from './machine-admission.ts';
 import { noteSender } from './sender.ts';
 import { isHold } from './store-fields.ts';
@@ -117,7 +117,7 @@ export class Caller {
       const refusal = this.#access.refusalOf(this.identity, demand);
       if (refusal === undefined) continue;
       if (refusal.isTemporary) throw new RequestError('unavailable', refusal.reason);
-      this.#refuse(path, refusal.reason, demand);
+      this.#refuse(path, refusal.reason + collectionNoteOf(demand), demand);
     }
   }
 

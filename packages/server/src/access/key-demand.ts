@@ -6,6 +6,7 @@ import {
   lockNameOfFence,
   prefixEnd,
   reservedStart,
+  splitEntryKey,
   transactionalKeyPrefix,
 } from '@flotilla/region';
 import { type Demand, type KeySpan, spanOfKey, spanOfRange } from '@flotilla/security';
@@ -17,6 +18,8 @@ const rawLetter = 'r'.charCodeAt(0);
 const transactionLetter = transactionalKeyPrefix.charCodeAt(0);
 const coordinationLetter = 'm'.charCodeAt(0);
 const noKey = new Uint8Array(0);
+/** A forged key may have a name of any length, and a refusal travels in a header. */
+const maxShownName = 200;
 const admin: readonly Demand[] = [{ type: 'admin' }];
 
 /** The permissions needed to read keys. */
@@ -49,6 +52,12 @@ export function seesKey(key: Uint8Array): Demand | undefined {
   }
   if (key.length < 2 || key[0] === coordinationLetter) return undefined;
   return demandOf('raw', 'read', spanOfKey(key))[0];
+}
+
+/** What a refusal adds about the collection that the user has asked for, as `flotilla role grant` names it. Empty for other demands. */
+export function collectionNoteOf(demand: Demand): string {
+  const name = demand.type === 'keys' && demand.area === 'collections' ? splitEntryKey(demand.start)?.name : undefined;
+  return name === undefined ? '' : `; the keys belong to the collection ${JSON.stringify(name.slice(0, maxShownName))}`;
 }
 
 function demandsOf(area: Area, access: 'read' | 'write', keys: readonly Uint8Array[]): readonly Demand[] {

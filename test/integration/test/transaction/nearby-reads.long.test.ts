@@ -232,7 +232,7 @@ test('a user reads nearby only what the user may read, and can neither delete no
   expect(answers).toHaveLength(1);
   const secrets = db.collection('secrets');
   for (const read of [() => secrets.get('a', recent), () => secrets.scan(recent).next(), () => secrets.count(recent)]) {
-    await expect(cluster.run(read())).rejects.toThrow(/may not read/);
+    await expect(cluster.run(read())).rejects.toThrow(/may not read .* the collection "secrets"/);
   }
   expect(answers).toHaveLength(1);
   const user = new ProtocolClient(cluster, 'protocol user', admit);
