@@ -5,17 +5,21 @@ import { relative } from 'node:path';
 import { projectsWith } from './projects.mjs';
 import { root } from './setup.mjs';
 
-/** The longest group comes first. A project belongs to the first group with a folder that its path begins with. */
+/** The longest group comes first. A project belongs to the group with the longest folder that its path begins with. */
 const groups = [
   { name: 'simulated clusters', folders: ['test/integration/', 'test/sim/', 'packages/test-harness/'] },
+  { name: 'packages', folders: ['packages/'] },
   { name: 'programs and tools', folders: ['apps/', 'tools/', 'test/'] },
   { name: 'coordination', folders: ['packages/coordination/', 'packages/discovery/', 'packages/etcd-server/'] },
-  { name: 'packages', folders: ['packages/'] },
 ];
+
+const longestFirst = groups
+  .flatMap((group) => group.folders.map((folder) => ({ folder, group })))
+  .sort((left, right) => right.folder.length - left.folder.length);
 
 /** The name of each group, and the folders of its tests relative to the root. */
 export function testGroups() {
   const paths = projectsWith('test').map(({ directory }) => `${relative(root, directory).replaceAll('\\', '/')}/test/`);
-  const groupOf = (path) => groups.find(({ folders }) => folders.some((folder) => path.startsWith(folder)));
+  const groupOf = (path) => longestFirst.find(({ folder }) => path.startsWith(folder))?.group;
   return groups.map((group) => ({ name: group.name, folders: paths.filter((path) => groupOf(path) === group) }));
 }

@@ -141,7 +141,7 @@ async function thoroughTests() {
     tests('end-to-end tests', ['--root', endToEndProject, '--maxWorkers=2', `--exclude=**/${loneTests.npmStart}`]);
   const powerCuts = () =>
     step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '2'));
-  await inLanes(3, [endToEnd, ...groupJobs(), powerCuts, mainJobOnOtherNodes]);
+  await inLanes(4, [endToEnd, ...groupJobs(), powerCuts, mainJobOnOtherNodes]);
   await tests('tests that run alone', [
     '--maxWorkers=1',
     `test/e2e/test/${loneTests.npmStart}`,
