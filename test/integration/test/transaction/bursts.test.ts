@@ -70,14 +70,14 @@ test('a burst of jobs without an answer fails within its timeout, and not one sh
       ),
     );
   expect(new Set(await cluster.run(addAll(2_500)))).toEqual(new Set(['done']));
-  await cluster.stop(cluster.nodes[0]);
+  await cluster.stop(cluster.nodes[0]!);
   const startMs = cluster.world.nowMs;
   const [single] = await cluster.run(addAll(1));
   const singleMs = cluster.world.nowMs - startMs;
   const outcomes = await cluster.run(addAll(10_000), 20 * singleMs);
   expect(cluster.world.nowMs - startMs).toBeLessThan(3 * singleMs);
   expect(new Set([single, ...outcomes])).toEqual(new Set(['unavailable']));
-  await cluster.restart(cluster.nodes[0]);
+  await cluster.restart(cluster.nodes[0]!);
   expect(await cluster.run(addAll(1))).toEqual(['done']);
   expect((await cluster.run(jobs.counts())).waiting).toBe(2_501);
 });
