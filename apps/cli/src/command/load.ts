@@ -54,7 +54,7 @@ async function run(
   const { terminal, runtime, interrupt } = context;
   const note = (text: string): void => display.note(text);
   const fingerprint = input.isResumable ? new PrefixFingerprint(input) : undefined;
-  const target = { clusterId: keys.clusterId, collection: args.in };
+  const target = { clusterId: keys.clusterId, collection: args.in, reading: readingOf(args) };
   const start =
     fingerprint === undefined || args.restart === true
       ? freshStart
@@ -111,6 +111,19 @@ async function run(
     seconds: (runtime.clock.monotonicMs() - beganMs) / 1_000,
     isResumable: keeper?.works === true,
   });
+}
+
+function readingOf(args: LoadArguments): string | undefined {
+  const { charset, format, header, jsonValues, key, quotes, separator, value } = args;
+  const valued = Object.entries({ format, key, value, separator, quotes, charset });
+  const encoding = encodingOf(args);
+  const options = [
+    ...valued.flatMap(([name, given]) => (given === undefined ? [] : [`--${name} ${JSON.stringify(given)}`])),
+    ...(header === undefined ? [] : [header ? '--header' : '--no-header']),
+    ...(jsonValues === true ? ['--json-values'] : []),
+    ...(encoding === encodingOf({}) ? [] : [`--${encoding}`]),
+  ];
+  return options.length === 0 ? undefined : options.join(' ');
 }
 
 /** Names the first skipped lines and counts the others, so that a wholly bad file does not flood the terminal. */

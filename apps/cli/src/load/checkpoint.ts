@@ -1,11 +1,13 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { readIfThere, renameFile } from '@flotilla/runtime';
 
-/** Where a load writes. */
+/** Where a load writes, and how it reads. */
 export interface LoadTarget {
   readonly clusterId: number;
   /** The name of the collection; absent for raw keys. */
   readonly collection?: string | undefined;
+  /** The options that decide which records the lines give, as on a command line; absent if there are none. */
+  readonly reading?: string | undefined;
 }
 
 /** How far a file has been loaded into a cluster: everything before `offset` is acknowledged. */

@@ -13,7 +13,7 @@ export const freshStart: PrefixState = { line: 0, offset: 0, records: 0, skipped
  */
 export async function findResumePoint(
   input: TextInput,
-  { clusterId, collection }: LoadTarget,
+  { clusterId, collection, reading }: LoadTarget,
   fingerprint: PrefixFingerprint,
   note: (text: string) => void,
 ): Promise<PrefixState> {
@@ -27,6 +27,11 @@ export async function findResumePoint(
   if (checkpoint.collection !== collection) {
     const earlier = checkpoint.collection === undefined ? 'the raw keys' : `collection ${checkpoint.collection}`;
     note(`starting over: the earlier load of ${path} went into ${earlier}`);
+    return freshStart;
+  }
+  if (checkpoint.reading !== reading) {
+    const [earlier, now] = [checkpoint.reading, reading].map((options) => options ?? 'the default options');
+    note(`starting over: the earlier load read ${path} with ${earlier}, this one with ${now}`);
     return freshStart;
   }
   const { line, offset, records, skipped } = checkpoint;

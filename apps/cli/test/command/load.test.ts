@@ -136,6 +136,15 @@ test('stops when interrupted, and the same command goes on behind what is acknow
   expect(again.terminal.errors).toContain(`loaded ${100 - done} records`);
 });
 
+test('starts over when the advice about quotes is followed, so that one rule holds for the whole file', async () => {
+  const table = `${file}.tsv`;
+  await writeFile(table, 'key\tvalue\na\t"hello"\nb\t{"s":"t"}\n');
+  expect(await bench.run('load', table)).toBe(65);
+  expect(await bench.run('load', table, '--quotes', 'keep')).toBe(0);
+  expect(bench.terminal.errors).toMatch(/starting over: .* with the default options, this one with --quotes "keep"/);
+  expect([...bench.cluster.pairs.values()].map(String)).toEqual(['"hello"', '{"s":"t"}']);
+});
+
 test('starts over when what was loaded has changed, when the cluster is another, and when told to', async () => {
   const stopAt60 = async (): Promise<void> => {
     const first = new CommandBench();
