@@ -50,7 +50,8 @@ export class AddBatcher {
       } catch (error) {
         for (const { reject } of batch) reject(error);
         if (!isUnanswered(error)) continue;
-        const text = 'the job was not added: it waited behind earlier jobs, for which the database was unavailable';
+        const reason = error.cause instanceof Error ? ` (${error.cause.message})` : '';
+        const text = `the job was not added: it waited behind earlier jobs, for which the database was unavailable${reason}`;
         const failure = new TransactionError('unavailable', text, { cause: error });
         for (const { reject } of this.#take(countBehind)) reject(failure);
       }
@@ -79,6 +80,6 @@ export class AddBatcher {
   }
 }
 
-function isUnanswered(error: unknown): boolean {
+function isUnanswered(error: unknown): error is TransactionError {
   return error instanceof TransactionError && (error.code === 'unavailable' || error.code === 'outcomeUnknown');
 }
