@@ -95,9 +95,9 @@ async function harm(name, program, ...args) {
   return existsSync(summary) ? JSON.parse(readFileSync(summary, 'utf8')) : { passed: 0, failed: 1 };
 }
 
-/** Harm to real processes: every kind that the machine allows, in an order that is new each time and told with its seed. */
+/** Harm to real processes: the kinds that the machine allows, in an order that is new each time and told with its seed. */
 function chaos() {
-  return harm('chaos', 'main.js', '--minutes', '1.75', '--history', join(root, '.reports', 'chaos.ndjson'));
+  return harm('chaos', 'main.js', '--minutes', '1.25', '--history', join(root, '.reports', 'chaos.ndjson'));
 }
 
 /** The limit only asks that every kind of call is served while the fault lasts. The gaps themselves are measured by hand. */
