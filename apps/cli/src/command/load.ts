@@ -113,7 +113,7 @@ async function run(
   });
 }
 
-function readingOf(args: LoadArguments): string | undefined {
+function readingOf(args: LoadArguments): string {
   const { charset, format, header, jsonValues, key, quotes, separator, value } = args;
   const valued = Object.entries({ format, key, value, separator, quotes, charset });
   const encoding = encodingOf(args);
@@ -121,9 +121,9 @@ function readingOf(args: LoadArguments): string | undefined {
     ...valued.flatMap(([name, given]) => (given === undefined ? [] : [`--${name} ${JSON.stringify(given)}`])),
     ...(header === undefined ? [] : [header ? '--header' : '--no-header']),
     ...(jsonValues === true ? ['--json-values'] : []),
-    ...(encoding === encodingOf({}) ? [] : [`--${encoding}`]),
+    ...(encoding === 'utf8' ? [] : [`--${encoding}`]),
   ];
-  return options.length === 0 ? undefined : options.join(' ');
+  return options.length === 0 ? 'the default options' : options.join(' ');
 }
 
 /** Names the first skipped lines and counts the others, so that a wholly bad file does not flood the terminal. */

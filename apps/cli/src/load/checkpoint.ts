@@ -6,7 +6,7 @@ export interface LoadTarget {
   readonly clusterId: number;
   /** The name of the collection; absent for raw keys. */
   readonly collection?: string | undefined;
-  /** The options that decide which records the lines give, as on a command line; absent if there are none. */
+  /** The options that decide which records the lines give, in words for the user. The checkpoints of releases up to 0.4 lack them. */
   readonly reading?: string | undefined;
 }
 

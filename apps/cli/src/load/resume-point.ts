@@ -29,9 +29,8 @@ export async function findResumePoint(
     note(`starting over: the earlier load of ${path} went into ${earlier}`);
     return freshStart;
   }
-  if (checkpoint.reading !== reading) {
-    const [earlier, now] = [checkpoint.reading, reading].map((options) => options ?? 'the default options');
-    note(`starting over: the earlier load read ${path} with ${earlier}, this one with ${now}`);
+  if (checkpoint.reading !== undefined && checkpoint.reading !== reading) {
+    note(`starting over: the earlier load read ${path} with ${checkpoint.reading}, this one with ${reading}`);
     return freshStart;
   }
   const { line, offset, records, skipped } = checkpoint;

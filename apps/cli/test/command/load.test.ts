@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -143,6 +143,17 @@ test('starts over when the advice about quotes is followed, so that one rule hol
   expect(await bench.run('load', table, '--quotes', 'keep')).toBe(0);
   expect(bench.terminal.errors).toMatch(/starting over: .* with the default options, this one with --quotes "keep"/);
   expect([...bench.cluster.pairs.values()].map(String)).toEqual(['"hello"', '{"s":"t"}']);
+});
+
+test('resumes from the checkpoint of a release, which does not hold the options', async () => {
+  const table = `${file}.tsv`;
+  await writeFile(table, 'a\t1\nb\t2\nbad\n');
+  expect(await bench.run('load', table, '--no-header')).toBe(65);
+  const path = `${table}.flotilla-load.json`;
+  await writeFile(path, JSON.stringify({ ...JSON.parse(await readFile(path, 'utf8')), reading: undefined }));
+  await writeFile(table, 'a\t1\nb\t2\nc\t3\n');
+  expect(await bench.run('load', table, '--no-header')).toBe(0);
+  expect(bench.terminal.errors).toContain('resuming behind line 2');
 });
 
 test('starts over when what was loaded has changed, when the cluster is another, and when told to', async () => {
