@@ -4,8 +4,8 @@
 //
 // Once is enough for a call: each later view is for the same epoch, and so for the same range.
 import { errorpb, type kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, endsAfter, isKeyInRegion } from '@flotilla/region';
-import { clusterKeyOf } from '@flotilla/txn-format';
+import { compareKeys, endsAfter } from '@flotilla/region';
+import { clusterKeyOf, compareAsClusterKey } from '@flotilla/txn-format';
 import type { RegionOutcome, RegionStorage, RegionView, ReplicaView } from './region-storage.ts';
 
 /** The users' keys that a request names. */
@@ -46,8 +46,8 @@ function withKeys<View extends RegionView>(view: RegionOutcome<View>, named: Nam
 }
 
 /** Whether a user's key lies in the region. */
-export function holdsKey(region: RegionView, key: Uint8Array): boolean {
-  return isKeyInRegion(clusterKeyOf(key), region);
+export function holdsKey({ endKey, startKey }: RegionView, key: Uint8Array): boolean {
+  return compareAsClusterKey(key, startKey) >= 0 && (endKey.length === 0 || compareAsClusterKey(key, endKey) < 0);
 }
 
 function firstKeyOutside(region: RegionView, { keys, ranges }: NamedKeys): Uint8Array | undefined {

@@ -1,5 +1,5 @@
 import type { errorpb, kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, isKeyInRegion, keyText } from '@flotilla/region';
+import { compareKeys, keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import type { ClusterFeatures } from './cluster-features.ts';
 import type { Latches } from './latches.ts';
@@ -10,6 +10,7 @@ import type { LeaderMemory } from './memory/region-knowledge.ts';
 import { type Histories, KeyRecords } from './records/key-records.ts';
 import type { KnownKey } from './records/key-state.ts';
 import { RecordChanges } from './records/record-changes.ts';
+import { holdsKey } from './region-door.ts';
 import type { RegionView } from './region-storage.ts';
 import type { ShortcutHits } from './transaction-figures.ts';
 
@@ -73,9 +74,8 @@ export class RequestScope implements Histories {
   records(key: Uint8Array, name: string = keyText(key)): KeyRecords {
     const known = this.#shared.known.get(name, this.#view);
     if (known !== undefined) this.#shared.hits.knownKeys += 1;
-    const records = new KeyRecords(key, name, this.#view, this, known);
-    assert(isKeyInRegion(records.clusterKey, this.#view), 'a request reads and changes only keys of its region');
-    return records;
+    assert(holdsKey(this.#view, key), 'a request reads and changes only keys of its region');
+    return new KeyRecords(key, name, this.#view, this, known);
   }
 
   mayBeLocked(name: string): boolean {

@@ -27,6 +27,7 @@ export {
   isStrictlyWithin,
   type KeyRange,
   keyBefore,
+  keyOfText,
   keyText,
   overlap,
   prefixEnd,

@@ -3,7 +3,7 @@ import type { metapb } from '@flotilla/protocol';
 /** The keys from `startKey` to just before `endKey`, in byte order. An empty end key is the end of the key space. */
 export type KeyRange = Pick<metapb.Region, 'startKey' | 'endKey'>;
 
-/** Up to this many bytes a loop compares faster than a call into Node does. */
+/** Up to this many bytes a loop compares or copies faster than a call into Node does. */
 const maxLoopBytes = 96;
 
 /** Byte order of two keys: -1, 0 or 1. Bytes are unsigned, and a prefix comes first. */
@@ -25,6 +25,14 @@ export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
 /** A key as a string with one character for each byte, for maps. Such strings sort as the keys do. */
 export function keyText(key: Uint8Array): string {
   return (key instanceof Buffer ? key : Buffer.from(key)).toString('latin1');
+}
+
+/** The key that has this `keyText`. */
+export function keyOfText(text: string): Uint8Array {
+  if (text.length > maxLoopBytes) return Buffer.from(text, 'latin1');
+  const key = Buffer.allocUnsafe(text.length);
+  for (let at = 0; at < text.length; at += 1) key[at] = text.charCodeAt(at);
+  return key;
 }
 
 /** The first key after `key`. */

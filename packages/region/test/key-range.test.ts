@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { prefixEnd, successorOf } from '../src/index.ts';
+import { keyOfText, keyText, prefixEnd, successorOf } from '../src/index.ts';
 
 it.each([
   [
@@ -18,4 +18,9 @@ it.each([
 
 it.each([[[]], [[0]], [[1, 0xff]]])('the first key after %j has a zero byte more', (key) => {
   expect([...successorOf(Uint8Array.from(key))]).toEqual([...key, 0]);
+});
+
+it.each([0, 1, 96, 97, 256])('a key of %i bytes comes back from its text', (length) => {
+  const key = Buffer.from(Array.from({ length }, (_, at) => (255 + 3 * at) % 256));
+  expect(keyOfText(keyText(key))).toEqual(key);
 });

@@ -35,6 +35,7 @@ export { type RowRange, RowSelection } from './indexes/row-selection.ts';
 export { targetsOfRows } from './indexes/row-targets.ts';
 export {
   clusterKeyOf,
+  compareAsClusterKey,
   encodeKey,
   encodeVersionedKey,
   isVersionKey,

@@ -33,6 +33,23 @@ export function clusterKeyOf(key: Uint8Array): Uint8Array {
   return encoded;
 }
 
+/** As `compareKeys(clusterKeyOf(key), other)`, without making the key of the cluster. */
+export function compareAsClusterKey(key: Uint8Array, other: Uint8Array): number {
+  const length = 1 + (Math.floor(key.length / groupBytes) + 1) * markedGroupBytes;
+  const common = Math.min(length, other.length);
+  for (let at = 0, from = 0; at < common; at += 1) {
+    let byte: number;
+    if (at === 0) byte = prefixByte;
+    else if (at % markedGroupBytes === 0) byte = fullGroup - Math.max(0, from - key.length);
+    else {
+      byte = from < key.length ? (key[from] as number) : 0;
+      from += 1;
+    }
+    if (byte !== other[at]) return byte < (other[at] as number) ? -1 : 1;
+  }
+  return Math.sign(length - other.length);
+}
+
 /** The key of the cluster under which a version of `clusterKey` lies. */
 export function versionKeyOf(clusterKey: Uint8Array, timestamp: bigint): Uint8Array {
   const versioned = Buffer.allocUnsafe(clusterKey.length + timestampBytes);

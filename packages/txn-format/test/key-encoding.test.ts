@@ -1,7 +1,7 @@
 import { transactionalKeyLength } from '@flotilla/region';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { clusterKeyOf, userKeyOf, versionKeyOf, versionOf } from '../src/key-encoding.ts';
+import { clusterKeyOf, compareAsClusterKey, userKeyOf, versionKeyOf, versionOf } from '../src/key-encoding.ts';
 import { maxTimestamp } from '../src/timestamp.ts';
 
 const keys = fc
@@ -31,6 +31,18 @@ test('versions lie in the order of their keys, and of one key newest first', () 
       expect(Buffer.compare(place(left, leftAt), place(right, rightAt))).toBe(order);
     }),
     { seed: 1 },
+  );
+});
+
+test('a key compares with any bound of a region as its key of the cluster does', () => {
+  fc.assert(
+    fc.property(keys, keys, fc.nat(30), keys, (key, other, length, ending) => {
+      const own = clusterKeyOf(key);
+      const cut = own.subarray(0, length);
+      for (const bound of [other, clusterKeyOf(other), own, cut, Buffer.concat([cut, ending])])
+        expect(compareAsClusterKey(key, bound)).toBe(Buffer.compare(own, bound));
+    }),
+    { seed: 1, numRuns: 1_000 },
   );
 });
 

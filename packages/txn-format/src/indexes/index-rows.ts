@@ -12,7 +12,7 @@
 // another variant has the key in a unique index, a row lies at its spare key: the key, 00, and the variant in UTF-16LE. Spare keys are
 // all that rows 2 add to the rows 1 of release 0.4, which therefore need no migration.
 import { types } from 'node:util';
-import { collectionPrefix, compareKeys, indexRowsPrefix, keyText } from '@flotilla/region';
+import { collectionPrefix, compareKeys, indexRowsPrefix, keyOfText, keyText } from '@flotilla/region';
 import { contentOf, expiryOf, prefixedContent, storedValue } from '../entry-value.ts';
 import { testOf } from './field-condition.ts';
 import type { StoredIndex } from './index-catalog.ts';
@@ -120,7 +120,7 @@ export class IndexRows {
     const value = storedValue(ownKey, expiresAtMs === undefined ? undefined : expiresAtMs + rowGraceMs);
     if (this.eachAt >= 0) return this.#elementRows(entry, parts, value);
     const name = this.#nameOf(parts, entry.key);
-    return [{ key: Buffer.from(name, 'latin1'), name, value, parts, variant: this.variantOf(parts) }];
+    return [{ key: keyOfText(name), name, value, parts, variant: this.variantOf(parts) }];
   }
 
   /** Why the rows of one entry cannot be stored, as the rest of a sentence that names the entry. */
@@ -183,13 +183,13 @@ export class IndexRows {
 
   /** The beginning of the keys of the rows with these first fields. With all fields and the stored key of an entry, the whole key. */
   keyOf(parts: readonly RowField[], entryKey?: Uint8Array): Uint8Array {
-    return Buffer.from(this.#nameOf(parts, entryKey), 'latin1');
+    return keyOfText(this.#nameOf(parts, entryKey));
   }
 
   /** The beginning of the keys of the rows whose first field is a string that begins with `beginning`. */
   keyOfBeginning(beginning: string): Uint8Array {
     const text = beginningText(this.#written(beginning), this.kinds[0] as FieldKind);
-    return Buffer.from(this.#prefixText + text, 'latin1');
+    return keyOfText(this.#prefixText + text);
   }
 
   /** The stored key of the entry that a row's value names. */
@@ -213,7 +213,7 @@ export class IndexRows {
       const text = this.#textOf([part], eachAt);
       if (rows.has(text)) continue;
       const name = before + text + behind;
-      const key = Buffer.from(name, 'latin1');
+      const key = keyOfText(name);
       rows.set(text, { key, name, value, parts: parts.with(eachAt, part), variant: '' });
       if (rows.size > maxRowsPerEntry || !this.fits({ key })) break;
     }
