@@ -1,3 +1,4 @@
+import type { Clock } from '@flotilla/runtime';
 import { TransactionError } from '@flotilla/txn-client';
 import type { CheckedJob } from './checked-job.ts';
 import { limits } from './queue-limits.ts';
@@ -9,21 +10,40 @@ interface Waiting {
   readonly reject: (error: unknown) => void;
 }
 
+/** The transactions in a row that the database has not answered. */
+interface Outage {
+  readonly sinceMs: number;
+  /** The jobs that have waited since then. */
+  readonly jobs: number;
+}
+
+/** A transaction gives up when it has less than a tenth of its time left. */
+const outageShare = 0.9;
+
 /**
  * Lets the jobs that are added at once, or while a transaction is under way, share the next transaction. They keep their order.
  *
- * A job waits for as long as the transactions before it succeed. If the database does not answer one of them, the jobs that have waited all
- * that time fail too, since each further transaction would take a timeout of its own.
+ * A job waits for as long as the transactions before it succeed. If the database answers none of them for a whole timeout, the jobs that have
+ * waited all that time fail too, since each further transaction would take a timeout of its own.
  */
 export class AddBatcher {
   readonly #addAll: (jobs: readonly CheckedJob[]) => Promise<string[]>;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #timeoutMs: number;
   /** The jobs before `#first` have been taken. They are cut off only now and then, so that a burst takes linear time. */
   #waiting: Waiting[] = [];
   #first = 0;
   #isRunning = false;
 
-  constructor(addAll: (jobs: readonly CheckedJob[]) => Promise<string[]>) {
+  /** `timeoutMs` is the time that `addAll` has. */
+  constructor(
+    addAll: (jobs: readonly CheckedJob[]) => Promise<string[]>,
+    clock: Pick<Clock, 'monotonicMs'>,
+    timeoutMs: number,
+  ) {
     this.#addAll = addAll;
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs;
   }
 
   /** `bytes` is the size of the job's value, which has passed its schema. */
@@ -41,15 +61,22 @@ export class AddBatcher {
   }
 
   async #run(): Promise<void> {
+    let outage: Outage | undefined;
     while (this.#waitingCount > 0) {
+      const { jobs, sinceMs } = outage ?? { jobs: this.#waitingCount, sinceMs: this.#clock.monotonicMs() };
+      outage = undefined;
       const batch = this.#take(this.#nextBatchSize());
-      const countBehind = this.#waitingCount;
+      const countBehind = Math.max(0, jobs - batch.length);
       try {
         const ids = await this.#addAll(batch.map(({ job }) => job));
         for (const [at, { resolve }] of batch.entries()) resolve(ids[at] as string);
       } catch (error) {
         for (const { reject } of batch) reject(error);
         if (!isUnanswered(error)) continue;
+        if (this.#clock.monotonicMs() - sinceMs < outageShare * this.#timeoutMs) {
+          if (countBehind > 0) outage = { jobs: countBehind, sinceMs };
+          continue;
+        }
         const reason = error.cause instanceof Error ? ` (${error.cause.message})` : '';
         const text = `the job was not added: it waited behind earlier jobs, for which the database was unavailable${reason}`;
         const failure = new TransactionError('unavailable', text, { cause: error });

@@ -34,6 +34,8 @@ const keysPerJob = 3;
 /** What the queues of one client share. */
 export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime' | 'retryQueue' | 'leaderTimestamps'> {
   readonly activity: QueueActivity;
+  /** The time of a call that has none of its own. */
+  readonly timeoutMs: number;
   readonly collection: WholeCollectionFactory;
   readonly transact: <Result>(
     body: (tx: WholeTransaction<unknown>) => Promise<Result>,

@@ -57,13 +57,14 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
   readonly #store: QueueStore<Value>;
   readonly #reader: JobReader<Value>;
   readonly #activity: QueueActivity;
-  readonly #batcher = new AddBatcher((jobs) => this.#addAll(jobs));
+  readonly #batcher: AddBatcher;
 
   /** @throws {TransactionError} with code `invalidArgument`. */
   constructor(name: string, options: QueueOptions | undefined, deps: QueueDependencies) {
     this.#store = new QueueStore(name, options, deps);
     this.#reader = new JobReader(this.#store);
     this.#activity = deps.activity;
+    this.#batcher = new AddBatcher((jobs) => this.#addAll(jobs), deps.runtime.clock, deps.timeoutMs);
     this.name = name;
   }
 

@@ -146,6 +146,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       runtime,
       retryQueue: transactions.retryQueue,
       activity: new QueueActivity(),
+      timeoutMs: transactions.deps.config.timeoutMs,
       collection: this.collection,
       leaderTimestamps: transactions.deps.leaderTimestamps,
       transactWithoutSnapshot,
