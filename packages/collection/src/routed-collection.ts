@@ -108,16 +108,21 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     });
   }
 
-  async put(key: Key, value: Value, options?: Options & ExpiryOptions & Condition): Promise<string> {
-    checkOptions('put', options, known.put);
-    const storedKey = this.#shape.storedKey(key);
-    const expiry = expiryOfWrite('put', options);
-    const stored = this.#shape.storedValue(value, expiry);
-    const write = { op: EntryOp.PutEntry, key: storedKey, value: stored instanceof Promise ? await stored : stored };
-    const { answer, startTs } = await (expiry.keeps
-      ? this.#putKeepingExpiry(write, options)
-      : this.#write(write, options));
-    return formatVersion(answer.commitTs, startTs);
+  /** This is not `async`, because a suspended function would be a fifth of the memory that a waiting put of a burst takes. */
+  put(key: Key, value: Value, options?: Options & ExpiryOptions & Condition): Promise<string> {
+    try {
+      checkOptions('put', options, known.put);
+      const storedKey = this.#shape.storedKey(key);
+      const expiry = expiryOfWrite('put', options);
+      const send = (bytes: Uint8Array): Promise<WrittenEntry> => {
+        const write = { op: EntryOp.PutEntry, key: storedKey, value: bytes };
+        return expiry.keeps ? this.#putKeepingExpiry(write, options) : this.#write(write, options);
+      };
+      const stored = this.#shape.storedValue(value, expiry);
+      return (stored instanceof Promise ? stored.then(send) : send(stored)).then(versionOf);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   async add(value: Value, options?: Options & AddOptions): Promise<Key> {
@@ -156,16 +161,22 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     return (await this.#write(write, options)).answer.commitTs > 0n;
   }
 
-  async update<Next extends Value | undefined>(
+  /** This is not `async`, for the same reason as `put`. */
+  update<Next extends Value | undefined>(
     key: Key,
     change: (value: Value | undefined) => Next | Promise<Next>,
     options?: Options & ExpiryOptions,
   ): Promise<Next> {
-    checkOptions('update', options, known.change);
-    const update = updating(this.#shape, change, expiryOfWrite('update', options));
-    const storedKey = this.#shape.storedKey(key);
-    const { value } = await this.#change(storedKey, update, options);
-    return (value && this.#shape.decode(storedKey, value)) as Next;
+    try {
+      checkOptions('update', options, known.change);
+      const update = updating(this.#shape, change, expiryOfWrite('update', options));
+      const storedKey = this.#shape.storedKey(key);
+      return this.#change(storedKey, update, options).then(
+        ({ value }) => (value && this.#shape.decode(storedKey, value)) as Next,
+      );
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   async batch(writes: readonly BatchWrite<Value, Key>[], options: Options = {}): Promise<string> {
@@ -286,7 +297,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
 
   /** Admits a call whose steps have times of their own, as the pages of a scan do. The wait is one such step. */
   #admit<Result>(limits: Options | undefined, weight: number, work: () => Promise<Result>): Promise<Result> {
-    return admit(this.#deps, new CallTime(this.#deps, limits), weight, () => work());
+    return admit(this.#deps, limits, weight, () => work());
   }
 
   #read(call: string, key: Key, options: ReadOptions | undefined): Promise<BytePair | undefined> {
@@ -302,15 +313,12 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
 
   #write(write: EntryWrite, options: (Options & Condition) | undefined): Promise<WrittenEntry> {
     const ifVersion = options?.ifVersion;
-    const send = (whole: EntryWrite) =>
-      admittedCall(this.#deps, options, weightOf(1, whole.value?.length), (time) =>
-        writeAnyEntry(this.#deps, whole, time),
-      );
-    if (ifVersion === undefined) return send(write);
+    if (ifVersion === undefined) return admittedWrite(this.#deps, write, options);
     const { commit, start } = ifVersion === null ? absent : parseVersion('ifVersion', ifVersion);
     // Spelled out, because a spread with further fields takes several microseconds.
     const { key, op = EntryOp.PutEntry, value = noBytes } = write;
-    return send({ op, value, key, hasCondition: true, ifCommitTs: commit, ifStartTs: start }).then((written) => {
+    const whole = { op, value, key, hasCondition: true, ifCommitTs: commit, ifStartTs: start };
+    return admittedWrite(this.#deps, whole, options).then((written) => {
       const { isConditionFailed, present } = written.answer;
       if (!isConditionFailed) return written;
       throw new ConditionError(this.#shape.describe(write.key), ifVersion, present && this.#shape.entryOf(present));
@@ -331,9 +339,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   }
 
   #change(key: Uint8Array, change: EntryChange, options: Options | undefined): Promise<ChangedEntry> {
-    return admit(this.#deps, new CallTime(this.#deps, options), 1, (call) =>
-      this.#changeInTurn(key, change, options, call),
-    );
+    return admit(this.#deps, options, 1, (_time, call) => this.#changeInTurn(key, change, options, call));
   }
 
   /** Runs a change after this client's earlier changes of the key. Meanwhile the call does not count, so a hot key holds no other key up. */
@@ -447,6 +453,20 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
         : visitEntries(this.#deps, stored, false, limits, nearbyReaderOf(this.#deps, this.#shape.prefix, limits)),
     );
   }
+}
+
+function admittedWrite(
+  deps: CollectionDependencies,
+  write: EntryWrite,
+  options: Options | undefined,
+): Promise<WrittenEntry> {
+  return admit(deps, options, weightOf(1, write.value?.length), (time) =>
+    withinTime(deps, time, () => writeAnyEntry(deps, write, time)),
+  );
+}
+
+function versionOf({ answer, startTs }: WrittenEntry): string {
+  return formatVersion(answer.commitTs, startTs);
 }
 
 const noBytes = new Uint8Array(0);

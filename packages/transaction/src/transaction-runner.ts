@@ -163,12 +163,29 @@ export class TransactionRunner<Data> {
     this.#firstReads = new FirstReads(this.deps);
   }
 
-  /** See `TransactionClient.transaction`. */
-  async run<Result>(
+  /** See `TransactionClient.transaction`. This is not `async`, so that a transaction that waits in a burst takes less memory. */
+  run<Result>(
     body: (tx: WholeTransaction<Data> & WholeCollectionCalls) => Promise<Result>,
     options: TransactionOptions,
     plan: RunPlan = {},
   ): Promise<Result> {
+    try {
+      const attempts = this.#checkedAttempts(body, options);
+      const { signal, timeoutMs } = options;
+      if (plan.weight === undefined)
+        return this.#repeat(body, options, attempts, new CallTime(this.deps, { signal, timeoutMs }), plan);
+      return admit(this.deps, options, plan.weight, (time, admitted) => {
+        this.#checkOpen();
+        const run: typeof body = plan.isOfProgram === true ? (tx) => admitted.runFunction(body, tx) : body;
+        return this.#repeat(run, options, attempts, time, plan, admitted);
+      });
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /** Checks the arguments of `run`, and returns how often the closure may run. */
+  #checkedAttempts(body: unknown, options: TransactionOptions): number {
     checkOptionsOf.transaction(options);
     this.#checkOpen();
     checkBeginOptions(options);
@@ -179,14 +196,7 @@ export class TransactionRunner<Data> {
     if (!Number.isSafeInteger(attempts) || attempts < 1) {
       throw new TransactionError('invalidArgument', `attempts: must be a whole number of at least 1, got ${attempts}`);
     }
-    const { signal, timeoutMs } = options;
-    const time = new CallTime(this.deps, { signal, timeoutMs });
-    if (plan.weight === undefined) return await this.#repeat(body, options, attempts, time, plan);
-    return await admit(this.deps, time, plan.weight, (admitted) => {
-      this.#checkOpen();
-      const run: typeof body = plan.isOfProgram === true ? (tx) => admitted.runFunction(body, tx) : body;
-      return this.#repeat(run, options, attempts, time, plan, admitted);
-    });
+    return attempts;
   }
 
   /** Runs a closure until it commits, or must not be run again. */
@@ -248,13 +258,12 @@ export class TransactionRunner<Data> {
     checkOptionsOf.begin(options);
     this.#checkOpen();
     checkBeginOptions(options);
-    const time = new CallTime(this.deps, options);
-    return admit(this.deps, time, transactionWeight, (admitted) => this.#begin(options, 1, false, admitted));
+    return admit(this.deps, options, transactionWeight, (_time, admitted) => this.#begin(options, 1, false, admitted));
   }
 
   /** A snapshot for the program, which waits for admission. */
   async admittedSnapshot(options: SnapshotOptions = {}): Promise<WholeSnapshot<Data>> {
-    return admit(this.deps, new CallTime(this.deps, options), 1, (admitted) => this.snapshot(options, admitted));
+    return admit(this.deps, options, 1, (_time, admitted) => this.snapshot(options, admitted));
   }
 
   /** `admitted` hears of the snapshot's reads. A snapshot of the present begins with the scan `first`, if that is given. */

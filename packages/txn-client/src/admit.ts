@@ -1,5 +1,6 @@
+import type { CallOptions } from '@flotilla/client';
 import type { AdmissionErrors, AdmittedCall } from '@flotilla/client/routing';
-import type { CallTime } from './call-time.ts';
+import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -10,15 +11,23 @@ const errors: AdmissionErrors = {
 };
 
 /**
- * Runs a call of the program once the client has room for it. Only the outermost step of a call may ask for this.
+ * Runs a call of the program once the client has room for it. Only the outermost step of a call may ask for this. `work` gets the call's
+ * time, which includes the wait. That object is made only then, so that the waiting calls of a burst take little memory.
  *
  * @throws {TransactionError} with code `unavailable`, `cancelled` or `closed` if the call ends before `work` has begun.
  */
 export function admit<Result>(
-  deps: Pick<ClientDependencies, 'requests'>,
-  time: CallTime,
+  deps: Pick<ClientDependencies, 'config' | 'requests' | 'runtime'>,
+  limits: CallOptions | undefined,
   weight: number,
-  work: (call: AdmittedCall) => Promise<Result>,
+  work: (time: CallTime, call: AdmittedCall) => Promise<Result>,
 ): Promise<Result> {
-  return deps.requests.admission.run(weight, time.options, errors, work);
+  const signal = limits?.signal;
+  const timeoutMs = limits?.timeoutMs;
+  return deps.requests.admission.run(
+    weight,
+    { signal, timeoutMs: timeoutMs || deps.config.timeoutMs },
+    errors,
+    (call) => work(new CallTime(deps, { signal, timeoutMs }, undefined, call.sinceMs), call),
+  );
 }

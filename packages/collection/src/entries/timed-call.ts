@@ -28,8 +28,7 @@ export function admittedCall<Result>(
   weight: number,
   work: (time: CallTime) => Promise<Result>,
 ): Promise<Result> {
-  const time = new CallTime(deps, options);
-  return admit(deps, time, weight, () => withinTime(deps, time, work));
+  return admit(deps, options, weight, (time) => withinTime(deps, time, work));
 }
 
 /** A reader of the cluster as it is now. */
