@@ -89,6 +89,32 @@ test('a burst that nearly fits is served in its order to the end, although furth
   expect(Math.max(...ends.filter((end) => typeof end === 'number'))).toBeGreaterThan(700);
 });
 
+test('of a burst that is ten times too large, nearly as many calls finish as fit into a timeout', async () => {
+  const { all, run, sleep, world } = admissionOf(32, 1_600);
+  // The calls take turns on a processor that finishes one in each millisecond.
+  let freeAtMs = 0;
+  const work = () => {
+    freeAtMs = Math.max(freeAtMs, world.nowMs) + 1;
+    return sleep(freeAtMs - world.nowMs);
+  };
+  await world.advance(3_000);
+  // The program has taken three seconds to make the burst, and its last calls have their whole time left.
+  const ends = await all(times(16_000, (at) => run(work, { sinceMs: (at * 3_000) / 16_000 })));
+  const done = ends.filter((end) => typeof end === 'number');
+  expect(done.length).toBeGreaterThan(0.85 * 1_600);
+  expect(Math.max(...done)).toBeLessThan(3_000 + 1_600);
+});
+
+test.each([50, 150, 300, 500])(
+  'the last calls of a burst end in time where each takes %i ms however few they are',
+  async (ms) => {
+    const { all, run, sleep } = admissionOf(8, 1_600);
+    const done = (await all(times(5_000, () => run(() => sleep(ms))))).filter((end) => typeof end === 'number');
+    expect(done.length).toBeGreaterThan(8);
+    expect(Math.max(...done)).toBeLessThan(1_600);
+  },
+);
+
 test('the refusals of a huge burst leave the thread to the calls that still wait, for one timeout at most', async () => {
   const { all, run, sleep, world } = admissionOf(1, 100);
   let refused = 0;

@@ -24,6 +24,8 @@ const overrunTimeoutShare = 1 / 8;
 const neededDurations = 3;
 /** And never with less than this part of its timeout: calls that their deadlines cut off would show no duration to learn from. */
 const leastNeededShare = 1 / 8;
+/** The last calls of a burst begin with down to this part of the limit, and of the time that they would need otherwise. */
+const leastTaper = 1 / 2;
 
 /**
  * How much weight of calls may wait for the database at a time. By Little's law a call takes as long as the database needs to finish that
@@ -54,10 +56,21 @@ export class AdmissionLimit {
     return this.#weight > this.#initial;
   }
 
-  /** The time that a call with this timeout must have left to be worth beginning. */
-  neededMs(timeoutMs: number): number {
+  /** The time that a call with this timeout must have left to be worth beginning, while the part `taper` of the limit is used. */
+  neededMs(timeoutMs: number, taper: number): number {
     if (!Number.isFinite(timeoutMs)) return 0;
-    return Math.min(Math.max(neededDurations * this.#usualDurationMs, timeoutMs * leastNeededShare), timeoutMs / 2);
+    const durationMs = taper * this.#usualDurationMs;
+    return Math.min(Math.max(neededDurations * durationMs, timeoutMs * leastNeededShare), timeoutMs / 2);
+  }
+
+  /**
+   * The part of the limit to use while the newest waiting call has `leftMs`. When even that call runs short of time, the database would
+   * idle for the rest of the burst. Fewer calls at a time take less long, so that some more can still finish. That does not hold where
+   * their time comes from the network or a disk.
+   */
+  taperFor(leftMs: number): number {
+    const share = leftMs / ((neededDurations + 1) * this.#usualDurationMs);
+    return this.#inherentMs === 0 && leftMs > 0 && share < 1 ? Math.max(share, leastTaper) : 1;
   }
 
   adjust({ durationMs, elapsedMs, finishedWeight, isOverrun, timeoutMs, wasCrowded }: Round): void {

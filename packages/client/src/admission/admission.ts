@@ -187,10 +187,11 @@ export class Admission {
       wasCrowded: true,
     };
     const round = this.#round;
+    const taper = limit.taperFor(this.#latestTimeoutMs - (nowMs - this.#latestSinceMs));
     // The caller of a nested call has begun, and what it has done would be lost.
     const canFinish = ({ deadlineMs, isUrgent, timeoutMs }: Arrival<AdmittedCall>): boolean =>
-      deadlineMs - nowMs > (isUrgent ? 0 : this.#neededMs(timeoutMs, nowMs));
-    while (this.#running.weight < limit.weight) {
+      deadlineMs - nowMs > (isUrgent ? 0 : this.#neededMs(timeoutMs, nowMs, taper));
+    while (this.#running.weight < taper * limit.weight) {
       const arrival = this.#queue.take(canFinish);
       if (arrival === undefined) {
         round.wasCrowded = false;
@@ -206,8 +207,8 @@ export class Admission {
    * The time that a call must have left to begin. In a queue that is overrun the oldest call always has just that time, and a pause
    * of the garbage collector would fail all that run. There are enough younger calls then, so a call needs half of what the newest has.
    */
-  #neededMs(timeoutMs: number, nowMs: number): number {
-    const neededMs = this.#limit.neededMs(timeoutMs);
+  #neededMs(timeoutMs: number, nowMs: number, taper: number): number {
+    const neededMs = this.#limit.neededMs(timeoutMs, taper);
     if (!this.#queue.isOverrun || !Number.isFinite(timeoutMs)) return neededMs;
     return Math.max(neededMs, (timeoutMs - (nowMs - this.#latestSinceMs)) / 2);
   }
