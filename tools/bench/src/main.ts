@@ -1,4 +1,5 @@
 import { archiveUsage } from './archive/suite.ts';
+import { burstsUsage } from './bursts/suite.ts';
 import { clusterUsage, UsageError } from './cluster/options.ts';
 import { collectionsUsage } from './collections/suite.ts';
 import { embeddedUsage } from './embedded/suite.ts';
@@ -13,7 +14,7 @@ import { suites } from './suites.ts';
 const args = process.argv.slice(2);
 const isNamed = args[0] !== undefined && !args[0].startsWith('-');
 const suite = suites.get(isNamed ? (args[0] ?? '') : 'cluster');
-const usage = `usage: npm run bench -- [SUITE] [options]\nsuites: ${[...suites.keys()].join(', ')}\n\n${archiveUsage}\n\n${clusterUsage}\n\n${collectionsUsage}\n\n${embeddedUsage}\n\n${idleUsage}\n\n${indexesUsage}\n\n${largeUsage}\n\n${latencyUsage}\n\n${queueUsage}\n\n${scaleUsage}\n`;
+const usage = `usage: npm run bench -- [SUITE] [options]\nsuites: ${[...suites.keys()].join(', ')}\n\n${archiveUsage}\n\n${burstsUsage}\n\n${clusterUsage}\n\n${collectionsUsage}\n\n${embeddedUsage}\n\n${idleUsage}\n\n${indexesUsage}\n\n${largeUsage}\n\n${latencyUsage}\n\n${queueUsage}\n\n${scaleUsage}\n`;
 
 if (args.includes('--help')) process.stdout.write(usage);
 else if (suite === undefined) refuse(usage);

@@ -1,4 +1,5 @@
 import { runArchiveSuite } from './archive/suite.ts';
+import { runBurstsSuite } from './bursts/suite.ts';
 import { runClusterSuite } from './cluster/suite.ts';
 import { runCollectionsSuite } from './collections/suite.ts';
 import { runConsoleSuite } from './console/suite.ts';
@@ -26,6 +27,7 @@ export type Suite = (print: (line: string) => void, args: readonly string[]) => 
 /** Every suite, by the name it is asked for. */
 export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['archive', runArchiveSuite],
+  ['bursts', runBurstsSuite],
   ['cluster', runClusterSuite],
   ['collections', runCollectionsSuite],
   ['console', runConsoleSuite],

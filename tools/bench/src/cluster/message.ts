@@ -48,6 +48,8 @@ export type BenchRequest =
   /** Puts every key once. The load generator needs a target, a storage node is its own. */
   | { readonly type: 'fill'; readonly target?: LoadTarget; readonly plan: LoadPlan }
   | { readonly type: 'load'; readonly target?: LoadTarget; readonly plan: LoadPlan }
+  /** Counts the calls that fit into a timeout, and then makes `load` times as many at once. */
+  | { readonly type: 'burst'; readonly load: number }
   | { readonly type: 'probe'; readonly target: LoadTarget; readonly plan: ProbePlan }
   /** Asks a storage node, or a process of watchers, for its state. */
   | { readonly type: 'state' }
@@ -76,6 +78,7 @@ export type BenchReply =
   /** The process is serving at `address`. */
   | { readonly type: 'ready'; readonly address: string }
   | { readonly type: 'filled' }
+  | { readonly type: 'burstEnded'; readonly best: number; readonly done: number }
   /** The warm-up is over. */
   | { readonly type: 'measuring' }
   | { readonly type: 'loaded'; readonly result: LoadResult }

@@ -2,8 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { connect, type Database, open } from 'flotilla';
-import { type Child, ownProcess } from '../cluster/child.ts';
+import type { Child } from '../cluster/child.ts';
 import { freePorts } from '../cluster/free-ports.ts';
+import { startSoleNode } from '../cluster/sole-node.ts';
 import type { Workshop } from '../cluster/workshop.ts';
 
 interface Closable {
@@ -48,10 +49,7 @@ export async function openOwn(workshop: Workshop, directory: string): Promise<Be
 
 /** A queue on one node with default settings. Each worker has a client of its own, as it would in a process of its own. */
 export async function connectOwn(workshop: Workshop): Promise<BenchQueue> {
-  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const args = [workshop.directoryOf('node'), address, address, 'splits'];
-  const server = workshop.start({ ...ownProcess('storage-node', workshop.logPath('node'), args), name: 'node' });
-  await server.reply('ready');
+  const { address, server } = await startSoleNode(workshop);
   const clients = await Promise.all(Array.from({ length: maxWorkers }, () => connect(address)));
   return { ...queueOver('connect', clients), server };
 }

@@ -63,7 +63,8 @@ serveRequests(async (request, reply) => {
       throw new Error('failover cannot be measured from inside the node that is killed');
     case 'beginPhase':
     case 'progress':
-      throw new Error('the large suite drives a cluster from a process of its own');
+    case 'burst':
+      throw new Error(`${request.type}: that suite drives a cluster from a process of its own`);
     case 'stop':
       await store.close();
       await node.close();
