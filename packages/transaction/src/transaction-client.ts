@@ -177,17 +177,17 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
 
   transaction<Result>(
     body: (tx: TransactionBody<Data> & WholeCollectionCalls) => Promise<Result>,
-    options: TransactionOptions = {},
+    options?: TransactionOptions,
   ): Promise<Result> {
-    return this.#transactions.run(body, options, ofProgram);
+    return this.#transactions.run(body, options ?? {}, ofProgram);
   }
 
   begin(options?: BeginOptions): Promise<Transaction<Data> & WholeCollectionCalls> {
-    return this.#transactions.begin(options);
+    return this.#transactions.begin(options ?? {});
   }
 
   snapshot(options?: SnapshotOptions): Promise<Snapshot<Data>> {
-    return this.#transactions.admittedSnapshot(options);
+    return this.#transactions.admittedSnapshot(options ?? {});
   }
 
   collect(lifetimeMs: number, signal?: AbortSignal): Promise<GarbageCollectionResult> {

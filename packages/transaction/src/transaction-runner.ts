@@ -13,6 +13,7 @@ import {
   Contention,
   checkBeginOptions,
   checkMs,
+  checkSignal,
   type DataCodec,
   FirstReads,
   HeartBeats,
@@ -277,6 +278,7 @@ export class TransactionRunner<Data> {
     this.#checkOpen();
     checkMs('timeoutMs', timeoutMs);
     checkMs('maxStaleMs', maxStaleMs);
+    checkSignal(signal);
     if (maxStaleMs !== undefined && (agoMs !== undefined || at !== undefined)) {
       throw new TransactionError('invalidArgument', 'maxStaleMs: cannot be combined with a time of the past');
     }

@@ -30,8 +30,15 @@ export function checkMs(field: string, ms: number | undefined): void {
   throw new TransactionError('invalidArgument', `${field}: must be a number of at least 0, got ${inspect(ms)}`);
 }
 
+/** @throws {TransactionError} with code `invalidArgument` for what cannot be listened to. A signal of another realm passes. */
+export function checkSignal(signal: AbortSignal | undefined): void {
+  if (signal === undefined || signal === null || typeof signal.addEventListener === 'function') return;
+  throw new TransactionError('invalidArgument', 'signal: must be an AbortSignal');
+}
+
 /** @throws {TransactionError} with code `invalidArgument`: a misspelt isolation would be a weaker one. */
-export function checkBeginOptions({ isolation = 'snapshot', timeoutMs }: BeginOptions): void {
+export function checkBeginOptions({ isolation = 'snapshot', signal, timeoutMs }: BeginOptions): void {
+  checkSignal(signal);
   checkMs('timeoutMs', timeoutMs);
   if (isolation === 'snapshot' || isolation === 'serializable') return;
   throw new TransactionError(

@@ -1,6 +1,6 @@
 export { weightOf } from '@flotilla/client/routing';
 export { admit } from './admit.ts';
-export { type BeginOptions, checkBeginOptions, checkMs, type LockOptions } from './begin-options.ts';
+export { type BeginOptions, checkBeginOptions, checkMs, checkSignal, type LockOptions } from './begin-options.ts';
 export type { BytePair } from './byte-pair.ts';
 export { CallTime } from './call-time.ts';
 export type {
