@@ -30,9 +30,9 @@ export function checkMs(field: string, ms: number | undefined): void {
   throw new TransactionError('invalidArgument', `${field}: must be a number of at least 0, got ${inspect(ms)}`);
 }
 
-/** @throws {TransactionError} with code `invalidArgument` for what cannot be listened to. A signal of another realm passes. */
+/** @throws {TransactionError} with code `invalidArgument` for what cannot be listened to. The signal need not be Node's own. */
 export function checkSignal(signal: AbortSignal | undefined): void {
-  if (signal === undefined || signal === null || typeof signal.addEventListener === 'function') return;
+  if (signal === undefined || typeof signal?.addEventListener === 'function') return;
   throw new TransactionError('invalidArgument', 'signal: must be an AbortSignal');
 }
 

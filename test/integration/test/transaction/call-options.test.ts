@@ -17,7 +17,7 @@ test.for(['transaction', 'begin', 'snapshot'] as const)(
       );
     };
     expect(await outcomeWith(null)).toBe('done');
-    for (const signal of [1, new AbortController()])
+    for (const signal of [1, null, new AbortController()])
       expect(await outcomeWith({ signal })).toBe('invalidArgument: signal: must be an AbortSignal');
   },
 );
