@@ -455,6 +455,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   }
 }
 
+/** Does what `admittedCall` does with one closure less, which each waiting write of a burst would keep. */
 function admittedWrite(
   deps: CollectionDependencies,
   write: EntryWrite,

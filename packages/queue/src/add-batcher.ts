@@ -17,7 +17,7 @@ interface Outage {
   readonly jobs: number;
 }
 
-/** A transaction gives up when it has less than a tenth of its time left. */
+/** This part of a timeout counts as a whole one, because a transaction may give up with a tenth of its time left. */
 const outageShare = 0.9;
 
 /**

@@ -24,7 +24,7 @@ const overrunTimeoutShare = 1 / 8;
 const neededDurations = 3;
 /** And never with less than this part of its timeout: calls that their deadlines cut off would show no duration to learn from. */
 const leastNeededShare = 1 / 8;
-/** The last calls of a burst begin with down to this part of the limit, and of the time that they would need otherwise. */
+/** At the end of a burst, the limit and the expected duration of a call shrink by a factor, the taper. This is its least value. */
 const leastTaper = 1 / 2;
 
 /**
