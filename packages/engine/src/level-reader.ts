@@ -6,6 +6,8 @@ import { toEngineError } from './level-failure.ts';
 import type { CurrentReader, Slice, SliceLimit, SliceOptions } from './level-view.ts';
 import type { SnapshotEpochs } from './snapshot-epochs.ts';
 
+type Mutable<Fields> = { -readonly [Name in keyof Fields]: Fields[Name] };
+
 /** Reads LevelDB as it is, with snapshots that are as short as a read and that the epochs know of. */
 export class LevelReader implements CurrentReader {
   readonly #level: Level;
@@ -58,13 +60,13 @@ export class LevelReader implements CurrentReader {
   }
 
   async #readSlice({ start, end, reverse, keysOnly }: SliceOptions, limit: SliceLimit): Promise<Slice> {
-    const options: LevelIteratorOptions = {
+    const options: Mutable<LevelIteratorOptions> = {
       gte: start,
-      ...(hasEnd(end) ? { lt: end } : {}),
       reverse: reverse === true,
       values: keysOnly !== true,
       highWaterMarkBytes: limit.bytes,
     };
+    if (hasEnd(end)) options.lt = end;
     const iterator = this.#level.iterator(options);
     try {
       const pairs: KeyValue[] = [];

@@ -27,11 +27,11 @@ export class LevelSnapshot implements EngineSnapshot {
     return this.#view.getSync(key);
   }
 
-  async get(key: Uint8Array): Promise<Uint8Array | undefined> {
+  get(key: Uint8Array): Promise<Uint8Array | undefined> {
     return this.#finish(() => this.#view.get(key));
   }
 
-  async scan(options: ScanOptions): Promise<KeyValue[]> {
+  scan(options: ScanOptions): Promise<KeyValue[]> {
     return this.#finish(() => this.#view.scan(options));
   }
 
@@ -45,7 +45,7 @@ export class LevelSnapshot implements EngineSnapshot {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.allSettled(this.#underWay);
+    if (this.#underWay.size > 0) await Promise.allSettled(this.#underWay);
     this.#release();
   }
 

@@ -34,6 +34,12 @@ export interface CurrentReader {
   readSlice(options: SliceOptions, limit: SliceLimit): Promise<Slice>;
 }
 
+/** A slice as a view shows it, and the rest of its range unless the slice is the last. */
+interface CorrectedSlice {
+  readonly pairs: KeyValue[];
+  readonly next: SliceOptions | undefined;
+}
+
 /** Bytes after which a slice ends early. LevelDB's default of 16 KiB makes a scan of 1 KiB values twelve times slower. */
 const sliceBytes = 1024 * 1024;
 /** An iteration keeps so much in memory, and the rest on the disk. */
@@ -132,8 +138,12 @@ export class LevelView implements EngineReader, ValueKeeper {
     const found: KeyValue[] = [];
     let bytes = 0;
     if (limit < 1) return found;
-    for await (const pairs of this.#slices(options, Math.min(limit, this.#pairsPerSlice), maxBytes)) {
-      for (const pair of pairs) {
+    this.#checkRange(options);
+    const sliceLimit = sliceLimitOf(Math.min(limit, this.#pairsPerSlice), maxBytes);
+    for (let rest: SliceOptions | undefined = options; rest !== undefined; ) {
+      const slice: CorrectedSlice = this.#correct(await this.#current.readSlice(rest, sliceLimit), rest);
+      rest = slice.next;
+      for (const pair of slice.pairs) {
         found.push(pair);
         bytes += pair.key.length + pair.value.length;
         if (found.length >= limit || bytes >= maxBytes) return found;
@@ -159,33 +169,32 @@ export class LevelView implements EngineReader, ValueKeeper {
     }
   }
 
-  async *#slices(options: SliceOptions, size: number, maxBytes = sliceBytes): AsyncIterable<KeyValue[]> {
+  async *#slices(options: SliceOptions, size: number): AsyncIterable<KeyValue[]> {
     this.#checkRange(options);
-    const limit = { pairs: size, bytes: Math.max(1, Math.min(maxBytes, sliceBytes)) };
+    const limit = sliceLimitOf(size, sliceBytes);
     let rest: SliceOptions = options;
     for (;;) {
-      const { pairs, isLast } = await this.#current.readSlice(rest, limit);
-      if (rest.keysOnly !== true) this.#checkLoss();
-      const last = pairs.at(-1);
-      const next = isLast || last === undefined ? undefined : { ...rest, ...rangeBehind(rest, last) };
-      const corrected = this.#correct(pairs, rest, next);
+      const { next, pairs } = this.#correct(await this.#current.readSlice(rest, limit), rest);
       if (this.#spill !== undefined)
-        yield* withSpilled(corrected, this.#spill, { start: rest.start, end: next?.start ?? rest.end });
-      else if (corrected.length > 0) yield corrected;
+        yield* withSpilled(pairs, this.#spill, { start: rest.start, end: next?.start ?? rest.end });
+      else if (pairs.length > 0) yield pairs;
       if (next === undefined) return;
       rest = next;
     }
   }
 
-  /** Puts kept values in the place of what LevelDB has between the beginning of `rest` and that of `next`. */
-  #correct(pairs: KeyValue[], rest: IterateOptions, next: KeyRange | undefined): KeyValue[] {
+  /** Puts kept values in the place of what LevelDB has in the first slice of `rest`. */
+  #correct({ isLast, pairs }: Slice, rest: SliceOptions): CorrectedSlice {
+    if (rest.keysOnly !== true) this.#checkLoss();
+    const last = pairs.at(-1);
+    const next = isLast || last === undefined ? undefined : rangeBehind(rest, last);
     const reverse = rest.reverse === true;
     const start = reverse && next !== undefined ? (next.end as Uint8Array) : rest.start;
     const end = !reverse && next !== undefined ? next.start : rest.end;
     const kept = this.#kept.within({ start, end });
-    if (kept.length === 0) return pairs;
+    if (kept.length === 0) return { pairs, next };
     if (reverse) kept.reverse();
-    return merge(pairs, kept, reverse ? -1 : 1);
+    return { pairs: merge(pairs, kept, reverse ? -1 : 1), next };
   }
 
   /** No value is kept meanwhile, because writes wait. A reader finds each value in memory until it is in the spill. */
@@ -237,8 +246,14 @@ async function* withSpilled(
 }
 
 /** The rest of a range behind `last`. */
-function rangeBehind({ start, end, reverse }: IterateOptions, last: KeyValue): KeyRange {
-  return reverse === true ? { start, end: last.key } : { start: successorOf(last.key), end };
+function rangeBehind({ end, keysOnly, reverse, start }: SliceOptions, last: KeyValue): SliceOptions {
+  return reverse === true
+    ? { start, end: last.key, reverse, keysOnly }
+    : { start: successorOf(last.key), end, reverse, keysOnly };
+}
+
+function sliceLimitOf(pairs: number, maxBytes: number): SliceLimit {
+  return { pairs, bytes: Math.max(1, Math.min(maxBytes, sliceBytes)) };
 }
 
 function copyOf(value: Uint8Array | undefined): Uint8Array | undefined {

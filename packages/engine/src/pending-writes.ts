@@ -10,6 +10,12 @@ interface NumberedOperation extends PendingOperation {
   readonly batch?: number;
 }
 
+/** A range by the `keyText` of its bounds. */
+interface TextRange {
+  readonly start: string;
+  readonly end: string | undefined;
+}
+
 /** The last operation on each key of some batches in a row. */
 interface Table {
   readonly last: Map<string, NumberedOperation>;
@@ -68,13 +74,17 @@ export class PendingWrites {
   within(ranges: readonly KeyRange[]): PendingOperation[] {
     this.#enter();
     if (this.#tables.length === 0) return [];
-    const bounds = ranges.map(({ start, end }) => [keyText(start), hasEnd(end) ? keyText(end) : undefined] as const);
+    const bounds = ranges.map(({ start, end }) => ({
+      start: keyText(start),
+      end: hasEnd(end) ? keyText(end) : undefined,
+    }));
     const found = new Map<string, PendingOperation>();
     for (const { last, lastBatch } of this.#tables.toReversed()) {
-      for (const [text, operation] of last) {
-        if ((operation.batch ?? lastBatch) <= this.#written) continue;
-        if (bounds.some(([start, end]) => text >= start && (end === undefined || text < end)))
-          found.set(text, operation);
+      // Every scan passes all pending keys here, so the loop makes no object for a key.
+      for (const text of last.keys()) {
+        if (!isWithin(text, bounds)) continue;
+        const operation = last.get(text) as NumberedOperation;
+        if ((operation.batch ?? lastBatch) > this.#written) found.set(text, operation);
       }
     }
     return [...found.values()];
@@ -99,4 +109,12 @@ export class PendingWrites {
     this.#open.lastBatch = batch;
     this.#unread.length = 0;
   }
+}
+
+function isWithin(text: string, bounds: readonly TextRange[]): boolean {
+  for (let at = 0; at < bounds.length; at += 1) {
+    const { end, start } = bounds[at] as TextRange;
+    if (text >= start && (end === undefined || text < end)) return true;
+  }
+  return false;
 }

@@ -129,7 +129,7 @@ class EngineRegionSnapshot implements RegionSnapshot {
     const { endKey } = this.region;
     const isWithin = end !== undefined && (endKey.length === 0 || Buffer.compare(end, endKey) < 0);
     const range = dataRange(family, start, isWithin ? end : endKey);
-    const pairs = await this.#snapshot.scan({ ...range, limit, maxBytes, reverse });
+    const pairs = await this.#snapshot.scan({ start: range.start, end: range.end, limit, maxBytes, reverse });
     let bytes = 0;
     for (const { key, value } of pairs) bytes += key.length + value.length;
     this.#flow.noteRead(bytes, pairs.length);

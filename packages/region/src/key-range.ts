@@ -59,7 +59,7 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length -= 1;
   // Not `slice`: a Buffer's shares its memory.
-  const end = Uint8Array.from(prefix.subarray(0, length));
+  const end = new Uint8Array(prefix.subarray(0, length));
   if (length > 0) end[length - 1] = (end[length - 1] as number) + 1;
   return end;
 }

@@ -70,9 +70,12 @@ async function readRows(
       const own = rows.rowsOf(entry);
       for (const at of rows.arrayFieldsOf(entry)) arrayFields.add(at);
       checkRows(rows, own);
-      wanted.push(...own);
       read += 1;
-      bytes += own.reduce((sum, { key }) => sum + key.length, pair.value.length);
+      bytes += pair.value.length;
+      for (const row of own) {
+        wanted.push(row);
+        bytes += row.key.length;
+      }
       if (read < limit && wanted.length < rowsPerEntry * limit && bytes < maxStepBytes) continue;
       const entries = (from?.entries ?? 0) + read;
       return { wanted, arrayFields, next: { indexId: rows.index.id, after: tx.cursorAt(pair.key), entries } };

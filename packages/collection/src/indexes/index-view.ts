@@ -66,6 +66,18 @@ const countedPerPage = 1_024;
 
 const countOptions = { ...boundOptions, equals: true };
 const scanOptions = { ...countOptions, limit: true, reverse: true };
+const pagedOptions = { ...scanOptions, ...pageOptions };
+
+/** The results of `namesOf`. Its arguments are constants, and joining them takes microseconds. */
+const joinedNames = new WeakMap<object, WeakMap<object, object>>();
+
+/** The names of the options of a call together with those of its source. */
+function namesOf(ofCall: object, ofSource: object): object {
+  const bySource = joinedNames.get(ofCall) ?? new WeakMap<object, object>();
+  const names = bySource.get(ofSource) ?? { ...ofCall, ...ofSource };
+  joinedNames.set(ofCall, bySource.set(ofSource, names));
+  return names;
+}
 
 /**
  * The index of that name in a snapshot.
@@ -221,7 +233,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     ...args: [given?: WholeIndexValue | (WholeIndexScan<Key> & Options), options?: Options]
   ): AsyncGenerator<Entry<Value, Key>> {
     const [given, options] = args;
-    const known = { ...scanOptions, ...this.#source.options };
+    const known = namesOf(scanOptions, this.#source.options);
     if (!isRange(given) || rangeFlawOf(given, known) !== undefined) return this.#admitScan(args);
     // A copy, because the generator reads its arguments only at its first step.
     return this.#admitScan([copyOfRange(given, known), options]);
@@ -242,9 +254,12 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     options: Options | undefined,
     pager: Pager<Value, Key>,
   ): AsyncGenerator<FoundEntry> {
-    const known = { ...scanOptions, ...pageOptions };
-    const { fields, range, reader, rows } = await this.#open('page', given, known, options, (all, _limit, { prefix }) =>
-      scanForEntries(pager.rest(prefix, all), pager.scanLimit),
+    const { fields, range, reader, rows } = await this.#open(
+      'page',
+      given,
+      pagedOptions,
+      options,
+      (all, _limit, { prefix }) => scanForEntries(pager.rest(prefix, all), pager.scanLimit),
     );
     const runs = this.#entryRuns(reader, rows, range, fields, pager.scanLimit, pager.rest(rows.prefix, range));
     for await (const run of runs) for (const pair of run) yield pair;
@@ -350,7 +365,8 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
       const shape = this.#shape as CollectionShape<unknown, Key>;
       const range = await rowRange(noSnapshot, rows, shape, bounds, isReverse, prefixField);
       const { pairs, range: scanned } = firstOf(range, rows);
-      return { rows, range, first: { pairs, range: { ...scanned, withCatalog: true } } };
+      const { end, start, withEntries } = scanned;
+      return { rows, range, first: { pairs, range: { start, end, isReverse, withEntries, withCatalog: true } } };
     } catch (error) {
       if (error instanceof TransactionError) return undefined;
       throw error;
@@ -364,7 +380,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     options: Options | undefined,
     firstOf: (range: StoredRange, limit: number, rows: IndexRows) => FirstScan,
   ) {
-    const names = { ...known, ...this.#source.options };
+    const names = namesOf(known, this.#source.options);
     if (isRange(given)) checkRange(call, given, names);
     const bounds: WholeIndexScan<Key> & ReadOptions = isRange(given)
       ? copyOfRange(given, names)

@@ -27,7 +27,7 @@ import {
   type RowField,
   valueAt,
 } from './index-field.ts';
-import { type FieldKind, plainField } from './index-kind.ts';
+import { type FieldCondition, type FieldKind, plainField } from './index-kind.ts';
 
 /** A stored key with its stored value: an entry, or a row. */
 export interface StoredPair {
@@ -107,20 +107,28 @@ export class IndexRows {
    * `flawOf` then tells why. No row of such an entry is ever stored: writers refuse the entry, and a build fails on it.
    */
   rowsOf(entry: IndexedEntry | undefined): Row[] {
-    // A value that cannot be decoded does not even have missing fields.
-    if (entry?.value === undefined || !this.#conditions.every((holds) => holds(entry.value))) return [];
-    const parts: RowField[] = [];
-    for (const [at, path] of this.#paths.entries()) {
-      const part = at === this.eachAt ? null : this.#fieldOf(valueAt(entry.value, path), at);
-      if (part === undefined) return [];
-      parts.push(part);
-    }
+    const parts = entry && this.fieldsOf(entry);
+    if (entry === undefined || parts === undefined) return [];
     const ownKey = entry.key.subarray(this.#entriesPrefix.length);
     const { expiresAtMs } = entry;
     const value = storedValue(ownKey, expiresAtMs === undefined ? undefined : expiresAtMs + rowGraceMs);
     if (this.eachAt >= 0) return this.#elementRows(entry, parts, value);
     const name = this.#nameOf(parts, entry.key);
     return [{ key: keyOfText(name), name, value, parts, variant: this.variantOf(parts) }];
+  }
+
+  /** The fields of an entry, with null for the one with `each`; `undefined` if the entry has no row. */
+  fieldsOf({ value }: IndexedEntry): RowField[] | undefined {
+    // A value that cannot be decoded does not even have missing fields.
+    if (value === undefined) return undefined;
+    for (const holds of this.#conditions) if (!holds(value)) return undefined;
+    const parts = new Array<RowField>(this.#paths.length);
+    for (let at = 0; at < parts.length; at += 1) {
+      const part = at === this.eachAt ? null : this.#fieldOf(valueAt(value, this.#paths[at] as FieldPath), at);
+      if (part === undefined) return undefined;
+      parts[at] = part;
+    }
+    return parts;
   }
 
   /** Why the rows of one entry cannot be stored, as the rest of a sentence that names the entry. */
@@ -136,13 +144,16 @@ export class IndexRows {
   /** The positions, as in `StoredIndex.arrayFields`, at which an entry has elements that the index cannot hold or compare. */
   arrayFieldsOf({ value }: IndexedEntry): number[] {
     const positions: number[] = [];
-    for (const [at, { path, type }] of (this.index.kind?.where ?? []).entries()) {
+    const where = this.index.kind?.where ?? [];
+    for (let at = 0; at < where.length; at += 1) {
+      const { path, type } = where[at] as FieldCondition;
       if (this.#conditions[at]?.(value) === true) continue;
       // Such an entry is meant to be left out.
       if (type === 'null' || !meetsElements(value, path.split('.'))) return [];
       positions.push(this.#paths.length + at);
     }
-    for (const [at, path] of this.#paths.entries()) {
+    for (let at = 0; at < this.#paths.length; at += 1) {
+      const path = this.#paths[at] as FieldPath;
       if (at === this.eachAt ? elementsAt(value, path).some(isComposite) : meetsElements(value, path))
         positions.push(at);
     }
@@ -184,6 +195,11 @@ export class IndexRows {
   /** The beginning of the keys of the rows with these first fields. With all fields and the stored key of an entry, the whole key. */
   keyOf(parts: readonly RowField[], entryKey?: Uint8Array): Uint8Array {
     return keyOfText(this.#nameOf(parts, entryKey));
+  }
+
+  /** Whether `keyOf` would give this key. */
+  isKeyOf(key: Uint8Array, parts: readonly RowField[], entryKey: Uint8Array): boolean {
+    return keyText(key) === this.#nameOf(parts, entryKey);
   }
 
   /** The beginning of the keys of the rows whose first field is a string that begins with `beginning`. */
@@ -233,7 +249,8 @@ export class IndexRows {
   /** `first` is the position of the first of these fields. */
   #textOf(parts: readonly RowField[], first: number): string {
     let text = '';
-    for (const [at, part] of parts.entries()) {
+    for (let at = 0; at < parts.length; at += 1) {
+      const part = parts[at] as RowField;
       text += fieldText(typeof part === 'string' ? this.#written(part) : part, this.kinds[first + at] as FieldKind);
     }
     return text;

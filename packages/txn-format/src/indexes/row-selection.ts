@@ -51,6 +51,10 @@ export class RowSelection {
   gives(row: StoredPair, entry: IndexedEntry): boolean {
     if (this.isRepeat(row)) return false;
     const rows = this.#rows;
+    const parts = rows.eachAt < 0 ? rows.fieldsOf(entry) : undefined;
+    // Nearly every entry has one row in one place, which need not be made.
+    if (parts !== undefined && rows.variantOf(parts) === '')
+      return this.#variant === '' && rows.isKeyOf(row.key, parts, entry.key);
     const own = rows.rowsOf(entry);
     const found = rows.rowAt(row.key, this.#hasRepeats && own.length > 1 ? this.#firstOf(own) : own);
     return found !== undefined && rows.variantOf(found.parts.slice(0, this.#fieldCount)) === this.#variant;
