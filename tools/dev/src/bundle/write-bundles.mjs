@@ -41,7 +41,7 @@ export async function writeBundles({ entries, folder, addressOf, quick = [], lea
   const files = new Map(outputFiles.map(({ path, text }) => [basename(path), text]));
   const fromRoot = (module) => relative(root, module).split(sep).join('/');
   const merged = await withMergedChunks(files, metafile, { quick: quick.map(fromRoot), lean: lean.map(fromRoot) });
-  for (const [name, text] of merged) writeFileSync(join(folder, name), asAscii(withClassNames(text)));
+  for (const [name, text] of merged) writeFileSync(join(folder, name), asAscii(withOwnBuffer(withClassNames(text))));
   for (const [name, text] of [...lateLoaders, tracedLibraries]) writeFileSync(join(folder, name), text);
   writeLicences(folder, [metafile], root);
 }
@@ -76,6 +76,13 @@ function ownModules(addressOf, isLibrary) {
  */
 function asAscii(text) {
   return text.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+/** Node's global `Buffer` is a getter, which V8 would call at each use. So a file that uses the global reads it once. */
+function withOwnBuffer(text) {
+  const declaresBuffer = /^import \{[^}]*\bBuffer\b(?! as )|^var Buffer\b/m.test(text);
+  if (declaresBuffer || !/\bBuffer\./.test(text)) return text;
+  return text.replace(/^(#!.*\n)?/, '$1const { Buffer } = globalThis;\n');
 }
 
 /**
