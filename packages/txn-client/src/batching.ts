@@ -3,18 +3,28 @@ import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
 /** The most items of one request, and roughly the most bytes: what a store takes at once, with room to spare. */
 const maxBatchItems = 256;
 const maxBatchBytes = 1024 * 1024;
-/** With the feature `wideCommits`, stores take this many keys in a step. Each lock holds the primary key, so that the keys have to be short. */
+/** Stores take so many keys in a step with the features `wideCommits` and `widerCommits`. */
 const maxWideItems = 1_024;
-const maxWideKeyBytes = 512;
+const maxWiderItems = 4_096;
+/**
+ * A step's raft entry has 8 MiB at most. Beside the request's own bytes, each key can add the short value that it replaces, and copies of
+ * itself or of the primary key in up to five records.
+ */
+const maxAddedBytes = 6 * 1024 * 1024;
+const replacedBytes = 1_200;
+const copiesOfKey = 5;
 
 /** The most items of a batch of a transaction's writes: all, if a single request to an upgraded store can commit them. */
 export function batchLimitOf(
   items: readonly { readonly clusterKey: Uint8Array }[],
   clusterVersion: ClusterVersionTracker,
 ): number {
-  const isWide = items.length > maxBatchItems && items.length <= maxWideItems;
-  const fits = isWide && items.every(({ clusterKey }) => clusterKey.length <= maxWideKeyBytes);
-  return fits && clusterVersion.allowsOrAsks('wideCommits') ? maxWideItems : maxBatchItems;
+  const count = items.length;
+  if (count <= maxBatchItems || count > maxWiderItems) return maxBatchItems;
+  const longestKey = items.reduce((most, { clusterKey }) => Math.max(most, clusterKey.length), 0);
+  const fits = count * (replacedBytes + copiesOfKey * longestKey) <= maxAddedBytes;
+  const feature = count <= maxWideItems ? 'wideCommits' : 'widerCommits';
+  return fits && clusterVersion.allowsOrAsks(feature) ? count : maxBatchItems;
 }
 
 /** Sorts items into batches, each of which fits into one request to one region. */

@@ -11,8 +11,11 @@ export type Command =
   /** No peer can ever run the command. */
   | { readonly type: 'malformed'; readonly error: errorpb.Error };
 
-/** More than a step of a transaction changes for one key: its lock, its head, two versions, a long value and a mark. */
-const recordsPerKey = 8;
+/**
+ * A step of a transaction has up to four times the keys of a batch. It changes fewer than eight records for each: the lock, the head, two
+ * versions, a long value and a mark.
+ */
+const recordsPerOperation = 4 * 8;
 
 /** Reads the operations of a request, or tells what is wrong with it. */
 export function parseCommand(request: raft_cmdpb.RaftCmdRequest, config: RaftStoreConfig): Command {
@@ -22,7 +25,7 @@ export function parseCommand(request: raft_cmdpb.RaftCmdRequest, config: RaftSto
     return length === 0 ? { type: 'admin', admin } : malformed('requests', 'an admin command has no other operations');
   }
   if (length === 0) return malformed('requests', 'a command has at least one operation');
-  const limit = config.maxBatchOperations * (request.header?.hasRecords === true ? recordsPerKey : 1);
+  const limit = config.maxBatchOperations * (request.header?.hasRecords === true ? recordsPerOperation : 1);
   if (length > limit) return malformed('requests', `${length} operations, the limit is ${limit}`);
   const operations = new Array<Operation>(length);
   let reads = 0;

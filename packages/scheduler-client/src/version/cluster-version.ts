@@ -34,6 +34,8 @@ const firstVersions = {
   historyFamily: 4,
   /** One request commits up to 1,024 keys. An earlier store would refuse it. */
   wideCommits: 4,
+  /** One request commits up to 4,096 keys. An earlier store may refuse so many records. */
+  widerCommits: 5,
   /** Contending transactions reserve their keys at the leaders. An earlier store lacks the call. */
   reservations: 4,
   /** An archive reads the commits of all keys from the leaders. An earlier store lacks the calls. */

@@ -29,6 +29,30 @@ test.each([
   expect(Math.floor((cluster.world.nowMs - startMs) / roundMs)).toBe(rounds);
 });
 
+test.each([
+  [4_096, 55],
+  [1_024, 850],
+])('one request commits %i keys of %i bytes that replace the longest short values', async (count, keyBytes) => {
+  await using cluster = await TestCluster.start(1);
+  let requests = 0;
+  const through = intercepting('', (send) => {
+    requests += 1;
+    return send();
+  });
+  const client = clientOf(cluster, 'client', { through });
+  const putAll = (value: string) =>
+    cluster.run(
+      client.transaction(async (tx) => {
+        for (let key = 0; key < count; key += 1) tx.put(String(key).padEnd(keyBytes), value);
+      }),
+    );
+  await putAll('x'.repeat(1_024));
+  await cluster.sleep(1_000);
+  requests = 0;
+  await putAll('y');
+  expect(requests).toBe(1);
+});
+
 test('a client that has used no collection learns that the stores take 1,000 keys in one request', async () => {
   await using cluster = await TestCluster.start(1);
   let requests = 0;
