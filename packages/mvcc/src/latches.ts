@@ -9,6 +9,8 @@ export interface HeldKeys {
   visibleFrom: bigint;
   /** Whether the key with this `keyText` is one of them, and is held now. */
   holds(name: string): boolean;
+  /** Takes a further key, unless another request holds that key or waits for it. Returns whether the key is held now. */
+  add(name: string): boolean;
   /** Resolves when the keys, which are held now, are released. */
   released(): Promise<void>;
   release(): void;
@@ -34,6 +36,13 @@ class Claim implements HeldKeys {
 
   holds(name: string): boolean {
     return this.#queues.get(name)?.[0] === this;
+  }
+
+  add(name: string): boolean {
+    if (this.#queues.has(name)) return this.holds(name);
+    this.#queues.set(name, [this]);
+    this.names.push(name);
+    return true;
   }
 
   released(): Promise<void> {
@@ -62,7 +71,7 @@ class Claim implements HeldKeys {
 
 /**
  * Lets requests that touch a common key take effect one after another. A request queues for all its keys at once, so
- * that no two can wait for each other.
+ * that no two can wait for each other. A key that it adds later has to be free.
  */
 export class Latches {
   readonly #queues: Queues = new TransientMap();

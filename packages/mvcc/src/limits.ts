@@ -70,6 +70,8 @@ export const defaultTransactionLimits = {
   readsPerConfirmation: 64,
   /** Single writes to collections that share a raft command. */
   writesPerGroup: 256,
+  /** The work of one step on the rows of single writes, in bytes as `StepRows` counts them; 0 leaves all rows to transactions. */
+  rowBytesPerStep: mib,
   /** The entries in a region's `ExpirySchedule`. At least 2. */
   scheduledExpiries: 65_536,
   expiryMarksPerPage: 512,

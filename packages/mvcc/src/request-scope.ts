@@ -1,6 +1,7 @@
 import type { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
+import type { IndexRows } from '@flotilla/txn-format';
 import type { ClusterFeatures } from './cluster-features.ts';
 import type { Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
@@ -18,6 +19,8 @@ import type { ShortcutHits } from './transaction-figures.ts';
 export interface IndexCheck {
   /** See `RequestScope.indexRefusal`. */
   indexRefusal(name: string, schemaVersion: bigint, view: RegionView, scope: RequestScope): errorpb.Error | undefined;
+  /** See `RequestScope.indexesOf`. */
+  indexesOf(name: string, view: RegionView): readonly IndexRows[] | undefined;
   /** See `RequestScope.catalogRefusal`. */
   catalogRefusal(records: KeyRecords, value: Uint8Array, scope: RequestScope): errorpb.Error | undefined;
 }
@@ -74,8 +77,12 @@ export class RequestScope implements Histories {
   records(key: Uint8Array, name: string = keyText(key)): KeyRecords {
     const known = this.#shared.known.get(name, this.#view);
     if (known !== undefined) this.#shared.hits.knownKeys += 1;
-    assert(holdsKey(this.#view, key), 'a request reads and changes only keys of its region');
+    assert(this.holdsKey(key), 'a request reads and changes only keys of its region');
     return new KeyRecords(key, name, this.#view, this, known);
+  }
+
+  holdsKey(key: Uint8Array): boolean {
+    return holdsKey(this.#view, key);
   }
 
   mayBeLocked(name: string): boolean {
@@ -85,6 +92,11 @@ export class RequestScope implements Histories {
   /** The refusal of a write to an entry, by its `keyText`, that keeps another schema version than its collection has. */
   indexRefusal(name: string, schemaVersion: bigint): errorpb.Error | undefined {
     return this.#shared.hooks.indexRefusal(name, schemaVersion, this.#view, this);
+  }
+
+  /** The indexes of an entry for which `indexRefusal` has just let a write pass; `undefined` if the leader does not know them. */
+  indexesOf(name: string): readonly IndexRows[] | undefined {
+    return this.#shared.hooks.indexesOf(name, this.#view);
   }
 
   /** The refusal of a value for a key, if the key is a catalog of indexes and the value would spoil them. */

@@ -64,6 +64,8 @@ export function createShortcutHits() {
     confirmedSnapshots: 0,
     /** Entries and catalogs that lookups got with their rows. */
     followedRows: 0,
+    /** Single writes whose rows `StepRows` has worked out. */
+    leaderRows: 0,
     /** Regions that garbage collection passed over, because nothing was written there since the last pass. */
     cleanRegions: 0,
     /** Garbage collections that passed the history alone. */
@@ -75,7 +77,7 @@ export function createShortcutHits() {
 export type ShortcutHits = ReturnType<typeof createShortcutHits>;
 
 /** The shortcuts that are missing from figures which a program of release 0.4 supplies. */
-type LaterShortcut = 'confirmedSnapshots' | 'followedRows';
+type LaterShortcut = 'confirmedSnapshots' | 'followedRows' | 'leaderRows';
 
 type Counter = Exclude<keyof TransactionFigures, 'latchedKeys' | 'waitingClients' | 'shortcutHits'>;
 

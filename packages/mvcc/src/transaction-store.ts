@@ -103,6 +103,7 @@ export class TransactionStore {
     this.verified = arbiter && new VerifiedResolution(this, arbiter);
     const hooks: StoreHooks = {
       indexRefusal: (name, schemaVersion, view, scope) => schemas.refusalOf(name, schemaVersion, view, scope),
+      indexesOf: (name, view) => schemas.indexesOf(name, view),
       catalogRefusal: (records, value, scope) => schemas.catalogRefusal(records, value, scope),
       onExpiry: (regionId, name, atMs) => sweepers.of(regionId)?.add(name, atMs),
       onDeleted: (context, names) => this.#backgroundScans.note(context, names),

@@ -24,6 +24,7 @@ function createRegion() {
     hooks: {
       indexRefusal: () => expect.unreachable('a read checks no index'),
       catalogRefusal: () => expect.unreachable('a read checks no catalog'),
+      indexesOf: () => expect.unreachable('a read checks no catalog'),
     },
     features: featuresOf(true),
     searches: new CommitSearches(),

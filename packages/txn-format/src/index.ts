@@ -31,6 +31,7 @@ export {
   rowsPrefixOf,
   type StoredPair,
 } from './indexes/index-rows.ts';
+export { addChangedRows, type ChangedRows, type RowChange } from './indexes/row-changes.ts';
 export { type RowRange, RowSelection } from './indexes/row-selection.ts';
 export { targetsOfRows } from './indexes/row-targets.ts';
 export {

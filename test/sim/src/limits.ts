@@ -66,6 +66,7 @@ const transaction: Record<keyof TransactionLimits, Choices> = {
   reservedBytes: { off: 0, tiny: [300] },
   readsPerConfirmation: { off: 0, tiny: [1, 2], isRare: true },
   writesPerGroup: { tiny: [1, 2], loadsDisk: true },
+  rowBytesPerStep: { off: 0, tiny: [3_000, 8_000], isRare: true },
   scheduledExpiries: { tiny: [2, 4] },
   expiryMarksPerPage: { tiny: [1, 2], loadsDisk: true },
   resolvedKeysPerStep: { tiny: [1, 2], loadsDisk: true },

@@ -35,10 +35,16 @@ export function readEntry(
 
 /**
  * Has the key's leader decide a write, exactly once: a request whose answer was lost is repeated under the same start timestamp.
+ * With `indexGeneration` the leader writes the rows of that schema version too, or answers with `needsTransaction`.
  *
  * @throws {TransactionError} with code `outcomeUnknown` if the time ends before such a repetition is answered.
  */
-export async function writeEntry(deps: ClientDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
+export async function writeEntry(
+  deps: ClientDependencies,
+  write: EntryWrite,
+  time: CallTime,
+  indexGeneration?: bigint,
+): Promise<WrittenEntry> {
   let nameTs = deps.leaderTimestamps.takeName()?.start;
   let startTs = nameTs ?? 0n;
   let isRepeated = false;
@@ -62,6 +68,7 @@ export async function writeEntry(deps: ClientDependencies, write: EntryWrite, ti
       hasCondition,
       ifCommitTs,
       ifStartTs,
+      indexGeneration,
     };
   };
   const clusterKey = clusterKeyOf(key);

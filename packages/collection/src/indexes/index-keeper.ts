@@ -1,5 +1,5 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { indexCatalogKey, keyText, splitEntryKey } from '@flotilla/region';
+import { endsAfter, indexCatalogKey, indexRowsPrefix, keyText, prefixEnd, splitEntryKey } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
 import type {
   BufferedWrite,
@@ -11,21 +11,34 @@ import type {
   OwnWrites,
 } from '@flotilla/txn-client';
 import { type BytePair, maxReadsUnderWay, PresumptionError, TransactionError } from '@flotilla/txn-client';
-import { decodeCatalog, type IndexCatalog, IndexRows, indexedEntry, stamped } from '@flotilla/txn-format';
+import {
+  clusterKeyOf,
+  decodeCatalog,
+  type IndexCatalog,
+  IndexRows,
+  indexedEntry,
+  type RowChange,
+  stamped,
+} from '@flotilla/txn-format';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { freshReader } from '../entries/timed-call.ts';
-import { type ReadPairs, type RowChange, rowWrites } from './row-writes.ts';
+import { type ReadPairs, rowWrites } from './row-writes.ts';
 import type { KnownIndex } from './unique-lookup.ts';
 
 /** The indexes of a collection as a client has last read them. */
 interface Kept {
   readonly schemaVersion: bigint;
   readonly indexes: readonly IndexRows[];
+  /** Keys of the cluster: the catalog, which comes before the entries, and one behind all rows. */
+  readonly first: Uint8Array;
+  readonly last: Uint8Array;
   /** How many more writes have to find their entries new before the client presumes that again. */
   doubt: number;
 }
 
 const doubtAfterOverwrite = 3;
+/** A leader is not asked for the rows of a value whose bytes, once for each index, are more than this. It might refuse the work. */
+const maxLeaderBytes = 256 * 1024;
 
 /**
  * Adds the rows of indexes to the transactions of one client. The client takes a collection to have no indexes until a store refuses a
@@ -47,6 +60,16 @@ export class IndexKeeper implements IndexUpkeep {
     return this.#keptFor(key) !== undefined;
   }
 
+  /** The schema version with which a single write asks its leader for the rows; `undefined` unless one region holds the whole collection. */
+  versionForLeader(key: Uint8Array, valueBytes: number): bigint | undefined {
+    const kept = this.#keptFor(key);
+    if (kept === undefined || valueBytes * kept.indexes.length > maxLeaderBytes) return undefined;
+    const { clusterVersion, requests } = this.#deps();
+    const region = requests.knownRegionOf(kept.first);
+    const isWhole = region !== undefined && endsAfter(region, kept.last);
+    return isWhole && clusterVersion.allowsOrAsks('leaderRows') ? kept.schemaVersion : undefined;
+  }
+
   /** Whether the client's latest puts to the collection of a stored key have all made new entries. */
   expectsNewEntry(key: Uint8Array): boolean {
     return this.#keptFor(key)?.doubt === 0;
@@ -63,7 +86,9 @@ export class IndexKeeper implements IndexUpkeep {
     if (indexes.length === 0) this.#kept.delete(collection);
     else if (this.#kept.get(collection)?.schemaVersion !== BigInt(generation)) {
       const rows = indexes.map((index) => new IndexRows(collection, index));
-      this.#kept.set(collection, { schemaVersion: BigInt(generation), indexes: rows, doubt: 0 });
+      const first = clusterKeyOf(indexCatalogKey(collection));
+      const last = clusterKeyOf(prefixEnd(indexRowsPrefix(collection)));
+      this.#kept.set(collection, { schemaVersion: BigInt(generation), indexes: rows, first, last, doubt: 0 });
     }
   }
 

@@ -1,5 +1,6 @@
-// The writes that a leader decides by itself in other collections. With indexes they are transactions, which get their rows at the commit.
-// Behind a fence they are transactions too, since only a commit checks one.
+// Who makes a single write or a `clear`. A leader decides them by itself in a collection without indexes, and a single write also where
+// its region holds all rows. Otherwise they are transactions, which get their rows at the commit. Behind a fence they are transactions too,
+// since only a commit checks one.
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import type { BytePair, CallTime } from '@flotilla/txn-client';
@@ -25,12 +26,18 @@ export function writeAnyEntry(
   time: CallTime,
   seen?: LeftEntry,
 ): Promise<WrittenEntry> {
-  const transact = () => writeInTransaction(deps, write, time, seen);
-  if (deps.indexes.covers(write.key) || writeFencesOf(deps).length > 0) return transact();
-  return writeEntry(deps, write, time).catch(async (error: unknown) => {
-    if (!(await deps.indexes.learnFrom(error, time))) throw error;
-    return transact();
-  });
+  const { indexes } = deps;
+  const schemaVersion = indexes.versionForLeader(write.key, write.value?.length ?? 0);
+  if ((schemaVersion === undefined && indexes.covers(write.key)) || writeFencesOf(deps).length > 0)
+    return writeInTransaction(deps, write, time, seen);
+  return writeEntry(deps, write, time, schemaVersion).then(
+    // What the leader has found in the way would refute a presumption too.
+    (written) => (written.answer.needsTransaction ? writeInTransaction(deps, write, time, seen, true) : written),
+    async (error: unknown) => {
+      if (!(await indexes.learnFrom(error, time))) throw error;
+      return writeInTransaction(deps, write, time, seen);
+    },
+  );
 }
 
 /** Deletes the entries of a range of a collection with or without indexes, and resolves with their number. */
@@ -72,10 +79,11 @@ async function writeInTransaction(
   write: EntryWrite,
   time: CallTime,
   seen: LeftEntry | undefined,
+  hasObstacle = false,
 ): Promise<WrittenEntry> {
   const request = kvrpcpb.WriteEntryRequest.create(write);
   const mayPresume = deps.leaderTimestamps.hasName && writeFencesOf(deps).length === 0;
-  const written = mayPresume ? await writeByPresumption(deps, request, time, seen) : undefined;
+  const written = mayPresume && !hasObstacle ? await writeByPresumption(deps, request, time, seen) : undefined;
   if (written !== undefined) return written;
   const { hasCondition, key, op, value } = request;
   const isBlind = op === kvrpcpb.EntryOp.PutEntry && !hasCondition;

@@ -2,19 +2,13 @@
 // write that row, so one of them meets a write conflict. That goes for two writers of one unique value, and for a writer and a build.
 import { compareKeys, keyText } from '@flotilla/region';
 import { type BufferedWrite, type BytePair, maxPresumedValueBytes, type PresumedStates } from '@flotilla/txn-client';
-import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
+import { addChangedRows, type IndexRows, indexedEntry, type Row, type RowChange } from '@flotilla/txn-format';
 import { shown } from '../call-options.ts';
 import { DuplicateError } from './duplicate-error.ts';
 import { checkRows } from './index-row.ts';
 
 /** Reads stored keys. */
 export type ReadPairs = (keys: readonly Uint8Array[]) => Promise<readonly (BytePair | undefined)[]>;
-
-/** The rows of one entry before and after a transaction. */
-export interface RowChange {
-  readonly before: readonly Row[];
-  readonly after: readonly Row[];
-}
 
 /** How the writer of rows learns what is stored. */
 export interface RowSource {
@@ -38,22 +32,17 @@ export async function rowWrites(
 ): Promise<BufferedWrite[]> {
   const removed: Row[] = [];
   const added: Row[] = [];
-  for (const { after, before } of changes) {
-    const former = before.length === 0 ? undefined : new Map(before.map((row) => [identityOf(row), row]));
+  for (const change of changes) {
     const addedBefore = added.length;
-    for (const row of after) {
-      const kept = former?.get(identityOf(row));
-      former?.delete(identityOf(row));
-      if (kept === undefined || source.writesKeptRows === true || compareKeys(kept.value, row.value) !== 0)
-        added.push(row);
-    }
-    if (added.length > addedBefore) checkRows(rows, after);
-    // An entry from before the index may have a row that is too long to exist. The build fails on it, unless it has changed by then.
-    for (const row of former?.values() ?? []) if (rows.fits(row)) removed.push(row);
+    addChangedRows({ removed, added }, rows, change, source.writesKeptRows);
+    if (added.length > addedBefore) checkRows(rows, change.after);
   }
   if (!rows.index.unique) return [...removed.map(({ key }) => ({ key, value: undefined })), ...added];
   const touched = [...added, ...removed];
-  const stored = presumedRows(touched, changes, source) ?? (await storedRows(rows, touched, source));
+  const presumed = presumedRows(touched, changes, source);
+  // New entries with different fields, as in a backfill, need no decision.
+  if (presumed?.size === 0 && new Set(added.map(({ name }) => name)).size === added.length) return added;
+  const stored = presumed ?? (await storedRows(rows, touched, source));
   return uniqueWrites(rows, removed, added, stored, source.read);
 }
 
@@ -83,11 +72,6 @@ function presumedRows(
     presumptions.add(key, value && { key, value });
   }
   return stored;
-}
-
-/** Differs between rows with different fields. */
-function identityOf({ name, variant }: Row): string {
-  return name + variant;
 }
 
 /** A key at which a row may be stored, with its `keyText`. */

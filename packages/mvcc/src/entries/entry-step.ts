@@ -13,6 +13,8 @@ import {
 import { collectedError, lockedError, retryableError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import type { RequestScope } from '../request-scope.ts';
+import type { ShortcutHits } from '../transaction-figures.ts';
+import type { RowPlan, RowWrite, StepRows } from './step-rows.ts';
 
 /** A write to one entry of a collection. */
 export interface EntryWrite {
@@ -27,6 +29,8 @@ export interface EntryWrite {
   readonly rule: Rule;
   /** Only an increment is told the entry's number, because only an increment needs the permission to read. */
   readonly isIncrement?: boolean;
+  /** The schema version whose rows the leader is to write with the entry. */
+  readonly schemaVersion?: bigint | undefined;
 }
 
 /** What the leader knows when it decides a step. */
@@ -35,12 +39,19 @@ export interface StepFacts {
   readonly maxReadTs: bigint;
   /** A write that began up to this timestamp may have been applied before. */
   readonly mayBeAppliedUpTo: bigint;
+  /** Whether a commit may be computed from `maxReadTs` and this timestamp. */
+  readonly mayCompute: (from: bigint) => boolean;
+  /** Gives the planner of the step's rows, which is always the same. */
+  readonly rows: () => StepRows;
+  readonly hits: ShortcutHits;
 }
 
 /** The values that the failed conditions of one step are answered with. */
 const maxPresentBytes = 8 * 1024 * 1024;
 
 const { create } = kvrpcpb.WriteEntryResponse;
+const noRows: readonly RowWrite[] = [];
+const leftToTransaction: Ruling = { answer: { needsTransaction: true } };
 const tooManyValues = errorpb.Error.create({
   message: 'the conditions of many writes have failed on large values',
   serverIsBusy: { reason: 'large answers' },
@@ -73,12 +84,14 @@ export class EntryStep {
     if (known !== undefined) return known;
     if (records.lock !== undefined) return create({ error: lockedError(write.key, records.lock) });
     const read = () => (earlier === undefined ? storedIn(records) : earlier.entry);
-    // The rows of an index expire by themselves. Any other write to an indexed collection has to be a transaction.
-    const regionError = write.rule === expiryRule ? undefined : this.#scope.indexRefusal(write.name, 0n);
-    const { answer, write: effect }: Ruling = regionError
-      ? { answer: { regionError } }
-      : write.rule(read, this.#facts.nowMs);
-    if (effect === undefined) {
+    // The rows of an index expire by themselves. Any other write to an indexed collection has to keep them.
+    const regionError =
+      write.rule === expiryRule ? undefined : this.#scope.indexRefusal(write.name, write.schemaVersion ?? 0n);
+    const ruling: Ruling = regionError ? { answer: { regionError } } : write.rule(read, this.#facts.nowMs);
+    const rows = this.#rowsFor(write, stamp, records, read, ruling.write);
+    if (rows === 'later') return undefined;
+    const { answer, write: effect } = rows === 'transaction' ? leftToTransaction : ruling;
+    if (effect === undefined || rows === 'transaction') {
       if (write.isRepeated && earlier !== undefined) return undefined;
       if (answer?.present !== undefined && this.#presentBytes > maxPresentBytes)
         return create({ regionError: tooManyValues });
@@ -89,20 +102,46 @@ export class EntryStep {
       else if (write.start === 0n && earlier === undefined) this.#dropStaleMark(records);
       return create(answer);
     }
-    const newest = records.newest.commit;
-    const commit =
-      (stamp === undefined
-        ? laterOf(write.calledAt, this.#facts.maxReadTs)
-        : laterOf(laterOf(stamp, write.start), newest)) + 1n;
-    if (commit <= newest) return undefined;
+    const commit = this.#commitOf(write, stamp, records, rows);
+    if (commit === undefined) return undefined;
     const start = write.start === 0n ? (stamp as bigint) : write.start;
     assert(commit > start, 'a computed commit lies after its start');
     records.commitEntry(changes, start, commit, effect);
+    for (const { records: row, value } of rows) {
+      row.commitAtOnce(changes, { kind: value === undefined ? 'delete' : 'put', start, value }, commit);
+    }
+    if (rows !== noRows) this.#facts.hits.leaderRows += 1;
     this.#written.set(write.name, {
       records,
       entry: typeof effect === 'string' ? undefined : { value: effect, commit, start },
     });
     return create({ number: answer?.number ?? 0, commitTs: commit });
+  }
+
+  #rowsFor(
+    { schemaVersion }: EntryWrite,
+    stamp: bigint | undefined,
+    records: KeyRecords,
+    read: () => StoredEntry | undefined,
+    effect: Ruling['write'],
+  ): RowPlan {
+    if (!schemaVersion || effect === undefined || effect === 'expire') return noRows;
+    if (stamp !== undefined && !this.#facts.mayCompute(stamp)) return 'transaction';
+    return this.#facts.rows().plan(records, read()?.value, effect === 'delete' ? undefined : effect);
+  }
+
+  /** The commit timestamp of a write; `undefined` if one of its keys has a commit that late already. */
+  #commitOf(write: EntryWrite, stamp: bigint | undefined, records: KeyRecords, rows: readonly RowWrite[]) {
+    const { maxReadTs } = this.#facts;
+    let newest = records.newest.commit;
+    for (const row of rows) newest = laterOf(newest, row.records.newest.commit);
+    if (stamp === undefined) {
+      const computed = laterOf(write.calledAt, maxReadTs) + 1n;
+      return computed > newest ? computed : undefined;
+    }
+    const earliest = laterOf(laterOf(stamp, write.start), newest);
+    // The rows were not latched when the stamp was fetched, and may have been read at a later timestamp.
+    return (rows.length > 0 ? laterOf(earliest, maxReadTs) : earliest) + 1n;
   }
 
   /** The answer to a write that was decided before. */

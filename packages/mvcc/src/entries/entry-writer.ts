@@ -7,6 +7,7 @@ import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
 import { EntryStep, type EntryWrite } from './entry-step.ts';
+import { StepRows } from './step-rows.ts';
 
 type Response = kvrpcpb.WriteEntryResponse;
 
@@ -85,14 +86,27 @@ export class EntryWriter {
   }
 
   #begin(request: kvrpcpb.WriteEntryRequest, start: bigint, calledAt: bigint): Promise<Response> {
-    const { isRepeated, key, op, value } = request;
+    const { indexGeneration: schemaVersion, isRepeated, key, op, value } = request;
     const addsData = op !== kvrpcpb.EntryOp.DeleteEntry;
     return new Promise((resolve, reject) => {
       // A touch writes a value of unknown size again.
       const bytes = op === kvrpcpb.EntryOp.TouchEntry ? maxGroupBytes : key.length + value.length;
       const isIncrement = op === kvrpcpb.EntryOp.IncrementEntry;
       const rule = ruleOf(request);
-      const write = { key, name: keyText(key), start, calledAt, isRepeated, isIncrement, rule, bytes, resolve, reject };
+      const name = keyText(key);
+      const write = {
+        key,
+        name,
+        start,
+        calledAt,
+        isRepeated,
+        isIncrement,
+        schemaVersion,
+        rule,
+        bytes,
+        resolve,
+        reject,
+      };
       // After a change of leader, all open writes to a hot key are repeated. With a step for each, the later ones would time out and be repeated too.
       if (isRepeated) this.#enqueue(groupOf(contextOf(request), addsData, true), [write]);
       else this.#gather(contextOf(request), addsData, write);
@@ -180,7 +194,9 @@ export class EntryWriter {
     const { addsData, writes } = group;
     let stamps: readonly bigint[] = [];
     let responses: (Response | Error | undefined)[] = [];
+    let latched: HeldKeys;
     const whenLatched = (held: HeldKeys) => {
+      latched = held;
       group.isClosed = true;
       if (!needsStamps) return undefined;
       // Readers wait from now on, since one that comes later may have a later timestamp than those that are fetched here.
@@ -191,7 +207,7 @@ export class EntryWriter {
       });
     };
     const decide = (scope: RequestScope, view: RegionView) => {
-      responses = this.#decide(writes, stamps, scope, view);
+      responses = this.#decide(writes, stamps, latched, scope, view);
       return create();
     };
     try {
@@ -214,16 +230,29 @@ export class EntryWriter {
   }
 
   /** `undefined` stands for a write that needs a timestamp of the scheduler, or a later step. */
-  #decide(writes: readonly Pending[], stamps: readonly bigint[], scope: RequestScope, view: RegionView) {
-    const { knowledge } = this.#steps;
+  #decide(
+    writes: readonly Pending[],
+    stamps: readonly bigint[],
+    held: HeldKeys,
+    scope: RequestScope,
+    view: RegionView,
+  ) {
+    const { hits, knowledge, limits } = this.#steps;
     const memory = knowledge.memory(view);
     const knowsReads = knowledge.knowsReads(view);
     const maxReadTs = this.#steps.maxReadTs.value;
     const mayBeAppliedUpTo = knowledge.mayBeAppliedUpTo(view);
-    const step = new EntryStep(scope, { nowMs: this.#steps.nowMs(), maxReadTs, mayBeAppliedUpTo });
+    const mayCompute = (from: bigint): boolean => knowsReads && maxReadTs <= from + maxComputedLead;
+    let stepRows: StepRows | undefined;
+    const rows = (): StepRows => {
+      stepRows ??= new StepRows(scope, held, limits.rowBytesPerStep);
+      return stepRows;
+    };
+    const nowMs = this.#steps.nowMs();
+    const step = new EntryStep(scope, { nowMs, maxReadTs, mayBeAppliedUpTo, mayCompute, rows, hits });
     return writes.map((write, at) => {
       if (write.isRepeated) memory.repeatedUpTo = laterOf(memory.repeatedUpTo, write.start);
-      if (stamps.length === 0 && (!knowsReads || maxReadTs > write.calledAt + maxComputedLead)) return undefined;
+      if (stamps.length === 0 && !mayCompute(write.calledAt)) return undefined;
       const before = scope.changes.list.length;
       try {
         return step.decide(write, stamps[at]);

@@ -1,4 +1,4 @@
-// Clients keep indexes, in the transactions that write the entries. A leader only refuses the writers that would not: each write names the
+// A transaction writes the rows of indexes together with its entries, and a leader refuses the writers that would not: each write names the
 // schema version that it keeps, and the leader compares that with the collection's, which it has in memory. The catalog and the wire
 // call the schema version `generation`.
 //
@@ -7,7 +7,14 @@
 // answer in its own, so that later leaders depend on no other region.
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, entriesPrefix, indexJobsPrefix, keyText, successorOf } from '@flotilla/region';
-import { clusterKeyOf, decodeCatalog, hasIndexKinds, indexMismatch, standInVersion } from '@flotilla/txn-format';
+import {
+  clusterKeyOf,
+  decodeCatalog,
+  hasIndexKinds,
+  IndexRows,
+  indexMismatch,
+  standInVersion,
+} from '@flotilla/txn-format';
 import { storedIn } from '../entries/entry-step.ts';
 import type { LeaderMemory } from '../memory/region-knowledge.ts';
 import { KeyRecords } from '../records/key-records.ts';
@@ -31,6 +38,11 @@ export interface CatalogSource {
 
 type Refusal = errorpb.Error | undefined;
 
+/** A schema, with its indexes if the leader has read them from a catalog in its own region. */
+interface KnownSchema extends Schema {
+  readonly indexes?: readonly IndexRows[] | undefined;
+}
+
 /** The schemas that one leader knows. */
 interface RegionSchemas {
   /**
@@ -38,12 +50,14 @@ interface RegionSchemas {
    *
    * Invariant: a schema is here only once the region's data have it, as the catalog or as the record. So no later leader finds an older one.
    */
-  readonly known: Map<string, Schema>;
+  readonly known: Map<string, KnownSchema>;
   learning: Promise<Refusal> | undefined;
 }
 
 /** A leader that has met more collections forgets their schemas, and reads them again. */
 const maxSchemas = 4_096;
+/** A leader does not keep the indexes of a larger catalog in memory, and leaves their rows to transactions. */
+const maxKeptCatalogBytes = 8 * 1024;
 const entriesText = keyText(entriesPrefix);
 const jobsText = keyText(indexJobsPrefix);
 
@@ -67,12 +81,11 @@ export class SchemaVersions {
 
   /** `name` is the `keyText` of a key for which `isEntryKey` holds. Sets `scope.awaited` where the answer is provisional. */
   refusalOf(name: string, schemaVersion: bigint, view: RegionView, scope: RequestScope): Refusal {
-    const end = name.startsWith(entriesText) ? name.indexOf('\xff', entriesText.length) : -1;
-    if (end < 0) {
+    const prefix = prefixOf(name);
+    if (prefix === '') {
       if (name.startsWith(jobsText)) this.onIndexWork();
       return undefined;
     }
-    const prefix = name.slice(0, end + 1);
     const schema = this.#schemasOf(view).known.get(prefix) ?? this.#load(prefix, view, scope);
     if (schema === undefined || schemaVersion > schema.version || isOlderClient(schemaVersion, schema)) {
       scope.awaited = (context) => this.raise(context, prefix, schemaVersion);
@@ -80,6 +93,11 @@ export class SchemaVersions {
     }
     const isKept = schemaVersion === schema.version || (schemaVersion === 0n && !schema.hasIndexes);
     return isKept ? undefined : mismatchOf(prefix);
+  }
+
+  /** The indexes of the schema by which `refusalOf` has judged a key in this turn; `undefined` if the leader does not have them. */
+  indexesOf(name: string, view: RegionView): readonly IndexRows[] | undefined {
+    return this.#schemasOf(view).known.get(prefixOf(name))?.indexes;
   }
 
   /** The refusal of a write to a catalog that would spoil its indexes. Any other key passes. Sets `scope.awaited` as `refusalOf` does. */
@@ -156,7 +174,7 @@ export class SchemaVersions {
   /** Reads a schema from the region's own data; `undefined` if those do not have it. */
   #load(prefix: string, view: RegionView, scope: RequestScope): Schema | undefined {
     const schema = this.#hasCatalog(prefix, view)
-      ? schemaOf(catalogIn(view, scope, prefix))
+      ? schemaWithIndexes(prefix, catalogIn(view, scope, prefix))
       : readSchema(view, (this.source as CatalogSource).clusterId, prefix);
     const { known } = this.#schemasOf(view);
     if (known.size >= maxSchemas) known.clear();
@@ -190,6 +208,11 @@ export class SchemaVersions {
   }
 }
 
+/** The `keyText` of the prefix of an entry's collection; empty for any other key. */
+function prefixOf(name: string): string {
+  return name.startsWith(entriesText) ? name.slice(0, name.indexOf('\xff', entriesText.length) + 1) : '';
+}
+
 function catalogKeyOf(prefix: string): Uint8Array {
   return Buffer.from(`${prefix.slice(0, -1)}\xfe`, 'latin1');
 }
@@ -213,6 +236,12 @@ function isOlderClient(schemaVersion: bigint, { version }: Schema): boolean {
 function schemaOf(catalog: Uint8Array | undefined): Schema {
   const { generation, indexes } = decodeCatalog(catalog);
   return { version: BigInt(generation), hasIndexes: indexes.length > 0 };
+}
+
+function schemaWithIndexes(prefix: string, catalog: Uint8Array | undefined): KnownSchema {
+  if ((catalog?.length ?? 0) > maxKeptCatalogBytes) return schemaOf(catalog);
+  const indexes = decodeCatalog(catalog).indexes.map((index) => new IndexRows(collectionOf(prefix), index));
+  return { ...schemaOf(catalog), indexes };
 }
 
 function mismatchOf(prefix: string): errorpb.Error {

@@ -44,6 +44,8 @@ const firstVersions = {
   leaderTimestamps: 4,
   /** An earlier store would let clients of release 0.4 write beside such an index, and would build it without rows. */
   'indexes with each, ignoreCase, nulls, descending or where': 5,
+  /** A leader writes the rows of a single write. An earlier store would refuse the write without harm. */
+  leaderRows: 5,
   /** An earlier store would ignore the wish, and send the changes without them. */
   'the previous values of a watch': 5,
 } as const;

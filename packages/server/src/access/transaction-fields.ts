@@ -1,13 +1,13 @@
 // The fields of the calls of transactions and collections. The store acts on the keys in a lock with its own rights, so a user may put
 // only such keys there as the user may write.
 import { type flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { indexCatalogKey, isEntryKey, isReservedRange } from '@flotilla/region';
+import { indexCatalogKey, isEntryKey, isReservedRange, splitEntryKey } from '@flotilla/region';
 import { leaderTimestamp, maxTimestamp } from '@flotilla/transaction/store';
 import { also, bound, boundedByHandler, compared, flag, list, message, type Rule, upTo, valid } from './field-rules.ts';
 import { readsKeys, readsRange, writesKeys, writesRange } from './key-demand.ts';
 import { context, key, usesTransactions, value } from './store-fields.ts';
 
-/** Clients send up to 1,024 keys at a time. */
+/** Clients send up to this many keys at a time. */
 const maxKeys = 4_096;
 /** The primary key's lock holds them all. By default clients send up to 256 keys and 4 KiB. */
 const maxSecondaries = 65_536;
@@ -274,6 +274,13 @@ export const transactionFields = {
       (time === leaderTimestamp ? nameTs : time) > 0n ? undefined : 'must be a timestamp of the scheduler',
     ),
     nameTs: timestamp,
+    // The rows belong to those who have the whole collection, and a refusal tells of other entries.
+    indexGeneration: {
+      demandsOf(_generation, write) {
+        const catalog = [indexCatalogKey(splitEntryKey(write.key)?.name ?? '')];
+        return [...readsKeys(area, catalog), ...writesKeys(area, catalog)];
+      },
+    },
     isRepeated: flag,
     // An increment and a failed condition tell the value.
     op: {

@@ -103,9 +103,15 @@ const rows: readonly Row[] = [
   },
   {
     name: 'an indexed put that overwrites',
-    best: 3,
+    best: 2,
     worst: 4,
     call: ({ newKey, users }) => users.put('bob', { email: newKey() }),
+  },
+  {
+    name: 'an indexed put with a time to live',
+    best: 2,
+    worst: 4,
+    call: ({ newKey, users }) => users.put('bob', { email: newKey() }, { ttlMs: 3_600_000 }),
   },
   {
     name: 'an indexed update',

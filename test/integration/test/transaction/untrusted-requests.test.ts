@@ -72,6 +72,14 @@ test('a lock may name only keys that its user may write', async () => {
   expect(await user(kvPrewrite, prewrite)).toMatchObject({ errors: [] });
 });
 
+test('a user who may only write cannot have the leader write rows, whose refusal would tell of other entries', async () => {
+  const { now, user } = await start(['write']);
+  const write = { key: shop('a'), value: entry(7) };
+  const refused = user(kvWriteEntry, { ...write, startTs: now(), indexGeneration: 5n });
+  await expect(refused).rejects.toMatchObject({ code: 'permissionDenied' });
+  expect((await user(kvWriteEntry, { ...write, startTs: now() })).commitTs).toBeGreaterThan(0n);
+});
+
 test('a lock that names a secondary key as its primary does not undo half of a committed transaction', async () => {
   const { cluster, db, now, root } = await start();
   const [from, to, startVersion] = [bank('from'), bank('to'), now()];

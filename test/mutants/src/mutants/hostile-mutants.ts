@@ -101,7 +101,7 @@ export const hostileMutants: readonly Mutant[] = [
         find: 'this.enter(request, change,',
         replace: 'this.enter(request, request.mutations ? {} : change,',
       },
-      { module: 'mvcc/request-scope', find: 'holdsKey(this.#view, key)', replace: 'true' },
+      { module: 'mvcc/request-scope', find: 'assert(this.holdsKey(key)', replace: 'assert(true' },
       {
         module: 'mvcc/indexes/schema-record',
         find: " || content.toString('latin1', prefixAt) !== prefix",

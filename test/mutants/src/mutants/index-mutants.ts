@@ -44,13 +44,25 @@ export const indexMutants: readonly Mutant[] = [
     id: 'old-row-kept',
     description: 'a writer leaves the row of the former fields behind',
     profile,
-    edits: [{ module: 'collection/indexes/row-writes', find: 'removed.push(row)', replace: 'void 0' }],
+    edits: [{ module: 'txn-format/indexes/row-changes', find: 'removed.push(row)', replace: 'void 0' }],
   },
   {
     id: 'unique-row-stolen',
     description: 'a writer takes the row of a unique index from an entry that still has the fields',
     profile,
     edits: [{ module: 'collection/indexes/row-writes', find: 'holder === undefined ||', replace: 'true ||' }],
+  },
+  {
+    id: 'unique-row-stolen-by-leader',
+    description: "a leader writes the row of a single write over another entry's row in a unique index",
+    profile,
+    edits: [{ module: 'mvcc/entries/step-rows', find: 'rows.index.unique &&', replace: 'false &&' }],
+  },
+  {
+    id: 'old-row-kept-by-leader',
+    description: 'a leader works out the rows of a single write as if its entry were new',
+    profile,
+    edits: [{ module: 'mvcc/entries/step-rows', find: 'rows.rowsOf(former)', replace: '[]' }],
   },
   {
     id: 'later-elements-unindexed',

@@ -8,7 +8,7 @@ export const roundTripMutants: readonly Mutant[] = [
     profile: 'collections',
     edits: [
       { module: 'mvcc/entries/entry-writer', find: 'laterOf(fresh, nameTs)', replace: 'nameTs' },
-      { module: 'mvcc/entries/entry-writer', find: 'maxReadTs > write.calledAt + maxComputedLead', replace: 'false' },
+      { module: 'mvcc/entries/entry-writer', find: 'maxReadTs <= from + maxComputedLead', replace: 'true' },
     ],
   },
   {

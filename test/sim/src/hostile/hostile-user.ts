@@ -115,11 +115,17 @@ export class HostileUser {
     }
   }
 
-  /** Writes records that a node reads, each by a transaction of its own, and then reads the rows that a node may have written. */
+  /** Writes records that a node reads, each by a request of its own, and then reads the rows that a node may have written. */
   async #forge(records: readonly ForgedRecord[]): Promise<void> {
     for (const { key, ...mutation } of records) {
+      const startVersion = await this.#now();
+      if (mutation.indexGeneration !== undefined && this.#random.fraction() < 0.5) {
+        // The leader then works out the rows, by a forged catalog.
+        await this.#send(Transactions.kvWriteEntry as unknown as Method, { key, ...mutation, startTs: startVersion });
+        continue;
+      }
       const mutations = [kvrpcpb.Mutation.create({ key, ...mutation })];
-      const fields = { mutations, primaryLock: key, startVersion: await this.#now(), lockTtl: 100, tryOnePc: true };
+      const fields = { mutations, primaryLock: key, startVersion, lockTtl: 100, tryOnePc: true };
       const outcome = await this.#client.send(clusterKeyOf(key), TinyKv.kvPrewrite, fields, 100);
       const answer = this.#judged(TinyKv.kvPrewrite.path, fields, outcome);
       if (answer !== undefined && answer.errors.length === 0 && answer.regionError === undefined)

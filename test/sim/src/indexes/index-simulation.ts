@@ -30,6 +30,11 @@ export async function simulateIndexes(seed: number): Promise<SimulationOutcome> 
   return { ...outcome, counts: users.counts };
 }
 
+/** Whether one region holds the entries and the rows for the first half of the seed, so that its leader writes the rows of single writes. */
+function beginsWhole({ seed }: SimulationPlan): boolean {
+  return seed % 4 === 0;
+}
+
 /** Two writers that live on, two that keep dying and so know of no index, one who builds and drops and dies too, and one who compares. */
 class IndexUsers implements SimulationExtension {
   counts: Record<string, number> = {};
@@ -39,14 +44,15 @@ class IndexUsers implements SimulationExtension {
   #workload!: IndexWorkload;
   #regions!: CollectionRegions;
   #births = 0;
+  #hasTrueClocks = true;
 
   async prepare(context: FaultContext): Promise<void> {
     const { cluster, plan } = context;
     const options = { config: { timeoutMs: 3_000, requestTimeoutMs: 2_000 }, routing: { retryMaxMs: 500 } };
     this.#clients = [1, 2, 3].map((number) => cluster.createTransactionClient(`index user ${number}`, options));
-    const hasTrueClocks = !plan.active.has('clockJumps') && !plan.active.has('clockDrift');
-    this.#workload = new IndexWorkload(indexModelsOf(plan.seed), hasTrueClocks);
-    if (plan.seed % 4 !== 0) await cluster.orders.split(clusterKeyOf(indexRowsPrefix(usersName)));
+    this.#hasTrueClocks = !plan.active.has('clockJumps') && !plan.active.has('clockDrift');
+    this.#workload = new IndexWorkload(indexModelsOf(plan.seed), this.#hasTrueClocks);
+    if (!beginsWhole(plan)) await cluster.orders.split(clusterKeyOf(indexRowsPrefix(usersName)));
     await cluster.run(this.#workload.fill(this.#clients[0] as Client), limitMs);
     this.#regions = new CollectionRegions(context, usersName);
   }
@@ -76,7 +82,9 @@ class IndexUsers implements SimulationExtension {
         workload.compare(first, () => cluster.clock.timers.sleep(random.integer(0, 200))),
       ),
       repeat('looker', 400, () => workload.lookUp(second, onlooker)),
-      repeat('operator', 1_000, () => this.#regions.reshape()),
+      cluster.clock.timers
+        .sleep(beginsWhole(plan) ? plan.busyMs / 2 : 0)
+        .then(() => repeat('operator', 1_000, () => this.#regions.reshape())),
     ]);
   }
 
@@ -95,7 +103,13 @@ class IndexUsers implements SimulationExtension {
       await this.#workload.compare(client);
       for (const { name } of await users.indexes(patience)) {
         const { faults } = await users.checkIndex(name, patience);
-        if (faults.length > 0) return `the check of index ${name} finds ${JSON.stringify(faults)}`;
+        for (const fault of faults) {
+          // A leader whose clock is far ahead lets the rows of an entry expire before the entry does.
+          const mayBeEarly = !this.#hasTrueClocks && fault.type === 'missing';
+          const entry = mayBeEarly ? await users.getEntry(fault.key, patience) : undefined;
+          if (mayBeEarly && (entry === undefined || entry.expiresAt !== undefined)) continue;
+          return `the check of index ${name} finds ${JSON.stringify(faults)}`;
+        }
       }
       return undefined;
     };

@@ -1,0 +1,103 @@
+// A leader whose region holds a collection's catalog, an entry and the entry's rows commits the rows together with a single write. The
+// records are those that a transaction of one request would leave. The leader decides only the plain case. Whatever needs a wait, a look
+// at another entry or a message for the user is left to a transaction of the client.
+import { compareKeys } from '@flotilla/region';
+import {
+  addChangedRows,
+  type ChangedRows,
+  contentOf,
+  type IndexRows,
+  indexedEntry,
+  maxTimestamp,
+  type Row,
+} from '@flotilla/txn-format';
+import type { HeldKeys } from '../latches.ts';
+import type { KeyRecords } from '../records/key-records.ts';
+import type { RequestScope } from '../request-scope.ts';
+
+/** A change of a row, whose key is latched and not locked. A deletion has no value. */
+export interface RowWrite {
+  readonly records: KeyRecords;
+  readonly value: Uint8Array | undefined;
+}
+
+/** The rows of a write, or who has to make the write: a later step, or a transaction. */
+export type RowPlan = readonly RowWrite[] | 'later' | 'transaction';
+
+/** What the step counts for working a row out, and for the stored value that a written row may move to the history. */
+const bytesPerRow = 64;
+const replacedBytes = 1_024;
+
+/**
+ * Works out the rows of the single writes of one step.
+ *
+ * Invariants: a step writes a row once at most, and its first write is never left for a later step.
+ */
+export class StepRows {
+  readonly #scope: RequestScope;
+  readonly #held: HeldKeys;
+  readonly #maxBytes: number;
+  /** The `keyText` of the rows that the step has planned. */
+  readonly #planned = new Set<string>();
+  /** The bytes of each entry once for each index, and those of the rows. They bound both the step's work and its raft entry. */
+  #bytes = 0;
+
+  constructor(scope: RequestScope, held: HeldKeys, maxBytes: number) {
+    this.#scope = scope;
+    this.#held = held;
+    this.#maxBytes = maxBytes;
+  }
+
+  /** Plans the change of an entry from one stored value to another, and latches the rows. `undefined` stands for an absent entry. */
+  plan({ key, name }: KeyRecords, before: Uint8Array | undefined, after: Uint8Array | undefined): RowPlan {
+    const indexes = this.#scope.indexesOf(name);
+    if (indexes === undefined || this.#maxBytes === 0) return 'transaction';
+    const tooMuch = this.#bytes === 0 ? 'transaction' : 'later';
+    if (!this.#spend(indexes.length * ((before?.length ?? 0) + (after?.length ?? 0)))) return tooMuch;
+    const former = before && indexedEntry({ key, value: before });
+    const next = after && indexedEntry({ key, value: after });
+    const writes: RowWrite[] = [];
+    for (const rows of indexes) {
+      const change = { before: rows.rowsOf(former), after: rows.rowsOf(next) };
+      if (!this.#spend(bytesOf(change.before) + bytesOf(change.after))) return tooMuch;
+      if (rows.flawOf(change.after) !== undefined) return 'transaction';
+      const changed: ChangedRows = { removed: [], added: [] };
+      addChangedRows(changed, rows, change);
+      const written = changed.removed.length + changed.added.length;
+      if (!this.#spend(written * replacedBytes)) return tooMuch;
+      const obstacle = this.#add(writes, rows, changed.removed, false) ?? this.#add(writes, rows, changed.added, true);
+      if (obstacle !== undefined) return obstacle;
+    }
+    for (const { records } of writes) this.#planned.add(records.name);
+    return writes;
+  }
+
+  #add(writes: RowWrite[], rows: IndexRows, changed: readonly Row[], isAdded: boolean) {
+    for (const row of changed) {
+      if (this.#planned.has(row.name)) return 'later';
+      if (row.variant !== '' || !this.#scope.holdsKey(row.key) || !this.#held.add(row.name)) return 'transaction';
+      const records = this.#scope.records(row.key, row.name);
+      if (records.lock !== undefined || (rows.index.unique && isOfOtherEntry(records, row))) return 'transaction';
+      writes.push({ records, value: isAdded ? row.value : undefined });
+    }
+    return undefined;
+  }
+
+  #spend(bytes: number): boolean {
+    this.#bytes += bytes;
+    return this.#bytes <= this.#maxBytes;
+  }
+}
+
+function bytesOf(rows: readonly Row[]): number {
+  let bytes = 0;
+  for (const { key, value } of rows) bytes += bytesPerRow + key.length + value.length;
+  return bytes;
+}
+
+/** Whether another entry's row is stored in a row's place. A long value is not read, and counts as another's. */
+function isOfOtherEntry(records: KeyRecords, row: Row): boolean {
+  const stored = records.newestDataUpTo(maxTimestamp)?.write;
+  if (stored?.kind !== 'put') return false;
+  return stored.value === undefined || compareKeys(contentOf(stored.value), contentOf(row.value)) !== 0;
+}
