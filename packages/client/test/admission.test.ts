@@ -135,6 +135,25 @@ test('the limit rises where calls only wait for the network, and falls back afte
   expect((await all(times(5, () => run(() => sleep(100))))).at(-1)).toBe(startMs + 200);
 });
 
+test('the limit hardly rises where more calls at a time only take longer', async () => {
+  const { all, run, sleep, world } = admissionOf(8);
+  let [freeAtMs, longestMs] = [0, 0];
+  const work = () => {
+    freeAtMs = Math.max(freeAtMs, world.nowMs) + 1;
+    longestMs = Math.max(longestMs, freeAtMs - world.nowMs);
+    return sleep(freeAtMs - world.nowMs);
+  };
+  expect((await all(times(2_000, () => run(work)))).at(-1)).toBe(2_000);
+  expect(longestMs).toBeLessThanOrEqual(2 * 8);
+});
+
+test('the last calls of a burst begin with a sixteenth of their time, where calls take far less', async () => {
+  const { all, run, sleep } = admissionOf(4, 1_600);
+  const done = (await all(times(20_000, () => run(() => sleep(5))))).filter((end) => typeof end === 'number');
+  expect(Math.max(...done)).toBeGreaterThanOrEqual(1_500);
+  expect(Math.max(...done)).toBeLessThanOrEqual(1_505);
+});
+
 test('the limit falls until calls that share a processor take a small part of their time', async () => {
   const { all, run, sleep } = admissionOf(32, 1_600);
   let running = 0;

@@ -20,23 +20,30 @@ const timeoutShare = 1 / 16;
 const longestTargetMs = 500;
 /** In a queue that is overrun, the refused calls make every turn long, and more calls have to share each turn. */
 const overrunTimeoutShare = 1 / 8;
+/** Above its initial value, the limit may make calls take this many times as long as they have at best. */
+const mostSlowdown = 2;
 /** A call that has waited begins only if it has this many times the usual duration of a call left, or half of its timeout. */
 const neededDurations = 3;
 /** And never with less than this part of its timeout: calls that their deadlines cut off would show no duration to learn from. */
 const leastNeededShare = 1 / 8;
-/** At the end of a burst, the limit and the expected duration of a call shrink by a factor, the taper. This is its least value. */
+/** At the end of a burst, the limit and the time that a call needs shrink by a factor, the taper. This is its least value. */
 const leastTaper = 1 / 2;
 
 /**
  * How much weight of calls may wait for the database at a time. By Little's law a call takes as long as the database needs to finish that
  * weight, so each round scales the limit towards a target for this time. Where halving the limit does not shorten the calls, their time
  * comes from the network or a disk and not from their number, and the target is raised above it.
+ *
+ * The limit exceeds its initial value only as far as calls take little longer for that, as over a slow link. Where the processor sets the
+ * rate, more calls at a time would lower it: the garbage collector copies all that the running calls hold.
  */
 export class AdmissionLimit {
   readonly #initial: number;
   #weight: number;
   /** The time that calls take however few they are, once that has been seen to exceed the target. */
   #inherentMs = 0;
+  /** The shortest time that calls have taken. It is forgotten step by step while the limit is not raised. */
+  #shortestMs = Number.POSITIVE_INFINITY;
   /** The first of the latest rounds that were all too slow. */
   #firstSlow: { readonly weight: number; readonly callMs: number } | undefined;
   #latestDurationMs = 0;
@@ -59,17 +66,17 @@ export class AdmissionLimit {
   /** The time that a call with this timeout must have left to be worth beginning, while the part `taper` of the limit is used. */
   neededMs(timeoutMs: number, taper: number): number {
     if (!Number.isFinite(timeoutMs)) return 0;
-    const durationMs = taper * this.#usualDurationMs;
-    return Math.min(Math.max(neededDurations * durationMs, timeoutMs * leastNeededShare), timeoutMs / 2);
+    const neededMs = Math.max(neededDurations * this.#usualDurationMs, timeoutMs * leastNeededShare);
+    return Math.min(taper * neededMs, timeoutMs / 2);
   }
 
   /**
-   * The part of the limit to use while the newest waiting call has `leftMs`. When even that call runs short of time, the database would
-   * idle for the rest of the burst. Fewer calls at a time take less long, so that some more can still finish. That does not hold where
-   * their time comes from the network or a disk.
+   * The part of the limit to use while the newest waiting call has `leftMs` of its timeout. When even that call runs short of time, the
+   * database would idle for the rest of the burst. Fewer calls at a time take less long, so that some more can still finish. That does not
+   * hold where their time comes from the network or a disk.
    */
-  taperFor(leftMs: number): number {
-    const share = leftMs / ((neededDurations + 1) * this.#usualDurationMs);
+  taperFor(leftMs: number, timeoutMs: number): number {
+    const share = leftMs / (this.neededMs(timeoutMs, 1) + this.#usualDurationMs);
     return this.#inherentMs === 0 && leftMs > 0 && share < 1 ? Math.max(share, leastTaper) : 1;
   }
 
@@ -90,13 +97,16 @@ export class AdmissionLimit {
       return;
     }
     const scaled = this.#weight * (isSlow ? Math.max(targetMs / callMs, 1 / 4) : Math.min(targetMs / callMs, 2));
-    this.#weight = Math.min(Math.max(scaled, this.#initial * leastShare), this.#initial * mostShare);
+    this.#shortestMs = Math.min(callMs, (this.isRaised ? 1 : mostSlowdown) * this.#shortestMs);
+    const useful = Math.max(this.#initial, this.#weight * mostSlowdown * (callMs > 0 ? this.#shortestMs / callMs : 1));
+    this.#weight = Math.min(Math.max(scaled, this.#initial * leastShare), useful, this.#initial * mostShare);
   }
 
   /** Forgets a burst that is over, since the next one may have heavier calls. The limit stays above the calls that go on. */
   relax(peakWeight: number): void {
     this.#weight = Math.max(this.#initial, Math.min(this.#weight, 2 * peakWeight));
     this.#inherentMs = 0;
+    this.#shortestMs = Number.POSITIVE_INFINITY;
     this.#firstSlow = undefined;
     this.#latestDurationMs = 0;
     this.#usualDurationMs = 0;

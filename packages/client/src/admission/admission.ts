@@ -187,7 +187,7 @@ export class Admission {
       wasCrowded: true,
     };
     const round = this.#round;
-    const taper = limit.taperFor(this.#latestTimeoutMs - (nowMs - this.#latestSinceMs));
+    const taper = limit.taperFor(this.#latestTimeoutMs - (nowMs - this.#latestSinceMs), this.#latestTimeoutMs);
     // The caller of a nested call has begun, and what it has done would be lost.
     const canFinish = ({ deadlineMs, isUrgent, timeoutMs }: Arrival<AdmittedCall>): boolean =>
       deadlineMs - nowMs > (isUrgent ? 0 : this.#neededMs(timeoutMs, nowMs, taper));
