@@ -32,6 +32,9 @@ export class CallDeadline extends Deadline<ClientError> {
     if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0)) {
       throw new InvalidArgumentError(`timeoutMs: must be a number of at least 0, got ${inspect(timeoutMs)}`);
     }
+    if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
+      throw new InvalidArgumentError('signal: must be an AbortSignal');
+    }
     super(runtime, { signal, startMs, timeoutMs }, errors);
     // Arms the timer now, so that a call whose time is over still begins one attempt.
     void this.signal;

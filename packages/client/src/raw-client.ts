@@ -135,7 +135,11 @@ class RoutingRawClient implements WholeRawClient {
       if (options !== undefined) checkOptionsOf[name](options);
       const key = this.#inner(userKey);
       const own = name === 'put' ? this.#ownValue(value as Uint8Array) : undefined;
-      return this.#send(new KeyRequest(name, key, options?.columnFamily, own), options, weightOf(1, own?.length));
+      return this.#send(
+        new KeyRequest(name, key, options?.columnFamily, own),
+        options ?? undefined,
+        weightOf(1, own?.length),
+      );
     } catch (error) {
       return Promise.reject(error);
     }
@@ -156,7 +160,7 @@ class RoutingRawClient implements WholeRawClient {
     checkOptionsOf.scanRange(range);
     checkOptionsOf.scan(options);
     const { start, end, limit, reverse } = range ?? {};
-    return this.#pages(withOwnBytes({ start, end, limit, reverse }), options);
+    return this.#pages(withOwnBytes({ start, end, limit, reverse }), options ?? {});
   }
 
   async *#pages(range: ScanRange, options: ScanOptions): AsyncGenerator<Pair[]> {

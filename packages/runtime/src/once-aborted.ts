@@ -6,7 +6,8 @@ import { setMaxListeners } from 'node:events';
  */
 export function onceAborted(signal: AbortSignal | undefined, listener: () => void): void {
   if (signal === undefined) return;
-  setMaxListeners(0, signal);
+  // Node would refuse the signal of a polyfill.
+  if (signal instanceof EventTarget) setMaxListeners(0, signal);
   signal.addEventListener('abort', listener, { once: true });
 }
 
