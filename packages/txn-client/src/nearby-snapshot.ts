@@ -51,8 +51,8 @@ export class NearbySnapshot {
     this.#turn = deps.nearby.nextTurn();
     this.#minVersion = floor.of(scope);
     this.#doubts = floor.isInDoubt ? floor.doubts : 0;
-    const maxAgeMs = Math.min(this.#maxStaleMs, safeAgeMs);
-    const known = floor.isInDoubt ? 0n : watermarks.propose(momentOf(deps.runtime.clock), this.#maxStaleMs, maxAgeMs);
+    const ageMs = Math.min(this.#maxStaleMs, safeAgeMs);
+    const known = floor.isInDoubt ? 0n : watermarks.propose(momentOf(deps.runtime.clock), this.#maxStaleMs, ageMs);
     this.#proposed = known === 0n ? 0n : laterOf(known, this.#minVersion);
   }
 

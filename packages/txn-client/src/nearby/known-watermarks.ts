@@ -8,41 +8,63 @@ interface Heard {
 }
 
 const mostKept = 256;
+/** A replica in use gets a watermark within this many periods of renewal, unless it cannot reach a majority. */
+const mostPeriodsApart = 1.5;
+/** A client that was answered within this time has kept its replicas renewing. */
+const readerPauseMs = 5_000;
 
 /**
  * The watermarks that replicas have told a client of. A watermark is a timestamp of the whole cluster, so each names a snapshot of all regions.
  *
  * The client proposes one that is two renewals old. Every replica in use has passed that one, so that a read need not wait at its second region,
  * nor the next read at another replica. With the latest, each replica would in turn be behind the one before.
+ *
+ * When the renewals stall, as in an election, each replica is left with another last watermark. The client then stays one renewal behind
+ * the latest, for as long as `maxStaleMs` allows. Once it had read at the latest, no other region could answer it any more.
  */
 export class KnownWatermarks {
   /** The latest that was heard of. The scheduler has given it out. */
   latest = 0n;
   /** Invariant: the versions rise, and the ages fall. */
   readonly #heard: Heard[] = [];
+  #answeredAt: Moment | undefined;
+  /** Whether even the latest watermark was overdue at `#answeredAt`. */
+  #isStalled = false;
 
   /** Notes the answer to a request that was sent at `sentAt`. */
   note(version: bigint, sentAt: Moment, ageMs: number, maxStaleMs: number): void {
     this.latest = laterOf(this.latest, version);
     const last = this.#heard.at(-1);
-    if (last !== undefined) {
-      const gainMs = last.ageMs + mostMsBetween(last.at, sentAt) - ageMs;
-      if (version <= last.version || gainMs < renewalPeriodMs(maxStaleMs) / 4) return;
-    }
+    const lastAgeMs = last === undefined ? Number.POSITIVE_INFINITY : ageOf(last, sentAt);
+    const periodMs = renewalPeriodMs(maxStaleMs);
+    this.#isStalled = this.#isReading(sentAt) && Math.min(lastAgeMs, ageMs) > mostPeriodsApart * periodMs;
+    this.#answeredAt = sentAt;
+    if (version <= (last?.version ?? 0n) || lastAgeMs - ageMs < periodMs / 4) return;
     if (this.#heard.push({ version, at: sentAt, ageMs }) > mostKept) this.#heard.shift();
   }
 
-  /** A timestamp that is at most `maxAgeMs` old; 0 if none is known. */
-  propose(now: Moment, maxStaleMs: number, maxAgeMs: number): bigint {
-    const settledMs = 2 * renewalPeriodMs(maxStaleMs);
+  /** A timestamp that is at most `preferredAgeMs` old, or `maxStaleMs` while the renewals stall; 0 if none is known. */
+  propose(now: Moment, maxStaleMs: number, preferredAgeMs: number): bigint {
+    const periodMs = renewalPeriodMs(maxStaleMs);
+    const stalled = this.#isStalled && this.#isReading(now) ? this.#heard.at(-1) : undefined;
+    const settledMs = stalled === undefined ? 2 * periodMs : ageOf(stalled, now) + mostPeriodsApart * periodMs;
+    const maxAgeMs = stalled === undefined ? preferredAgeMs : maxStaleMs;
     let proposed = 0n;
     for (let position = this.#heard.length - 1; position >= 0; position -= 1) {
       const heard = this.#heard[position] as Heard;
-      const ageMs = heard.ageMs + mostMsBetween(heard.at, now);
+      const ageMs = ageOf(heard, now);
       if (ageMs > maxAgeMs) break;
       proposed = heard.version;
       if (ageMs >= settledMs) break;
     }
     return proposed;
   }
+
+  #isReading(now: Moment): boolean {
+    return this.#answeredAt !== undefined && mostMsBetween(this.#answeredAt, now) <= readerPauseMs;
+  }
+}
+
+function ageOf({ ageMs, at }: Heard, now: Moment): number {
+  return ageMs + mostMsBetween(at, now);
 }

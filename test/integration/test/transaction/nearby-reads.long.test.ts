@@ -1,6 +1,6 @@
 import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { collectionPrefix, prefixEnd } from '@flotilla/region';
+import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import {
   ProtocolClient,
   TestCluster,
@@ -115,6 +115,31 @@ test('reads go on while a silent leader is replaced, although they all went to t
   }
   expect(reader.others).toEqual([]);
 });
+
+test.each([70, 400, 1_500, 3_000])(
+  'reads of several regions go on without a majority, if one comes every %i ms',
+  async (pauseMs) => {
+    const { cluster, connect, follower, writer } = await start();
+    const users = writer.db.collection<{ email: string }>('users');
+    await cluster.run(users.createIndex('email', { on: 'email', unique: true }));
+    await cluster.run(users.put('ann', { email: 'a' }));
+    await cluster.orders.split(clusterKeyOf(keyOf('notes', 'm')));
+    await cluster.orders.split(clusterKeyOf(indexRowsPrefix('users')));
+    const { db, get, notes } = connect('reader');
+    const bound = { maxStaleMs: 60_000 };
+    const byEmail = db.collection<{ email: string }>('users').by('email');
+    const readFor = async (ms: number): Promise<void> => {
+      for (const endMs = cluster.world.nowMs + ms; cluster.world.nowMs < endMs; await cluster.sleep(pauseMs)) {
+        expect(await get('y', bound)).toBeUndefined();
+        expect(await cluster.run(notes.count({}, bound))).toBe(3);
+        expect(await cluster.run(byEmail.get('a', bound))).toEqual({ email: 'a' });
+      }
+    };
+    await readFor(7_000);
+    for (const node of cluster.nodes) if (node !== follower) cluster.pause(node);
+    await readFor(12_000);
+  },
+);
 
 test('a replica that is cut off answers until its snapshot is too old, and then another does', async () => {
   const { cluster, connect, follower, nearTo, writer } = await start();
