@@ -57,7 +57,10 @@ export function seesKey(key: Uint8Array): Demand | undefined {
 /** What a refusal adds about the collection that the user has asked for, as `flotilla role grant` names it. Empty for other demands. */
 export function collectionNoteOf(demand: Demand): string {
   const name = demand.type === 'keys' && demand.area === 'collections' ? splitEntryKey(demand.start)?.name : undefined;
-  return name === undefined ? '' : `; the keys belong to the collection ${JSON.stringify(name.slice(0, maxShownName))}`;
+  if (name === undefined) return '';
+  const note = `; the keys belong to the collection ${JSON.stringify(name.slice(0, maxShownName))}`;
+  if (!('isForIndex' in demand)) return note;
+  return `${note} and its indexes: a lookup needs read on the whole collection, and a write needs read and write on all of it`;
 }
 
 function demandsOf(area: Area, access: 'read' | 'write', keys: readonly Uint8Array[]): readonly Demand[] {
@@ -83,7 +86,15 @@ function reservedDemandOf(access: 'read' | 'write', span: KeySpan): Demand {
   const indexed = collectionOfIndexRange(span.start, span.end ?? noKey);
   if (indexed !== undefined) {
     const start = collectionPrefix(indexed);
-    return { type: 'keys', area: 'collections', access, start, end: prefixEnd(start) };
+    const demand = {
+      type: 'keys',
+      area: 'collections',
+      access,
+      start,
+      end: prefixEnd(start),
+      isForIndex: true,
+    } as const;
+    return demand;
   }
   const lockName = lockNameOfFence(span.start);
   if (lockName === undefined || Buffer.compare(span.end ?? noKey, spanOfKey(span.start).end ?? noKey) !== 0) {

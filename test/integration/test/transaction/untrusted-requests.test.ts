@@ -77,6 +77,7 @@ test('a user who may only write cannot have the leader write rows, whose refusal
   const write = { key: shop('a'), value: entry(7) };
   const refused = user(kvWriteEntry, { ...write, startTs: now(), indexGeneration: 5n });
   await expect(refused).rejects.toMatchObject({ code: 'permissionDenied' });
+  await expect(refused).rejects.toThrow('a write needs read and write on all of it');
   expect((await user(kvWriteEntry, { ...write, startTs: now() })).commitTs).toBeGreaterThan(0n);
 });
 
