@@ -137,7 +137,12 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       updateLines: new UpdateLines(),
       feeds: new ChangeFeeds(transactions.deps, transactions.channels),
       transact: (body, options, weight) => transactions.run(body, options, { weight }),
-      transactAside: (body, options) => transactions.run(body, options, { retryQueue: asideQueue }),
+      transactAside: (body, { options: { signal, sinceMs, timeoutMs } }, { attempts, beginsWithoutSnapshot = false }) =>
+        transactions.run(
+          body,
+          { attempts, signal, timeoutMs },
+          { beginsWithoutSnapshot, retryQueue: asideQueue, sinceMs },
+        ),
       transactWithoutSnapshot,
       snapshotReader: (options, first) => transactions.snapshot(options, undefined, first),
       indexes,

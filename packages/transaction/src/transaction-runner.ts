@@ -84,6 +84,8 @@ export interface RunPlan {
   readonly retryQueue?: RetryQueue;
   /** Whether the first run goes without a snapshot, where it can. */
   readonly beginsWithoutSnapshot?: boolean;
+  /** For a step of a call: when the call's time began to run, by the monotonic clock. */
+  readonly sinceMs?: number | undefined;
 }
 
 /** A transaction of the program mostly reads and then writes. */
@@ -173,8 +175,10 @@ export class TransactionRunner<Data> {
     try {
       const attempts = this.#checkedAttempts(body, options);
       const { signal, timeoutMs } = options;
-      if (plan.weight === undefined)
-        return this.#repeat(body, options, attempts, new CallTime(this.deps, { signal, timeoutMs }), plan);
+      if (plan.weight === undefined) {
+        const time = new CallTime(this.deps, { signal, timeoutMs }, undefined, plan.sinceMs);
+        return this.#repeat(body, options, attempts, time, plan);
+      }
       return admit(this.deps, options, plan.weight, (time, admitted) => {
         this.#checkOpen();
         const run: typeof body = plan.isOfProgram === true ? (tx) => admitted.runFunction(body, tx) : body;

@@ -5,6 +5,7 @@ import { leaderTimestamp, type TransactionFate } from '@flotilla/txn-format';
 import { batchLimitOf } from './batching.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
+import { PresumptionError } from './presumptions.ts';
 import {
   type CommitPlan,
   type LeftByConflict,
@@ -191,7 +192,8 @@ export class Committer {
    * could be asked or the record of the commit may have been collected.
    */
   async #findOut(groups: Groups, cause: unknown, time: CallTime): Promise<void> {
-    const reason = cause instanceof Error ? ` (${cause.message})` : '';
+    // A refused presumption may be the answer to a repetition, and tells a caller nothing.
+    const reason = cause instanceof Error && !(cause instanceof PresumptionError) ? ` (${cause.message})` : '';
     let fate: TransactionFate;
     try {
       fate = await this.#askForFate(time);

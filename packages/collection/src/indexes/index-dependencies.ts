@@ -1,4 +1,4 @@
-import type { ClientDependencies, ClientTransaction, FirstScan, PairReader } from '@flotilla/txn-client';
+import type { CallTime, ClientDependencies, ClientTransaction, FirstScan, PairReader } from '@flotilla/txn-client';
 import type { CollectionCallOptions as Options } from '../call-options.ts';
 import type { IndexKeeper } from './index-keeper.ts';
 
@@ -10,8 +10,12 @@ export interface IndexDependencies extends ClientDependencies {
     options: Options & { readonly attempts?: number },
     weight?: number,
   ) => Promise<Result>;
-  /** As `transact`, but retries wait in a queue of their own, since the caller may hold a permit of the client's queue. */
-  readonly transactAside: IndexDependencies['transact'];
+  /** Runs a step of a call in the call's time. Retries wait in a queue of their own, since the caller may hold a permit of the client's queue. */
+  readonly transactAside: <Result>(
+    body: (tx: ClientTransaction<unknown>) => Promise<Result>,
+    time: CallTime,
+    plan: { readonly attempts: number; readonly beginsWithoutSnapshot?: boolean },
+  ) => Promise<Result>;
   /** As `transact`, but the first run has no snapshot if the client has a name for it. That run has a conflict if it reads. */
   readonly transactWithoutSnapshot: IndexDependencies['transact'];
   /** A reader of a new snapshot, whose versions are kept while it is used. */

@@ -101,7 +101,8 @@ async function writeInTransaction(
       if (effect !== undefined) entries.write(key, typeof effect === 'string' ? undefined : effect);
       return { tx, ruling };
     },
-    { signal: time.options.signal, timeoutMs: Math.max(1, time.remainingMs), attempts: Number.MAX_SAFE_INTEGER },
+    time,
+    { attempts: Number.MAX_SAFE_INTEGER },
   );
   const { ruling, tx } = await running.catch((error: unknown) => {
     // For a single write, `conflict` means a condition that has failed.

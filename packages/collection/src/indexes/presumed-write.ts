@@ -84,13 +84,14 @@ async function commitOver(
   time: CallTime,
 ) {
   try {
-    const { committed } = await deps.transactWithoutSnapshot(
+    const { committed } = await deps.transactAside(
       async (tx) => {
         tx.presume(key, pair);
         tx.entries().write(key, typeof effect === 'string' ? undefined : effect);
         return tx;
       },
-      { signal: time.options.signal, timeoutMs: Math.max(1, time.remainingMs), attempts: 1 },
+      time,
+      { attempts: 1, beginsWithoutSnapshot: true },
     );
     return committed;
   } catch (error) {

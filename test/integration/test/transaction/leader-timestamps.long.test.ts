@@ -108,28 +108,30 @@ test.each(['notes', 'users'])('a write to %s goes on when its name is older than
   expect(await cluster.run(collection.get('late'))).toEqual({ email: 'late' });
 });
 
-test.each(['committed', 'refused'])(
-  'the late first copy of an indexed put has no effect after the second was %s',
-  async (fate) => {
-    await using cluster = await indexedCluster(1);
-    let isArmed = false;
-    let sendLate: (() => Promise<AttemptOutcome<unknown>>) | undefined;
-    const through = intercepting('KvPrewrite', async (send) => {
-      if (!isArmed || sendLate !== undefined) return send();
-      sendLate = send;
-      return lostAnswer;
-    });
-    const users = cluster.createTransactionClient('client', { through }).collection('users');
-    const others = cluster.createTransactionClient('other').collection('users');
-    await cluster.run(users.put('first', {}));
-    if (fate === 'refused') await cluster.run(others.put('ada', {}));
-    isArmed = true;
-    await cluster.run(users.put('ada', { email: 'ada' }));
-    await cluster.run(others.delete('ada'));
-    expect((await cluster.run(sendLate!())).type).toBe('answered');
-    expect(await cluster.run(others.get('ada'))).toBeUndefined();
-  },
-);
+test.each([
+  ['put', 'committed'],
+  ['batch', 'committed'],
+  ['batch', 'refused'],
+])('the late first copy of an indexed %s has no effect after the second was %s', async (call, fate) => {
+  await using cluster = await indexedCluster(1);
+  let isArmed = false;
+  let sendLate: (() => Promise<AttemptOutcome<unknown>>) | undefined;
+  const through = intercepting(call === 'put' ? 'KvWriteEntry' : 'KvPrewrite', async (send) => {
+    if (!isArmed || sendLate !== undefined) return send();
+    sendLate = send;
+    return lostAnswer;
+  });
+  const users = cluster.createTransactionClient('client', { through }).collection('users');
+  const others = cluster.createTransactionClient('other').collection('users');
+  await cluster.run(users.put('first', {}));
+  if (fate === 'refused') await cluster.run(others.put('ada', {}));
+  isArmed = true;
+  const value = { email: 'ada' };
+  await cluster.run(call === 'put' ? users.put('ada', value) : users.batch([{ type: 'put', key: 'ada', value }]));
+  await cluster.run(others.delete('ada'));
+  expect((await cluster.run(sendLate!())).type).toBe('answered');
+  expect(await cluster.run(others.get('ada'))).toBeUndefined();
+});
 
 test('a deposed leader serves the snapshots for which it was confirmed, and no later one', async () => {
   await using cluster = await TestCluster.start(3);
@@ -252,7 +254,7 @@ test.each([1, 2])(
 );
 
 test('after a lost answer and a wrong presumption, a put finds out its outcome for as long as it has time', async () => {
-  await using cluster = await indexedCluster(1);
+  await using cluster = await indexedCluster(2);
   let awayUntilMs: number | undefined;
   let losesNext = false;
   const losing = intercepting('KvPrewrite', async (send) => {
@@ -272,6 +274,16 @@ test('after a lost answer and a wrong presumption, a put finds out its outcome f
   await cluster.run(users.put('ada', { email: 'new' }, { timeoutMs: 30_000 }), 60_000);
   expect(awayUntilMs).toBeDefined();
   expect(await cluster.run(users.get('ada'))).toEqual({ email: 'new' });
+});
+
+test("the timeout of an indexed write names the call's whole time, also if the write has become a transaction on its way", async () => {
+  await using cluster = await indexedCluster(2);
+  const slow = intercepting('KvWriteEntry', (send) => cluster.clock.timers.sleep(700).then(send));
+  const away = intercepting('KvPrewrite', async () => ({ type: 'notSent', cause: new Error('the store is away') }));
+  const users = cluster
+    .createTransactionClient('client', { through: (inner) => away(slow(inner)) })
+    .collection('users');
+  await expect(cluster.run(users.put('ada', { email: 'a' }, { timeoutMs: 2_000 }))).rejects.toThrow('within 2000 ms');
 });
 
 function answerOf<Response>(outcome: AttemptOutcome<Response>): Response {
