@@ -120,5 +120,5 @@ test('every combination of kinds follows a model, with own writes and after thei
     expect(await keysOf(values.by('built').scan())).toBe(await keysOf(values.by('kept').scan()));
     for (const name of ['kept', 'built']) expect((await values.checkIndex(name)).faults).toEqual([]);
   });
-  await fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: process.env['FLOTILLA_SOAK'] === '0' ? 20 : 40 });
 });

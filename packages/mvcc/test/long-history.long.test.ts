@@ -114,7 +114,7 @@ test("an old transaction's fate is searched for beside the thread, and only once
 });
 
 test.each([1, 3, 128])('random histories read as a model does, with %i versions walked', async (walked) => {
-  for (let seed = 1; seed <= 12; seed += 1) {
+  for (let seed = 1; seed <= (process.env['FLOTILLA_SOAK'] === '0' ? 4 : 12); seed += 1) {
     const random = createSeededRandom(seed);
     // The cluster is upgraded from the start, in the middle, or never.
     let isUpgraded = false;

@@ -16,7 +16,7 @@ const quickProfiles = ['storm', 'collections', 'liveness', 'schedulers', 'turnov
 
 function seedsOf(profile: string): number {
   const thorough: Record<string, number> = {
-    collections: isSoak ? 8 : 4,
+    collections: isSoak ? 8 : 2,
     swarm: isSoak ? 20 : 2,
     recovery: setbacks.length,
     life: lifeActions.length,

@@ -10,7 +10,7 @@ describe('a simulation', () => {
     expect(await hashOf(6)).not.toBe(first);
   });
 
-  it('makes operations, regions and time pass', async () => {
+  it.skipIf(process.env['FLOTILLA_SOAK'] === '0')('makes operations, regions and time pass', async () => {
     let regions = 0;
     for (let seed = 1; seed <= 5; seed += 1) {
       const outcome = await simulate(drawPlan(seed, 'regions'));

@@ -7,7 +7,12 @@ import { root } from './setup.mjs';
 
 /** The longest group comes first. A project belongs to the group with the longest folder that its path begins with. */
 const groups = [
-  { name: 'simulated clusters', folders: ['test/integration/', 'test/sim/', 'packages/test-harness/'] },
+  {
+    name: 'simulated clusters',
+    folders: ['test/integration/', 'test/sim/', 'packages/test-harness/'],
+    // A whole cluster allocates on one thread. A larger young generation saves up to an eighth of its CPU time.
+    nodeFlags: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
+  },
   { name: 'packages', folders: ['packages/'] },
   { name: 'programs and tools', folders: ['apps/', 'tools/', 'test/'] },
   { name: 'coordination', folders: ['packages/coordination/', 'packages/discovery/', 'packages/etcd-server/'] },
@@ -17,9 +22,9 @@ const longestFirst = groups
   .flatMap((group) => group.folders.map((folder) => ({ folder, group })))
   .sort((left, right) => right.folder.length - left.folder.length);
 
-/** The name of each group, and the folders of its tests relative to the root. */
+/** The groups, each with the folders of its tests relative to the root. */
 export function testGroups() {
   const paths = projectsWith('test').map(({ directory }) => `${relative(root, directory).replaceAll('\\', '/')}/test/`);
   const groupOf = (path) => longestFirst.find(({ folder }) => path.startsWith(folder))?.group;
-  return groups.map((group) => ({ name: group.name, folders: paths.filter((path) => groupOf(path) === group) }));
+  return groups.map((group) => ({ ...group, folders: paths.filter((path) => groupOf(path) === group) }));
 }

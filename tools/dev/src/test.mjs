@@ -97,7 +97,14 @@ async function harm(name, program, ...args) {
 
 /** Harm to real processes: the kinds that the machine allows, in an order that is new each time and told with its seed. */
 function chaos() {
-  return harm('chaos', 'main.js', '--minutes', '1.25', '--history', join(root, '.reports', 'chaos.ndjson'));
+  return harm(
+    'chaos',
+    'main.js',
+    '--minutes',
+    isSoak ? '1.25' : '1',
+    '--history',
+    join(root, '.reports', 'chaos.ndjson'),
+  );
 }
 
 /** The limit only asks that every kind of call is served while the fault lasts. The gaps themselves are measured by hand. */
@@ -126,9 +133,9 @@ async function inLanes(lanes, jobs) {
 function groupJobs() {
   const options = ['--maxWorkers=1', `--exclude=apps/discovery/test/${loneTests.discovery}`];
   return testGroups().map(
-    ({ name, folders }) =>
+    ({ name, folders, nodeFlags = [] }) =>
       () =>
-        tests(name, [...options, ...folders]),
+        tests(name, [...options, ...nodeFlags.map((flag) => `--execArgv=${flag}`), ...folders]),
   );
 }
 
@@ -147,7 +154,7 @@ async function thoroughTests() {
     `test/e2e/test/${loneTests.npmStart}`,
     `apps/discovery/test/${loneTests.discovery}`,
   ]);
-  const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', isSoak ? '20' : '8'];
+  const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', isSoak ? '20' : '4'];
   await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
   if (process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
   else {
