@@ -54,6 +54,7 @@ export function indexModelsOf(seed: number): readonly IndexModel[] {
 /** A user whose other fields follow from these. Another team keeps one alias but for its case, replaces one, and may delete the user softly. */
 export function userOf(email: number | undefined, team: number): User {
   if (email === undefined) return { team };
-  const aliases = [`${team === 1 ? 'A' : 'a'}${email}`, `b${email}/${team}`, `B${email}/${team}`];
+  // The alias that is looked up is not the first, so that an index of first elements alone misses it.
+  const aliases = [`b${email}/${team}`, `${team === 1 ? 'A' : 'a'}${email}`, `B${email}/${team}`];
   return email % 4 === team ? { email, team, aliases, isGone: true } : { email, team, aliases };
 }
