@@ -16,11 +16,11 @@ const readerPauseMs = 5_000;
 /**
  * The watermarks that replicas have told a client of. A watermark is a timestamp of the whole cluster, so each names a snapshot of all regions.
  *
- * The client proposes one that is two renewals old. Every replica in use has passed that one, so that a read need not wait at its second region,
- * nor the next read at another replica. With the latest, each replica would in turn be behind the one before.
+ * The client proposes one that is more than a renewal older than the latest. Every replica in use has passed that one, so that a read need not
+ * wait at its second region, nor the next read at another replica. With the latest, each replica would in turn be behind the one before.
  *
- * When the renewals stall, as in an election, each replica is left with another last watermark. The client then stays one renewal behind
- * the latest, for as long as `maxStaleMs` allows. Once it had read at the latest, no other region could answer it any more.
+ * That also holds when the renewals stall, as in an election, and each replica is left with another last watermark. The client then keeps to its
+ * proposal for as long as `maxStaleMs` allows. Once it had read at the latest, no other region could answer it any more.
  */
 export class KnownWatermarks {
   /** The latest that was heard of. The scheduler has given it out. */
@@ -46,9 +46,10 @@ export class KnownWatermarks {
   /** A timestamp that is at most `preferredAgeMs` old, or `maxStaleMs` while the renewals stall; 0 if none is known. */
   propose(now: Moment, maxStaleMs: number, preferredAgeMs: number): bigint {
     const periodMs = renewalPeriodMs(maxStaleMs);
-    const stalled = this.#isStalled && this.#isReading(now) ? this.#heard.at(-1) : undefined;
-    const settledMs = stalled === undefined ? 2 * periodMs : ageOf(stalled, now) + mostPeriodsApart * periodMs;
-    const maxAgeMs = stalled === undefined ? preferredAgeMs : maxStaleMs;
+    const last = this.#heard.at(-1);
+    if (last === undefined) return 0n;
+    const settledMs = ageOf(last, now) + mostPeriodsApart * periodMs;
+    const maxAgeMs = this.#isStalled && this.#isReading(now) ? maxStaleMs : preferredAgeMs;
     let proposed = 0n;
     for (let position = this.#heard.length - 1; position >= 0; position -= 1) {
       const heard = this.#heard[position] as Heard;

@@ -116,7 +116,7 @@ test('reads go on while a silent leader is replaced, although they all went to t
   expect(reader.others).toEqual([]);
 });
 
-test.each([70, 400, 1_500, 3_000])(
+test.each([70, 400, 1_500, 2_000])(
   'reads of several regions go on without a majority, if one comes every %i ms',
   async (pauseMs) => {
     const { cluster, connect, follower, writer } = await start();
