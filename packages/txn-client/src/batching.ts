@@ -1,4 +1,5 @@
 import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
+import type { CallTime } from './call-time.ts';
 
 /** The most items of one request, and roughly the most bytes: what a store takes at once, with room to spare. */
 const maxBatchItems = 256;
@@ -18,13 +19,19 @@ const copiesOfKey = 5;
 export function batchLimitOf(
   items: readonly { readonly clusterKey: Uint8Array }[],
   clusterVersion: ClusterVersionTracker,
-): number {
+  time: CallTime,
+): number | Promise<number> {
   const count = items.length;
   if (count <= maxBatchItems || count > maxWiderItems) return maxBatchItems;
   const longestKey = items.reduce((most, { clusterKey }) => Math.max(most, clusterKey.length), 0);
   const fits = count * (replacedBytes + copiesOfKey * longestKey) <= maxAddedBytes;
   const feature = count <= maxWideItems ? 'wideCommits' : 'widerCommits';
-  return fits && clusterVersion.allowsOrAsks(feature) ? count : maxBatchItems;
+  if (!fits || !clusterVersion.allowsOrAsks(feature)) return maxBatchItems;
+  if (feature === 'wideCommits') return count;
+  // A store of release 0.4 could take the prewrite and then refuse the commit, so the remembered version is not enough.
+  return time
+    .waitFor('the cluster version', () => clusterVersion.stillAllows(feature))
+    .then((isAllowed) => (isAllowed ? count : maxBatchItems));
 }
 
 /** Sorts items into batches, each of which fits into one request to one region. */

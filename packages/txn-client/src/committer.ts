@@ -57,7 +57,8 @@ export class Committer {
   async run(time: CallTime): Promise<void> {
     const { leaderTimestamps, requests, timestamps } = this.#deps;
     const { commitsAtStart, hasSnapshot, isPresuming, isSecondTry, mutations, start } = this.#plan;
-    const maxItems = batchLimitOf(mutations, this.#deps.clusterVersion);
+    const limit = batchLimitOf(mutations, this.#deps.clusterVersion, time);
+    const maxItems = limit instanceof Promise ? await limit : limit;
     const batching = requests.batchByRegion(mutations, sizeOf, time, maxItems);
     const groups = batching instanceof Promise ? await batching : batching;
     const { isAsync, mayCommitAtOnce } = this.#shortcuts(groups.length);

@@ -38,6 +38,14 @@ export class ClusterVersionTracker {
     return this.allowsOrAsks(feature) || !this.#hasAnswer;
   }
 
+  /** Whether the scheduler's next answer allows a feature. A sole node may have gone back to release 0.4 since the last answer. Never rejects. */
+  stillAllows(feature: ClusterFeature): Promise<boolean> {
+    return this.ask().then(
+      (stores) => clusterVersionOf(stores) >= firstVersionOf(feature),
+      () => false,
+    );
+  }
+
   /** Asks the scheduler, or joins the question of the last second. Never rejects. Returns `undefined` if the feature is allowed already. */
   refresh(feature: ClusterFeature): Promise<void> | undefined {
     if (this.allows(feature)) return undefined;
