@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { Deadline, type DeadlineErrors, type Runtime } from '@flotilla/runtime';
+import { Deadline, type DeadlineErrors, isUsableSignal, type Runtime } from '@flotilla/runtime';
 import { CancelledError, type ClientError, DeadlineExceededError, InvalidArgumentError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
 
@@ -32,9 +32,7 @@ export class CallDeadline extends Deadline<ClientError> {
     if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0)) {
       throw new InvalidArgumentError(`timeoutMs: must be a number of at least 0, got ${inspect(timeoutMs)}`);
     }
-    if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
-      throw new InvalidArgumentError('signal: must be an AbortSignal');
-    }
+    if (!isUsableSignal(signal)) throw new InvalidArgumentError('signal: must be an AbortSignal');
     super(runtime, { signal, startMs, timeoutMs }, errors);
     // Arms the timer now, so that a call whose time is over still begins one attempt.
     void this.signal;

@@ -30,7 +30,7 @@ export { type DownLink, directWay, type LinkSocket, type Links, type Way } from 
 export type { LogFields, Logger, LogLevel } from './logger.ts';
 export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-logger.ts';
 export { notLoadedError } from './not-loaded-error.ts';
-export { firstAborted, joinAbort, onceAborted, untilAborted, whenAborted } from './once-aborted.ts';
+export { firstAborted, isUsableSignal, joinAbort, onceAborted, untilAborted, whenAborted } from './once-aborted.ts';
 export { type KnownOptions, type OptionCheck, optionCheck } from './option-check.ts';
 export { namesIfThere, readIfThere } from './optional-files.ts';
 export { copyBytes, copyToBuffer, withOwnBytes } from './own-bytes.ts';

@@ -1,5 +1,10 @@
 import { setMaxListeners } from 'node:events';
 
+/** Whether an option `signal` is absent or can be listened to. The signal need not be Node's own. */
+export function isUsableSignal(signal: AbortSignal | undefined): boolean {
+  return signal === undefined || typeof signal?.addEventListener === 'function';
+}
+
 /**
  * Calls `listener` when the signal aborts; without a signal, never. One signal may end any number of calls: Node takes more than ten
  * listeners for a leak, and would warn. The caller has to remove the listener.

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util';
+import { isUsableSignal } from '@flotilla/runtime';
 import { TransactionError } from './transaction-error.ts';
 
 /** The options with which a transaction begins. */
@@ -30,10 +31,9 @@ export function checkMs(field: string, ms: number | undefined): void {
   throw new TransactionError('invalidArgument', `${field}: must be a number of at least 0, got ${inspect(ms)}`);
 }
 
-/** @throws {TransactionError} with code `invalidArgument` for what cannot be listened to. The signal need not be Node's own. */
+/** @throws {TransactionError} with code `invalidArgument`. */
 export function checkSignal(signal: AbortSignal | undefined): void {
-  if (signal === undefined || typeof signal?.addEventListener === 'function') return;
-  throw new TransactionError('invalidArgument', 'signal: must be an AbortSignal');
+  if (!isUsableSignal(signal)) throw new TransactionError('invalidArgument', 'signal: must be an AbortSignal');
 }
 
 /** @throws {TransactionError} with code `invalidArgument`: a misspelt isolation would be a weaker one. */

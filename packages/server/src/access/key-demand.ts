@@ -12,6 +12,8 @@ import {
 import { type Demand, type KeySpan, spanOfKey, spanOfRange } from '@flotilla/security';
 
 type Area = 'raw' | 'transactions';
+/** A demand that tells whether it comes from the catalog or the rows of an index, so that a refusal can say so. */
+type ExplainedDemand = Demand & { readonly isForIndex?: boolean };
 
 /** The prefix of users' raw keys in the cluster, and the letter after it. */
 const rawLetter = 'r'.charCodeAt(0);
@@ -55,11 +57,11 @@ export function seesKey(key: Uint8Array): Demand | undefined {
 }
 
 /** What a refusal adds about the collection that the user has asked for, as `flotilla role grant` names it. Empty for other demands. */
-export function collectionNoteOf(demand: Demand): string {
+export function collectionNoteOf(demand: ExplainedDemand): string {
   const name = demand.type === 'keys' && demand.area === 'collections' ? splitEntryKey(demand.start)?.name : undefined;
   if (name === undefined) return '';
   const note = `; the keys belong to the collection ${JSON.stringify(name.slice(0, maxShownName))}`;
-  if (!('isForIndex' in demand)) return note;
+  if (demand.isForIndex !== true) return note;
   return `${note} and its indexes: a lookup needs read on the whole collection, and a write needs read and write on all of it`;
 }
 
@@ -82,19 +84,11 @@ function demandOf(area: Area, access: 'read' | 'write', span: KeySpan): readonly
  * Collections are granted apart from other transactional keys. An index tells of every entry, so it belongs to those who have the whole
  * collection. A lock's fence belongs to those who may take the lock.
  */
-function reservedDemandOf(access: 'read' | 'write', span: KeySpan): Demand {
+function reservedDemandOf(access: 'read' | 'write', span: KeySpan): ExplainedDemand {
   const indexed = collectionOfIndexRange(span.start, span.end ?? noKey);
   if (indexed !== undefined) {
     const start = collectionPrefix(indexed);
-    const demand = {
-      type: 'keys',
-      area: 'collections',
-      access,
-      start,
-      end: prefixEnd(start),
-      isForIndex: true,
-    } as const;
-    return demand;
+    return { type: 'keys', area: 'collections', access, start, end: prefixEnd(start), isForIndex: true };
   }
   const lockName = lockNameOfFence(span.start);
   if (lockName === undefined || Buffer.compare(span.end ?? noKey, spanOfKey(span.start).end ?? noKey) !== 0) {
