@@ -24,7 +24,7 @@ const overrunTimeoutShare = 1 / 8;
 const mostSlowdown = 2;
 /** A call that has waited begins only if it has this many times the usual duration of a call left, or half of its timeout. */
 const neededDurations = 3;
-/** And never with less than this part of its timeout: calls that their deadlines cut off would show no duration to learn from. */
+/** Before the taper, a call also needs this part of its timeout: calls that their deadlines cut off would show no duration to learn from. */
 const leastNeededShare = 1 / 8;
 /** At the end of a burst, the limit and the time that a call needs shrink by a factor, the taper. This is its least value. */
 const leastTaper = 1 / 2;
@@ -34,7 +34,7 @@ const leastTaper = 1 / 2;
  * weight, so each round scales the limit towards a target for this time. Where halving the limit does not shorten the calls, their time
  * comes from the network or a disk and not from their number, and the target is raised above it.
  *
- * The limit exceeds its initial value only as far as calls take little longer for that, as over a slow link. Where the processor sets the
+ * The limit rises above its initial value only while that hardly slows the calls down, as over a slow link. Where the processor sets the
  * rate, more calls at a time would lower it: the garbage collector copies all that the running calls hold.
  */
 export class AdmissionLimit {

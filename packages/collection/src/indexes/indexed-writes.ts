@@ -1,6 +1,6 @@
-// Who makes a single write or a `clear`. A leader decides them by itself in a collection without indexes, and a single write also where
-// its region holds all rows. Otherwise they are transactions, which get their rows at the commit. Behind a fence they are transactions too,
-// since only a commit checks one.
+// Sends a single write or a `clear` to the leader, or runs it as a transaction. In a collection without indexes the leader decides both. With
+// indexes the leader decides only single writes, and only if its region holds all rows. All other writes are transactions, which get their
+// rows at the commit. Writes behind a fence are transactions too, since only a commit checks a fence.
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import type { BytePair, CallTime } from '@flotilla/txn-client';

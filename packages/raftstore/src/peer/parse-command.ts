@@ -12,8 +12,8 @@ export type Command =
   | { readonly type: 'malformed'; readonly error: errorpb.Error };
 
 /**
- * A step of a transaction has up to four times the keys of a batch. It changes fewer than eight records for each: the lock, the head, two
- * versions, a long value and a mark.
+ * A step of a transaction has up to four times `maxBatchOperations` keys. It changes fewer than eight records for each key: the lock, the
+ * head, two versions, a long value and a mark.
  */
 const recordsPerOperation = 4 * 8;
 

@@ -19,7 +19,7 @@ const readerPauseMs = 5_000;
  * The client proposes one that is more than a renewal older than the latest. Every replica in use has passed that one, so that a read need not
  * wait at its second region, nor the next read at another replica. With the latest, each replica would in turn be behind the one before.
  *
- * That also holds when the renewals stall, as in an election, and each replica is left with another last watermark. The client then keeps to its
+ * That also holds when the renewals stall, as in an election, and the replicas' last watermarks differ. The client then keeps to its
  * proposal for as long as `maxStaleMs` allows. Once it had read at the latest, no other region could answer it any more.
  */
 export class KnownWatermarks {
