@@ -15,13 +15,15 @@ const mostRequests = 2;
 
 /**
  * Fetches timestamps from the scheduler. Those requested in one turn, or while the most requests are under way, share
- * one request.
+ * one request. A caller who is alone, as the one before was, does not wait for the end of the turn.
  */
 export class TimestampSource {
   readonly #scheduler: TimestampCalls;
   readonly #timers: Timers;
   #waiting: Waiting[] = [];
   #requests = 0;
+  /** Whether the last request had a single caller. */
+  #wasAlone = false;
   /** The first and the last timestamp of each answer of this turn. Under load, two answers often come together. */
   readonly #justGiven: (readonly [bigint, bigint])[] = [];
 
@@ -34,7 +36,10 @@ export class TimestampSource {
   next(): Promise<bigint> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ resolve, reject });
-      if (this.#waiting.length === 1 && this.#requests < mostRequests) this.#askSoon();
+      if (this.#waiting.length > 1 || this.#requests >= mostRequests) return;
+      // A timestamp of this turn shows a caller that has waited for nothing else. Its loop must let the event loop turn.
+      if (this.#wasAlone && this.#requests === 0 && this.#justGiven.length === 0) this.#askNow();
+      else this.#askSoon();
     });
   }
 
@@ -49,22 +54,29 @@ export class TimestampSource {
     return this.#justGiven.some(([first, last]) => first <= timestamp && timestamp <= last);
   }
 
+  /** Asks for all that the running code requests. */
+  #askNow(): void {
+    this.#requests += 1;
+    void Promise.resolve().then(() => this.#ask());
+  }
+
   /** Asks for all that gathers in this turn. */
   #askSoon(): void {
     this.#requests += 1;
-    this.#timers.defer(() => {
-      const waiting = this.#waiting;
-      this.#waiting = [];
-      this.#ask(waiting).finally(() => {
-        this.#requests -= 1;
-        if (this.#waiting.length > 0) this.#askSoon();
-      });
-    });
+    this.#timers.defer(() => void this.#ask());
   }
 
-  async #ask(waiting: readonly Waiting[]): Promise<void> {
-    // The other request has taken them along.
-    if (waiting.length === 0) return;
+  async #ask(): Promise<void> {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    // The other request may have taken them along.
+    if (waiting.length > 0) await this.#answer(waiting);
+    this.#requests -= 1;
+    if (this.#waiting.length > 0) this.#askSoon();
+  }
+
+  async #answer(waiting: readonly Waiting[]): Promise<void> {
+    this.#wasAlone = waiting.length === 1 && this.#requests === 1;
     try {
       const first = await this.range(waiting.length);
       this.noteGiven(first, first + BigInt(waiting.length - 1));
