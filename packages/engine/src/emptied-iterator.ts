@@ -15,7 +15,7 @@ export function emptiedAtClose(iterator: LevelIterator & { seek(key: Uint8Array)
     async nextv(size) {
       const pairs = await iterator.nextv(size);
       let bytes = 0;
-      for (const [key, value] of pairs) bytes += bytesPerPair + key.length + (value?.length ?? 0);
+      for (const { 0: key, 1: value } of pairs) bytes += bytesPerPair + key.length + (value?.length ?? 0);
       if (bytes > 0) lastKey = bytes > maxKeptBytes && pairs.length > 1 ? pairs.at(-1)?.[0] : undefined;
       return pairs;
     },

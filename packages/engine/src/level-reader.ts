@@ -75,7 +75,7 @@ export class LevelReader implements CurrentReader {
         // At the end this costs no further call into the addon: the iterator knows from the one before.
         const entries = await iterator.nextv(limit.pairs - pairs.length);
         if (entries.length === 0) return { pairs, isLast: true };
-        for (const [key, value] of entries) {
+        for (const { 0: key, 1: value } of entries) {
           pairs.push({ key, value });
           bytes += key.length + value.length;
         }

@@ -49,17 +49,20 @@ export function successorOf(key: Uint8Array): Uint8Array {
  */
 export function keyBefore(end: Uint8Array): Uint8Array {
   const last = end.at(-1);
-  const head = end.subarray(0, -1);
-  if (last === 0) return head;
-  return Buffer.concat([head, Buffer.of(last === undefined ? 0xff : last - 1), Buffer.alloc(32, 0xff)]);
+  if (last === 0) return end.subarray(0, -1);
+  const key = Buffer.allocUnsafe(Math.max(end.length, 1) + 32);
+  key.set(end);
+  for (let at = end.length; at < key.length; at += 1) key[at] = 0xff;
+  if (last !== undefined) key[end.length - 1] = last - 1;
+  return key;
 }
 
 /** The first key after all keys that begin with `prefix`; empty when there is none, that is, for all-0xff prefixes. */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length -= 1;
-  // Not `slice`: a Buffer's shares its memory.
-  const end = new Uint8Array(prefix.subarray(0, length));
+  // Not `slice`: a Buffer's shares its memory. And a view would make V8 move a short array out of its heap.
+  const end = new Uint8Array(length === prefix.length ? prefix : prefix.subarray(0, length));
   if (length > 0) end[length - 1] = (end[length - 1] as number) + 1;
   return end;
 }

@@ -130,6 +130,19 @@ export class ViewReader<Data> implements ReadView<Data> {
     }
   }
 
+  /** The first `limit` pairs of a range. The page with which a snapshot has begun costs no further step. */
+  readPage(range: ByteRange, limit: number): readonly BytePair[] | Promise<readonly BytePair[]> {
+    const { reads, writes } = this.#options;
+    const first = reads === undefined && writes === undefined ? this.#reader.takeFirstPage(range, limit) : undefined;
+    return first ?? this.#gather(range, limit);
+  }
+
+  async #gather(range: ByteRange, limit: number): Promise<BytePair[]> {
+    const page: BytePair[] = [];
+    for await (const run of this.scanRuns(range, limit)) for (const pair of run) page.push(pair);
+    return page;
+  }
+
   /** The reader's own writes; a snapshot has none. */
   get ownWrites(): WriteBuffer | undefined {
     return this.#options.writes;
@@ -145,7 +158,8 @@ export class ViewReader<Data> implements ReadView<Data> {
     const { reads, time: timeOfCall, writes } = this.#options;
     const pairs = new Array<BytePair | undefined>(keys.length);
     const lookups: (Lookup & { readonly position: number })[] = [];
-    for (const [position, key] of keys.entries()) {
+    for (let position = 0; position < keys.length; position += 1) {
+      const key = keys[position] as Uint8Array;
       const own = writes?.get(key);
       const pair = own === undefined ? this.#reader.takeFollowed(key) : undefined;
       if (pair === undefined) lookups.push({ key, own, position });

@@ -4,14 +4,15 @@ import { nextTurn } from '@flotilla/runtime';
 import {
   clusterKeyOf,
   leaderTimestamp,
+  pooledUserKeyOf,
   targetsOfRows,
   transactionKeyEnd,
   transactionKeyStart,
-  userKeyOf,
 } from '@flotilla/txn-format';
 import type { BytePair } from './byte-pair.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
+import { FollowedPairs } from './followed-pairs.ts';
 import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
 import { asLockWait, awaitUnlock, lockTimeout } from './lock-wait.ts';
 import { requireFeature } from './required-feature.ts';
@@ -71,8 +72,8 @@ export class SnapshotReader {
   readonly #passLocks = new Set<bigint>();
   /** The first page of a scan, which has come with the timestamp. */
   #firstPage: { readonly page: ScanPage; readonly answer: ScanAnswer } | undefined;
-  /** The keys that have come with the rows of an index, and those that are on their way, by their `keyText`. Each serves one read. */
-  #followed: Map<string, BytePair> | undefined;
+  #followed: FollowedPairs | undefined;
+  /** The keys to which the rows of an index lead and that are on their way, by their `keyText`. Each serves one read. */
   #coming: Map<string, Promise<BytePair | undefined>> | undefined;
 
   /** A reader that `isOfPast` also sees the entries that have expired since its version. */
@@ -167,7 +168,7 @@ export class SnapshotReader {
     const { scanAheadAfterPairs = defaultScanAheadAfterPairs, scanPagePairs } = this.#deps.config;
     let taken = 0;
     let ahead: Promise<ScanAnswer | undefined> | undefined;
-    if (this.#firstPage !== undefined && asksTheSame(this.#firstPage.page, { range, start, end, limit, passed })) {
+    if (this.#firstPage !== undefined && asksFor(this.#firstPage.page, range, limit)) {
       ahead = Promise.resolve(this.#firstPage.answer);
       this.#firstPage = undefined;
     }
@@ -217,11 +218,22 @@ export class SnapshotReader {
 
   /** The result of a get that need not be sent, because the key has come with the rows of an index. */
   takeFollowed(key: Uint8Array): BytePair | undefined {
-    if (this.#followed === undefined || this.#followed.size === 0) return undefined;
-    const name = keyText(key);
-    const followed = this.#followed.get(name);
-    this.#followed.delete(name);
-    return followed;
+    return this.#followed?.take(key);
+  }
+
+  /** The first `limit` pairs of a range, if they have come with the timestamp and are all that a `scan` for so many would give. */
+  takeFirstPage(range: ByteRange, limit: number): readonly BytePair[] | undefined {
+    if (this.#firstPage === undefined) return undefined;
+    const { page } = this.#firstPage;
+    const { region, response } = this.#firstPage.answer;
+    const { isCut, pairs, resumeKey } = response;
+    if (!asksFor(page, range, limit) || pairs.some(({ error }) => error !== undefined)) return undefined;
+    const holdsRange =
+      compareKeys(region.startKey, page.start) <= 0 &&
+      (region.endKey.length === 0 || compareKeys(page.end, region.endKey) <= 0);
+    if (pairs.length < limit && (isCut || resumeKey.length > 0 || !holdsRange)) return undefined;
+    this.#firstPage = undefined;
+    return pairs;
   }
 
   /** The locks that do not block, for requests that read in other ways. */
@@ -237,8 +249,8 @@ export class SnapshotReader {
 
   #keepFollowed({ followed }: Pick<kvrpcpb.ScanResponse, 'followed'>): void {
     if (followed === undefined) return;
-    this.#followed ??= new Map();
-    for (const pair of followed.pairs) this.#followed.set(keyText(pair.key), pair);
+    this.#followed ??= new FollowedPairs();
+    this.#followed.add(followed.pairs);
   }
 
   /** Asks at once for the catalog and the entries that other regions hold, which the caller would ask for one after the other. */
@@ -321,8 +333,8 @@ export class SnapshotReader {
       return kvrpcpb.ScanRequest.create({
         context,
         // Bounds of regions are keys of the cluster, and need not stand for a user's key. The store reads no further than its region.
-        startKey: userKeyOf(start) ?? range.start,
-        endKey: userKeyOf(end) ?? range.end ?? noKey,
+        startKey: pooledUserKeyOf(start) ?? range.start,
+        endKey: pooledUserKeyOf(end) ?? range.end ?? noKey,
         limit,
         version: this.version,
         passLocks: [...passed],
@@ -352,10 +364,13 @@ function firstPageOf(range: ByteRange, firstPairs: number, { config }: ClientDep
   };
 }
 
-function asksTheSame(one: ScanPage, other: ScanPage): boolean {
-  const isAlike = one.range.isReverse === other.range.isReverse && one.range.keysOnly === other.range.keysOnly;
-  const hasSameBounds = compareKeys(one.start, other.start) === 0 && compareKeys(one.end, other.end) === 0;
-  return isAlike && hasSameBounds && one.limit === other.limit;
+/** Whether a first page is that of a scan of `range` which begins with `limit` pairs. */
+function asksFor(page: ScanPage, range: ByteRange, limit: number): boolean {
+  const { end, isReverse, keysOnly, start } = page.range;
+  const hasSameEnd =
+    end === undefined || range.end === undefined ? end === range.end : compareKeys(end, range.end) === 0;
+  const isAlike = isReverse === range.isReverse && keysOnly === range.keysOnly;
+  return isAlike && page.limit === limit && hasSameEnd && compareKeys(start, range.start) === 0;
 }
 
 const noKey = new Uint8Array(0);

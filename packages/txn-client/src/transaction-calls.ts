@@ -18,7 +18,7 @@ export interface TransactionBody<Data> extends ReadView<Data> {
 }
 
 /** Reads stored keys in one snapshot. */
-export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPairs' | 'scanPairs' | 'scanRuns'>;
+export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPage' | 'readPairs' | 'scanPairs' | 'scanRuns'>;
 
 /** Reads, writes and locks the stored keys of collections in one transaction. */
 export interface EntryAccess {

@@ -28,12 +28,26 @@ export function withContent(value: Uint8Array, content: Uint8Array | string): Ui
 
 /** The user's part of a value, as a view. */
 export function contentOf(value: Uint8Array): Uint8Array {
-  return value.subarray(value[0] === lasting ? 1 : longHeadBytes);
+  return value.subarray(contentStartOf(value));
+}
+
+/** Where the user's part of a value begins. */
+export function contentStartOf(value: Uint8Array): number {
+  return value[0] === lasting ? 1 : longHeadBytes;
+}
+
+/** The stored value whose content is the part of a key behind its prefix. The inverse of `prefixedContent`. */
+export function storedKeyRest(key: Uint8Array, prefixBytes: number, expiresAtMs: number | undefined): Uint8Array {
+  if (expiresAtMs !== undefined) return storedValue(key.subarray(prefixBytes), expiresAtMs);
+  const bytes = Buffer.allocUnsafe(1 + key.length - prefixBytes);
+  bytes[0] = lasting;
+  for (let at = 1; at < bytes.length; at += 1) bytes[at] = key[prefixBytes + at - 1] as number;
+  return bytes;
 }
 
 /** The user's part of a short value behind a prefix, as a copy. A loop is quicker than a view and `Buffer.concat`. */
 export function prefixedContent(prefix: Uint8Array, value: Uint8Array): Uint8Array {
-  const from = Math.min(value[0] === lasting ? 1 : longHeadBytes, value.length);
+  const from = Math.min(contentStartOf(value), value.length);
   const bytes = Buffer.allocUnsafe(prefix.length + value.length - from);
   bytes.set(prefix);
   for (let at = from; at < value.length; at += 1) bytes[prefix.length + at - from] = value[at] as number;

@@ -31,8 +31,10 @@ export function dateOfSeconds(seconds: number): Date {
 }
 
 /** Whether the content of a stored value begins as a structured value does. */
-export function isStructured(content: Uint8Array): boolean {
-  return content[0] === structuredMark[0] && content[1] === structuredMark[1] && content[2] === structuredMark[2];
+export function isStructured(bytes: Uint8Array, from = 0): boolean {
+  return (
+    bytes[from] === structuredMark[0] && bytes[from + 1] === structuredMark[1] && bytes[from + 2] === structuredMark[2]
+  );
 }
 
 /** The value in content for which `isStructured` holds. @throws {Error} for malformed CBOR. */

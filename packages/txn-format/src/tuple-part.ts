@@ -17,7 +17,7 @@ const tag = { bytes: 1, string: 2, number: 3, negative: 4, bigint: 5, false: 6, 
 const bigintLimit = 256n ** 255n;
 const needsEncoding = /[^ -~]/;
 const halfSurrogate = /(\p{Surrogate})/u;
-const double = Buffer.alloc(8);
+const double = new DataView(new ArrayBuffer(8));
 
 /** Whether a tuple can hold a bigint, which may have up to 255 bytes. */
 export function fitsTuple(part: bigint): boolean {
@@ -32,9 +32,7 @@ export function tuplePartText(part: TuplePart): string {
     case 'boolean':
       return tagged(part ? tag.true : tag.false, '');
     case 'number':
-      double.writeDoubleBE(part === 0 ? 0 : part);
-      if (part >= 0) double[0] = (double[0] as number) | 0x80;
-      return tagged(tag.number, keyText(part < 0 ? flipped(double) : double));
+      return numberText(part);
     case 'bigint': {
       const hex = (part < 0n ? -part : part).toString(16);
       const magnitude = Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
@@ -64,6 +62,23 @@ export function flipped(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafe(bytes.length);
   for (let at = 0; at < bytes.length; at += 1) copy[at] = (bytes[at] as number) ^ 0xff;
   return copy;
+}
+
+function numberText(part: number): string {
+  double.setFloat64(0, part === 0 ? 0 : part);
+  const high = double.getInt32(0) ^ (part < 0 ? -1 : 1 << 31);
+  const low = double.getInt32(4) ^ (part < 0 ? -1 : 0);
+  return String.fromCharCode(
+    tag.number,
+    high >>> 24,
+    (high >>> 16) & 0xff,
+    (high >>> 8) & 0xff,
+    high & 0xff,
+    low >>> 24,
+    (low >>> 16) & 0xff,
+    (low >>> 8) & 0xff,
+    low & 0xff,
+  );
 }
 
 function tagged(type: number, content: string): string {

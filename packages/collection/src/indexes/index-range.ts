@@ -84,8 +84,8 @@ export async function rowRange<Key>(
   }
   if (end !== undefined) highs.push(await placeOf('end', end));
   return {
-    start: lows.sort(compareKeys).at(-1) as Uint8Array,
-    end: highs.sort(compareKeys)[0] as Uint8Array,
+    start: lows.reduce((highest, low) => (compareKeys(low, highest) > 0 ? low : highest)),
+    end: highs.reduce((lowest, high) => (compareKeys(high, lowest) < 0 ? high : lowest)),
     isReverse,
   };
 }

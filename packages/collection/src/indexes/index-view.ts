@@ -136,8 +136,7 @@ function* within<Item>(budget: { left: number }, items: Iterable<Item>): Generat
 export async function* pagesOf(reader: PairReader, range: StoredRange, first: number, most: number) {
   let rest = range;
   for (let size = first; ; size = Math.min(4 * size, most)) {
-    const page: BytePair[] = [];
-    for await (const run of reader.scanRuns(rest, size)) for (const pair of run) page.push(pair);
+    const page = await reader.readPage(rest, size);
     yield page;
     const last = page[size - 1]?.key;
     if (last === undefined) return;

@@ -42,12 +42,12 @@ export class SchemaChangeRunner {
   /** The last step that this runner has seen, and since when. */
   #seen: { readonly changedAt: bigint | undefined; readonly sinceMs: number } | undefined;
 
-  /** A step of a backfill reads up to half of `scanPagePairs` entries. */
+  /** A step of a backfill reads up to `scanPagePairs` entries, less room for the two records that it may write with their rows. */
   constructor(collection: ConfinedCollection, { clock, random }: Runtime, scanPagePairs: number) {
     this.#collection = collection;
     this.#clock = clock;
     this.#id = random.integer(1, 2 ** 31);
-    this.#maxStepEntries = Math.ceil(scanPagePairs / 2);
+    this.#maxStepEntries = Math.max(1, scanPagePairs - 2);
     this.#stepEntries = this.#maxStepEntries;
   }
 

@@ -9,6 +9,8 @@ const checksumBytes = 4;
 const scratch = Buffer.allocUnsafeSlow(64 * 1024);
 /** Reading `buffer` is a call into V8's runtime. */
 const scratchMemory = scratch.buffer;
+/** The views of its first bytes, by their length. Making a view costs as much as the checksum of a short value. */
+const shortViews = new Array<Uint8Array | undefined>(512);
 const scratchWords = new DataView(scratchMemory);
 /** The CRC32C of any bytes that end with their own. */
 const residue = 0x4867_4bc7;
@@ -18,10 +20,17 @@ const maxGatheredBytes = 4096;
 /** The value as it is stored. The bytes are valid until the next call. */
 export function withChecksum(key: Uint8Array, value: Uint8Array): Uint8Array {
   const length = value.length + checksumBytes;
-  const stored = length <= scratch.length ? scratch : Buffer.allocUnsafe(length);
+  const checksum = crc32c(value, crc32c(key));
+  const stored = length <= scratch.length ? scratchOf(length) : Buffer.allocUnsafe(length);
   stored.set(value);
-  stored.writeUInt32LE(crc32c(value, crc32c(key)), value.length);
-  return stored === scratch ? new Uint8Array(scratchMemory, 0, length) : stored;
+  for (let at = 0; at < checksumBytes; at += 1) stored[value.length + at] = checksum >>> (8 * at);
+  return stored;
+}
+
+function scratchOf(length: number): Uint8Array {
+  if (length >= shortViews.length) return new Uint8Array(scratchMemory, 0, length);
+  shortViews[length] ??= new Uint8Array(scratchMemory, 0, length);
+  return shortViews[length];
 }
 
 /** The value of stored bytes, as a view; `undefined` if they do not match their checksum. */
@@ -42,12 +51,13 @@ export function withoutChecksum(key: Uint8Array, stored: Uint8Array): Uint8Array
  * undo that state. The pairs in a row then have the checksum of one whole pair, and a wrong pair spoils it as surely as its own.
  */
 export function removeChecksums(pairs: readonly [Uint8Array, Uint8Array][]): Uint8Array | undefined {
-  let [length, isWhole] = [0, true];
+  let length = 0;
+  let isWhole = true;
   const verifyGathered = (): void => {
     isWhole &&= crc32c(new Uint8Array(scratchMemory, 0, length), residue) === residue;
     length = 0;
   };
-  for (const [key, stored] of pairs) {
+  for (const { 0: key, 1: stored } of pairs) {
     const bytes = key.length + stored.length;
     if (bytes > maxGatheredBytes || stored.length < checksumBytes) {
       isWhole &&= withoutChecksum(key, stored) !== undefined;

@@ -12,7 +12,7 @@ import { transactionalKeyLength } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { isVersionKey, readTimestamp, versionKeyOf, versionOf, writeTimestamp } from '@flotilla/txn-format';
 import type { RecordReader } from '../region-storage.ts';
-import { decodeNewest, encodeNewest, type Newest } from './write-record.ts';
+import { decodeNewest, decodeWrite, encodeNewest, type Newest, type Version } from './write-record.ts';
 
 /** What a head holds besides the newest timestamps, and so where its key's versions lie. */
 export type HeadForm = 'pointer' | 'bare' | 'full';
@@ -52,6 +52,12 @@ export function decodeHead(bytes: Uint8Array | undefined): Head {
   const commit = readTimestamp(bytes, 0);
   assert(write === undefined || commit > 0n, 'a full head has a commit');
   return { commit, rollback: readTimestamp(bytes, 8), form: write === undefined ? 'bare' : 'full', write };
+}
+
+/** The version that a head holds itself; `undefined` unless the head is full. */
+export function versionInHead(bytes: Uint8Array): Version | undefined {
+  if (bytes.length <= bareBytes || !hasHistoryForm(bytes)) return undefined;
+  return { at: readTimestamp(bytes, 0), write: decodeWrite(bytes, bareBytes) };
 }
 
 /** Whether a record under a key without a timestamp is a head, and no record of somebody else. */

@@ -9,7 +9,7 @@ import {
   versionOf,
 } from '@flotilla/txn-format';
 import type { RecordSnapshot } from '../region-storage.ts';
-import { decodeHead, type Head, isHead, readVersion } from './head-record.ts';
+import { decodeHead, type HeadForm, isHead, readVersion, versionInHead } from './head-record.ts';
 import { decodeLock, type Lock } from './lock-record.ts';
 import { type CursorRange, RecordCursor } from './record-cursor.ts';
 import { readerOf, seekData } from './version-search.ts';
@@ -178,10 +178,7 @@ export class KeyWalk {
     open.records += 1;
     this.#records += 1;
     if (record.key.length === open.clusterKey.length) {
-      if (open.key === undefined || !isHead(record.value)) return;
-      const head = decodeHead(record.value);
-      open.newestCommit = head.commit;
-      if (head.form !== 'pointer') this.#follow(head, open);
+      if (open.key !== undefined && isHead(record.value)) this.#follow(record.value, open);
       return;
     }
     if (open.picked !== undefined && !isReverse) return;
@@ -189,27 +186,34 @@ export class KeyWalk {
     if (found.at <= version && isData(found.write.kind)) open.picked = found;
   }
 
-  /** Picks the version by the links from the head, which mostly holds that version itself. */
-  #follow(head: Head, open: OpenKey): void {
+  /** Picks the version by the links from the head, which mostly holds that version itself. A pointer's versions follow in the page. */
+  #follow(bytes: Uint8Array, open: OpenKey): void {
     const { version, walkedVersions = maxLinks } = this.#options;
+    const own = versionInHead(bytes);
+    const { commit, form } = own === undefined ? decodeHead(bytes) : ({ commit: own.at, form: 'full' } as const);
+    open.newestCommit = commit;
+    if (form === 'pointer') return;
     this.#passed = open.clusterKey;
     open.picked = undefined;
     open.state = 'whole';
-    for (let at = head.commit, links = 0; at > 0n; links += 1) {
+    for (let at = commit, links = 0; at > 0n; links += 1) {
       if (links > Math.min(walkedVersions, maxLinks)) {
         open.state = 'far';
         return;
       }
-      const record =
-        (links === 0 ? head.write : undefined) ?? readVersion(readerOf(this.#snapshot), open.clusterKey, head.form, at);
-      if (record === undefined) return;
-      const write = decodeWrite(record);
-      if (at <= version && isData(write.kind)) {
-        open.picked = { at, write };
+      const found = (links === 0 ? own : undefined) ?? this.#versionAt(open.clusterKey, form, at);
+      if (found === undefined) return;
+      if (at <= version && isData(found.write.kind)) {
+        open.picked = found;
         return;
       }
-      at = write.lastData ?? write.previous;
+      at = found.write.lastData ?? found.write.previous;
     }
+  }
+
+  #versionAt(clusterKey: Uint8Array, form: HeadForm, at: bigint): Version | undefined {
+    const record = readVersion(readerOf(this.#snapshot), clusterKey, form, at);
+    return record && { at, write: decodeWrite(record) };
   }
 
   #finish(open: OpenKey, key: Uint8Array): WalkedKey {

@@ -67,18 +67,19 @@ export function encodeWrite({ kind, start, hidesRollback, previous, value, lastD
   return bytes;
 }
 
-/** The inverse of `encodeWrite`. */
-export function decodeWrite(bytes: Uint8Array): Write {
-  const kind = kindOf(bytes);
-  assert(kind !== undefined && bytes.length >= headerBytes, 'a write record can be read');
-  const flags = bytes[1] as number;
+/** The inverse of `encodeWrite`, for the bytes from `from` on. */
+export function decodeWrite(bytes: Uint8Array, from = 0): Write {
+  const kind = kinds[bytes[from] ?? kinds.length];
+  const tail = from + headerBytes;
+  assert(kind !== undefined && bytes.length >= tail, 'a write record can be read');
+  const flags = bytes[from + 1] as number;
   return {
     kind,
-    start: readTimestamp(bytes, 2),
+    start: readTimestamp(bytes, from + 2),
     hidesRollback: (flags & hidesRollbackFlag) !== 0,
-    previous: readTimestamp(bytes, 10),
-    value: (flags & hasValueFlag) === 0 ? undefined : bytes.subarray(headerBytes),
-    lastData: (flags & hasLastDataFlag) === 0 ? undefined : readTimestamp(bytes, headerBytes),
+    previous: readTimestamp(bytes, from + 10),
+    value: (flags & hasValueFlag) === 0 ? undefined : bytes.subarray(tail),
+    lastData: (flags & hasLastDataFlag) === 0 ? undefined : readTimestamp(bytes, tail),
     isExpiry: (flags & isExpiryFlag) === 0 ? undefined : true,
   };
 }

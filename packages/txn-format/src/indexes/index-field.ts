@@ -26,11 +26,14 @@ const dateType = '\x08';
 const highestType = 254;
 const position = /^\d+$/;
 
-/** The value in a stored content, whichever way the program has opened the collection. What is neither JSON nor structured has no fields. */
-export function decodedContent(content: Uint8Array): unknown {
+/**
+ * The value in a stored content, which begins at `from`, whichever way the program has opened the collection. What is neither JSON nor
+ * structured has no fields.
+ */
+export function decodedContent(bytes: Uint8Array, from = 0): unknown {
   try {
-    if (isStructured(content)) return decodeStructured(content);
-    return JSON.parse((Buffer.isBuffer(content) ? content : Buffer.from(content)).toString());
+    if (isStructured(bytes, from)) return decodeStructured(bytes.subarray(from));
+    return JSON.parse((Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes)).toString(undefined, from));
   } catch {
     return undefined;
   }

@@ -13,7 +13,7 @@
 // all that rows 2 add to the rows 1 of release 0.4, which therefore need no migration.
 import { types } from 'node:util';
 import { collectionPrefix, compareKeys, indexRowsPrefix, keyOfText, keyText } from '@flotilla/region';
-import { contentOf, expiryOf, prefixedContent, storedValue } from '../entry-value.ts';
+import { contentStartOf, expiryOf, prefixedContent, storedKeyRest } from '../entry-value.ts';
 import { testOf } from './field-condition.ts';
 import type { StoredIndex } from './index-catalog.ts';
 import {
@@ -66,7 +66,7 @@ const mayBeWrittenAlike = /[\ud800-\udfff\ufffd]/;
 
 /** Decodes a stored entry. */
 export function indexedEntry({ key, value }: StoredPair): IndexedEntry {
-  return { key, value: decodedContent(contentOf(value)), expiresAtMs: expiryOf(value) };
+  return { key, value: decodedContent(value, contentStartOf(value)), expiresAtMs: expiryOf(value) };
 }
 
 /** The prefix of the rows of an index. */
@@ -109,9 +109,8 @@ export class IndexRows {
   rowsOf(entry: IndexedEntry | undefined): Row[] {
     const parts = entry && this.fieldsOf(entry);
     if (entry === undefined || parts === undefined) return [];
-    const ownKey = entry.key.subarray(this.#entriesPrefix.length);
-    const { expiresAtMs } = entry;
-    const value = storedValue(ownKey, expiresAtMs === undefined ? undefined : expiresAtMs + rowGraceMs);
+    const expiresAtMs = entry.expiresAtMs === undefined ? undefined : entry.expiresAtMs + rowGraceMs;
+    const value = storedKeyRest(entry.key, this.#entriesPrefix.length, expiresAtMs);
     if (this.eachAt >= 0) return this.#elementRows(entry, parts, value);
     const name = this.#nameOf(parts, entry.key);
     return [{ key: keyOfText(name), name, value, parts, variant: this.variantOf(parts) }];
