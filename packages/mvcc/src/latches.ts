@@ -9,6 +9,8 @@ export interface HeldKeys {
   visibleFrom: bigint;
   /** Whether the key with this `keyText` is one of them, and is held now. */
   holds(name: string): boolean;
+  /** The `keyText` of a key. For the held keys in their order, it gives the texts in `names`, which V8 has hashed already. */
+  nameOf(key: Uint8Array): string;
   /** Takes a further key, unless another request holds that key or waits for it. Returns whether the key is held now. */
   add(name: string): boolean;
   /** Resolves when the keys, which are held now, are released. */
@@ -22,11 +24,14 @@ type Queues = TransientMap<string, Claim[]>;
 /** A request's position in the wait queue of each of its keys. */
 class Claim implements HeldKeys {
   readonly names: string[] = [];
+  /** The keys of the first `names`. */
+  readonly keys: Uint8Array[] = [];
   visibleFrom = 0n;
   /** The number of keys on which earlier requests are still ahead of this one. */
   behind = 0;
   proceed: ((held: HeldKeys) => void) | undefined;
   readonly #queues: Queues;
+  #named = 0;
   #released: Promise<void> | undefined;
   #onRelease: (() => void) | undefined;
 
@@ -36,6 +41,11 @@ class Claim implements HeldKeys {
 
   holds(name: string): boolean {
     return this.#queues.get(name)?.[0] === this;
+  }
+
+  nameOf(key: Uint8Array): string {
+    const isNext = this.#named < this.keys.length && this.keys[this.#named] === key;
+    return isNext ? (this.names[this.#named++] as string) : keyText(key);
   }
 
   add(name: string): boolean {
@@ -85,6 +95,7 @@ export class Latches {
       // The request names this key twice.
       if (queue?.at(-1) === claim) continue;
       claim.names.push(name);
+      claim.keys.push(key);
       if (queue === undefined) {
         this.#queues.set(name, [claim]);
       } else {

@@ -8,7 +8,6 @@ import type { TransactionLimits } from './limits.ts';
 import { LockWaiters } from './lock-waiters.ts';
 import type { CommitQuestion } from './memory/commit-searches.ts';
 import { LeaderCaches } from './memory/leader-caches.ts';
-import type { LockedKeys } from './memory/locked-keys.ts';
 import { MaxReadTimestamp } from './memory/max-read-timestamp.ts';
 import { type ClusterTime, type LeaderMemory, RegionKnowledge } from './memory/region-knowledge.ts';
 import type { EntryEvent, RecordChanges } from './records/record-changes.ts';
@@ -153,8 +152,8 @@ export class RegionSteps {
     return entered;
   }
 
-  scopeOf(view: RegionView): RequestScope {
-    return new RequestScope(view, this.knowledge.safePoint(view), this.knowledge.memory(view), this.#shared);
+  scopeOf(view: RegionView, held?: HeldKeys): RequestScope {
+    return new RequestScope(view, this.knowledge.safePoint(view), this.knowledge.memory(view), this.#shared, held);
   }
 
   /** Refuses a view whose safe point is unknown: a collected version would look like one that was never written. */
@@ -169,8 +168,9 @@ export class RegionSteps {
     view: RegionOutcome<RegionView> = this.storage.view(context),
   ): RegionOutcome<RegionView> | Promise<RegionOutcome<RegionView>> {
     if (view.type === 'refused') return view;
-    const { locked } = this.knowledge.memory(view.value);
-    if (locked.isDue()) this.#loadLockedKeys(context, locked);
+    const { locked, rows } = this.knowledge.memory(view.value);
+    if (locked.isDue()) this.#load(context, locked, 'locks');
+    if (rows.isDue) this.#load(context, rows, 'rows');
     const preparing = this.knowledge.prepare(view.value);
     return preparing === undefined ? view : preparing.then(() => this.storage.view(context));
   }
@@ -206,7 +206,7 @@ export class RegionSteps {
       while (true) {
         if (needsSafePoint) view = this.withSafePoint(view);
         if (view.type === 'refused') return refuse(view.error);
-        scope = this.scopeOf(view.value);
+        scope = this.scopeOf(view.value, held);
         response = decide(scope, view.value);
         if (scope.awaited !== undefined) {
           const error = await scope.awaited(context);
@@ -240,13 +240,15 @@ export class RegionSteps {
     }
   }
 
-  #loadLockedKeys(context: kvrpcpb.Context, locked: LockedKeys): void {
+  /** Fills a part of the leader's memory in the background, from a snapshot that has all writes which are under way now. */
+  #load(context: kvrpcpb.Context, memory: LeaderMemory['locked' | 'rows'], what: string): void {
     const open = async (): Promise<RecordSnapshot | undefined> => {
       await this.latches.allReleased();
       const opened = await this.storage.snapshot(context);
       return opened.type === 'done' ? opened.value : undefined;
     };
-    locked.load(open).catch((error: unknown) => this.runtime.logger.debug("a region's locks were not read", { error }));
+    const { logger } = this.runtime;
+    memory.load(open).catch((error: unknown) => logger.debug(`a region's ${what} were not read`, { error }));
   }
 
   /** A queue of steps whose callers have given up would keep those who still wait from being served in time. */

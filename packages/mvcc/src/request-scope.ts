@@ -3,13 +3,13 @@ import { compareKeys, keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import type { IndexRows } from '@flotilla/txn-format';
 import type { ClusterFeatures } from './cluster-features.ts';
-import type { Latches } from './latches.ts';
+import type { HeldKeys, Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import type { CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
 import type { KnownKeys } from './memory/known-keys.ts';
 import type { LeaderMemory } from './memory/region-knowledge.ts';
 import { type Histories, KeyRecords } from './records/key-records.ts';
-import type { KnownKey } from './records/key-state.ts';
+import { absentKey, type KnownKey } from './records/key-state.ts';
 import { RecordChanges } from './records/record-changes.ts';
 import { holdsKey } from './region-door.ts';
 import type { RegionView } from './region-storage.ts';
@@ -36,7 +36,7 @@ export interface SharedState {
   readonly hits: ShortcutHits;
 }
 
-type ScopeMemory = Pick<LeaderMemory, 'isConverted' | 'locked'>;
+type ScopeMemory = Pick<LeaderMemory, 'isConverted' | 'locked' | 'rows'>;
 
 /**
  * The records that one request reads and changes. The keys that it changes are latched, so that nobody else changes them meanwhile.
@@ -54,8 +54,10 @@ export class RequestScope implements Histories {
   readonly #view: RegionView;
   readonly #memory: ScopeMemory;
   readonly #shared: SharedState;
+  readonly #held: HeldKeys | undefined;
 
-  constructor(view: RegionView, safePoint: bigint, memory: ScopeMemory, shared: SharedState) {
+  constructor(view: RegionView, safePoint: bigint, memory: ScopeMemory, shared: SharedState, held?: HeldKeys) {
+    this.#held = held;
     this.#memory = memory;
     this.#view = view;
     this.#shared = shared;
@@ -74,11 +76,9 @@ export class RequestScope implements Histories {
     return this.#memory.isConverted;
   }
 
-  records(key: Uint8Array, name: string = keyText(key)): KeyRecords {
-    const known = this.#shared.known.get(name, this.#view);
-    if (known !== undefined) this.#shared.hits.knownKeys += 1;
+  records(key: Uint8Array, name: string = this.#held?.nameOf(key) ?? keyText(key)): KeyRecords {
     assert(this.holdsKey(key), 'a request reads and changes only keys of its region');
-    return new KeyRecords(key, name, this.#view, this, known);
+    return new KeyRecords(key, name, this.#view, this, this.#stateOf(name));
   }
 
   holdsKey(key: Uint8Array): boolean {
@@ -130,6 +130,18 @@ export class RequestScope implements Histories {
 
   noteCommitAmongOlder(clusterKey: Uint8Array, start: bigint): void {
     this.#shared.searches.forget(this.#searchId(clusterKey, start));
+  }
+
+  /** A key's state, if the leader has that in memory. */
+  #stateOf(name: string): KnownKey | undefined {
+    const { hits, known } = this.#shared;
+    if (this.#memory.rows.isAbsent(name)) {
+      hits.absentRows += 1;
+      return absentKey;
+    }
+    const state = known.get(name, this.#view);
+    if (state !== undefined) hits.knownKeys += 1;
+    return state;
   }
 
   #searchId(clusterKey: Uint8Array, start: bigint): string {

@@ -40,6 +40,8 @@ export function createShortcutHits() {
     knownWrites: 0,
     /** Keys whose lock `LockedKeys` saved looking for. */
     lockedKeys: 0,
+    /** Rows whose head the `RowFilters` saved looking for. */
+    absentRows: 0,
     /** Questions about a long history that `CommitSearches` answered. */
     commitSearches: 0,
     /** Jumps over `TombstoneRuns`. */
@@ -77,7 +79,7 @@ export function createShortcutHits() {
 export type ShortcutHits = ReturnType<typeof createShortcutHits>;
 
 /** The shortcuts that are missing from figures which a program of release 0.4 supplies. */
-type LaterShortcut = 'confirmedSnapshots' | 'followedRows' | 'leaderRows';
+type LaterShortcut = 'absentRows' | 'confirmedSnapshots' | 'followedRows' | 'leaderRows';
 
 type Counter = Exclude<keyof TransactionFigures, 'latchedKeys' | 'waitingClients' | 'shortcutHits'>;
 
