@@ -16,7 +16,7 @@ const prices = {
   scan: 150,
   /** A raft message that arrives, with the one that answers it. */
   message: 80,
-  /** The write to the log that a message with entries causes. */
+  /** The write to the log that a message with entries causes, or a leader's own. */
   append: 150,
   recordApplied: 10,
   byteApplied: 0.01,
@@ -94,6 +94,10 @@ export class ReplicaCost implements RequestMeter {
 
   noteMessage(hasEntries: boolean): void {
     this.#cost += hasEntries ? prices.message + prices.append : prices.message;
+  }
+
+  noteLeaderAppend(): void {
+    this.#cost += prices.append;
   }
 
   noteApplied(bytes: number, records: number): void {

@@ -499,6 +499,7 @@ export class Peer implements AppliedReplica {
       if (term !== 0) this.storage.followCommit(commit);
       if (message.responses.length === 0) return;
     }
+    if (mustWrite && this.isLeader) this.flow.cost.noteLeaderAppend();
     const effect = { type: 'logPersisted', peerId: this.meta.id, message } as const;
     this.context.logWriter.add({ regionId: this.regionId, message: effect }, mustWrite, (batch) => {
       if (mustWrite) this.storage.append(batch, message.entries, { term, vote, commit });

@@ -183,13 +183,24 @@ function reliefsOf(replica: LoadedReplica, share: number, { load, source, target
     if (follower !== undefined) {
       if (!isLeader || transfer !== undefined || !couldLead(region, follower, view)) continue;
       const taken = cores - load.coresOf(id, source.store.id, false);
-      transfer = judge(target, false, taken, cores - load.coresOf(id, store.id, false));
+      const given = cores - load.coresOf(id, store.id, false) + uncountedCores(replica, source, target, load);
+      transfer = judge(target, false, taken, given);
     } else if (mayMove && move === undefined) {
       const relief = judge(target, true, cores, cores);
       if (relief !== undefined && mayTake(target, replica, source, view)) move = relief;
     }
   }
   return [transfer, move].filter((relief) => relief !== undefined);
+}
+
+/**
+ * The CPU time that may follow a leader to the target although no replica accounts for that time. On a slow machine the requests of a lone
+ * caller cost up to twice what their count can explain. The leader would then look lighter on every other store, and never come to rest.
+ */
+function uncountedCores({ cores }: LoadedReplica, source: LoadedStore, target: LoadedStore, load: LoadView): number {
+  const base = load.baseOf(source.store.id) ?? 0;
+  const excess = base - (load.baseOf(target.store.id) ?? 0);
+  return excess <= 0 ? 0 : cores * Math.min(1, excess / (source.cores - base));
 }
 
 function mayTake({ store }: LoadedStore, { isLeader, region }: LoadedReplica, source: LoadedStore, view: ClusterView) {

@@ -60,3 +60,24 @@ test.each(['balanceByLoad', 'splitByLoad'])('nothing is split with %s off', asyn
   expect(regions).toHaveLength(1);
   expect(notes).toContainEqual(expect.stringContaining(`${setting} is off`));
 });
+
+test("a lone writer's leader counts clearly more than its followers, since the leader writes the log too", async () => {
+  const cluster = await BalancedCluster.open(3);
+  const { core, stores, world } = cluster;
+  for (let count = 0; count < 3; count += 1) await cluster.join(config);
+  await cluster.until('three replicas', () => cluster.regions()[0]?.region.peers.length === 3);
+  const key = Buffer.from('key');
+  const { leader: peer, region } = core.getRegion(key)!;
+  const header = raft_cmdpb.RaftRequestHeader.create({ regionId: region.id, regionEpoch: region.regionEpoch, peer });
+  const put = { cf: 'default', key, value: key };
+  const requests = [raft_cmdpb.Request.create({ cmdType: raft_cmdpb.CmdType.Put, put })];
+  const leader = stores.find(({ storeId }) => storeId === peer?.storeId)!;
+  for (let count = 0; count < 600; count += 1) {
+    void leader.execute(raft_cmdpb.RaftCmdRequest.create({ header, requests }));
+    await world.advance(10);
+  }
+  const loads = summarizeLoad(core.placement.view());
+  const follower = stores.find((store) => store !== leader)!;
+  await cluster.close();
+  expect(loads.get(leader.storeId)!.cores / loads.get(follower.storeId)!.cores).toBeGreaterThan(1.3);
+});

@@ -61,7 +61,7 @@ export class SimulatedLoad {
         if (sum === undefined) continue;
         const isLeader = storeId === leader;
         const cores = isLeader ? leaderCores : followerShare * leaderCores;
-        const cost = microsOf(cores * countedShare[isLeader ? 'leader' : 'follower']);
+        const cost = microsOf((cores * countedShare[isLeader ? 'leader' : 'follower']) / (this.#load.slowness ?? 1));
         sum.cores += cores === 0 ? 0 : cores * this.#coldness(`${storeId} ${isLeader}`, tick);
         sum.cost += cost;
         if (!isSteady || cost === 0) continue;
