@@ -7,6 +7,7 @@ import { openLocalNode } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
 import type { TransactionClient } from '@flotilla/transaction';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
+import { awaitFirstLeaders } from './first-leaders.ts';
 import type { LocalArchive, LocalArchiveOptions } from './local-archive.ts';
 
 type Collector = Pick<TransactionClient<unknown>, 'collect'>;
@@ -17,6 +18,8 @@ export interface LocalDatabase {
   readonly localStore: LocalStore;
   /** Its timers do not keep the process alive. Those of a client do, while the client has a call, a watch or a lease. */
   readonly runtime: Runtime;
+  /** Resolves when calls are served without a retry, or after a short time. */
+  whenLeading(): Promise<void>;
   /** The metrics of the store, in Prometheus's text format. */
   metrics(): Promise<string>;
   /**
@@ -81,6 +84,7 @@ export async function openLocalDatabase(
     schedulerClient,
     localStore,
     runtime,
+    whenLeading: () => keepingAlive(runtime, awaitFirstLeaders(store, runtime.timers)),
     metrics: async () =>
       (await import('./store-metrics.ts')).storeMetrics(store, transactions, archive?.status.bind(archive)),
     startArchive: (options, isChecked) => keepingAlive(runtime, startArchive(options, isChecked)),

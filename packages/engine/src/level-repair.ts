@@ -4,9 +4,10 @@
 //
 // How it is known: each opening of LevelDB makes a new manifest, whose name is in the file CURRENT. This engine writes that name into
 // a file of its own beside it. Where the two differ, another program, or an earlier build, has opened the database since.
+import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readIfThere, replaceFileDurably } from '@flotilla/runtime';
+import { hasCode, replaceFileDurably } from '@flotilla/runtime';
 import type { ClassicLevel } from 'classic-level';
 
 const markFile = 'LAST-SAFE-MANIFEST';
@@ -15,7 +16,7 @@ const markFile = 'LAST-SAFE-MANIFEST';
 const lastKey = new Uint8Array(9_000).fill(0xff);
 
 /** The text of CURRENT, which names the manifest in use; `undefined` where there is no database. */
-export async function currentManifest(path: string): Promise<string | undefined> {
+export function currentManifest(path: string): string | undefined {
   return textOf(join(path, 'CURRENT'));
 }
 
@@ -25,13 +26,13 @@ export async function currentManifest(path: string): Promise<string | undefined>
  */
 export async function forgetUnfinishedCreation(path: string): Promise<void> {
   const first = 'MANIFEST-000001';
-  if ((await currentManifest(path)) !== `${first}\n`) return;
-  if ((await textOf(join(path, first))) === '') await rm(join(path, 'CURRENT'));
+  if (currentManifest(path) !== `${first}\n`) return;
+  if (textOf(join(path, first)) === '') await rm(join(path, 'CURRENT'));
 }
 
 /** Whether somebody else was the last to open the database, whose manifest is `manifest`. */
-export async function mayMixVersions(path: string, manifest: string | undefined): Promise<boolean> {
-  return manifest !== undefined && (await textOf(join(path, markFile))) !== manifest;
+export function mayMixVersions(path: string, manifest: string | undefined): boolean {
+  return manifest !== undefined && textOf(join(path, markFile)) !== manifest;
 }
 
 /** Repairs a database that was just opened and had the manifest `before` until then, unless this engine was the last to open it. */
@@ -39,8 +40,8 @@ export async function repairVersions(
   level: ClassicLevel<Uint8Array, Uint8Array>,
   before: string | undefined,
 ): Promise<void> {
-  if (await mayMixVersions(level.location, before)) await compactAll(level);
-  await replaceFileDurably(join(level.location, markFile), (await currentManifest(level.location)) ?? '');
+  if (mayMixVersions(level.location, before)) await compactAll(level);
+  await replaceFileDurably(join(level.location, markFile), currentManifest(level.location) ?? '');
 }
 
 /**
@@ -59,6 +60,12 @@ async function compactAll(level: ClassicLevel<Uint8Array, Uint8Array>): Promise<
   await level.compactRange(none, lastKey);
 }
 
-async function textOf(path: string): Promise<string | undefined> {
-  return (await readIfThere(path))?.toString();
+/** An opening reads these files of one line a dozen times, and a read through libuv's pool takes four changes of threads. */
+function textOf(path: string): string | undefined {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return undefined;
+    throw error;
+  }
 }

@@ -15,6 +15,7 @@ export async function openAlone(
 ): Promise<Database> {
   if (directory !== undefined) await warnOfOwner(directory);
   const local = await openLocalDatabase(directory, options.versionLifetimeMs).catch(adviseSharing);
+  await local.whenLeading();
   if (archive !== undefined) await local.startArchive(archive, true);
   const { localStore, schedulerClient } = local;
   const runtime = createSystemRuntime({ logger: silentLogger });

@@ -142,14 +142,14 @@ function paceOf(tables: readonly CheckedTable[], { onProgress, signal }: CheckOp
 
 /** LevelDB's repair puts all tables into level 0, where a lookup may meet an older version first. `repairVersions` merges them. */
 async function rebuildManifest(paths: DatabasePaths): Promise<void> {
-  const manifest = await manifestPathOf(paths);
+  const manifest = manifestPathOf(paths);
   if (manifest !== undefined) await keepOriginal(paths, manifest);
   await ClassicLevel.repair(paths.directory);
 }
 
 /** Lets LevelDB read its logs, skipping what it cannot read, and deletes each pair that does not match its checksum. */
 async function dropWrongValues(paths: DatabasePaths, lost: DamageList, { signal }: CheckOptions): Promise<void> {
-  const before = await currentManifest(paths.directory);
+  const before = currentManifest(paths.directory);
   const level = await openLevel(paths.directory, { createIfMissing: false });
   try {
     await repairVersions(level, before);

@@ -42,16 +42,16 @@ export async function openCheckedLevel(path: string, options: CheckedLevelOption
   const { checksums, verifyBytesAtOpen } = options;
   const paths = new DatabasePaths(path);
   await forgetUnfinishedCreation(path);
-  const before = await currentManifest(path);
+  const before = currentManifest(path);
   // Whatever rewrites all data would give damaged data valid checksums.
-  const rewritesAll = (await mayMixVersions(path, before)) || (checksums !== undefined && !hasChecksums(paths));
+  const rewritesAll = mayMixVersions(path, before) || (checksums !== undefined && !hasChecksums(paths));
   const budgetBytes = rewritesAll ? Number.POSITIVE_INFINITY : verifyBytesAtOpen;
   const inspection = await inspect(paths, budgetBytes, () => checksums?.signal?.throwIfAborted());
   const level = await openInspected(paths, options.level);
   let syncedLog: SyncedLogWriter | undefined;
   try {
-    const manifestPath = await manifestPathOf(paths);
-    if (manifestPath === undefined || (await currentManifest(path)) === before) {
+    const manifestPath = manifestPathOf(paths);
+    if (manifestPath === undefined || currentManifest(path) === before) {
       const reason = 'a thread has the database open that was started before this package was loaded';
       throw new EngineError('engineLocked', reason, path);
     }
@@ -102,7 +102,7 @@ async function openInspected(paths: DatabasePaths, options: LevelOptions): Promi
   } catch (cause) {
     const error = toEngineError(cause, 'opening the database', undefined);
     if (error.code !== 'engineCorrupted') throw cause;
-    const file = (await manifestPathOf(paths)) ?? paths.current;
+    const file = manifestPathOf(paths) ?? paths.current;
     throw new DamageError([{ file, reason: error.message, range: undefined }], paths.directory, { cause });
   }
 }

@@ -7,6 +7,7 @@ import { readIfThere } from '@flotilla/runtime';
 import { FormatError } from '../level-format/byte-reader.ts';
 import { logBlockBytes, readLogRecords } from '../level-format/log-file.ts';
 import { fileNumbers, Manifest } from '../level-format/manifest.ts';
+import { currentManifest } from '../level-repair.ts';
 import type { Damage } from './damage.ts';
 import type { DatabasePaths } from './database-paths.ts';
 import { readSyncedLog, type SyncedLog } from './synced-log.ts';
@@ -19,8 +20,8 @@ export interface Structure {
 }
 
 /** The path of the manifest that CURRENT names; `undefined` if it names none. */
-export async function manifestPathOf(paths: DatabasePaths): Promise<string | undefined> {
-  const name = /^(MANIFEST-\d+)\n$/.exec((await readIfThere(paths.current))?.toString('latin1') ?? '')?.[1];
+export function manifestPathOf(paths: DatabasePaths): string | undefined {
+  const name = /^(MANIFEST-\d+)\n$/.exec(currentManifest(paths.directory) ?? '')?.[1];
   return name === undefined ? undefined : join(paths.directory, name);
 }
 
@@ -34,7 +35,7 @@ export async function checkStructure(paths: DatabasePaths): Promise<Structure> {
     const wasInUse = tables.size > 0 || names.includes(basename(paths.syncedLog));
     return wasInUse ? unusable(paths.current, 'the file is missing') : { manifest: undefined, damage: [] };
   }
-  const path = await manifestPathOf(paths);
+  const path = manifestPathOf(paths);
   const bytes = path === undefined ? undefined : await readIfThere(path);
   if (path === undefined || bytes === undefined)
     return unusable(paths.current, 'the file names no manifest that exists');
@@ -57,7 +58,7 @@ export async function checkStructure(paths: DatabasePaths): Promise<Structure> {
 
 /** Cuts off a last record that the check has found torn. LevelDB forgives a manifest that ends early, but no sector that was never written. */
 export async function cutTornRecord(paths: DatabasePaths, { end }: Manifest): Promise<void> {
-  const path = await manifestPathOf(paths);
+  const path = manifestPathOf(paths);
   if (path !== undefined && (await stat(path)).size > end) await truncate(path, end);
 }
 
