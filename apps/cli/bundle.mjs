@@ -47,6 +47,7 @@ const bundling = {
 rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
 copyFileSync(join(here, 'loader.cjs'), join(folder, 'loader.cjs'));
+copyFileSync(join(here, '../../tools/dev/src/bundle/code-cache.cjs'), join(folder, 'code-cache.cjs'));
 const { metafile, outputFiles } = await build({
   ...bundling,
   entryPoints: [join(here, 'dist', 'main.js')],

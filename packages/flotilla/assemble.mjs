@@ -5,7 +5,6 @@ import { carryLibraries } from './assembly/carried-libraries.mjs';
 import { writeCode } from './assembly/code.mjs';
 import { writeDeclarations } from './assembly/declarations.mjs';
 import { compiled, dist, parts, specifierFrom, write } from './assembly/layout.mjs';
-import { writeRequiredEntries } from './assembly/required-entries.mjs';
 import { derivedFields, home, readManifest } from './parts.mjs';
 
 checkManifest();
@@ -19,7 +18,6 @@ for (const part of parts) copyFiles(part);
 await writeCode(exported);
 await carryLibraries();
 writeDeclarations(exported);
-writeRequiredEntries(exported);
 for (const { name, manifest } of parts) {
   for (const [command, program] of Object.entries(manifest.bin ?? {})) writeCommand(command, join(name, program));
 }

@@ -55,9 +55,10 @@ export function partsOf() {
 
 /** The fields of the manifest that follow from the parts; `at` is the folder of `dist` from the manifest's own. */
 export function derivedFields(parts, at) {
-  // Node itself takes `module-sync`, also for `require`. The CommonJS file is for loaders that cannot load ES modules, such as Jest's.
+  // Bundlers take `module`, and Node takes `module-sync`, also for `require`. `assembly/entries.mjs` describes the files.
   const target = (path) => ({
     types: `${at}/${path}.d.ts`,
+    module: `${at}/${path}.mjs`,
     'module-sync': `${at}/${path}.js`,
     require: `${at}/${path}.cjs`,
     default: `${at}/${path}.js`,

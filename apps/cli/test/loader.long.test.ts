@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -7,8 +7,8 @@ import { expect, onTestFinished, test } from 'vitest';
 test('compiled code is used again only while it and its source are unchanged', () => {
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-loader-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  copyFileSync(new URL('../loader.cjs', import.meta.url), join(folder, 'loader.cjs'));
-  const kept = join(folder, `main.cjs.${process.version}-${process.arch}.cache`);
+  for (const name of ['loader.cjs', 'code-cache.cjs'])
+    copyFileSync(new URL(`../dist/bundle/${name}`, import.meta.url), join(folder, name));
   const write = (word: string) =>
     writeFileSync(join(folder, 'main.cjs'), `process.stdout.write('${word}'); // ${'.'.repeat(20_000)}`);
   const run = () =>
@@ -19,8 +19,9 @@ test('compiled code is used again only while it and its source are unchanged', (
   write('latest');
   expect(run()).toBe('latest');
 
+  const kept = join(folder, readdirSync(folder).find((name) => name.endsWith('.cache'))!);
   const bytes = readFileSync(kept);
-  bytes.write('broken', bytes.indexOf('latest'));
+  bytes.write('broken', bytes.lastIndexOf('latest'));
   writeFileSync(kept, bytes);
   expect(run()).toBe('latest');
   expect(readFileSync(kept).includes('broken')).toBe(false);

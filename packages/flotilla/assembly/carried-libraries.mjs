@@ -9,10 +9,10 @@ import { compiled, dist, specifierFrom, write } from './layout.mjs';
 
 const folder = join(dist, 'libraries');
 const require = createRequire(import.meta.url);
-const libraries = { fastify: join(folder, 'fastify.js'), 'pino-pretty': join(folder, 'pino-pretty.cjs') };
+const libraries = { fastify: join(folder, 'fastify.cjs'), 'pino-pretty': join(folder, 'pino-pretty.cjs') };
 
 /** The module from which the package's declarations take the types of fastify. */
-export const fastifyTypes = libraries.fastify;
+export const fastifyTypes = join(folder, 'fastify.js');
 
 /** Writes the libraries, and leads the code in `dist` to them. */
 export async function carryLibraries() {

@@ -1,11 +1,13 @@
 // Puts the code of all entries and servers into `dist/bundle`, where each module exists once. At the place where an entry is
-// looked for, a file of one line leads there.
-import { readdirSync, readFileSync } from 'node:fs';
+// looked for, the files of `entries.mjs` lead there.
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 import { writeBundles } from '../../../tools/dev/src/bundle/write-bundles.mjs';
+import { writeAlias, writeEntry } from './entries.mjs';
 import { builtPath, compiled, dist, modulesByName, parts, shippedPath, specifierFrom, write } from './layout.mjs';
 
 const folder = join(dist, 'bundle');
+const loaderFiles = ['./bundle-loader.cjs', '../../../tools/dev/src/bundle/code-cache.cjs'];
 /** What the command loads from outside its own bundle for `flotilla console`. */
 const consolePlace = join(dist, 'ctl', 'dist', 'directory-console.js');
 /** What `connect` and `open` load, which comes in as few files as possible. */
@@ -40,11 +42,9 @@ export async function writeCode(exported) {
     await writeBundles({ ...into(dirname(shippedPath(bundle))), entries: { 'entry.bundle': moduleOf(bundle) } });
   }
   for (const [place, module] of modulesByPlace) {
-    const from = specifierFrom(dirname(place), join(folder, `${nameOf(module)}.js`));
-    // `export *` leaves a default export out.
-    const hasDefault = /^export default /m.test(readFileSync(module, 'utf8'));
-    write(place, `export * from '${from}';\n${hasDefault ? `export { default } from '${from}';\n` : ''}`);
+    (exported.includes(place) ? writeEntry : writeAlias)(place, join(folder, `${nameOf(module)}.js`));
   }
+  for (const file of loaderFiles) cpSync(new URL(file, import.meta.url), join(folder, basename(file)));
   for (const name of readdirSync(folder)) resolveUnbundled(join(folder, name));
 }
 

@@ -51,7 +51,7 @@ test('open, a put and close load few modules, and only the libraries of storage'
     'rxjs',
     'sorted-btree',
   ]);
-  expect(modules).toBeLessThanOrEqual(91);
+  expect(modules).toBeLessThanOrEqual(92);
   expect(bytes).toBeLessThanOrEqual(4_600_000);
 });
 

@@ -23,17 +23,21 @@ export async function withMergedChunks(files, metafile, { quick, lean }) {
   for (const chunk of loaded.slice(0, quick.length).flat()) {
     groupOf.set(chunk, `shared-${loaded.map((chunks) => Number(chunks.includes(chunk))).join('')}.js`);
   }
-  const textOf = (name) =>
+  /** The names that are imported from outside their group. */
+  const imported = new Set();
+  const redirected = (name) =>
     files.get(name).replace(chunkImport, (statement, list = '', chunk) => {
       const group = groupOf.get(chunk);
       if (group === undefined || group === groupOf.get(name)) return statement;
+      for (const binding of bindingsOf(list)) imported.add(nameInGroup(binding.name, chunk));
       const bindings = bindingsOf(list).map((binding) => `${nameInGroup(binding.name, chunk)} as ${binding.alias}`);
       return `import { ${bindings.join(', ')} } from "./${group}";`;
     });
-  const merged = new Map([...files.keys()].filter((name) => !groupOf.has(name)).map((name) => [name, textOf(name)]));
+  const texts = new Map([...files.keys()].map((name) => [name, redirected(name)]));
+  const merged = new Map([...texts].filter(([name]) => !groupOf.has(name)));
   for (const group of new Set(groupOf.values())) {
     const chunks = [...groupOf.keys()].filter((chunk) => groupOf.get(chunk) === group);
-    merged.set(group, await merge(chunks, outputs, textOf));
+    merged.set(group, await merge(chunks, outputs, texts, imported));
   }
   return merged;
 }
@@ -51,9 +55,10 @@ function nameInGroup(name, chunk) {
   return `${name}_${chunk.slice('chunk-'.length, -'.js'.length)}`;
 }
 
-async function merge(chunks, outputs, textOf) {
+async function merge(chunks, outputs, texts, imported) {
   const statements = chunks.map((chunk) => {
-    const bindings = outputs.get(chunk).exports.map((name) => `${name} as ${nameInGroup(name, chunk)}`);
+    const names = outputs.get(chunk).exports.filter((name) => imported.has(nameInGroup(name, chunk)));
+    const bindings = names.map((name) => `${name} as ${nameInGroup(name, chunk)}`);
     return `export { ${bindings.join(', ')} } from './${chunk}';`;
   });
   const fromMemory = {
@@ -62,7 +67,7 @@ async function merge(chunks, outputs, textOf) {
       onResolve({ filter: /./ }, ({ path }) =>
         chunks.includes(basename(path)) ? { path: basename(path), namespace: 'chunk' } : { path, external: true },
       );
-      onLoad({ filter: /./ }, ({ path }) => ({ contents: textOf(path) }));
+      onLoad({ filter: /./ }, ({ path }) => ({ contents: texts.get(path) }));
     },
   };
   const { outputFiles } = await build({

@@ -1,15 +1,11 @@
 import { build } from 'esbuild';
 
-const withRequire = "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);";
-
-/** Writes a CommonJS library and its dependencies, except pino, into one file of the format that its extension names. Returns esbuild's metafile. */
+/** Writes a CommonJS library and its dependencies, except pino, into one file. Returns esbuild's metafile. */
 export async function bundleWholeLibrary(entry, outfile) {
-  const isCommonJs = outfile.endsWith('.cjs');
   const { metafile } = await build({
     entryPoints: [entry],
     outfile,
-    format: isCommonJs ? 'cjs' : 'esm',
-    banner: isCommonJs ? {} : { js: withRequire },
+    format: 'cjs',
     external: ['pino'],
     bundle: true,
     platform: 'node',

@@ -5,6 +5,7 @@ import { basename, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { withDirectImports } from './direct-imports.mjs';
+import { withGatheredImports } from './gathered-imports.mjs';
 import { rxjsIndex, withInstalledRxjs } from './installed-rxjs.mjs';
 import { lateLoaders, tracedLibraries, withLateImports } from './late-imports.mjs';
 import { writeLicences } from './licences.mjs';
@@ -41,7 +42,8 @@ export async function writeBundles({ entries, folder, addressOf, quick = [], lea
   const files = new Map(outputFiles.map(({ path, text }) => [basename(path), text]));
   const fromRoot = (module) => relative(root, module).split(sep).join('/');
   const merged = await withMergedChunks(files, metafile, { quick: quick.map(fromRoot), lean: lean.map(fromRoot) });
-  for (const [name, text] of merged) writeFileSync(join(folder, name), asAscii(withOwnBuffer(withClassNames(text))));
+  for (const [name, text] of merged)
+    writeFileSync(join(folder, name), asAscii(withGatheredImports(withOwnBuffer(withClassNames(text)))));
   for (const [name, text] of [...lateLoaders, tracedLibraries]) writeFileSync(join(folder, name), text);
   writeLicences(folder, [metafile], root);
 }
@@ -64,6 +66,8 @@ function ownModules(addressOf, isLibrary) {
       onLoad({ filter: /[\\/]dist[\\/].*\.js$/ }, async ({ path }) => {
         if (!/^(apps|packages)[\\/][^\\/]+[\\/]dist[\\/]/.test(relative(root, path))) return undefined;
         const text = readFileSync(path, 'utf8').replace(ownAddress, () => addressOf(path));
+        if (/^export let /m.test(text))
+          throw new Error(`${path} exports a variable, whose changes other bundles would not see`);
         return { contents: await withLateImports(withDirectImports(isLibrary ? withInstalledRxjs(text) : text, path)) };
       });
     },

@@ -1,0 +1,89 @@
+import { cp, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ProcessUnderTest } from '@flotilla/test-harness';
+import { buildSync } from 'esbuild';
+import { expect, onTestFinished, test } from 'vitest';
+import { installedPackage } from '../src/installed-package.ts';
+
+const counting = `
+  import { open } from 'flotilla';
+  const db = await open(new URL('./data', import.meta.url));
+  console.log(await db.collection('runs').increment('count'));
+  await db.close();`;
+
+/** A project with a copy of the package that has never run. Its dependencies are those of the project around it. */
+async function freshProject() {
+  const outer = installedPackage().directory;
+  const directory = await mkdtemp(join(outer, 'code-cache-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  const home = join(directory, 'node_modules/flotilla');
+  const filter = (path: string) => !/\.(cache|tmp|d\.c?ts)$/.test(path);
+  await cp(join(outer, 'node_modules/flotilla'), home, { recursive: true, dereference: true, filter });
+  const bundles = join(home, 'dist/bundle');
+  return {
+    directory,
+    caches: async () =>
+      (await readdir(bundles)).filter((name) => name.endsWith('.cache')).map((name) => join(bundles, name)),
+    async run(text: string, environment = {}) {
+      const program = join(directory, 'program.mjs');
+      await writeFile(program, text);
+      const ended = await new ProcessUnderTest('program', [program], { environment }).ended;
+      expect(ended).toMatchObject({ code: 0, errors: '' });
+      return ended.output.toString().trim();
+    },
+  };
+}
+
+test('the first run keeps its compiled code, later runs use that, and damaged files are replaced', async () => {
+  const { caches, run } = await freshProject();
+  const writeTimes = async () => Promise.all((await caches()).map(async (file) => (await stat(file)).mtimeMs));
+  expect(await run(counting, { NODE_DISABLE_COMPILE_CACHE: '1' })).toBe('1');
+  expect(await caches()).toEqual([]);
+  expect(await run(counting)).toBe('2');
+  const written = await writeTimes();
+  expect(written.length).toBeGreaterThan(5);
+  expect(await run(counting)).toBe('3');
+  expect(await writeTimes()).toEqual(written);
+
+  for (const [at, file] of (await caches()).entries()) {
+    const bytes = await readFile(file);
+    await writeFile(file, at % 2 === 0 ? bytes.fill('damage', bytes.length - 500) : bytes.subarray(0, at));
+  }
+  const damaged = await writeTimes();
+  expect(await run(counting)).toBe('4');
+  expect((await writeTimes()).filter((time, at) => time === damaged[at])).toEqual([]);
+});
+
+test("exports, functions and stack traces are those that Node's own loader gives", async () => {
+  const { run } = await freshProject();
+  const describing = `
+    import { createRequire } from 'node:module';
+    const entries = Object.keys(createRequire(import.meta.url)('flotilla/package.json').exports);
+    for (const entry of entries.filter((name) => !/json$|thread$/.test(name))) {
+      const exported = Object.entries(await import(entry.replace('.', 'flotilla')));
+      console.log(entry, exported.map(([name, value]) => [name, typeof value, value.name, value.length]).join(' '));
+    }
+    const { open } = await import('flotilla');
+    await open('data', { shared: 1 }).catch(({ stack }) => console.log(stack.split('\\n')[1]));`;
+  const expected = await run(describing, { NODE_DISABLE_COMPILE_CACHE: '1' });
+  expect(expected).toMatch(/open,function,open,1.*at openDatabase \(file:.*main\.js:\d+:\d+\)$/s);
+  expect([await run(describing), await run(describing)]).toEqual([expected, expected]);
+});
+
+test('a bundler that does not ask for the condition "module" gets the code too', async () => {
+  const { directory, run } = await freshProject();
+  const { outputFiles } = buildSync({
+    stdin: { contents: counting, resolveDir: directory },
+    bundle: true,
+    conditions: [],
+    platform: 'node',
+    format: 'esm',
+    external: ['classic-level', '@node-rs/crc32'],
+    banner: {
+      js: "import { createRequire as bundleRequire } from 'node:module'; const require = bundleRequire(import.meta.url);",
+    },
+    write: false,
+  });
+  await rm(join(directory, 'node_modules'), { recursive: true });
+  expect(await run(outputFiles[0]!.text)).toBe('1');
+});
