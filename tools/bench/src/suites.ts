@@ -19,6 +19,7 @@ import { runQueueSuite } from './queue/suite.ts';
 import { runRaftSuite } from './raft/suite.ts';
 import { runScaleSuite } from './scale/suite.ts';
 import { runSchedulerSuite } from './scheduler/suite.ts';
+import { runStartSuite } from './start/suite.ts';
 import { runTransactionsSuite } from './transactions/suite.ts';
 
 /** Measures something and prints it line by line; `args` are what follows the suite's name. */
@@ -46,6 +47,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['queue', runQueueSuite],
   ['raft', runRaftSuite],
   ['scale', runScaleSuite],
+  ['start', runStartSuite],
   ['transactions', runTransactionsSuite],
   ['scheduler', runSchedulerSuite],
 ]);
