@@ -17,6 +17,8 @@ const isPlainNode =
   module instanceof Module &&
   runInThisContext('Object') === Object;
 const usesCache = isPlainNode && !process.env.NODE_DISABLE_COMPILE_CACHE;
+/** How a `require` says that it cannot load an ES module. The second is Node 20's under a loader hook. */
+const refusalsOfModules = ['ERR_REQUIRE_ESM', 'ERR_VM_MODULE_LINK_FAILURE'];
 
 /** Invariant: all entries of a process get their bundles in the same way, so that each class exists once. */
 module.exports = function loadEntry(bundle, requireModule) {
@@ -24,7 +26,7 @@ module.exports = function loadEntry(bundle, requireModule) {
   try {
     return requireModule();
   } catch (error) {
-    if (error.code !== 'ERR_REQUIRE_ESM' && error.name !== 'SyntaxError') throw error;
+    if (!refusalsOfModules.includes(error.code) && error.name !== 'SyntaxError') throw error;
     return load(bundle);
   }
 };

@@ -9,7 +9,16 @@ import { callsUnderFakeTimers } from './ordinary-programs.ts';
 
 // Jest and Next.js take 500 MB together, so that they are installed into this test's project and not into the checkout.
 
-const tools = ['jest@30', 'vitest@4', 'next@16', 'react@19', 'react-dom@19', 'abstract-level@3'];
+const tools = [
+  'jest@30',
+  'vitest@4',
+  'next@16',
+  'react@19',
+  'react-dom@19',
+  'abstract-level@3',
+  'tsx@4',
+  '@vercel/nft@1',
+];
 
 let project: InstalledProject;
 let obstacle: string | undefined;
@@ -71,6 +80,28 @@ test('Vitest runs tests with fake timers', async ({ skip }) => {
   const { code, output } = await project.run('vitest', 'run', '--globals', '--dir', 'vitest');
   expect(code, output).toBe(0);
 }, 300_000);
+
+test.for(['commonjs', 'module'])('tsx runs a program of the type %s', async (type, { skip }) => {
+  if (obstacle !== undefined) skip(obstacle);
+  const text =
+    "import { open } from 'flotilla';\nopen().then((db) => db.collection('runs').increment('count')).then(console.log);";
+  await project.write(`${type}/package.json`, JSON.stringify({ type }));
+  await project.write(`${type}/program.ts`, text);
+  expect(await project.run('tsx', `${type}/program.ts`)).toEqual({ code: 0, output: '1\n' });
+});
+
+test("the files that Vercel's tracer finds for a require are enough to load the package", async ({ skip }) => {
+  if (obstacle !== undefined) skip(obstacle);
+  await project.write('required.cjs', "console.log(typeof require('flotilla').connect);");
+  await project.write(
+    'trace.mjs',
+    `import { cpSync } from 'node:fs';
+    import { nodeFileTrace } from '@vercel/nft';
+    for (const file of (await nodeFileTrace(['required.cjs'])).fileList) cpSync(file, 'traced/' + file);`,
+  );
+  expect(await project.run('trace.mjs')).toMatchObject({ code: 0 });
+  expect(await project.run('traced/required.cjs')).toEqual({ code: 0, output: 'function\n' });
+});
 
 const route = (edition: number) => `
 import { open } from 'flotilla';
