@@ -7,7 +7,7 @@
 // length of a script, and may crash on damaged data. TAG stands for V8's flags and the processor's features.
 // A cache is code, so it lies only where the code lies: whoever can write the one can write the other.
 //
-// Rejected: Node's `enableCompileCache`. It applies to all modules of a program, and keeps only the code at a module's top level.
+// Rejected: Node's `enableCompileCache`. It applies to all modules of a program, and saved only about a tenth of a start.
 const { accessSync, constants, readFileSync, renameSync, rmSync, writeFileSync } = require('node:fs');
 const { dirname } = require('node:path');
 const { cachedDataVersionTag } = require('node:v8');
