@@ -11,10 +11,14 @@ test('compiled code is used again only while it and its source are unchanged', (
     copyFileSync(new URL(`../dist/bundle/${name}`, import.meta.url), join(folder, name));
   const write = (word: string) =>
     writeFileSync(join(folder, 'main.cjs'), `process.stdout.write('${word}'); // ${'.'.repeat(20_000)}`);
-  const run = () =>
-    execFileSync(process.execPath, ['-e', "require('./loader.cjs').load('./main.cjs')"], { cwd: folder }).toString();
+  const run = (first = '') =>
+    execFileSync(process.execPath, ['-e', `${first}require('./loader.cjs').load('./main.cjs')`], {
+      cwd: folder,
+    }).toString();
 
   write('former');
+  expect(run("process.versions.bun = '1.2.0';")).toBe('former');
+  expect(readdirSync(folder).filter((name) => name.endsWith('.cache'))).toEqual([]);
   expect(run()).toBe('former');
   write('latest');
   expect(run()).toBe('latest');

@@ -18,8 +18,10 @@ const { crc32 } = require('node:zlib');
 const leastCachedBytes = 4_096;
 const lengthAt = 4;
 const scriptAt = 8;
+/** Bun 1.2 throws from `cachedDataVersionTag`. */
+const isNode = process.versions.bun === undefined && process.versions.deno === undefined;
 /** Node 21 and the first releases of 22 lack `crc32`. */
-const isEnabled = crc32 !== undefined && !process.env.NODE_DISABLE_COMPILE_CACHE;
+const isEnabled = isNode && crc32 !== undefined && !process.env.NODE_DISABLE_COMPILE_CACHE;
 
 /** The scripts that have a cache or are to get one. */
 const cacheable = [];
