@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { BenchReply, BenchRequest } from './message.ts';
@@ -24,9 +25,18 @@ export interface ChildPlan {
   readonly channel: 'messages' | 'lines' | 'none';
 }
 
+/** The directory with `process`, and with the modules that its programs import. */
+export const ownPrograms = fileURLToPath(new URL('.', import.meta.url));
+
 /** A process of ours, `name` of `cluster/process`, with arguments. */
-export function ownProcess(name: string, logPath: string, args: readonly string[], nodeArgs: readonly string[] = []) {
-  const entry = fileURLToPath(new URL(`./process/${name}.js`, import.meta.url));
+export function ownProcess(
+  name: string,
+  logPath: string,
+  args: readonly string[],
+  nodeArgs: readonly string[] = [],
+  programs = ownPrograms,
+) {
+  const entry = join(programs, 'process', `${name}.js`);
   return { command: process.execPath, args: [...nodeArgs, entry, ...args], logPath, channel: 'messages' as const };
 }
 

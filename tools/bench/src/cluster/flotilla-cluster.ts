@@ -33,15 +33,17 @@ export interface FlotillaClusterOptions {
   readonly keys?: number;
   /** The nodes listen on this port and the next two; on free ports unless given. */
   readonly firstPort?: number | undefined;
+  /** A copy of `ownPrograms` that imports another release. */
+  readonly otherPrograms?: string | undefined;
 }
 
 /** Starts the nodes, and waits until every region has three replicas. */
 export async function startFlotilla(
   workshop: Workshop,
   timers: Timers,
-  { certs, firstPort, keys = 0, profileDirectory, regions = 0 }: FlotillaClusterOptions,
+  { certs, firstPort, keys = 0, otherPrograms, profileDirectory, regions = 0 }: FlotillaClusterOptions,
 ): Promise<FlotillaCluster> {
-  const kind = certs === undefined ? '' : 'tls-';
+  const kind = `${otherPrograms === undefined ? '' : 'other-'}${certs === undefined ? '' : 'tls-'}`;
   const secured = certs === undefined ? [] : [certs];
   const ports = firstPort === undefined ? await freePorts(3) : [firstPort, firstPort + 1, firstPort + 2];
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
@@ -59,7 +61,10 @@ export async function startFlotilla(
       regions === 0 ? 'splits' : 'fixed',
       ...secured,
     ];
-    const node = workshop.start({ ...ownProcess('storage-node', workshop.logPath(name), args, profiling), name });
+    const node = workshop.start({
+      ...ownProcess('storage-node', workshop.logPath(name), args, profiling, otherPrograms),
+      name,
+    });
     await node.reply('ready');
     return node;
   };
@@ -113,6 +118,8 @@ async function keepLoadInPlace(address: string, certs: string | undefined): Prom
   const runtime = await withCertificates(createSystemRuntime({ logger: silentLogger }), place);
   const operators = await OperatorClient.connect({ endpoints: [address], runtime });
   try {
+    // Release 0.4 does not spread load.
+    if (!(await operators.listSettings()).some(({ name }) => name === 'balanceByLoad')) return;
     await operators.changeSettings([{ key: 'balanceByLoad', value: 'false' }], false);
   } finally {
     await operators.close();

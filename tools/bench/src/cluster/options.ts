@@ -52,6 +52,8 @@ export interface ClusterBenchOptions {
   readonly isJson: boolean;
   /** Where each storage node writes a CPU profile when it ends; none unless given. */
   readonly profileDirectory: string | undefined;
+  /** A project with another release, which the overview suite measures too. */
+  readonly otherProject?: string | undefined;
 }
 
 /** Arguments that cannot be used; `message` is for the user. */
@@ -79,6 +81,7 @@ export const clusterUsage = `npm run bench -- [cluster] [options]
 
 npm run bench -- fresh takes --rounds, --only etcd, grpc, tls, and the options from --value-bytes on;
 npm run bench -- overview takes those from --rounds to --keys but --only, and has 300000 keys;
+  with --beside DIR it also measures the release of flotilla that the project DIR has installed;
 npm run bench -- etcd takes all of them, with --only etcd, etcdClient, put, get, txn, watch, lease, apiserver;
 npm run bench -- transactions too, with --only etcd, grpc, embedded, put, write1, write4, write16, count1, count4, count16`;
 
@@ -107,7 +110,7 @@ export function parseFreshOptions(args: readonly string[]): ClusterBenchOptions 
 export function parseOverviewOptions(args: readonly string[]): ClusterBenchOptions {
   const fixed = args.find((arg) => /^--(only|regions|profile|json)\b/.test(arg));
   if (fixed !== undefined) throw new UsageError(`${fixed}: this suite always prints the same table`);
-  return parseOptions(['--keys', '300000', ...args], { systems: [], measures: [] });
+  return parseOptions(['--keys', '300000', ...args], { systems: [], measures: [], comparesReleases: true });
 }
 
 /** The same for transactions. */
@@ -123,10 +126,13 @@ export function parseTransactionOptions(args: readonly string[]): ClusterBenchOp
 interface Choice {
   readonly systems: readonly SystemName[];
   readonly measures: readonly (OperationName | 'failover')[];
+  readonly comparesReleases?: boolean;
 }
 
-function parseOptions(args: readonly string[], { systems, measures }: Choice): ClusterBenchOptions {
+function parseOptions(args: readonly string[], { systems, measures, comparesReleases }: Choice): ClusterBenchOptions {
   const values = valuesOf(args);
+  if (values.beside !== undefined && !comparesReleases)
+    throw new UsageError('--beside: this suite measures one release');
   const only = listOf(values.only);
   const known: readonly string[] = [...systems, ...measures];
   for (const name of only) {
@@ -147,6 +153,7 @@ function parseOptions(args: readonly string[], { systems, measures }: Choice): C
     regions: wholeNumber('--regions', values.regions, 0, Math.min(16, Number(values.keys))),
     isJson: values.json,
     profileDirectory: values.profile,
+    otherProject: values.beside,
   };
 }
 
@@ -165,6 +172,7 @@ function valuesOf(args: readonly string[]) {
         'value-bytes': text('256'),
         keys: text('10000'),
         profile: { type: 'string' },
+        beside: { type: 'string' },
         regions: text('0'),
         json: { type: 'boolean', default: false },
       },

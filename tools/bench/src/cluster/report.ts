@@ -124,7 +124,8 @@ function isGenerator(name: string): boolean {
   return name.endsWith('generator');
 }
 
-function rateOf({ result }: Measurement): number {
+/** The operations a second of one measurement. */
+export function rateOf({ result }: Measurement): number {
   return result.operations / result.seconds;
 }
 

@@ -3,7 +3,7 @@ import { makeCertificates } from './certificates.ts';
 import { type Child, ownProcess } from './child.ts';
 import { type EtcdCluster, startEtcd } from './etcd-cluster.ts';
 import { buildEtcdGenerator } from './etcd-generator.ts';
-import { type FlotillaCluster, startFlotilla } from './flotilla-cluster.ts';
+import { type FlotillaCluster, type FlotillaClusterOptions, startFlotilla } from './flotilla-cluster.ts';
 import type { LoadPlan, LoadTarget } from './message.ts';
 import type { ClusterBenchOptions, SystemName } from './options.ts';
 import type { Workshop } from './workshop.ts';
@@ -39,7 +39,8 @@ export interface Failover {
 }
 
 /** The options that decide which systems are started, and how. */
-export type SystemOptions = Pick<ClusterBenchOptions, 'systems' | 'profileDirectory'>;
+export type SystemOptions = Pick<ClusterBenchOptions, 'systems' | 'profileDirectory'> &
+  Pick<FlotillaClusterOptions, 'otherPrograms'>;
 
 const fillClients = 128;
 
@@ -53,6 +54,7 @@ export async function startSystems(
   const wanted = options.systems.filter((name) => name !== 'etcd' || etcdCommand !== undefined);
   if (wanted.length < options.systems.length) note('etcd is not on the PATH: nothing to compare with');
   const systems: System[] = [];
+  const generatorNamed = (name: string) => startGenerator(workshop, name, options.otherPrograms);
   if (wanted.includes('etcd') && etcdCommand !== undefined) {
     note('starting three etcd processes, and the load generator with its own client');
     const generator = await startEtcdGenerator(parts);
@@ -62,14 +64,14 @@ export async function startSystems(
     note('starting three storage nodes with certificates');
     const certs = await makeCertificates(workshop);
     const cluster = await startFlotilla(workshop, timers, { ...options, certs });
-    systems.push(tlsSystem(cluster, await startGenerator(workshop, 'tls-generator'), certs));
+    systems.push(tlsSystem(cluster, await generatorNamed('tls-generator'), certs));
   }
   if (wanted.some((name) => name !== 'etcd' && name !== 'tls')) {
     note('starting three storage nodes');
     const cluster = await startFlotilla(workshop, timers, options);
-    if (wanted.includes('grpc')) systems.push(grpcSystem(cluster, await startGenerator(workshop, 'generator')));
+    if (wanted.includes('grpc')) systems.push(grpcSystem(cluster, await generatorNamed('generator')));
     if (wanted.includes('collection'))
-      systems.push(collectionSystem(cluster, await startGenerator(workshop, 'collection-generator')));
+      systems.push(collectionSystem(cluster, await generatorNamed('collection-generator')));
     if (wanted.includes('embedded')) systems.push(embeddedSystem(cluster));
     if (wanted.includes('etcdClient')) systems.push(etcdClientSystem(cluster, await startEtcdGenerator(parts)));
   }
@@ -98,8 +100,8 @@ async function startEtcdGenerator({ workshop, note }: ClusterBenchParts): Promis
   return generator;
 }
 
-async function startGenerator(workshop: Workshop, name: string): Promise<Child> {
-  const generator = workshop.start({ ...ownProcess('load-generator', workshop.logPath(name), []), name });
+async function startGenerator(workshop: Workshop, name: string, programs?: string): Promise<Child> {
+  const generator = workshop.start({ ...ownProcess('load-generator', workshop.logPath(name), [], [], programs), name });
   await generator.reply('ready');
   return generator;
 }

@@ -7,14 +7,21 @@ import {
   parseOverviewOptions,
   type SystemName,
 } from '../cluster/options.ts';
-import { type Row, summarize, whole } from '../cluster/report.ts';
+import { type Row, rateOf, summarize, whole } from '../cluster/report.ts';
+import { median } from '../cluster/statistics.ts';
 import { type ClusterBenchParts, startSystems } from '../cluster/system.ts';
 import { runInWorkshop } from '../cluster/workshop-run.ts';
+import { programsWithReleaseOf } from './other-release.ts';
 
 interface Line {
   readonly title: string;
   readonly system: SystemName;
   readonly operation: OperationName;
+}
+
+interface Cell extends Row {
+  /** The median over the rounds of the ratio to the other release's rate. */
+  readonly releaseRatio: number | undefined;
 }
 
 /** The lines of the table, by the number of regions that their keys lie in. */
@@ -48,7 +55,10 @@ const linesByRegions = new Map<number, readonly Line[]>([
 export async function runOverviewSuite(print: (line: string) => void, args: readonly string[]): Promise<void> {
   const options = parseOverviewOptions(args);
   const table = [
-    ['calls a second (× etcd)', ...options.clients.map((count) => `${whole(count)} client${count === 1 ? '' : 's'}`)],
+    [
+      `calls a second (× etcd)${options.otherProject === undefined ? '' : ' [× the other release]'}`,
+      ...options.clients.map((count) => `${whole(count)} client${count === 1 ? '' : 's'}`),
+    ],
     ['---', ...options.clients.map(() => '---')],
   ];
   let etcd = 'no etcd';
@@ -64,32 +74,53 @@ export async function runOverviewSuite(print: (line: string) => void, args: read
   for (const cells of table) print(`| ${cells.join(' | ')} |`);
 }
 
-/** Each round of an operation measures etcd, and then every system that has a line with that operation. */
+/** Each round of an operation measures etcd, and then every system that has a line with that operation, in each release. */
 async function measureLines(
   lines: readonly Line[],
   options: ClusterBenchOptions,
   parts: ClusterBenchParts,
-): Promise<readonly Row[]> {
-  const names: SystemName[] = ['etcd', ...lines.map(({ system }) => system)];
-  const systems = await startSystems({ ...options, systems: names }, parts, planOf(options, 'put', 1, 0));
+): Promise<readonly Cell[]> {
+  const { otherProject } = options;
+  const otherPrograms = otherProject === undefined ? undefined : programsWithReleaseOf(otherProject, parts.workshop);
+  const names = lines.map(({ system }) => system);
+  const filling = planOf(options, 'put', 1, 0);
+  const others = otherPrograms ? await startSystems({ ...options, systems: names, otherPrograms }, parts, filling) : [];
+  const systems = await startSystems({ ...options, systems: ['etcd', ...names] }, parts, filling);
   const measurements: Measurement[] = [];
+  const ofOthers: Measurement[] = [];
   for (const operation of new Set(lines.map((line) => line.operation))) {
-    const compared = systems.filter(
-      ({ name }) => name === 'etcd' || lines.some((line) => line.system === name && line.operation === operation),
-    );
+    const compared = systems
+      .filter(
+        ({ name }) => name === 'etcd' || lines.some((line) => line.system === name && line.operation === operation),
+      )
+      .map((system) => [system, ...others.filter(({ name }) => name === system.name)]);
     for (const clients of options.clients) {
       for (let round = 1; round <= options.rounds; round += 1) {
         parts.note(`${operation}, ${clients} clients, round ${round}/${options.rounds}`);
         const plan = planOf(options, operation, clients, round);
-        for (const system of compared)
-          measurements.push({ system: system.name, round, ...(await measure(system, plan)) });
+        // The releases take turns in going first, since a cluster's compactions go on into the next measurement.
+        for (const system of compared.flatMap((releases) => (round % 2 === 1 ? releases : releases.toReversed()))) {
+          const list = others.includes(system) ? ofOthers : measurements;
+          list.push({ system: system.name, round, ...(await measure(system, plan)) });
+        }
       }
     }
   }
-  return summarize({ measurements, failovers: [], peakBytes: {} }).rows;
+  const { rows } = summarize({ measurements, failovers: [], peakBytes: {} });
+  return rows.map((row) => ({ ...row, releaseRatio: releaseRatioOf(row, measurements, ofOthers) }));
 }
 
-function cellOf({ operationsPerSecond, ratio, errors }: Row): string {
-  const beside = ratio === undefined ? '' : ` (${ratio < 10 ? ratio.toPrecision(2) : whole(ratio)} ×)`;
-  return `${whole(operationsPerSecond)}${beside}${errors > 0 ? `, ${errors} errors` : ''}`;
+function releaseRatioOf(row: Row, own: readonly Measurement[], others: readonly Measurement[]): number | undefined {
+  const isOfRow = ({ clients, operation, system }: Measurement) =>
+    clients === row.clients && operation === row.operation && system === row.system;
+  const ownRates = own.filter(isOfRow).map(rateOf);
+  const ratios = others.filter(isOfRow).map((other, at) => (ownRates[at] as number) / rateOf(other));
+  return ratios.length === 0 ? undefined : median(ratios);
+}
+
+function cellOf({ operationsPerSecond, ratio, releaseRatio, errors }: Cell): string {
+  const shown = (times: number) => `${times < 10 ? times.toPrecision(2) : whole(times)} ×`;
+  const besideEtcd = ratio === undefined ? '' : ` (${shown(ratio)})`;
+  const besideRelease = releaseRatio === undefined ? '' : ` [${shown(releaseRatio)}]`;
+  return `${whole(operationsPerSecond)}${besideEtcd}${besideRelease}${errors > 0 ? `, ${errors} errors` : ''}`;
 }

@@ -5,7 +5,6 @@ import { GrpcSchedulerClient } from 'flotilla/scheduler-client';
 import { withCertificates } from 'flotilla/security';
 import { createTransactionClient } from 'flotilla/transaction';
 import { CollectionStore } from '../collection-store.ts';
-import { EtcdStore } from '../etcd-store.ts';
 import { FlotillaStore } from '../flotilla-store.ts';
 import { fill, type LoadedStore, runLoad, runProbe } from '../load.ts';
 import type { LoadTarget } from '../message.ts';
@@ -42,7 +41,11 @@ serveRequests(async (request, reply) => {
 process.send?.({ type: 'ready', address: '' });
 
 async function connect(target: LoadTarget, connections: number): Promise<LoadedStore> {
-  if (target.type === 'etcd') return new EtcdStore(target.addresses, connections);
+  if (target.type === 'etcd') {
+    // A project with another release lacks the libraries of this module.
+    const { EtcdStore } = await import('../etcd-store.ts');
+    return new EtcdStore(target.addresses, connections);
+  }
   if (target.type === 'collection') {
     const databases = Array.from({ length: connections }, () => connectDatabase(target.schedulerAddress));
     return new CollectionStore(await Promise.all(databases));
