@@ -55,11 +55,11 @@ function runBundle(specifier) {
   return Object.defineProperty(exports, '__esModule', { value: true });
 }
 
-/** The bundle's code keeps its lines and columns. */
+/** The bundle's code keeps its lines and columns. Imports become `var`, since V8 would check at each use of a `const` that it has its value. */
 function asScript(text) {
   const [imports] = /^(?:import .*\n)*/.exec(text);
   const bodyEnd = text.lastIndexOf('\nexport {') + 1 || text.length;
-  const head = imports.replaceAll(' as ', ': ').replace(/^import (.*) from (.*);$/gm, 'const $1 = $$load($2);');
+  const head = imports.replaceAll(' as ', ': ').replace(/^import (.*) from (.*);$/gm, 'var $1 = $$load($2);');
   const body = text
     .slice(imports.length, bodyEnd)
     .replace(/(?<![\w$.])import(?:\(|\.meta)/g, (found) => (found === 'import(' ? '$later(' : '$importMeta'));

@@ -1,4 +1,4 @@
-import { cp, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ProcessUnderTest } from '@flotilla/test-harness';
 import { buildSync } from 'esbuild';
@@ -22,12 +22,13 @@ async function freshProject() {
   const bundles = join(home, 'dist/bundle');
   return {
     directory,
+    bundles,
     caches: async () =>
       (await readdir(bundles)).filter((name) => name.endsWith('.cache')).map((name) => join(bundles, name)),
-    async run(text: string, environment = {}) {
+    async run(text: string, environment = {}, flags: string[] = []) {
       const program = join(directory, 'program.mjs');
       await writeFile(program, text);
-      const ended = await new ProcessUnderTest('program', [program], { environment }).ended;
+      const ended = await new ProcessUnderTest('program', [...flags, program], { environment }).ended;
       expect(ended).toMatchObject({ code: 0, errors: '' });
       return ended.output.toString().trim();
     },
@@ -52,6 +53,38 @@ test('the first run keeps its compiled code, later runs use that, and damaged fi
   const damaged = await writeTimes();
   expect(await run(counting)).toBe('4');
   expect((await writeTimes()).filter((time, at) => time === damaged[at])).toEqual([]);
+});
+
+test('a program that goes on running writes the caches without an exit', async () => {
+  const { bundles, run } = await freshProject();
+  const waiting = `${counting}
+    import { readdirSync } from 'node:fs';
+    while (!readdirSync(${JSON.stringify(bundles)}).some((name) => name.endsWith('.cache')))
+      await new Promise((resolve) => setTimeout(resolve, 50));`;
+  expect(await run(waiting)).toBe('1');
+});
+
+test('no cache is written once V8 has dropped the code of the start', async () => {
+  const { caches, run } = await freshProject();
+  await run("import 'flotilla'; gc(); gc();", {}, ['--expose-gc', '--stress-flush-code']);
+  expect(await caches()).toEqual([]);
+});
+
+test('a cache outlasts new times of its bundle, but no change that keeps the size and the time of writing', async () => {
+  const { bundles, caches, run } = await freshProject();
+  const main = join(bundles, 'main.js');
+  const save = (text: string) => writeFile(main, text).then(() => utimes(main, 1_000, 1_000));
+  const original = await readFile(main, 'utf8');
+  const printing = (word: string) => original.replace('\nexport {', `\nconsole.log('${word}');$&`);
+  const inodes = async () => Promise.all((await caches()).map(async (file) => (await stat(file)).ino));
+  await save(printing('old'));
+  expect(await run("import 'flotilla';")).toBe('old');
+  const written = await inodes();
+  await save(printing('old'));
+  expect(await run("import 'flotilla';")).toBe('old');
+  expect(await inodes()).toEqual(written);
+  await save(printing('new'));
+  expect(await run("import 'flotilla';")).toBe('new');
 });
 
 test("exports, functions and stack traces are those that Node's own loader gives", async () => {

@@ -1,23 +1,29 @@
 // Keeps what V8 has compiled of a bundle in a file beside that bundle, because compiling is half of a short program's time. The build
 // copies this file to the bundles of the command and of the library.
 //
-//   NAME.VERSION-TAG.cache:   checksum (u32), length of the script (u32), the script, V8's data
+//   NAME.VERSION-TAG.cache:   checksum, stamp, source checksum, length of the script (u32 each), the script, V8's data
 //
-// The checksum is the CRC32 of the function that made the script, of the bundle, and of the rest of the file. V8 itself compares only the
-// length of a script, and may crash on damaged data. TAG stands for V8's flags and the processor's features.
+// V8 itself compares only the length of a script, and may crash on damaged data. So the checksum is the CRC32 of the rest of the file, and the
+// source checksum that of the bundle and of the function that made the script. The stamp takes the bundle's inode, size and times in the place of
+// its text: the bundle is read only if those have changed, as in a copied installation. TAG stands for V8's flags and the processor's features.
 // A cache is code, so it lies only where the code lies: whoever can write the one can write the other.
 //
 // Rejected: Node's `enableCompileCache`. It applies to all modules of a program, and saved only about a tenth of a start.
-const { accessSync, constants, readFileSync, renameSync, rmSync, writeFileSync } = require('node:fs');
+const { accessSync, constants, readFileSync, renameSync, rmSync, statSync, writeFileSync } = require('node:fs');
 const { dirname } = require('node:path');
+const { setTimeout } = require('node:timers');
 const { cachedDataVersionTag } = require('node:v8');
 const { Script } = require('node:vm');
 const { crc32 } = require('node:zlib');
 
 /** For a smaller bundle, reading a cache costs more than compiling. */
 const leastCachedBytes = 4_096;
-const lengthAt = 4;
-const scriptAt = 8;
+/** A program that runs longer than this writes its caches then, while V8 still has the code of the start. */
+const writeAfterMs = 2_000;
+const stampAt = 4;
+const sourceChecksumAt = 8;
+const lengthAt = 12;
+const scriptAt = 16;
 /** Bun 1.2 throws from `cachedDataVersionTag`. */
 const isNode = process.versions.bun === undefined && process.versions.deno === undefined;
 /** Node 21 and the first releases of 22 lack `crc32`. */
@@ -25,48 +31,88 @@ const isEnabled = isNode && crc32 !== undefined && !process.env.NODE_DISABLE_COM
 
 /** The scripts that have a cache or are to get one. */
 const cacheable = [];
-let isWriteDue = false;
+/** The scripts whose caches are still to be written. */
+let due = [];
+let canaries = 0;
+/** V8 drops code that has not run for some full garbage collections. This script ran before all bundles, so its code goes first. */
+const canary = isEnabled ? runCanary() : undefined;
 
 /** Compiles a bundle, which is ASCII. `scriptOf` makes a script of its text, and `filename` is what stack traces show. */
 exports.compile = (file, scriptOf, filename = file) => {
-  const source = readFileSync(file);
-  const converted = () => scriptOf(source.toString('latin1'));
-  if (!isEnabled || source.length < leastCachedBytes) return new Script(converted(), { filename });
+  const { ctimeMs, ino, mtimeMs, size } = statSync(file);
+  if (!isEnabled || size < leastCachedBytes) return new Script(scriptOf(readFileSync(file, 'utf8')), { filename });
   const cache = `${file}.${process.version}-${cachedDataVersionTag().toString(16)}.cache`;
-  const sourceChecksum = crc32(source, crc32(String(scriptOf)));
-  const { cachedData, text = converted() } = readCache(cache, sourceChecksum) ?? {};
+  const converter = crc32(String(scriptOf));
+  const stamp = crc32(`${ino} ${size} ${mtimeMs} ${ctimeMs}`, converter);
+  const kept = readCache(cache);
+  const source = kept?.stamp === stamp ? undefined : readFileSync(file);
+  const sourceChecksum = source === undefined ? kept.sourceChecksum : crc32(source, converter);
+  const { cachedData, text } =
+    kept?.sourceChecksum === sourceChecksum ? kept : { text: scriptOf(source.toString('latin1')) };
   const script = new Script(text, { filename, cachedData });
-  cacheable.push({ cache, script, sourceChecksum, text });
-  if (!isWriteDue && (cachedData === undefined || script.cachedDataRejected)) {
-    isWriteDue = true;
-    // A program that needs a further bundle also runs further functions of the others, so all caches are renewed.
-    process.once('exit', writeCaches);
-  }
+  cacheable.push({ cache, script, sourceChecksum, stamp, text });
+  if (due.length > 0 || cachedData === undefined || script.cachedDataRejected) renewCaches();
   return script;
 };
 
-function readCache(cache, sourceChecksum) {
+function readCache(cache) {
   try {
     const bytes = readFileSync(cache);
-    if (crc32(bytes.subarray(lengthAt), sourceChecksum) !== bytes.readUInt32LE()) return undefined;
+    if (crc32(bytes.subarray(stampAt)) !== bytes.readUInt32LE()) return undefined;
     const dataAt = scriptAt + bytes.readUInt32LE(lengthAt);
-    return { text: bytes.toString('latin1', scriptAt, dataAt), cachedData: bytes.subarray(dataAt) };
+    return {
+      stamp: bytes.readUInt32LE(stampAt),
+      sourceChecksum: bytes.readUInt32LE(sourceChecksumAt),
+      text: bytes.toString('latin1', scriptAt, dataAt),
+      cachedData: bytes.subarray(dataAt),
+    };
   } catch {
     return undefined;
   }
 }
 
-function writeCaches() {
-  for (const each of cacheable) writeCache(each);
+/** The texts differ but are equally long, so that V8 compiles each anew, to code of the same size. */
+function runCanary() {
+  const script = new Script(`(function () {})() // ${String(canaries++).padEnd(8)}`);
+  script.runInThisContext();
+  return script;
 }
 
-function writeCache({ cache, script, sourceChecksum, text }) {
+/** A program that needs a further bundle also runs further functions of the others, so all caches are renewed. */
+function renewCaches() {
+  if (due.length === 0) {
+    setTimeout(writeNext, writeAfterMs).unref();
+    process.once('exit', writeRest);
+  }
+  due = [...cacheable];
+}
+
+/** Lets the program go on between two files. */
+function writeNext() {
+  writeCaches(due.splice(0, 1));
+  if (due.length > 0) setTimeout(writeNext, 1).unref();
+  else process.off('exit', writeRest);
+}
+
+function writeRest() {
+  writeCaches(due.splice(0));
+}
+
+function writeCaches(scripts) {
+  // V8 would accept a cache without the code of the start, and every later run would compile that code again.
+  if (canary.createCachedData().length < runCanary().createCachedData().length) return;
+  for (const each of scripts) writeCache(each);
+}
+
+function writeCache({ cache, script, sourceChecksum, stamp, text }) {
   const temporary = `${cache}.${process.pid}.tmp`;
   try {
     accessSync(dirname(cache), constants.W_OK);
     const bytes = Buffer.concat([Buffer.alloc(scriptAt), Buffer.from(text, 'latin1'), script.createCachedData()]);
     bytes.writeUInt32LE(text.length, lengthAt);
-    bytes.writeUInt32LE(crc32(bytes.subarray(lengthAt), sourceChecksum));
+    bytes.writeUInt32LE(sourceChecksum, sourceChecksumAt);
+    bytes.writeUInt32LE(stamp, stampAt);
+    bytes.writeUInt32LE(crc32(bytes.subarray(stampAt)));
     try {
       writeFileSync(temporary, bytes, { mode: 0o644 });
       renameSync(temporary, cache);
