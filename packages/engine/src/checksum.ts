@@ -15,10 +15,22 @@ for (let byte = 0; byte < 256; byte += 1) {
 for (let at = 256; at < tables.length; at += 1)
   tables[at] = (tables[at - 256]! >>> 8) ^ tables[tables[at - 256]! & 0xff]!;
 
+let isAddonLoaded: boolean | undefined;
+
+/** The package loads the addon at its first use. A database in memory needs no other addon, and goes on with the loop where none can be loaded. */
+function hasAddon(): boolean {
+  try {
+    isAddonLoaded ??= typeof nativeCrc32c === 'function';
+  } catch {
+    isAddonLoaded = false;
+  }
+  return isAddonLoaded;
+}
+
 /** The CRC32C of bytes, continued from the checksum of what came before them. */
 export function crc32c(bytes: Uint8Array, before = 0): number {
   const { length } = bytes;
-  if (length > maxLoopBytes) return nativeCrc32c(bytes, before);
+  if (length > maxLoopBytes && hasAddon()) return nativeCrc32c(bytes, before);
   let state = ~before;
   let at = 0;
   // Written out, because V8 does not inline that many calls.

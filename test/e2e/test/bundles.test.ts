@@ -13,13 +13,14 @@ const probe = fileURLToPath(new URL('./loaded-scripts.cjs', import.meta.url));
 const require = createRequire(join(project, 'package.json'));
 
 /** Runs a program, whose argument is a path that is free. Returns its output and what its threads have loaded of installed packages. */
-async function run(text: string) {
+async function run(text: string, flags: string[] = []) {
   const directory = await mkdtemp(join(project, 'bundles-'));
   const lists = await mkdtemp(join(directory, 'scripts-'));
   const program = join(directory, 'program.mjs');
   await writeFile(program, text);
   const environment = { NODE_OPTIONS: `--require ${JSON.stringify(probe)}`, LOADED_SCRIPTS: lists };
-  const ended = await new ProcessUnderTest('program', [program, join(directory, 'data')], { environment }).ended;
+  const ended = await new ProcessUnderTest('program', [...flags, program, join(directory, 'data')], { environment })
+    .ended;
   expect(ended).toMatchObject({ code: 0, errors: '' });
   const texts = await Promise.all((await readdir(lists)).map((name) => readFile(join(lists, name), 'utf8')));
   const urls = [...new Set(texts.join('').split('\n'))].filter((url) => url.includes('/node_modules/'));
@@ -49,10 +50,19 @@ test('open, a put and close load few modules, and only the libraries of storage'
     'module-error',
     'node-gyp-build',
     'rxjs',
-    'sorted-btree',
   ]);
   expect(modules).toBeLessThanOrEqual(92);
   expect(bytes).toBeLessThanOrEqual(4_600_000);
+});
+
+test('a database in memory works where no addon can be loaded', async () => {
+  const program = `
+    import { open } from 'flotilla';
+    const db = await open(':memory:');
+    await db.put('a', 'x'.repeat(1_000));
+    console.log(await db.locks.withLock('a', async () => (await db.get('a')).length));
+    await db.close();`;
+  expect((await run(program, ['--no-addons'])).output).toBe('1000\n');
 });
 
 test('connect, a get and close load neither gRPC nor the engine', async () => {
@@ -68,7 +78,7 @@ test('connect, a get and close load neither gRPC nor the engine', async () => {
   const { bytes, modules, packages } = await run(`performance.now = () => 0;${program}`);
   expect(packages).toEqual(['flotilla', 'rxjs']);
   expect(modules).toBeLessThanOrEqual(50);
-  expect(bytes).toBeLessThanOrEqual(2_600_000);
+  expect(bytes).toBeLessThanOrEqual(2_650_000);
 });
 
 test('the package loads its server and prints logs without fastify and pino-pretty being installed', async () => {

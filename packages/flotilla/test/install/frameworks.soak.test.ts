@@ -90,9 +90,16 @@ test.for(['commonjs', 'module'])('tsx runs a program of the type %s', async (typ
   expect(await project.run('tsx', `${type}/program.ts`)).toEqual({ code: 0, output: '1\n' });
 });
 
-test("the files that Vercel's tracer finds for a require are enough to load the package", async ({ skip }) => {
+test("the files that Vercel's tracer finds for a require are enough to use a database", async ({ skip }) => {
   if (obstacle !== undefined) skip(obstacle);
-  await project.write('required.cjs', "console.log(typeof require('flotilla').connect);");
+  await project.write(
+    'required.cjs',
+    `require('flotilla').open(__dirname + '/data').then(async (db) => {
+      console.log(await db.collection('runs').increment('count'));
+      await db.close();
+      console.log(Object.keys(require.cache).filter((file) => !file.startsWith(__dirname)));
+    });`,
+  );
   await project.write(
     'trace.mjs',
     `import { cpSync } from 'node:fs';
@@ -100,7 +107,7 @@ test("the files that Vercel's tracer finds for a require are enough to load the 
     for (const file of (await nodeFileTrace(['required.cjs'])).fileList) cpSync(file, 'traced/' + file);`,
   );
   expect(await project.run('trace.mjs')).toMatchObject({ code: 0 });
-  expect(await project.run('traced/required.cjs')).toEqual({ code: 0, output: 'function\n' });
+  expect(await project.run('traced/required.cjs')).toEqual({ code: 0, output: '1\n[]\n' });
 });
 
 const route = (edition: number) => `

@@ -13,7 +13,10 @@ import { withMergedChunks } from './merged-chunks.mjs';
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
 /** The libraries that go into bundles. Apart from the index of rxjs, all others are loaded from where npm has installed them. */
-const bundledLibraries = /^(aws4fetch|cborg|croner|long|protobufjs|pure-rand|snappyjs|tinyqueue|tslib|zod)($|\/)/;
+const bundledLibraries =
+  /^(aws4fetch|cborg|croner|long|protobufjs|pure-rand|snappyjs|sorted-btree|tinyqueue|tslib|zod)($|\/)/;
+/** Where a module loads a library by `require`. esbuild sees only a bare `require`, and then runs the library at that call. */
+const ownRequire = /createRequire\(import\.meta\.url\)\('([^.'][^']*)'\)/g;
 /** Every `import.meta.url`, except where a module looks for a library or for a file beside the bundle. */
 const ownAddress = /(?<!new URL\('\.\/[^']*', (?:String\()?)import\.meta\.url(?!\)\('[^.])/g;
 
@@ -65,7 +68,9 @@ function ownModules(addressOf, isLibrary) {
     setup({ onLoad }) {
       onLoad({ filter: /[\\/]dist[\\/].*\.js$/ }, async ({ path }) => {
         if (!/^(apps|packages)[\\/][^\\/]+[\\/]dist[\\/]/.test(relative(root, path))) return undefined;
-        const text = readFileSync(path, 'utf8').replace(ownAddress, () => addressOf(path));
+        const text = readFileSync(path, 'utf8')
+          .replace(ownRequire, (call, name) => (bundledLibraries.test(name) ? `require('${name}')` : call))
+          .replace(ownAddress, () => addressOf(path));
         if (/^export let /m.test(text))
           throw new Error(`${path} exports a variable, whose changes other bundles would not see`);
         return { contents: await withLateImports(withDirectImports(isLibrary ? withInstalledRxjs(text) : text, path)) };
