@@ -153,10 +153,11 @@ export class LevelEngine extends ViewEngine {
     const keys: Uint8Array[] = [];
     const keepers: ValueKeeper[][] = [];
     let open = [...this.#keepers];
-    for (const batch of batches) {
-      for (const { key } of batch) {
-        const needing = open.filter((keeper) => keeper.needs(key));
-        if (needing.length === 0) continue;
+    for (const { operations } of batches) {
+      for (let position = 0; position < operations.length; position += 2) {
+        const key = operations[position] as Uint8Array;
+        const needing = keepersOf(key, open);
+        if (needing === undefined) continue;
         keys.push(Buffer.from(key));
         keepers.push(needing);
         if (keys.length < this.limits.valuesKeptAtOnce) continue;
@@ -190,4 +191,15 @@ export class LevelEngine extends ViewEngine {
 function onlyDamage(error: unknown): DamageError {
   if (error instanceof DamageError) return error;
   throw error;
+}
+
+/** The keepers that need a key's value. Hardly any key has one, so no list is made for the others. */
+function keepersOf(key: Uint8Array, keepers: readonly ValueKeeper[]): ValueKeeper[] | undefined {
+  let needing: ValueKeeper[] | undefined;
+  for (const keeper of keepers) {
+    if (!keeper.needs(key)) continue;
+    needing ??= [];
+    needing.push(keeper);
+  }
+  return needing;
 }

@@ -22,6 +22,7 @@ const fenceLetter = 'f'.charCodeAt(0);
 const nameEnd = 0xff;
 const catalogEnd = 0xfe;
 const nameStart = reservedStart.length + 1;
+const beyondAscii = /[\u0080-\uffff]/;
 
 /** The prefix of the entries of all collections. */
 export const entriesPrefix: Uint8Array = Uint8Array.of(...reservedStart, entryLetter);
@@ -124,12 +125,13 @@ export function lockNameOfFence(key: Uint8Array): Uint8Array | undefined {
   return key[reservedStart.length] === fenceLetter && isReservedKey(key) ? key.subarray(nameStart) : undefined;
 }
 
-/** Each lookup by an index makes several such keys, so they are made in one piece. */
+/** Each lookup by an index makes several such keys, so they are made in one piece, and for most names without a call into Node. */
 function keyOfName(letter: number, name: string, end: number): Uint8Array {
-  const key = Buffer.allocUnsafe(nameStart + Buffer.byteLength(name) + 1);
+  const encoded = beyondAscii.test(name) ? Buffer.from(name).toString('latin1') : name;
+  const key = Buffer.allocUnsafe(nameStart + encoded.length + 1);
   key.set(reservedStart);
   key[reservedStart.length] = letter;
-  key.write(name, nameStart);
+  for (let at = 0; at < encoded.length; at += 1) key[nameStart + at] = encoded.charCodeAt(at);
   key[key.length - 1] = end;
   return key;
 }

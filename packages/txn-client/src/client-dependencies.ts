@@ -22,8 +22,11 @@ export interface OwnWrites {
 
 /** The states that a transaction presumes in the place of reading them. See `presumptions.ts`. */
 export interface PresumedStates {
-  /** `pair` is `undefined` for an absent key. A pair is known by its commit timestamp, and without one by its value, which is not empty. */
-  add(key: Uint8Array, pair: BytePair | undefined): void;
+  /**
+   * `pair` is `undefined` for an absent key. A pair is known by its commit timestamp, and without one by its value, which is not empty.
+   * `name` is the key's `keyText`, if the caller has that.
+   */
+  add(key: Uint8Array, pair: BytePair | undefined, name?: string): void;
   get(key: Uint8Array): { readonly pair: BytePair | undefined } | undefined;
 }
 

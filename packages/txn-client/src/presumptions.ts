@@ -28,8 +28,8 @@ export class Presumptions implements PresumedStates {
     return this.#states.size;
   }
 
-  add(key: Uint8Array, pair: BytePair | undefined): void {
-    this.#states.set(keyText(key), { pair });
+  add(key: Uint8Array, pair: BytePair | undefined, name = keyText(key)): void {
+    this.#states.set(name, { pair });
   }
 
   get(key: Uint8Array): { readonly pair: BytePair | undefined } | undefined {

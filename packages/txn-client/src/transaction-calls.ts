@@ -24,7 +24,8 @@ export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPage' | 'r
 export interface EntryAccess {
   /** A promise while values that were written before are still being checked. */
   readonly reader: () => PairReader | Promise<PairReader>;
-  write(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined): void;
+  /** `name` is the key's `keyText`, if the caller has that. */
+  write(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined, name?: string): void;
   lock(key: Uint8Array, options: LockOptions): Promise<Uint8Array | undefined>;
 }
 

@@ -174,7 +174,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     };
     return {
       reader: () => this.#pendingWrites?.then(view) ?? view(),
-      write: (key, value) => this.#writeInTurn(key, value),
+      write: (key, value, name) => this.#writeInTurn(key, value, name),
       lock: (key, options) => this.#readForUpdate(key, options, true),
     };
   }
@@ -191,11 +191,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
    * Presumes the state of a key that the transaction will write, in the place of a read. If the key is in another state, the commit has a
    * conflict. This is for the client's own layers, and needs `leaderTimestamps` to be offered.
    */
-  presume(key: Uint8Array, pair: BytePair | undefined): void {
+  presume(key: Uint8Array, pair: BytePair | undefined, name?: string): void {
     this.#use();
     this.#refuseFixed();
     this.#presumes = 'byCaller';
-    this.#presumed.add(key, pair);
+    this.#presumed.add(key, pair, name);
   }
 
   /** Has the upkeep of indexes read everything, because presumptions have just failed. */
@@ -411,16 +411,16 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   /** Writes a key as it is stored. */
-  #writeStored(key: Uint8Array, value: Uint8Array | undefined): void {
+  #writeStored(key: Uint8Array, value: Uint8Array | undefined, name?: string): void {
     this.#use();
     this.#refuseFixed();
-    this.#writes.set(key, value);
+    this.#writes.set(key, value, name);
   }
 
   /** Keeps the order of writes while a value is still being checked. A refusal reaches the next read, and the commit. */
-  #writeInTurn(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined): void {
+  #writeInTurn(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined, name?: string): void {
     if (this.#pendingWrites === undefined && !(value instanceof Promise)) {
-      this.#writeStored(key, value);
+      this.#writeStored(key, value, name);
       return;
     }
     this.#use();

@@ -8,6 +8,8 @@ import { TransactionError } from './transaction-error.ts';
 export interface BufferedWrite {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
+  /** The key's `keyText`, if the writer has that already. */
+  readonly name?: string;
 }
 
 type Limits = Pick<TransactionConfig, 'maxKeyBytes' | 'maxValueBytes' | 'maxTransactionBytes' | 'maxTransactionKeys'>;
@@ -47,17 +49,17 @@ export class WriteBuffer {
   }
 
   /**
-   * Takes a write, in the place of an earlier one of the same key.
+   * Takes a write, in the place of an earlier one of the same key. `knownName` is the key's `keyText`, if the caller has that.
    *
    * @throws {TransactionError} with code `invalidArgument` or `transactionTooLarge`; the write is left out then.
    */
-  set(key: Uint8Array, value: Uint8Array | undefined): void {
+  set(key: Uint8Array, value: Uint8Array | undefined, knownName?: string): void {
     const { maxTransactionBytes, maxTransactionKeys, maxValueBytes } = this.#limits;
     checkKeySize(key, this.#limits);
     if (value !== undefined && value.length > maxValueBytes) {
       throw new TransactionError('invalidArgument', `value: ${value.length} bytes, the limit is ${maxValueBytes}`);
     }
-    const name = keyText(key);
+    const name = knownName ?? keyText(key);
     const before = this.#writes.get(name);
     const write = { key, value };
     const bytes = this.#bytes + sizeOf(write) - (before === undefined ? 0 : sizeOf(before));

@@ -162,9 +162,9 @@ export class ConfinedTransaction {
   #readBytes = 0;
 
   constructor(collection: string, tx: ClientTransaction<unknown>, readsAtOnce: number, mayPresume: boolean) {
-    const add = (key: Uint8Array, pair: BytePair | undefined): void => {
+    const add = (key: Uint8Array, pair: BytePair | undefined, name?: string): void => {
       assert(hasPrefix(key, this.#rowsPrefix), "a schema change presumes only its collection's rows");
-      tx.presume(key, pair);
+      tx.presume(key, pair, name);
     };
     this.presumedRows = mayPresume ? { add } : undefined;
     this.attempt = tx.attempt;
@@ -216,9 +216,9 @@ export class ConfinedTransaction {
     return keys.map((key) => found.get(key));
   }
 
-  writeRow({ key, value }: BufferedWrite): void {
+  writeRow({ key, name, value }: BufferedWrite): void {
     assert(hasPrefix(key, this.#rowsPrefix), "a schema change writes only its collection's rows");
-    this.#access.write(key, value);
+    this.#access.write(key, value, name);
   }
 
   writeCatalog(catalog: IndexCatalog): void {

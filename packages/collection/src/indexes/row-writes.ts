@@ -38,7 +38,7 @@ export async function rowWrites(
     if (added.length > addedBefore) checkRows(rows, change.after);
   }
   if (!rows.index.unique) return [...removed.map(({ key }) => ({ key, value: undefined })), ...added];
-  const touched = [...added, ...removed];
+  const touched = added.concat(removed);
   const presumed = presumedRows(touched, changes, source);
   // New entries with different fields, as in a backfill, need no decision.
   if (presumed?.size === 0 && new Set(added.map(({ name }) => name)).size === added.length) return added;
@@ -69,7 +69,7 @@ function presumedRows(
   const stored = new Map(former.map(({ name, value }) => [name, value]));
   for (const { key, name } of touched) {
     const value = stored.get(name);
-    presumptions.add(key, value && { key, value });
+    presumptions.add(key, value && { key, value }, name);
   }
   return stored;
 }

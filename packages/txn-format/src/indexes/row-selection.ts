@@ -25,7 +25,7 @@ export class RowSelection {
   /** Whether an entry can have several rows in the range. */
   readonly #hasRepeats: boolean;
   /** The key of an entry's first row, by the `keyText` of the entry's own key. So an entry is not read again for each of its rows. */
-  readonly #firstRows = new Map<string, Uint8Array>();
+  #firstRows: Map<string, Uint8Array> | undefined;
 
   /** `fields` are the whole first fields that all rows of the range have. */
   constructor(rows: IndexRows, range: RowRange, fields: readonly unknown[]) {
@@ -43,7 +43,7 @@ export class RowSelection {
 
   /** Whether a row is known to repeat an entry, which then need not be read. */
   isRepeat(row: StoredPair): boolean {
-    const first = this.#firstRows.size === 0 ? undefined : this.#firstRows.get(keyText(contentOf(row.value)));
+    const first = this.#firstRows?.get(keyText(contentOf(row.value)));
     return first !== undefined && compareKeys(first, row.key) !== 0;
   }
 
@@ -69,7 +69,7 @@ export class RowSelection {
       if (first === undefined || compareKeys(row.key, first.key) > 0 === isReverse) first = row;
     }
     if (first === undefined) return [];
-    if (this.#firstRows.size >= maxRemembered) this.#firstRows.clear();
+    if (this.#firstRows === undefined || this.#firstRows.size >= maxRemembered) this.#firstRows = new Map();
     this.#firstRows.set(keyText(contentOf(first.value)), first.key);
     return [first];
   }
