@@ -1,6 +1,7 @@
 // Workers that reach for the same jobs conflict. So for a while after a conflict a worker reads further into the queue, and takes the
 // jobs of its own shard: there is a shard for each lease, and a hash of its place puts a record into one. Shards are stored nowhere and
 // decide nothing. Workers that disagree about them only conflict again.
+import { fnv32OfText } from '@flotilla/runtime';
 import { pagePrefix } from './lease-records.ts';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
@@ -35,8 +36,7 @@ export async function readShards(edit: QueueEdit, leaseKey: string): Promise<Sha
 
 /** The hash is FNV-1a. Its high bits choose the shard, since its low bits mix poorly. */
 export function isInOwnShard(place: string, { count, own }: Shards): boolean {
-  let hash = 0x811c9dc5;
   // The slashes carry the last digit into the high bits.
-  for (const char of `${place}//`) hash = Math.imul(hash ^ char.charCodeAt(0), 0x01000193);
+  const hash = fnv32OfText(`${place}//`);
   return Math.floor(((hash >>> 0) / 2 ** 32) * count) === own;
 }

@@ -24,7 +24,7 @@ export { createElapsedClock } from './elapsed-clock.ts';
 export { hasCode } from './error-code.ts';
 export { firstWhere } from './first-where.ts';
 export { CodedError, FlotillaError } from './flotilla-error.ts';
-export { fnv32 } from './fnv-hash.ts';
+export { fnv32, fnv32OfText } from './fnv-hash.ts';
 export { hostOf, isDialable, isLoopback, portOf } from './host-port.ts';
 export { type DownLink, directWay, type LinkSocket, type Links, type Way } from './links.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';

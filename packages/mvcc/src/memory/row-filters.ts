@@ -1,7 +1,7 @@
 // Before a leader writes a row of an index, it reads the row's head, and for a new row finds none. These reads are up to a tenth of a
 // backfill's work. So the leader keeps a Bloom filter of the rows of each index that is written much while it still has few rows in the region.
 import { indexJobsPrefix, keyOfText, keyText, prefixEnd } from '@flotilla/region';
-import type { Clock } from '@flotilla/runtime';
+import { type Clock, fnv32OfText } from '@flotilla/runtime';
 import { pooledUserKeyOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import { rangeWithin } from '../records/key-walk.ts';
@@ -51,11 +51,8 @@ class RowFilter {
     this.words = undefined;
   }
 
-  /** FNV-1a, with its high bits folded in. */
   #hashOf(name: string): number {
-    let hash = 0x811c9dc5 | 0;
-    for (let at = this.prefix.length; at < name.length; at += 1)
-      hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193);
+    const hash = fnv32OfText(name, this.prefix.length);
     return hash ^ (hash >>> 15);
   }
 }

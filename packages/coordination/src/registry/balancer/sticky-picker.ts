@@ -1,3 +1,4 @@
+import { fnv32OfText } from '@flotilla/runtime';
 import type { Member, MemberPicker } from './member.ts';
 import { RoundRobinPicker } from './round-robin-picker.ts';
 
@@ -12,24 +13,17 @@ export class StickyPicker implements MemberPicker {
 
   pick<M extends Member>(members: readonly M[], stickyKey: string | undefined): M {
     if (stickyKey === undefined) return this.#keyless.pick(members);
-    const seed = hash(0x811c9dc5, stickyKey);
+    const seed = fnv32OfText(stickyKey);
     let best = members[0] as M;
     let highest = -1;
     for (const member of members) {
-      const drawn = stir(hash(seed, member.instance.instanceId));
+      const drawn = stir(fnv32OfText(member.instance.instanceId, 0, seed));
       if (drawn <= highest) continue;
       best = member;
       highest = drawn;
     }
     return best;
   }
-}
-
-/** Source: FNV-1a, over UTF-16 units. */
-function hash(state: number, text: string): number {
-  let mixed = state;
-  for (let index = 0; index < text.length; index += 1) mixed = Math.imul(mixed ^ text.charCodeAt(index), 0x01000193);
-  return mixed;
 }
 
 /** Makes ids that differ in their last character draw unlike numbers. Source: MurmurHash3's 32-bit finaliser. */
