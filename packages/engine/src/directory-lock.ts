@@ -7,8 +7,7 @@
 // Node has no call for `flock`. Rejected: the package fs-native-extensions, which has no binary for Alpine and crashes Node 20.
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, constants, existsSync, fstatSync, openSync } from 'node:fs';
-import { mkdtemp, rm, symlink } from 'node:fs/promises';
+import { closeSync, constants, existsSync, fstatSync, mkdtempSync, openSync, rmSync, symlinkSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -144,14 +143,14 @@ async function isLockedByLevel(path: string): Promise<boolean> {
   if (!existsSync(lock)) return false;
   let empty: string | undefined;
   try {
-    empty = await mkdtemp(join(tmpdir(), 'flotilla-lock-'));
-    await symlink(lock, join(empty, 'LOCK'));
+    empty = mkdtempSync(join(tmpdir(), 'flotilla-lock-'));
+    symlinkSync(lock, join(empty, 'LOCK'));
     await openLevel(empty, { createIfMissing: false });
     return false;
   } catch (error) {
     return hasCode((error as Error).cause, 'LEVEL_LOCKED');
   } finally {
-    if (empty !== undefined) await rm(empty, { recursive: true, force: true });
+    if (empty !== undefined) rmSync(empty, { recursive: true, force: true });
   }
 }
 

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { threadId } from 'node:worker_threads';
@@ -128,7 +129,8 @@ async function openAsHost(path: string, options: CheckedLevelOptions): Promise<O
   let unlock: Unlock | undefined;
   try {
     unlock = await lockDirectory(path);
-    await rm(join(path, spillFolder), { recursive: true, force: true });
+    const spilled = join(path, spillFolder);
+    if (existsSync(spilled)) await rm(spilled, { recursive: true, force: true });
     const checked = await openCheckedLevel(path, options);
     const engine = new LevelEngine(checked.level, checked.files, checked.flow, checked.integrity);
     engine.trackDeletes(await openReclaimFiles(path, checked.levels));

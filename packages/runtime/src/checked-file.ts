@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { replaceFileDurably } from './durable-files.ts';
+import { readIfThere } from './optional-files.ts';
 
 /*
  * A small file that must survive damage. It is one line of JSON whose last field, `checksum`, is the beginning of the SHA-256 of the
@@ -32,10 +32,10 @@ export async function readCheckedFile(
   path: string,
   parseUnchecked: (text: string) => CheckedRecord | undefined,
 ): Promise<CheckedFile> {
-  const text = await readIfPresent(path);
+  const text = (await readIfThere(path))?.toString();
   const record = text === undefined ? undefined : (parseCheckedText(text) ?? parseUnchecked(text));
   if (record !== undefined) return { type: 'read', record, isFromCopy: false };
-  const copy = await readIfPresent(`${path}.copy`);
+  const copy = (await readIfThere(`${path}.copy`))?.toString();
   const copied = copy === undefined ? undefined : parseCheckedText(copy);
   if (copied !== undefined) return { type: 'read', record: copied, isFromCopy: true };
   return { type: text === undefined && copy === undefined ? 'missing' : 'damaged' };
@@ -54,13 +54,4 @@ export function parseCheckedText(text: string): CheckedRecord | undefined {
 function withChecksum(record: object): string {
   const checksum = createHash('sha256').update(JSON.stringify(record)).digest('hex').slice(0, 16);
   return `${JSON.stringify({ ...record, checksum })}\n`;
-}
-
-async function readIfPresent(path: string): Promise<string | undefined> {
-  try {
-    return await readFile(path, 'utf8');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
 }

@@ -32,7 +32,7 @@ export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-lo
 export { notLoadedError } from './not-loaded-error.ts';
 export { firstAborted, isUsableSignal, joinAbort, onceAborted, untilAborted, whenAborted } from './once-aborted.ts';
 export { type KnownOptions, type OptionCheck, optionCheck } from './option-check.ts';
-export { namesIfThere, readIfThere } from './optional-files.ts';
+export { namesIfThere, readIfThere, readIfThereSync, removeIfThere } from './optional-files.ts';
 export { copyBytes, copyToBuffer, withOwnBytes } from './own-bytes.ts';
 export { createPinoLogger, type LogDestination, type PinoLoggerOptions } from './pino-logger.ts';
 export type { Random } from './random.ts';

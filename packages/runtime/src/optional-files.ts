@@ -1,4 +1,5 @@
-import { readdir, readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { readdir, readFile, unlink } from 'node:fs/promises';
 import { hasCode } from './error-code.ts';
 
 /** The bytes of a file; `undefined` if there is no such file. */
@@ -8,6 +9,25 @@ export async function readIfThere(path: string): Promise<Buffer | undefined> {
   } catch (error) {
     if (hasCode(error, 'ENOENT')) return undefined;
     throw error;
+  }
+}
+
+/** The same without the four trips to Node's thread pool. A disk that hangs blocks the thread, so this is for the opening of a database only. */
+export function readIfThereSync(path: string): Buffer | undefined {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return undefined;
+    throw error;
+  }
+}
+
+/** Removes a file, if there is one. Node's `rm` would look at the file twice before that. */
+export async function removeIfThere(path: string): Promise<void> {
+  try {
+    await unlink(path);
+  } catch (error) {
+    if (!hasCode(error, 'ENOENT')) throw error;
   }
 }
 

@@ -2,7 +2,7 @@
 // are in hex, and files are named within the database's directory, which may be moved.
 import { rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { readIfThere, replaceFileDurably, syncDirectory } from '@flotilla/runtime';
+import { readIfThereSync, replaceFileDurably, syncDirectory } from '@flotilla/runtime';
 import { openRecord, sealRecord } from '../sealed-record.ts';
 import type { Damage } from './damage.ts';
 import type { DatabasePaths } from './database-paths.ts';
@@ -16,8 +16,8 @@ interface StoredDamage {
 const sealKey = Buffer.from('damage 1');
 
 /** The recorded damage. If the file is itself damaged, any key may be affected. */
-export async function readDamageFile(paths: DatabasePaths): Promise<Damage[]> {
-  const bytes = await readIfThere(paths.damage);
+export function readDamageFile(paths: DatabasePaths): Damage[] {
+  const bytes = readIfThereSync(paths.damage);
   if (bytes === undefined) return [];
   const json = openRecord(sealKey, bytes);
   if (!(json instanceof Uint8Array)) {

@@ -1,8 +1,8 @@
 // What happens before LevelDB opens a database: its structure is verified, then as many tables as a quick start allows, and each damaged
 // table is made harmless.
 import { existsSync } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
-import { namesIfThere, renameDurably } from '@flotilla/runtime';
+import { writeFile } from 'node:fs/promises';
+import { namesIfThere, removeIfThere, renameDurably } from '@flotilla/runtime';
 import { fileNumbers, type Manifest, type TableFile } from '../level-format/manifest.ts';
 import { type Damage, DamageError } from './damage.ts';
 import { readDamageFile, writeDamageFile } from './damage-file.ts';
@@ -37,7 +37,7 @@ export interface Inspection {
 export async function inspect(paths: DatabasePaths, budgetBytes: number, pace?: Pace): Promise<Inspection> {
   const structure = await checkStructure(paths);
   const { manifest } = structure;
-  const damage = new DamageList([...structure.damage, ...(await readDamageFile(paths))]);
+  const damage = new DamageList([...structure.damage, ...readDamageFile(paths)]);
   let leftBytes = existsSync(paths.unverified) ? Number.POSITIVE_INFINITY : budgetBytes;
   for (const { size } of manifest?.tables.values() ?? []) leftBytes -= size;
   const isLarge = leftBytes < 0;
@@ -69,7 +69,7 @@ export async function inspect(paths: DatabasePaths, budgetBytes: number, pace?: 
   );
   for (const number of linked) needsLink.delete(number);
   await linkTables(paths, [...needsLink]);
-  await (unverified.length > 0 ? writeFile(paths.unverified, '') : rm(paths.unverified, { force: true }));
+  await (unverified.length > 0 ? writeFile(paths.unverified, '') : removeIfThere(paths.unverified));
   return { damage, unverified, replaced };
 }
 
@@ -121,7 +121,7 @@ export async function mendTable(
     await emptyDamagedParts(copy, table.size, faults);
     await renameDurably(copy, file);
   } finally {
-    await rm(copy, { force: true });
+    await removeIfThere(copy);
   }
 }
 

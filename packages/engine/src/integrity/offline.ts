@@ -42,7 +42,7 @@ const sliceBytes = 4 * 1024 * 1024;
 export function checkLevelDatabase(path: string, options: CheckOptions = {}): Promise<Damage[]> {
   return whileLocked(path, options, async (paths) => {
     const { manifest, damage } = await checkStructure(paths);
-    const found = new DamageList([...damage, ...(await readDamageFile(paths))]);
+    const found = new DamageList([...damage, ...readDamageFile(paths)]);
     const tables = await tablesOf(paths, manifest);
     const pace = paceOf(tables, options);
     for (const each of manifest === undefined ? [] : await checkCompactedTables(paths, manifest)) found.add(each);
@@ -67,7 +67,7 @@ export function acceptLevelDamage(path: string, options: CheckOptions = {}): Pro
     const { manifest, damage } = await checkStructure(paths);
     if (manifest === undefined && damage.length === 0) return [];
     const compacted = manifest === undefined ? [] : await checkCompactedTables(paths, manifest);
-    const lost = new DamageList(await readDamageFile(paths));
+    const lost = new DamageList(readDamageFile(paths));
     for (const each of [...damage, ...compacted]) lost.add(each);
     // The list stays on disk until the end, so that a database whose repair was interrupted is not served.
     await writeDamageFile(paths, lost.all);

@@ -3,7 +3,7 @@
 
 import { readdir, readFile, stat, truncate } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { readIfThere } from '@flotilla/runtime';
+import { readIfThereSync } from '@flotilla/runtime';
 import { FormatError } from '../level-format/byte-reader.ts';
 import { logBlockBytes, readLogRecords } from '../level-format/log-file.ts';
 import { fileNumbers, Manifest } from '../level-format/manifest.ts';
@@ -36,7 +36,7 @@ export async function checkStructure(paths: DatabasePaths): Promise<Structure> {
     return wasInUse ? unusable(paths.current, 'the file is missing') : { manifest: undefined, damage: [] };
   }
   const path = manifestPathOf(paths);
-  const bytes = path === undefined ? undefined : await readIfThere(path);
+  const bytes = path === undefined ? undefined : readIfThereSync(path);
   if (path === undefined || bytes === undefined)
     return unusable(paths.current, 'the file names no manifest that exists');
   const manifest = new Manifest();
@@ -78,7 +78,7 @@ function readManifest(manifest: Manifest, bytes: Buffer): string | undefined {
 }
 
 async function checkLogs(paths: DatabasePaths, logs: readonly number[], oldest: number): Promise<Damage[]> {
-  const synced = await readSyncedLog(paths);
+  const synced = readSyncedLog(paths);
   const damage: Damage[] = [];
   if (synced !== undefined && synced.number >= oldest && synced.length > 0 && !logs.includes(synced.number)) {
     damage.push({ file: paths.log(synced.number), reason: 'the file is missing', range: undefined });

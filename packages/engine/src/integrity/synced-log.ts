@@ -7,7 +7,7 @@
 
 import { closeSync, constants, openSync, statSync, writeSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { readIfThere } from '@flotilla/runtime';
+import { readIfThereSync } from '@flotilla/runtime';
 import { crc32c } from '../checksum.ts';
 import { fileNumbers } from '../level-format/manifest.ts';
 import type { DatabasePaths } from './database-paths.ts';
@@ -21,8 +21,8 @@ export interface SyncedLog {
 const coveredBytes = 16;
 
 /** `undefined` where the file is missing, as in a database of an earlier version, or does not match its checksum. */
-export async function readSyncedLog(paths: DatabasePaths): Promise<SyncedLog | undefined> {
-  const bytes = await readIfThere(paths.syncedLog);
+export function readSyncedLog(paths: DatabasePaths): SyncedLog | undefined {
+  const bytes = readIfThereSync(paths.syncedLog);
   if (bytes?.length !== coveredBytes + 4) return undefined;
   if (bytes.readUInt32LE(coveredBytes) !== crc32c(bytes.subarray(0, coveredBytes))) return undefined;
   return { number: bytes.readDoubleLE(0), length: bytes.readDoubleLE(8) };

@@ -1,8 +1,8 @@
 // A compaction copies a table without verifying it, and deletes it. A hard link keeps the table until it has been verified after that
 // compaction, also across a crash. Only then is it certain that the compaction's output has no damage under a valid checksum.
 
-import { link, mkdir, rm, stat } from 'node:fs/promises';
-import { hasCode, namesIfThere, runBounded } from '@flotilla/runtime';
+import { link, mkdir, stat } from 'node:fs/promises';
+import { hasCode, namesIfThere, removeIfThere, runBounded } from '@flotilla/runtime';
 import { fileNumbers } from '../level-format/manifest.ts';
 import type { DatabasePaths } from './database-paths.ts';
 import type { CheckedTable } from './table-check.ts';
@@ -29,7 +29,7 @@ export async function linkTables(paths: DatabasePaths, numbers: readonly number[
 
 /** Removes the links of tables, where there are any. */
 export function unlinkTables(paths: DatabasePaths, numbers: readonly number[]): Promise<void> {
-  return runBounded(numbers, parallelCalls, (number) => rm(paths.link(number), { force: true }));
+  return runBounded(numbers, parallelCalls, (number) => removeIfThere(paths.link(number)));
 }
 
 /** The numbers of the tables that have a link. */

@@ -1,4 +1,4 @@
-import { rm } from 'node:fs/promises';
+import { removeIfThere } from '@flotilla/runtime';
 import { type KeyRange, rangesOverlap } from '../key-range.ts';
 import type { TableFile } from '../level-format/manifest.ts';
 import type { DatabasePaths } from './database-paths.ts';
@@ -72,7 +72,7 @@ export class TableWatch {
       if (!keepsLinks()) await this.#unlink(table);
       await this.#place.passed(table);
     }
-    await rm(this.#paths.unverified, { force: true });
+    await removeIfThere(this.#paths.unverified);
   }
 
   /** Verifies each table that the database has now, unless a compaction comes first. */
@@ -113,7 +113,7 @@ export class TableWatch {
     this.#strayWrites.close();
     const live = this.#live.read();
     this.#live.close();
-    await rm(this.#paths.unverified, { force: true });
+    await removeIfThere(this.#paths.unverified);
     await unlinkTables(
       this.#paths,
       [...this.#linked.keys()].filter((number) => live.has(number)),

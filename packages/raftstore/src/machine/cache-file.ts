@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { open, rename, rm } from 'node:fs/promises';
 import { type Engine, machineCacheKey } from '@flotilla/engine';
-import { type Logger, readIfThere, syncFile } from '@flotilla/runtime';
+import { type Logger, readIfThere, removeIfThere, syncFile } from '@flotilla/runtime';
 import type { MachineCache } from './region-machine.ts';
 
 /** Where the file lies, and which database has its digest. */
@@ -33,7 +33,7 @@ export class CacheFile implements MachineCache {
       const bytes = digest === undefined ? undefined : await readIfThere(path);
       if (digest !== undefined && bytes !== undefined && createHash('sha256').update(bytes).digest().equals(digest))
         return bytes;
-      await rm(path, { force: true });
+      await removeIfThere(path);
     } catch (error) {
       logger.warn('the cache of a machine cannot be read, so its records are read instead', { path, error });
     }

@@ -89,7 +89,8 @@ export async function openLocalDirectory(
   // A directory keeps its format until its store registers, so that the earlier version can go on after an earlier failure.
   const format = marker?.format ?? nodeFormats.latest;
   if (isNew || marker.damage !== undefined) await mark(format);
-  await rm(join(path, 'raft'), { recursive: true, force: true });
+  const formerLogs = join(path, 'raft');
+  if (existsSync(formerLogs)) await rm(formerLogs, { recursive: true, force: true });
   const snapshotDirectory = join(path, 'snapshots');
   return { kvEngine, raftEngine, schedulerEngine, snapshotDirectory, directoryFormat: { format, mark } };
 }
