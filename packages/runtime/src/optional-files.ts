@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { readdir, readFile, unlink } from 'node:fs/promises';
+import { readdir, readFile, rm, unlink } from 'node:fs/promises';
 import { hasCode } from './error-code.ts';
 
 /** The bytes of a file; `undefined` if there is no such file. */
@@ -27,7 +27,8 @@ export async function removeIfThere(path: string): Promise<void> {
   try {
     await unlink(path);
   } catch (error) {
-    if (!hasCode(error, 'ENOENT')) throw error;
+    // A file system that has become read-only refuses `unlink` even for an absent file.
+    if (!hasCode(error, 'ENOENT')) await rm(path, { force: true });
   }
 }
 
