@@ -79,7 +79,7 @@ function failoverRows(all: readonly FailoverMeasurement[]): FailoverRow[] {
 }
 
 /** The median of the ratios within each round; `undefined` without a rival, and for the rival itself. */
-function ratioToRival<One extends { readonly system: SystemName }>(
+export function ratioToRival<One extends { readonly system: SystemName }>(
   group: readonly One[],
   rivalOf: (one: One) => One | undefined,
   value: (one: One) => number,

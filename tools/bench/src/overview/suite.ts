@@ -7,8 +7,7 @@ import {
   parseOverviewOptions,
   type SystemName,
 } from '../cluster/options.ts';
-import { type Row, rateOf, summarize, whole } from '../cluster/report.ts';
-import { median } from '../cluster/statistics.ts';
+import { type Row, rateOf, ratioToRival, summarize, whole } from '../cluster/report.ts';
 import { type ClusterBenchParts, startSystems } from '../cluster/system.ts';
 import { runInWorkshop } from '../cluster/workshop-run.ts';
 import { programsWithReleaseOf } from './other-release.ts';
@@ -113,9 +112,8 @@ async function measureLines(
 function releaseRatioOf(row: Row, own: readonly Measurement[], others: readonly Measurement[]): number | undefined {
   const isOfRow = ({ clients, operation, system }: Measurement) =>
     clients === row.clients && operation === row.operation && system === row.system;
-  const ownRates = own.filter(isOfRow).map(rateOf);
-  const ratios = others.filter(isOfRow).map((other, at) => (ownRates[at] as number) / rateOf(other));
-  return ratios.length === 0 ? undefined : median(ratios);
+  const rivalOf = ({ round }: Measurement) => others.find((other) => isOfRow(other) && other.round === round);
+  return ratioToRival(own.filter(isOfRow), rivalOf, rateOf);
 }
 
 function cellOf({ operationsPerSecond, ratio, releaseRatio, errors }: Cell): string {
