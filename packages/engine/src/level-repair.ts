@@ -4,10 +4,9 @@
 //
 // How it is known: each opening of LevelDB makes a new manifest, whose name is in the file CURRENT. This engine writes that name into
 // a file of its own beside it. Where the two differ, another program, or an earlier build, has opened the database since.
-import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode, replaceFileDurably } from '@flotilla/runtime';
+import { readIfThereSync, replaceFileDurably } from '@flotilla/runtime';
 import type { ClassicLevel } from 'classic-level';
 
 const markFile = 'LAST-SAFE-MANIFEST';
@@ -62,10 +61,5 @@ async function compactAll(level: ClassicLevel<Uint8Array, Uint8Array>): Promise<
 
 /** An opening reads these files of one line a dozen times, and a read through libuv's pool takes four changes of threads. */
 function textOf(path: string): string | undefined {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return undefined;
-    throw error;
-  }
+  return readIfThereSync(path)?.toString();
 }
