@@ -70,6 +70,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   readonly name: string;
   readonly #shape: CollectionShape<Value, Key>;
   readonly #deps: CollectionDependencies;
+  #lastIndex: { readonly name: string; readonly view: Index<Value, Key> } | undefined;
 
   constructor(shape: CollectionShape<Value, Key>, deps: CollectionDependencies) {
     this.name = shape.name;
@@ -280,6 +281,13 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   }
 
   by(name: string): Index<Value, Key> {
+    // Programs call `by` for each lookup, and mostly with the name of the call before.
+    if (this.#lastIndex === undefined || this.#lastIndex.name !== name)
+      this.#lastIndex = { name, view: this.#indexView(name) };
+    return this.#lastIndex.view;
+  }
+
+  #indexView(name: string): Index<Value, Key> {
     const { indexes, snapshotReader } = this.#deps;
     return new IndexView(this.#shape, name, {
       options: readOptions,

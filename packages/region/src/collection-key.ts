@@ -98,6 +98,8 @@ export function rewriteKey(name: string, rewrite: string): Uint8Array {
 /** The collection to whose indexes all keys of a range belong; `undefined` for any other range. An empty end is open. */
 export function collectionOfIndexRange(start: Uint8Array, end: Uint8Array): string | undefined {
   if (!isEntryKey(start) || end.length === 0) return undefined;
+  const shared = asciiNameOfRows(start, end);
+  if (shared !== undefined) return shared;
   const nameUpTo = (to: number, from = nameStart) =>
     (start instanceof Buffer ? start : Buffer.from(start)).toString('utf8', from, to);
   const isOnly = (key: Uint8Array) => compareKeys(key, start) === 0 && compareKeys(end, successorOf(key)) <= 0;
@@ -113,6 +115,19 @@ export function collectionOfIndexRange(start: Uint8Array, end: Uint8Array): stri
   const rows = indexRowsPrefix(name);
   if (compareKeys(rows, start) > 0) return undefined;
   return hasPrefix(end, rows) || compareKeys(end, prefixEnd(rows)) <= 0 ? name : undefined;
+}
+
+/** The name in a prefix of rows that both keys have, if that name is ASCII. Nearly every lookup has such a range, and this makes no key. */
+function asciiNameOfRows(start: Uint8Array, end: Uint8Array): string | undefined {
+  if (start[reservedStart.length] !== indexLetter) return undefined;
+  let name = '';
+  for (let at = 0; at < start.length && start[at] === end[at]; at += 1) {
+    const byte = start[at] as number;
+    if (at < nameStart) continue;
+    if (byte >= 0x80) return byte === nameEnd && name !== '' ? name : undefined;
+    name += String.fromCharCode(byte);
+  }
+  return undefined;
 }
 
 /** The key that holds the highest fencing token with which a transaction was committed under a lock. */
