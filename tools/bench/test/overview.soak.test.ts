@@ -7,14 +7,14 @@ const small = ['--rounds', '1', '--seconds', '0.5', '--warm-up', '0.2', '--clien
 it('prints a rate without errors for each way to use a cluster', { timeout: 600_000 }, async () => {
   const lines: string[] = [];
   await runOverviewSuite((line) => lines.push(line), small);
-  expect(lines.slice(3)).toEqual(Array(9).fill(expect.stringMatching(/^\| .+ \| [1-9][\d,]*( \([\d.]+ ×\))? \|$/)));
+  expect(lines.slice(3)).toEqual(Array(10).fill(expect.stringMatching(/^\| .+ \| [1-9][\d,]*( \([\d.]+ ×\))? \|$/)));
 });
 
 it('gives each rate as a multiple of that of the release in another project', { timeout: 600_000 }, async () => {
   const lines: string[] = [];
   const project = fileURLToPath(new URL('../../..', import.meta.url));
   await runOverviewSuite((line) => lines.push(line), [...small, '--beside', project]);
-  expect(lines.slice(3)).toEqual(Array(9).fill(expect.stringMatching(/ \[[\d.]+ ×\] \|$/)));
+  expect(lines.slice(3)).toEqual(Array(10).fill(expect.stringMatching(/ \[[\d.]+ ×\] \|$/)));
 });
 
 it('refuses a project without flotilla', async () => {

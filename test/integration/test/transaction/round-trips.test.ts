@@ -85,6 +85,15 @@ const rows: readonly Row[] = [
     call: ({ notes }) => notes.batch(['a', 'b', 'c', 'd'].map((key) => ({ type: 'put', key, value: { n: 1 } }))),
   },
   {
+    name: 'a transaction of four puts',
+    best: 3,
+    worst: 3,
+    call: ({ db, notes }) =>
+      db.transaction(async (tx) => {
+        for (const key of ['a', 'b', 'c', 'd']) tx.in(notes).put(key, { n: 1 });
+      }),
+  },
+  {
     name: 'a put with a unique index',
     best: 2,
     worst: 3,

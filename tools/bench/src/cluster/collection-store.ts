@@ -1,7 +1,7 @@
 import type { Collection, Database } from 'flotilla';
 import type { LoadedStore } from './load.ts';
 
-/** Puts and gets of one collection, through several databases in turn; each has connections of its own. */
+/** Puts, gets and batches of one collection, through several databases in turn; each has connections of its own. */
 export class CollectionStore implements LoadedStore {
   readonly #databases: readonly Database[];
   readonly #collections: readonly Collection<Uint8Array>[];
@@ -18,6 +18,11 @@ export class CollectionStore implements LoadedStore {
 
   async get(key: Uint8Array): Promise<void> {
     if ((await this.#collection().get(textOf(key))) === undefined) throw new Error('the key is not there');
+  }
+
+  async transact(keys: readonly Uint8Array[], value: Uint8Array | undefined): Promise<void> {
+    if (value === undefined) throw new Error('a batch has no counters');
+    await this.#collection().batch(keys.map((key) => ({ type: 'put', key: textOf(key), value })));
   }
 
   async close(): Promise<void> {

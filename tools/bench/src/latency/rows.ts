@@ -19,6 +19,9 @@ const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const range = (fields: object) => (etcd: DistantEtcd) => etcd.call('kv/range', { key: base64('n1'), ...fields });
 const etcdPage = { range_end: base64('o'), limit: 20 };
 const etcdPut = (etcd: DistantEtcd, key = 'put') => etcd.call('kv/put', { key: base64(key), value: base64('v') });
+const fourKeys = ['a', 'b', 'c', 'd'];
+const etcdFourPuts = (etcd: DistantEtcd) =>
+  etcd.call('kv/txn', { success: fourKeys.map((key) => ({ request_put: { key: base64(key), value: base64('v') } })) });
 const etcdLease = '1';
 
 async function etcdUpdate(etcd: DistantEtcd): Promise<void> {
@@ -71,6 +74,19 @@ export async function prepareRows({ addresses, db, holder }: DistantNodes): Prom
     { title: 'raw put', own: (key) => db.put(key, 'v'), etcd: etcdPut },
     { title: 'get', own: () => notes.get('n1'), etcd: range({}) },
     { title: 'put', own: (key) => notes.put(key, { n: 1 }), etcd: etcdPut },
+    {
+      title: 'a batch of four puts',
+      own: () => notes.batch(fourKeys.map((key) => ({ type: 'put', key, value: { n: 1 } }))),
+      etcd: etcdFourPuts,
+    },
+    {
+      title: 'a transaction of four puts',
+      own: () =>
+        db.transaction(async (tx) => {
+          for (const key of fourKeys) tx.in(notes).put(key, { n: 1 });
+        }),
+      etcd: etcdFourPuts,
+    },
     { title: 'a page of 20', own: () => drain(notes.scan({ limit: 20 })), etcd: range(etcdPage) },
     { title: 'update', own: update, etcd: etcdUpdate },
     {

@@ -32,6 +32,7 @@ const linesByRegions = new Map<number, readonly Line[]>([
       { title: 'raw keys, get', system: 'grpc', operation: 'get' },
       { title: 'collection, put', system: 'collection', operation: 'put' },
       { title: 'collection, get', system: 'collection', operation: 'get' },
+      { title: 'collection, batch of 4 keys', system: 'collection', operation: 'write4' },
       { title: "etcd's client, put", system: 'etcdClient', operation: 'put' },
       { title: "etcd's client, get", system: 'etcdClient', operation: 'get' },
       { title: 'transaction of 4 keys in one region', system: 'grpc', operation: 'write4' },
