@@ -22,6 +22,8 @@ const fenceLetter = 'f'.charCodeAt(0);
 const nameEnd = 0xff;
 const catalogEnd = 0xfe;
 const nameStart = reservedStart.length + 1;
+/** A longer name is not put together letter by letter, which takes an object for each. */
+const maxShortNameBytes = 64;
 const beyondAscii = /[\u0080-\uffff]/;
 
 /** The prefix of the entries of all collections. */
@@ -117,11 +119,12 @@ export function collectionOfIndexRange(start: Uint8Array, end: Uint8Array): stri
   return hasPrefix(end, rows) || compareKeys(end, prefixEnd(rows)) <= 0 ? name : undefined;
 }
 
-/** The name in a prefix of rows that both keys have, if that name is ASCII. Nearly every lookup has such a range, and this makes no key. */
+/** The name in a prefix of rows that both keys have, if that name is short and ASCII. Nearly every lookup has such a range, and this makes no key. */
 function asciiNameOfRows(start: Uint8Array, end: Uint8Array): string | undefined {
   if (start[reservedStart.length] !== indexLetter) return undefined;
   let name = '';
-  for (let at = 0; at < start.length && start[at] === end[at]; at += 1) {
+  const last = Math.min(start.length - 1, nameStart + maxShortNameBytes);
+  for (let at = 0; at <= last && start[at] === end[at]; at += 1) {
     const byte = start[at] as number;
     if (at < nameStart) continue;
     if (byte >= 0x80) return byte === nameEnd && name !== '' ? name : undefined;

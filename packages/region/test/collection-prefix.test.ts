@@ -13,7 +13,7 @@ test.for(['users', '\x7f', '\x80', 'Bücher', '船', 'a⛵🚢', '\ud800'])('the
   expect([...collectionPrefix(name)]).toEqual([...entriesPrefix, ...new TextEncoder().encode(name), 0xff]);
 });
 
-test.for(['users', 'u', '\0\x7f', 'Bücher', '船'])(
+test.for(['users', 'u', 'u'.repeat(64), 'u'.repeat(65), '\0\x7f', 'Bücher', '船'])(
   'a range belongs to the indexes of %j only within its rows',
   (name) => {
     const rows = indexRowsPrefix(name);
