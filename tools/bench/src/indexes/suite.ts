@@ -10,7 +10,7 @@ import { type IndexedTable, openIndexedCollection, openIndexedSqlite, teams, use
 
 /** The options of the indexes suite, for `--help`. */
 export const indexesUsage = `options of the indexes suite:
-  --rounds N     rounds of each row but the builds (default: 5)
+  --rounds N     rounds of each row; the builds have new stores in each (default: 5)
   --calls N      puts of one store in one round; there are five times as many gets and lookups, and half as many pages (default: 1000)
   --entries N    entries that are indexed and looked up, at least 2000 (default: 200000)
   --peers DIR    a project that has better-sqlite3, or "none" (default: npm installs it for the run)`;
@@ -24,6 +24,8 @@ interface Options {
 
 /** The CPU time of the whole process for one call, in microseconds, in each round. */
 type Costs = readonly number[];
+/** The costs of one round, by index and then by table. */
+type BuildCosts = readonly (readonly number[])[];
 type Print = (line: string) => void;
 
 /** better-sqlite3 13 brings its binaries along, and crashes an older Node. */
@@ -32,6 +34,10 @@ const entriesPerBatch = 500;
 const entriesPerPage = 20;
 /** Lets a store end its trailing writes before the next one is measured. */
 const settleMs = 100;
+/** The process is quiet when it has used less than this share of a core for `quietMs`. */
+const quietShare = 0.1;
+const quietMs = 300;
+const builtIndexes = userIndexes.slice(0, 2);
 
 /**
  * Measures what indexes cost under `open()`: beside the same calls without them, and beside SQLite.
@@ -45,55 +51,73 @@ export async function runIndexesSuite(print: Print, args: readonly string[]): Pr
     const canRunSqlite = Number.parseInt(process.versions.node, 10) >= sqliteNodeVersion;
     if (!canRunSqlite) parts.note(`SQLite is left out, because it needs Node ${sqliteNodeVersion}`);
     const project = canRunSqlite ? (options.peers ?? installPeers(parts, { 'better-sqlite3': '13.2.0' })) : 'none';
-    const opened: IndexedTable[] = [];
-    const openTable = async (isSqlite: boolean): Promise<IndexedTable> => {
-      const path = join(directory, `table-${opened.length}`);
-      const table = isSqlite ? openIndexedSqlite(path, resolve(project)) : await openIndexedCollection(path);
-      opened.push(table);
-      return table;
-    };
-    try {
-      await comparePuts(print, await openTable(false), await openTable(false), options);
-      parts.note(`writing ${options.entries} entries`);
-      await compareReads(
-        print,
-        await openTable(false),
-        project === 'none' ? undefined : await openTable(true),
-        options,
-      );
-    } finally {
-      for (const table of opened) await table.close();
+    let opened = 0;
+    const nextPath = () => join(directory, `table-${opened++}`);
+    const openOwn = () => openIndexedCollection(nextPath());
+    const openers = project === 'none' ? [openOwn] : [openOwn, () => openIndexedSqlite(nextPath(), resolve(project))];
+    await withTables([openOwn, openOwn], (tables) => comparePuts(print, tables, options));
+    const builds: BuildCosts[] = [];
+    for (let round = 1; round <= options.rounds; round += 1) {
+      parts.note(`round ${round}/${options.rounds}: writing and indexing ${options.entries} entries`);
+      await withTables(openers, async (tables) => {
+        builds.push(await measureBuilds(tables, options.entries));
+        if (round < options.rounds) return;
+        printBuilds(print, builds, options.entries);
+        await compareReads(print, tables, options);
+      });
     }
   });
 }
 
-async function comparePuts(print: Print, plain: IndexedTable, indexed: IndexedTable, options: Options): Promise<void> {
+async function withTables(
+  openers: readonly (() => IndexedTable | Promise<IndexedTable>)[],
+  use: (tables: readonly IndexedTable[]) => Promise<void>,
+): Promise<void> {
+  const tables: IndexedTable[] = [];
+  try {
+    for (const open of openers) tables.push(await open());
+    await use(tables);
+  } finally {
+    for (const table of tables) await table.close();
+  }
+}
+
+async function comparePuts(print: Print, tables: readonly IndexedTable[], options: Options): Promise<void> {
+  const [plain, indexed] = tables as [IndexedTable, IndexedTable];
   for (const index of userIndexes) await indexed.createIndex(index);
   const putsTo = (table: IndexedTable) => (id: number) => table.put(id);
   const [withIndexes, without] = await interleaved([putsTo(indexed), putsTo(plain)], options.calls, options.rounds);
   print(lineOf('a put with three indexes', withIndexes as Costs, 'a put without', without, 1.4));
 }
 
-async function compareReads(print: Print, own: IndexedTable, sqlite: IndexedTable | undefined, options: Options) {
-  const { calls, entries, rounds } = options;
-  const tables = sqlite === undefined ? [own] : [own, sqlite];
+/** Fills the tables, and builds their indexes. A build's cost includes the compactions that follow it, and none from before. */
+async function measureBuilds(tables: readonly IndexedTable[], entries: number): Promise<BuildCosts> {
   for (const table of tables) {
     for (let first = 0; first < entries; first += entriesPerBatch)
       await table.batch(first, Math.min(entriesPerBatch, entries - first));
   }
-  for (const index of userIndexes.slice(0, 2)) {
-    const builds: Costs[] = [];
-    for (const table of tables) builds.push([await costOf(() => table.createIndex(index), 0, 1)]);
-    print(
-      lineOf(
-        `createIndex on ${index.on.join(' and ')}, ${entries} entries`,
-        builds[0] as Costs,
-        'SQLite',
-        builds[1],
-        15,
-      ),
-    );
+  await costUntilQuiet();
+  const costs = builtIndexes.map((): number[] => []);
+  for (const [at, index] of builtIndexes.entries()) {
+    for (const table of tables)
+      costs[at]?.push((await costOf(() => table.createIndex(index), 0, 1)) + (await costUntilQuiet()));
   }
+  return costs;
+}
+
+/** The first round has a line of its own, because V8 optimizes the code of a build during that round. */
+function printBuilds(print: Print, rounds: readonly BuildCosts[], entries: number): void {
+  for (const [at, { on }] of builtIndexes.entries()) {
+    const [own = [], sqlite] = (rounds[0]?.[at] ?? []).map((_, table) =>
+      rounds.map((round) => round[at]?.[table] as number),
+    );
+    print(lineOf(`createIndex on ${on.join(' and ')}, ${entries} entries`, own, 'SQLite', sqlite, 15));
+    if (rounds.length > 1) print(lineOf('  its first round', own.slice(0, 1), 'SQLite', sqlite?.slice(0, 1), 15));
+  }
+}
+
+async function compareReads(print: Print, tables: readonly IndexedTable[], { calls, entries, rounds }: Options) {
+  const own = tables[0] as IndexedTable;
   // The two calls take different entries, so that neither finds the other's in a cache.
   const readsBy = (call: 'find' | 'get', offset: number) => async (number: number) => {
     const id = (number * 7_919 + offset) % entries;
@@ -127,6 +151,17 @@ async function costOf(call: (number: number) => unknown, first: number, count: n
   for (let number = first; number < first + count; number += 1) await call(number);
   const { system, user } = process.cpuUsage(before);
   return (system + user) / count;
+}
+
+/** Waits for a pause in the work of the background, and returns the CPU time up to that pause. */
+async function costUntilQuiet(): Promise<number> {
+  for (let total = 0; ; ) {
+    const before = process.cpuUsage();
+    await sleep(quietMs);
+    const { system, user } = process.cpuUsage(before);
+    if (system + user < quietShare * quietMs * 1_000) return total;
+    total += system + user;
+  }
 }
 
 function lineOf(title: string, costs: Costs, baseTitle: string, base: Costs | undefined, goal: number): string {
