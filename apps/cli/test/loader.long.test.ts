@@ -30,6 +30,8 @@ test('compiled code is used again only while it and its source are unchanged', (
   expect(run()).toBe('latest');
   expect(readFileSync(kept).includes('broken')).toBe(false);
 
+  // The second run adds its code.
+  expect(run()).toBe('latest');
   const { ino } = statSync(kept);
   expect([run(), statSync(kept).ino]).toEqual(['latest', ino]);
 });

@@ -39,19 +39,8 @@ test('open, a put and close load few modules, and only the libraries of storage'
     const db = await open(process.argv[2]);
     await db.put('a', '1');
     await db.close();`);
-  expect(packages).toEqual([
-    '@node-rs/crc32',
-    'abstract-level',
-    'classic-level',
-    'flotilla',
-    'level-supports',
-    'level-transcoder',
-    'maybe-combine-errors',
-    'module-error',
-    'node-gyp-build',
-    'rxjs',
-  ]);
-  expect(modules).toBeLessThanOrEqual(92);
+  expect(packages).toEqual(['@node-rs/crc32', 'classic-level', 'flotilla', 'node-gyp-build', 'rxjs']);
+  expect(modules).toBeLessThanOrEqual(66);
   expect(bytes).toBeLessThanOrEqual(4_600_000);
 });
 

@@ -1,4 +1,5 @@
-import { cp, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { statSync } from 'node:fs';
+import { appendFile, cp, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ProcessUnderTest } from '@flotilla/test-harness';
 import { buildSync } from 'esbuild';
@@ -35,15 +36,19 @@ async function freshProject() {
   };
 }
 
-test('the first run keeps its compiled code, later runs use that, and damaged files are replaced', async () => {
+test('the first two runs keep their compiled code, later runs use that, and damaged files are replaced', async () => {
   const { caches, run } = await freshProject();
   const writeTimes = async () => Promise.all((await caches()).map(async (file) => (await stat(file)).mtimeMs));
+  const totalBytes = async () => (await caches()).reduce((sum, file) => sum + statSync(file).size, 0);
   expect(await run(counting, { NODE_DISABLE_COMPILE_CACHE: '1' })).toBe('1');
   expect(await caches()).toEqual([]);
   expect(await run(counting)).toBe('2');
+  const bytesOfFirst = await totalBytes();
+  expect(await run(counting.replace('await db.close', "await db.put('a', '1'); $&"))).toBe('3');
+  expect(await totalBytes()).toBeGreaterThan(bytesOfFirst);
   const written = await writeTimes();
   expect(written.length).toBeGreaterThan(5);
-  expect(await run(counting)).toBe('3');
+  expect(await run(counting)).toBe('4');
   expect(await writeTimes()).toEqual(written);
 
   for (const [at, file] of (await caches()).entries()) {
@@ -51,8 +56,23 @@ test('the first run keeps its compiled code, later runs use that, and damaged fi
     await writeFile(file, at % 2 === 0 ? bytes.fill('damage', bytes.length - 500) : bytes.subarray(0, at));
   }
   const damaged = await writeTimes();
-  expect(await run(counting)).toBe('4');
+  expect(await run(counting)).toBe('5');
   expect((await writeTimes()).filter((time, at) => time === damaged[at])).toEqual([]);
+});
+
+test('the installed modules of classic-level serve if the program has loaded them, or has forced another version', async () => {
+  const { directory, run } = await freshProject();
+  const level = join(directory, 'node_modules/classic-level');
+  await cp(join(directory, '../node_modules/classic-level'), level, { recursive: true, dereference: true });
+  const telling = `
+    const { _open } = ClassicLevel.prototype;
+    ClassicLevel.prototype._open = function (options) { console.log('installed'); return _open.call(this, options); };`;
+  await appendFile(join(level, 'index.js'), telling);
+  expect(await run(counting)).toBe('1');
+  expect(await run(`import 'classic-level';${counting}`)).toMatch(/^(installed\n)+2$/);
+  expect(await run(counting, { NODE_DISABLE_COMPILE_CACHE: '1' })).toMatch(/^(installed\n)+3$/);
+  await writeFile(join(level, 'package.json'), JSON.stringify({ name: 'classic-level', version: '99.0.0' }));
+  expect(await run(counting)).toMatch(/^(installed\n)+4$/);
 });
 
 test('a program that goes on running writes the caches without an exit', async () => {
@@ -79,6 +99,7 @@ test('a cache outlasts new times of its bundle, but no change that keeps the siz
   const inodes = async () => Promise.all((await caches()).map(async (file) => (await stat(file)).ino));
   await save(printing('old'));
   expect(await run("import 'flotilla';")).toBe('old');
+  await run("import 'flotilla';");
   const written = await inodes();
   await save(printing('old'));
   expect(await run("import 'flotilla';")).toBe('old');

@@ -1,7 +1,7 @@
 // Keeps what V8 has compiled of a bundle in a file beside that bundle, because compiling is half of a short program's time. The build
 // copies this file to the bundles of the command and of the library.
 //
-//   NAME.VERSION-TAG.cache:   checksum, stamp, source checksum, length of the script (u32 each), the script, V8's data
+//   NAME.VERSION-TAG.cache:   checksum, stamp, source checksum, length of the script, runs (u32 each), the script, padding, V8's data
 //
 // V8 itself compares only the length of a script, and may crash on damaged data. So the checksum is the CRC32 of the rest of the file, and the
 // source checksum that of the bundle and of the function that made the script. The stamp takes the bundle's inode, size and times in the place of
@@ -20,10 +20,17 @@ const { crc32 } = require('node:zlib');
 const leastCachedBytes = 4_096;
 /** A program that runs longer than this writes its caches then, while V8 still has the code of the start. */
 const writeAfterMs = 2_000;
+/** A cache gathers the code of this many runs. A first run mostly creates its database, and so misses the code that opens an existing one. */
+const gatheredRuns = 2;
+/** Enters the stamp and the source checksum, so that a file with another layout is replaced. */
+const layout = 2;
 const stampAt = 4;
 const sourceChecksumAt = 8;
 const lengthAt = 12;
-const scriptAt = 16;
+const runsAt = 16;
+const scriptAt = 20;
+/** V8 copies data that do not begin at a multiple of this. */
+const alignment = 8;
 /** Bun 1.2 throws from `cachedDataVersionTag`. */
 const isNode = process.versions.bun === undefined && process.versions.deno === undefined;
 /** Node 21 and the first releases of 22 lack `crc32`. */
@@ -42,7 +49,7 @@ exports.compile = (file, scriptOf, filename = file) => {
   const { ctimeMs, ino, mtimeMs, size } = statSync(file);
   if (!isEnabled || size < leastCachedBytes) return new Script(scriptOf(readFileSync(file, 'utf8')), { filename });
   const cache = `${file}.${process.version}-${cachedDataVersionTag().toString(16)}.cache`;
-  const converter = crc32(String(scriptOf));
+  const converter = crc32(String(scriptOf), layout);
   const stamp = crc32(`${ino} ${size} ${mtimeMs} ${ctimeMs}`, converter);
   const kept = readCache(cache);
   const source = kept?.stamp === stamp ? undefined : readFileSync(file);
@@ -50,8 +57,9 @@ exports.compile = (file, scriptOf, filename = file) => {
   const { cachedData, text } =
     kept?.sourceChecksum === sourceChecksum ? kept : { text: scriptOf(source.toString('latin1')) };
   const script = new Script(text, { filename, cachedData });
-  cacheable.push({ cache, script, sourceChecksum, stamp, text });
-  if (due.length > 0 || cachedData === undefined || script.cachedDataRejected) renewCaches();
+  const runs = cachedData === undefined || script.cachedDataRejected ? 1 : kept.runs + 1;
+  cacheable.push({ cache, runs, script, sourceChecksum, stamp, text });
+  if (due.length > 0 || runs <= gatheredRuns) renewCaches();
   return script;
 };
 
@@ -59,16 +67,21 @@ function readCache(cache) {
   try {
     const bytes = readFileSync(cache);
     if (crc32(bytes.subarray(stampAt)) !== bytes.readUInt32LE()) return undefined;
-    const dataAt = scriptAt + bytes.readUInt32LE(lengthAt);
+    const scriptEnd = scriptAt + bytes.readUInt32LE(lengthAt);
     return {
       stamp: bytes.readUInt32LE(stampAt),
       sourceChecksum: bytes.readUInt32LE(sourceChecksumAt),
-      text: bytes.toString('latin1', scriptAt, dataAt),
-      cachedData: bytes.subarray(dataAt),
+      runs: bytes.readUInt32LE(runsAt),
+      text: bytes.toString('latin1', scriptAt, scriptEnd),
+      cachedData: bytes.subarray(aligned(scriptEnd)),
     };
   } catch {
     return undefined;
   }
+}
+
+function aligned(position) {
+  return Math.ceil(position / alignment) * alignment;
 }
 
 /** The texts differ but are equally long, so that V8 compiles each anew, to code of the same size. */
@@ -104,11 +117,13 @@ function writeCaches(scripts) {
   for (const each of scripts) writeCache(each);
 }
 
-function writeCache({ cache, script, sourceChecksum, stamp, text }) {
+function writeCache({ cache, runs, script, sourceChecksum, stamp, text }) {
   const temporary = `${cache}.${process.pid}.tmp`;
   try {
     accessSync(dirname(cache), constants.W_OK);
-    const bytes = Buffer.concat([Buffer.alloc(scriptAt), Buffer.from(text, 'latin1'), script.createCachedData()]);
+    const bytes = Buffer.concat([Buffer.alloc(aligned(scriptAt + text.length)), script.createCachedData()]);
+    bytes.write(text, scriptAt, 'latin1');
+    bytes.writeUInt32LE(runs, runsAt);
     bytes.writeUInt32LE(text.length, lengthAt);
     bytes.writeUInt32LE(sourceChecksum, sourceChecksumAt);
     bytes.writeUInt32LE(stamp, stampAt);

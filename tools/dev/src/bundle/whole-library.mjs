@@ -1,7 +1,7 @@
 import { build } from 'esbuild';
 
-/** Writes a CommonJS library and its dependencies, except pino, into one file. Returns esbuild's metafile. */
-export async function bundleWholeLibrary(entry, outfile) {
+/** Writes a CommonJS library and its dependencies, except pino, into one file. `options` replace those for esbuild. Returns its metafile. */
+export async function bundleWholeLibrary(entry, outfile, options = {}) {
   const { metafile } = await build({
     entryPoints: [entry],
     outfile,
@@ -14,6 +14,7 @@ export async function bundleWholeLibrary(entry, outfile) {
     lineLimit: 200,
     metafile: true,
     logLevel: 'error',
+    ...options,
   });
   return metafile;
 }
