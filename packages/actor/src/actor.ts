@@ -5,6 +5,11 @@ import type { Mailbox } from './mailbox.ts';
 export interface ActorHandler<Message> {
   /** Handles the messages in order; the next batch waits for the promise, when one is returned. */
   handleBatch(batch: readonly Message[]): void | Promise<void>;
+  /**
+   * Whether a message that finds the actor idle is handled as soon as its sender's code has ended, before any I/O is served. Actors that
+   * sent each other such messages in a circle would starve the event loop.
+   */
+  isUrgent?(message: Message): boolean;
 }
 
 /** Why an actor ended although nobody stopped it. */
@@ -63,7 +68,7 @@ class BatchActor<Message> implements Actor<Message> {
 
   constructor(options: ActorOptions<Message>) {
     this.#options = options;
-    options.mailbox.onMessage(() => this.#schedule());
+    options.mailbox.onMessage((first) => this.#schedule(first !== undefined && options.handler.isUrgent?.(first)));
   }
 
   get name(): string {
@@ -81,16 +86,15 @@ class BatchActor<Message> implements Actor<Message> {
     return waiting;
   }
 
-  #schedule(): void {
+  #schedule(isUrgent = false): void {
     if (!this.#isRunning || this.#isScheduled || this.#handling !== undefined) return;
     this.#isScheduled = true;
-    this.#options.timers.defer(() => {
-      this.#isScheduled = false;
-      this.#handleNext();
-    });
+    if (isUrgent) void Promise.resolve().then(() => this.#handleNext());
+    else this.#options.timers.defer(() => this.#handleNext());
   }
 
   #handleNext(): void {
+    this.#isScheduled = false;
     const batch: Message[] = [];
     // Nothing waits when the actor was stopped meanwhile: that closed the mailbox.
     if (this.#options.mailbox.drain(batch, this.#options.maxBatch) === 0) return;

@@ -35,8 +35,8 @@ export interface Mailbox<Message> extends Recipient<Message> {
   drain(into: Message[], most: number): number;
   /** Refuses further messages and returns those that were still waiting, for their senders to be answered. */
   close(): Message[];
-  /** Calls `wake` when the mailbox stops being empty, and at once when messages already wait; one reader only. */
-  onMessage(wake: () => void): void;
+  /** Calls `wake` with a message that finds the mailbox empty, and at once when messages already wait; one reader only. */
+  onMessage(wake: (first?: Message) => void): void;
 }
 
 /** The optional settings of a mailbox. */
@@ -59,7 +59,7 @@ class RingMailbox<Message> implements Mailbox<Message> {
   readonly capacity: number;
   readonly reserved: number;
   readonly #waiting = new Ring<Message>();
-  #wake: (() => void) | undefined;
+  #wake: ((first?: Message) => void) | undefined;
   #isClosed = false;
 
   constructor(name: string, capacity: number, reserved: number) {
@@ -100,7 +100,7 @@ class RingMailbox<Message> implements Mailbox<Message> {
     return left;
   }
 
-  onMessage(wake: () => void): void {
+  onMessage(wake: (first?: Message) => void): void {
     assert(this.#wake === undefined, 'a mailbox has one reader', { name: this.name });
     this.#wake = wake;
     if (this.#waiting.length > 0) wake();
@@ -110,7 +110,7 @@ class RingMailbox<Message> implements Mailbox<Message> {
     if (this.#isClosed) return 'closed';
     if (this.#waiting.length >= limit) return 'full';
     this.#waiting.push(message);
-    if (this.#waiting.length === 1) this.#wake?.();
+    if (this.#waiting.length === 1) this.#wake?.(message);
     return 'accepted';
   }
 }

@@ -323,6 +323,7 @@ export class StoreWiring {
       slowWrites: this.slowWrites.kv,
       maxTrailingBytes: config.maxApplyQueueBytes,
       maxBatchBytes: config.maxApplyBatchBytes,
+      urgentEntryBytes: config.urgentEntryBytes ?? 0,
       syncEveryBytes: config.applySyncBytes,
       consistency: this.consistency,
       machines: this.machines,

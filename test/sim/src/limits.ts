@@ -28,6 +28,7 @@ const raftstore: { readonly [Name in keyof RaftStoreConfig]?: Choices } = {
   soleReadsPerBurst: { off: 0, tiny: [2, 8] },
   // Long instead of tiny: the reads of a seed are too far apart to share the default's millisecond.
   soleReadBurstMs: { tiny: [60_000] },
+  urgentEntryBytes: { off: 0, tiny: [100] },
 };
 
 const transaction: Record<keyof TransactionLimits, Choices> = {

@@ -249,13 +249,13 @@ export class ServedCommands {
     this.#answers.push(answer);
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
-    this.#parts.timers.defer(() => {
-      this.#isFlushDue = false;
-      this.#flush();
-    });
+    // The answer to the stream's only command has no other answer to wait for.
+    if (this.#underWay === 0 && this.#held.isEmpty) void Promise.resolve().then(() => this.#flush());
+    else this.#parts.timers.defer(() => this.#flush());
   }
 
   #flush(): void {
+    this.#isFlushDue = false;
     if (this.#hasEnded) return;
     const waiting = this.#answers;
     this.#answers = [];
