@@ -68,7 +68,8 @@ class BatchActor<Message> implements Actor<Message> {
 
   constructor(options: ActorOptions<Message>) {
     this.#options = options;
-    options.mailbox.onMessage((first) => this.#schedule(first !== undefined && options.handler.isUrgent?.(first)));
+    const { handler, mailbox } = options;
+    mailbox.onMessage(() => this.#schedule(mailbox.oldest !== undefined && handler.isUrgent?.(mailbox.oldest)));
   }
 
   get name(): string {

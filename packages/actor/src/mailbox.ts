@@ -27,6 +27,8 @@ export interface Mailbox<Message> extends Recipient<Message> {
   readonly reserved: number;
   /** Messages waiting now. */
   readonly length: number;
+  /** The message that has waited longest, if any. */
+  readonly oldest?: Message | undefined;
   /** Appends a message while fewer than `capacity − reserved` wait, or says why it cannot. Never blocks and never throws. */
   send(message: Message): SendOutcome;
   /** Appends a message while fewer than `capacity` wait, or says why it cannot. Never blocks and never throws. */
@@ -35,8 +37,8 @@ export interface Mailbox<Message> extends Recipient<Message> {
   drain(into: Message[], most: number): number;
   /** Refuses further messages and returns those that were still waiting, for their senders to be answered. */
   close(): Message[];
-  /** Calls `wake` with a message that finds the mailbox empty, and at once when messages already wait; one reader only. */
-  onMessage(wake: (first?: Message) => void): void;
+  /** Calls `wake` when the mailbox stops being empty, and at once when messages already wait; one reader only. */
+  onMessage(wake: () => void): void;
 }
 
 /** The optional settings of a mailbox. */
@@ -59,7 +61,7 @@ class RingMailbox<Message> implements Mailbox<Message> {
   readonly capacity: number;
   readonly reserved: number;
   readonly #waiting = new Ring<Message>();
-  #wake: ((first?: Message) => void) | undefined;
+  #wake: (() => void) | undefined;
   #isClosed = false;
 
   constructor(name: string, capacity: number, reserved: number) {
@@ -81,6 +83,10 @@ class RingMailbox<Message> implements Mailbox<Message> {
     return this.#waiting.length;
   }
 
+  get oldest(): Message | undefined {
+    return this.#waiting.oldest;
+  }
+
   send(message: Message): SendOutcome {
     return this.#append(message, this.capacity - this.reserved);
   }
@@ -100,7 +106,7 @@ class RingMailbox<Message> implements Mailbox<Message> {
     return left;
   }
 
-  onMessage(wake: (first?: Message) => void): void {
+  onMessage(wake: () => void): void {
     assert(this.#wake === undefined, 'a mailbox has one reader', { name: this.name });
     this.#wake = wake;
     if (this.#waiting.length > 0) wake();
@@ -110,7 +116,7 @@ class RingMailbox<Message> implements Mailbox<Message> {
     if (this.#isClosed) return 'closed';
     if (this.#waiting.length >= limit) return 'full';
     this.#waiting.push(message);
-    if (this.#waiting.length === 1) this.#wake?.(message);
+    if (this.#waiting.length === 1) this.#wake?.();
     return 'accepted';
   }
 }

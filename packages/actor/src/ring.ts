@@ -13,6 +13,10 @@ export class Ring<Item> {
     return this.#length;
   }
 
+  get oldest(): Item | undefined {
+    return this.#slots[this.#head];
+  }
+
   push(item: Item): void {
     if (this.#length === this.#slots.length) this.#grow();
     this.#slots[(this.#head + this.#length) & (this.#slots.length - 1)] = item;

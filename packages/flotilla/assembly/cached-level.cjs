@@ -1,5 +1,6 @@
 // Loads the JavaScript of classic-level from one file, through the code cache. As installed it is about thirty modules in six packages, which
-// take a twentieth of a short program's time. The addon is always the installed one.
+// take a twentieth of a short program's time. The addon is always the installed one. A program that imports classic-level later gets
+// a second copy of the classes on the same addon.
 const { existsSync } = require('node:fs');
 const { createRequire } = require('node:module');
 const { join } = require('node:path');

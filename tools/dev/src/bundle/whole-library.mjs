@@ -1,6 +1,6 @@
 import { build } from 'esbuild';
 
-/** Writes a CommonJS library and its dependencies, except pino, into one file. `options` replace those for esbuild. Returns its metafile. */
+/** Writes a CommonJS library and its dependencies, except pino, into one file. `options` go to esbuild, whose metafile is the result. */
 export async function bundleWholeLibrary(entry, outfile, options = {}) {
   const { metafile } = await build({
     entryPoints: [entry],
