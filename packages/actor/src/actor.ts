@@ -51,7 +51,7 @@ export interface Actor<Message> {
 
 /**
  * Starts an actor: it wakes when its mailbox stops being empty, and hands what waits to its handler in batches, each a
- * fresh array. Between batches it lets I/O be served.
+ * fresh array. Between batches it lets I/O be served, except before an urgent message.
  */
 export function startActor<Message>(options: ActorOptions<Message>): Actor<Message> {
   const { maxBatch } = options;
