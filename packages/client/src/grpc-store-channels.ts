@@ -173,7 +173,7 @@ export class GrpcStoreChannels implements StoreChannels {
     if ((use === 'single' && connection.usesFrames) || connection.grpc.isReady) return channel;
     const connecting = connection.ready().catch((error: unknown) => {
       // The next attempt begins afresh and looks the name up again: the store may have come back elsewhere behind it.
-      if (this.#channels.get(storeId) === channel) this.#open(storeId, connection.address);
+      if (this.#channels.get(storeId) === channel && !connection.isHandshaking) this.#open(storeId, connection.address);
       throw error;
     });
     await untilAborted(connecting, signal);

@@ -74,6 +74,11 @@ export class Connection {
     );
   }
 
+  /** Whether the gRPC side waits for a server that may only be busy. Its owner must not replace it then; `handshakeMs` says why. */
+  get isHandshaking(): boolean {
+    return this.#grpc?.isHandshaking === true;
+  }
+
   /** The gRPC side, which also carries streams. The first use loads grpc-js. */
   get grpc(): GrpcChannel {
     this.#retireFrames();
@@ -153,7 +158,7 @@ export class Connection {
    * elsewhere behind its name, and grpc-js would go on trying the old place for as long as the system lets it.
    */
   renew(): void {
-    if (this.#grpc === undefined || this.#grpc.isReady) return;
+    if (this.#grpc === undefined || this.#grpc.isReady || this.isHandshaking) return;
     this.#grpc.end();
     this.#grpc = undefined;
   }

@@ -226,3 +226,39 @@ test('a question waits for a slow relay before it takes its address for silent',
   await world.advance(5_000);
   expect(await asked).toBe('relayed');
 });
+
+test('a server that takes one connection in a second works off its queue, while three processes probe it', async () => {
+  const world = new SimulatedWorld(1);
+  const runtime = world.createRuntime('me');
+  // A connection that its caller has closed keeps its place.
+  const queue = Array.from({ length: 6 }, () => () => {});
+  runtime.timers.every(1_000, () => queue.shift()?.());
+  const openProbe: OpenProbe = (_address, via, onChange) => {
+    const probe = { state: 'waiting' as ProbeState, hasHeardNode: via !== undefined, isConnected: true, ping, close };
+    function answer(): void {
+      if (probe.state !== 'waiting') return;
+      probe.state = 'answered';
+      onChange();
+    }
+    function ping(): void {
+      probe.state = 'waiting';
+      runtime.timers.after(100, answer);
+    }
+    function close(): void {
+      probe.state = 'failed';
+    }
+    queue.push(answer);
+    return probe;
+  };
+  const watchers = [1, 2, 3].map(
+    () => new LinkWatcher({ relays: () => [b], runtime, timers: runtime.timers, openProbe }),
+  );
+  const ways = () => watchers.map((links) => links.wayTo(a).type);
+  runtime.timers.every(100, ways);
+  await world.advance(5_000);
+  expect(ways()).toEqual(['none', 'none', 'none']);
+  await world.advance(5_000);
+  expect(ways()).toEqual(['direct', 'direct', 'direct']);
+  await world.advance(20_000);
+  expect(queue).toEqual([]);
+});

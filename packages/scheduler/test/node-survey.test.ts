@@ -1,14 +1,15 @@
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { NodeSurvey, type OwnStanding, type Rival } from '../src/index.ts';
 
 const list = ['a:1', 'b:1', 'c:1'];
 const empty = { clusterId: 0, memberId: 0, isEmpty: true, givenUpClusterIds: [], addresses: [], isSettled: false };
 
-/** Nodes that answer each other at once. */
+/** Nodes that answer each other at once, unless an address has a delay. */
 function network() {
   const world = new SimulatedWorld(1);
   const surveys = new Map<string, NodeSurvey>();
+  const delaysMs = new Map<string, number>();
   function add(address: string, standing: Partial<OwnStanding> = {}, join = list, process = address) {
     const logger = createMemoryLogger();
     const runtime = { ...world.createRuntime(address, logger), random: world.random.fork(process) };
@@ -17,6 +18,7 @@ function network() {
       ...{ address, join, runtime },
       standing: () => ({ ...empty, isEmpty: standing.clusterId === undefined, ...standing }),
       ask: async (other, own) => {
+        if (delaysMs.has(other)) await runtime.timers.sleep(delaysMs.get(other)!);
         const card = surveys.get(other)?.answer(own);
         return card === undefined ? { type: 'silent', reason: 'down' } : { type: 'card', card };
       },
@@ -28,7 +30,7 @@ function network() {
     const choose = () => void survey.chooseWay(new AbortController().signal).then(keep, keep);
     return { choose, heard, logger, runtime, survey };
   }
-  return { add, world };
+  return { add, delaysMs, surveys, world };
 }
 
 test('the first node of the list founds, and only once every other has said that it is empty', async () => {
@@ -123,4 +125,23 @@ test('a clock that differs is warned of once', async () => {
   await first.survey.round();
   expect(first.logger.lines).toHaveLength(1);
   expect(JSON.stringify(first.logger.lines)).toContain('b:1 is 90 s ahead of');
+});
+
+test('two nodes with different lists do not both found, although each is slow to recognise its own name', async () => {
+  const { add, delaysMs, surveys, world } = network();
+  const nodes = [add('x:1', {}, ['a:1', 'y:1']), add('y:1', {}, ['b:1', 'x:1'])];
+  surveys.set('a:1', nodes[0]!.survey).set('b:1', nodes[1]!.survey);
+  delaysMs.set('a:1', 900).set('b:1', 900);
+  for (const node of nodes) node.choose();
+  await world.advance(5_000);
+  expect(nodes.filter(({ heard }) => heard.way === 'found').length).toBeLessThan(2);
+});
+
+test('a slow address has one question at a time, and delays no question to another address', async () => {
+  const { add, delaysMs, world } = network();
+  const answers = [add('b:1'), add('c:1')].map(({ survey }) => vi.spyOn(survey, 'answer'));
+  delaysMs.set('b:1', 6_000);
+  void add('a:1', { clusterId: 7 }).survey.follow(new AbortController().signal);
+  await world.advance(10_100);
+  expect(answers.map(({ mock }) => mock.calls.length)).toEqual([1, 20]);
 });

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import { type Certificates, directWay, type Way } from '@flotilla/runtime';
 import {
   type ChannelCredentials,
@@ -26,9 +27,14 @@ export const clusterChannelOptions: ClientOptions = Object.freeze({
 
 /**
  * A gRPC client for one `host:port` of the cluster: encrypted, if this process has certificates, and then with its latest ones. It keeps the way
- * that the link has now, so its owner replaces it when that changes.
+ * that the link has now, so its owner replaces it when that changes. `onConnected` hears of each TCP connection, before its handshakes.
  */
-export function openClient(address: string, connecting: Connecting, own: ClientOptions = {}): Client {
+export function openClient(
+  address: string,
+  connecting: Connecting,
+  own: ClientOptions = {},
+  onConnected?: (socket: Socket) => void,
+): Client {
   const { certificates, links } = connecting;
   const way = links?.wayTo(address) ?? directWay;
   const login = certificates?.place.login;
@@ -42,6 +48,7 @@ export function openClient(address: string, connecting: Connecting, own: ClientO
     if (certificates !== undefined) encryptAsOthers(connector, address, certificates);
     leadOverWay(connector, address, way, connecting);
     haltOnceClosed(connector, () => isClosed);
+    if (onConnected !== undefined) reportSockets(connector, onConnected);
   });
   const client = new Client(way.type === 'relayed' ? way.via : address, adapted, {
     ...clusterChannelOptions,
@@ -125,6 +132,14 @@ function haltOnceClosed(connector: Connector, isClosed: () => boolean): void {
   connector.waitForReady = async () => {
     if (!isClosed()) await waitForReady();
     if (isClosed()) await new Promise(() => {});
+  };
+}
+
+function reportSockets(connector: Connector, onConnected: (socket: Socket) => void): void {
+  const connect = connector.connect.bind(connector);
+  connector.connect = (socket) => {
+    onConnected(socket);
+    return connect(socket);
   };
 }
 

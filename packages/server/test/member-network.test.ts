@@ -7,13 +7,14 @@ import { eventually } from '../../test-harness/test/until.ts';
 import { defaultServerConfig, startGrpcServer } from '../src/index.ts';
 import { GrpcMemberNetwork } from '../src/scheduler/member-network.ts';
 
-test('a connection to a member that stays silent is given up for a new one', async () => {
+test('a connection to a member that stays silent outlasts its deliveries, and is given up for a new one after 20 s', async () => {
   const sockets: Socket[] = [];
   const silent = createServer((socket) => sockets.push(socket.on('error', () => {})));
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
   const { clock } = createSystemRuntime({ logger: silentLogger });
+  let nowMs = 0;
   // A clock that is behind shortens the deadline of a delivery.
-  const behind = { monotonicMs: () => clock.monotonicMs(), wallMs: () => clock.wallMs() - 2_300 };
+  const behind = { monotonicMs: () => nowMs, wallMs: () => clock.wallMs() - 2_300 };
   const network = new GrpcMemberNetwork({ clock: behind });
   onTestFinished(() => {
     network.close();
@@ -21,9 +22,17 @@ test('a connection to a member that stays silent is given up for a new one', asy
     silent.close();
   });
   const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
+  const fail = async () => expect(await network.send(address, 7, [])).toBe(false);
+  let before = 0;
   await eventually(async () => {
-    expect(await network.send(address, 7, [])).toBe(false);
-    expect(sockets.length).toBeGreaterThan(1);
+    before = sockets.length;
+    for (let delivery = 0; delivery < 3; delivery += 1) await fail();
+    expect([before > 0, sockets.length]).toEqual([true, before]);
+  });
+  nowMs = 20_000;
+  await eventually(async () => {
+    await fail();
+    expect(sockets.length).toBeGreaterThan(before);
   });
 });
 

@@ -31,7 +31,11 @@ test.skipIf(process.platform === 'win32').for(['getting-started.md', 'recovery.m
       const typed =
         leaving === null ? command : command.replace(leaving[0], (await status()).stores.find(isLeaving).id);
       if (looks.test(command)) await expect.poll(() => run(typed), { timeout: 120_000 }).toMatch(pattern);
-      else expect(await run(typed), typed).toMatch(pattern);
+      else {
+        const printed = await run(typed);
+        const logs = pattern.test(printed) ? '' : await run('tail -n 15 *.log');
+        expect(printed, `${typed}\n${logs}`).toMatch(pattern);
+      }
     }
   },
 );

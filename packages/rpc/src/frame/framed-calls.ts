@@ -30,6 +30,8 @@ export interface FramedCallsOptions {
   readonly clusterId: number | undefined;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
+  /** See `FramedConnectionOptions.isPatient`. */
+  readonly isPatient?: boolean | undefined;
   readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
 }
 
@@ -119,9 +121,12 @@ export class FramedCalls {
         events,
       );
     }
-    const { address, clusterId = 0, keepaliveTimeMs, keepaliveTimeoutMs, runtime } = this.#options;
+    const { address, clusterId = 0, isPatient, keepaliveTimeMs, keepaliveTimeoutMs, runtime } = this.#options;
     const place = { host: hostOf(address), port: portOf(address), clusterId };
-    return openFramedConnection({ ...common, ...place, keepaliveTimeMs, keepaliveTimeoutMs, runtime }, events);
+    return openFramedConnection(
+      { ...common, ...place, isPatient, keepaliveTimeMs, keepaliveTimeoutMs, runtime },
+      events,
+    );
   }
 
   #ask(

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { Deadline, directWay, type Runtime, untilAborted, whenAborted } from '@flotilla/runtime';
 import { dial } from '@flotilla/security';
+import { handshakeMs } from '../limits.ts';
 import { formatListenAddress } from '../port/listen-address.ts';
 import { emptyFrame, FrameReader, textFrame } from './frame.ts';
 
@@ -16,6 +17,8 @@ export interface FramedConnectionOptions {
   /** How often the other side is asked for a sign, and how long the sign may take before the connection counts as lost. */
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
+  /** Whether the opening has `handshakeMs` once TCP is connected. Otherwise the whole opening has `keepaliveTimeoutMs`. */
+  readonly isPatient?: boolean | undefined;
   readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
   readonly signal: AbortSignal;
 }
@@ -46,17 +49,17 @@ export async function openFramedConnection(
   options: FramedConnectionOptions,
   events: FramedConnectionEvents,
 ): Promise<FramedConnection | undefined> {
-  const { keepaliveTimeoutMs: timeoutMs, runtime, signal } = options;
+  const { isPatient = false, keepaliveTimeoutMs, runtime, signal } = options;
   const address = formatListenAddress(options);
   const way = runtime.links?.wayTo(address) ?? directWay;
   if (way.type === 'none') throw new Error(`${address} does not answer`);
-  using deadline = new Deadline(
-    runtime,
-    { signal, timeoutMs },
-    { timeout: () => new Error('the store did not answer') },
-  );
+  const timeout = (): Error => new Error('the store did not answer');
+  using deadline = new Deadline(runtime, { signal, timeoutMs: Math.max(keepaliveTimeoutMs, handshakeMs) }, { timeout });
   const { connected, transport } = dial(address, way.type === 'relayed' ? way.via : undefined, runtime);
   runtime.links?.track(address, way, transport);
+  const timer = runtime.timers.after(keepaliveTimeoutMs, () => {
+    if (!isPatient || transport.connecting) deadline.end(timeout());
+  });
   try {
     const socket = await untilAborted(connected, deadline.signal);
     if (socket !== transport) runtime.links?.track(address, way, socket);
@@ -68,6 +71,8 @@ export async function openFramedConnection(
   } catch (error) {
     transport.destroy();
     throw error;
+  } finally {
+    timer.cancel();
   }
 }
 

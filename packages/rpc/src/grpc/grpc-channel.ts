@@ -1,9 +1,10 @@
+import type { Socket } from 'node:net';
 import type { MethodDefinition } from '@flotilla/protocol';
 import { onceAborted, type Runtime } from '@flotilla/runtime';
 import { openClient } from '@flotilla/security/grpc';
 import { type Client, type ClientOptions, connectivityState, Metadata, type ServiceError } from '@grpc/grpc-js';
 import type { FramedCallOptions } from '../frame/framed-calls.ts';
-import { maxReceivedBytes } from '../limits.ts';
+import { handshakeMs, maxReceivedBytes } from '../limits.ts';
 import { clusterHeaders } from './cluster-header.ts';
 import { grpcStatus } from './grpc-status.ts';
 
@@ -32,6 +33,8 @@ export interface ConnectionOptions {
   readonly connectTimeoutMs: number;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
+  /** For frames; see `FramedConnectionOptions.isPatient`. */
+  readonly isPatient?: boolean | undefined;
   /** Further options of grpc-js. */
   readonly channelOptions: ClientOptions;
   readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
@@ -43,6 +46,9 @@ export interface SingleCallOptions extends FramedCallOptions {
   readonly waitForReady?: boolean | undefined;
 }
 
+/** A caller that asks for a short `connectTimeoutMs` waits for handshakes no more than this many times as long. */
+const timeoutsPerHandshake = 10;
+
 /** The client's end of one gRPC connection. */
 export class GrpcChannel {
   /** For streams. */
@@ -52,22 +58,34 @@ export class GrpcChannel {
   readonly #options: ConnectionOptions;
   readonly #underWay = new Set<() => void>();
   #connecting: Promise<void> | undefined;
+  /** The latest TCP connection, and the end of the time for its handshakes. */
+  #latest: { readonly socket: Socket; readonly untilMs: number } | undefined;
   #hasEnded = false;
 
   constructor(options: ConnectionOptions) {
     const { address, channelOptions, clusterId, keepaliveTimeMs, keepaliveTimeoutMs, runtime } = options;
     this.#options = options;
     this.headers = clusterId === undefined ? new Metadata() : clusterHeaders(clusterId);
-    this.client = openClient(address, runtime, {
+    const own = {
       'grpc.keepalive_time_ms': keepaliveTimeMs,
       'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
       'grpc.max_receive_message_length': maxReceivedBytes,
       ...channelOptions,
+    };
+    const patienceMs = Math.min(handshakeMs, timeoutsPerHandshake * options.connectTimeoutMs);
+    this.client = openClient(address, runtime, own, (socket) => {
+      this.#latest = { socket, untilMs: runtime.clock.monotonicMs() + patienceMs };
     });
   }
 
   get isReady(): boolean {
     return this.client.getChannel().getConnectivityState(false) === connectivityState.READY;
+  }
+
+  /** Whether TCP is connected, and the server still has time to answer the handshakes of TLS and HTTP/2. */
+  get isHandshaking(): boolean {
+    if (this.#latest === undefined || this.#latest.socket.destroyed || this.isReady) return false;
+    return this.#options.runtime.clock.monotonicMs() < this.#latest.untilMs;
   }
 
   /** Resolves when the connection stands, and rejects as soon as it cannot be made. */

@@ -16,12 +16,12 @@ export const linkTiming = Object.freeze({
   /** The three times above grow by this many recent round trips, so that a busy machine is not taken for a broken link. */
   roundTrips: Object.freeze({ doubt: 2, grace: 2, silence: 6 }),
   recentRoundTrips: 10,
-  /** The longest that another way is waited for. */
+  /** The longest that another way is waited for. A probe that is queued at its target has `handshakeMs`. */
   trialMs: 5_000,
   /** The pauses between searches for a way. Each search costs the relays a connection. */
   search: Object.freeze({ backoffInitialMs: 300, backoffMaxMs: 4_000 }),
-  /** How often the direct way is tried while there is no way at all. */
-  silentRetryMs: 500,
+  /** How often the direct way is tried while there is no way at all. Each probe that is queued at the target doubles the pause. */
+  silentRetry: Object.freeze({ backoffInitialMs: 500, backoffMaxMs: 4_000 }),
   /** The direct way is taken again when it has answered this many pings in a row, in time. */
   answersToReturn: 3,
   /** The relayed connections are then left this long, for the calls that they carry. */

@@ -16,6 +16,8 @@ export interface Probe {
   readonly state: ProbeState;
   /** Whether the first node on the way has sent anything, be it a refusal to relay. */
   readonly hasHeardNode: boolean;
+  /** Whether TCP is connected to the first node on the way. That takes only the node's kernel, so the node may be busy or stopped. */
+  readonly isConnected?: boolean;
   /** Asks again; for a probe that was answered. */
   ping(): void;
   close(): void;
@@ -52,6 +54,10 @@ export class SocketProbe implements Probe {
 
   get hasHeardNode(): boolean {
     return this.#hasHeardNode || this.#transport.bytesRead > 0;
+  }
+
+  get isConnected(): boolean {
+    return !this.#transport.pending;
   }
 
   ping(): void {

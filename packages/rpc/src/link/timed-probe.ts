@@ -32,6 +32,13 @@ export class TimedProbe {
     return this.way.type === 'relayed' && this.#probe.hasHeardNode;
   }
 
+  /** Whether the probe has reached the target's machine directly, and waits there for its first answer. */
+  get isQueued(): boolean {
+    return (
+      this.way.type === 'direct' && this.state === 'waiting' && this.answers === 0 && this.#probe.isConnected === true
+    );
+  }
+
   ping(): void {
     this.ageMs = 0;
     this.#probe.ping();

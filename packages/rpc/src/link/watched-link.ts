@@ -177,7 +177,7 @@ export class WatchedLink {
       search.tryWhenDue(() => this.#otherWays());
       const silenceMs = linkTiming.silenceMs + roundTrips.silence * this.#slowMs;
       const isSilent = probe.state === 'waiting' && probe.ageMs >= silenceMs;
-      if (isSilent && search.hasHeardRelay) this.#giveUp();
+      if (isSilent && search.hasHeardRelay) this.#giveUp(probe, search);
     } else if (probe.state === 'waiting') {
       if (found.ageMs >= linkTiming.graceMs + roundTrips.grace * this.#slowMs) this.#take(found);
     } else if (this.#confirmedFor === found) this.#take(found);
@@ -198,7 +198,7 @@ export class WatchedLink {
       // Connections that are refused fail at once by themselves.
       this.#take(direct);
     } else {
-      if (direct === undefined || direct.ageMs >= linkTiming.silentRetryMs) search.tryDirect();
+      search.tryDirectWhenDue();
       search.tryWhenDue(() => this.#otherWays().filter(({ type }) => type === 'relayed'));
     }
   }
@@ -220,9 +220,9 @@ export class WatchedLink {
     return this.#way.type === 'direct' ? relayed : [directWay, ...relayed];
   }
 
-  /** Goes on without a way. The trials go on too: a slow address may still answer one of them. */
-  #giveUp(): void {
-    this.#probe?.close();
+  /** Goes on without a way. The probe and the trials go on too: a slow address may still answer one of them. */
+  #giveUp(probe: TimedProbe, search: WaySearch): void {
+    search.adopt(probe);
     this.#probe = undefined;
     this.#return?.close();
     this.#return = undefined;

@@ -1,4 +1,5 @@
 import { backoffMs, directWay, type Way } from '@flotilla/runtime';
+import { handshakeMs } from '../limits.ts';
 import { linkTiming } from './link-timing.ts';
 import type { TimedProbe } from './timed-probe.ts';
 
@@ -43,14 +44,26 @@ export class WaySearch {
     for (const way of ways()) if (way.type === 'direct' || !isAsked(way)) this.#trials.push(this.#open(way));
   }
 
-  tryDirect(): void {
-    this.#trials.push(this.#open(directWay));
+  /** Tries the direct way, unless its latest trial is too young. */
+  tryDirectWhenDue(): void {
+    const pauseMs = backoffMs(1 + this.#queued, linkTiming.silentRetry);
+    if ((this.direct?.ageMs ?? pauseMs) >= pauseMs) this.#trials.push(this.#open(directWay));
+  }
+
+  /** Takes over a probe that is older than all trials, and so is the first that a slow address answers. */
+  adopt(probe: TimedProbe): void {
+    this.#trials.unshift(probe);
+  }
+
+  get #queued(): number {
+    return this.#trials.filter(({ isQueued }) => isQueued).length;
   }
 
   tick(): void {
     this.#pauseMs -= linkTiming.tickMs;
     for (const trial of this.#trials) trial.ageMs += linkTiming.tickMs;
-    for (const trial of this.#trials.filter(({ ageMs }) => ageMs >= linkTiming.trialMs)) this.drop(trial);
+    const isOver = ({ ageMs, isQueued }: TimedProbe): boolean => ageMs >= (isQueued ? handshakeMs : linkTiming.trialMs);
+    for (const trial of this.#trials.filter(isOver)) this.drop(trial);
   }
 
   drop(trial: TimedProbe): void {

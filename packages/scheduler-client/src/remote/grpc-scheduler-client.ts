@@ -38,6 +38,8 @@ export interface GrpcSchedulerClientOptions {
    * cluster that is restored or recovered from its own; its `clusterId` changes then.
    */
   readonly isOfNode?: boolean | undefined;
+  /** Hears each time that `connectTimeoutMs` has passed in vain. Connecting then goes on, over the connections that are being made. */
+  readonly onUnreached?: ((error: SchedulerError) => void) | undefined;
 }
 
 /** A request without its header, which the client adds. */
@@ -78,7 +80,7 @@ export class GrpcSchedulerClient implements SchedulerClient {
     const config = resolveGrpcSchedulerClientConfig(options.config);
     const connection = new SchedulerConnection(endpoints, runtime, config, { prefersFrames });
     try {
-      await learnClusterId(connection, runtime, config, signal, options.isOfNode !== true);
+      await learnClusterId(connection, runtime, config, signal, options.isOfNode !== true, options.onUnreached);
       return new GrpcSchedulerClient(connection, runtime, config);
     } catch (error) {
       connection.close();

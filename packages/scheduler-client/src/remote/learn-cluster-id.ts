@@ -6,8 +6,8 @@ import type { ResolvedClientConfig } from './grpc-client-config.ts';
 import type { SchedulerConnection } from './scheduler-connection.ts';
 
 /**
- * Asks which cluster the scheduler serves, again and again for `connectTimeoutMs` while none can be reached. From then on the
- * connection follows the members of that cluster.
+ * Asks which cluster the scheduler serves, again and again for `connectTimeoutMs` while none can be reached. With `onUnreached` the
+ * asking goes on beyond that time. Afterwards the connection follows the members of that cluster.
  *
  * An application's connection first makes sure that its addresses belong to one cluster, and later follows that cluster's successor. A node's
  * does neither: strangers may have taken addresses that it remembers, and its store belongs to one cluster for good.
@@ -20,9 +20,10 @@ export async function learnClusterId(
   config: ResolvedClientConfig,
   signal: AbortSignal | undefined,
   isOfApplication = false,
+  onUnreached?: (error: SchedulerError) => void,
 ): Promise<number> {
   const given = connection.endpoints;
-  const startMs = runtime.clock.monotonicMs();
+  let startMs = runtime.clock.monotonicMs();
   const request = schedulerpb.GetMembersRequest.create();
   for (let failures = 1; ; failures += 1) {
     try {
@@ -52,7 +53,11 @@ export async function learnClusterId(
       if (!isSchedulerError(error, 'unavailable')) throw error;
       const reason = failures === 1 || isLate ? await explainFailure(connection.endpoint, runtime) : undefined;
       if (reason !== undefined) throw new SchedulerError('denied', reason, { cause: error });
-      if (isLate) throw error;
+      if (isLate) {
+        if (onUnreached === undefined) throw error;
+        onUnreached(error);
+        startMs = runtime.clock.monotonicMs();
+      }
       await connection.pause(failures, signal);
     }
   }

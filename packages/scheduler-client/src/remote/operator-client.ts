@@ -15,6 +15,8 @@ export interface OperatorClientOptions {
   readonly signal?: AbortSignal;
   /** Whether calls travel as frames where the scheduler takes them, which spares a short program the loading of gRPC. */
   readonly prefersFrames?: boolean | undefined;
+  /** As that of `GrpcSchedulerClient.connect`. */
+  readonly onUnreached?: ((error: SchedulerError) => void) | undefined;
 }
 
 /** An order for a region; fields that its type does not need may be left out. */
@@ -51,7 +53,8 @@ export class OperatorClient implements AsyncDisposable {
     const config = resolveGrpcSchedulerClientConfig(options.config);
     const connection = new SchedulerConnection(endpoints, runtime, config, { prefersFrames });
     try {
-      return new OperatorClient(connection, await learnClusterId(connection, runtime, config, signal));
+      const clusterId = await learnClusterId(connection, runtime, config, signal, false, options.onUnreached);
+      return new OperatorClient(connection, clusterId);
     } catch (error) {
       connection.close();
       throw error;

@@ -2,7 +2,6 @@ import type { schedulerpb } from '@flotilla/protocol';
 import { assert, type Runtime, unreachable } from '@flotilla/runtime';
 import { GrpcSchedulerClient, type GrpcSchedulerClientOptions } from '../remote/grpc-scheduler-client.ts';
 import type { SchedulerClient } from '../scheduler-client.ts';
-import { isSchedulerError } from '../scheduler-error.ts';
 import type { FromSchedulerThread, SchedulerCall, SchedulerThreadData, ToSchedulerThread } from './message.ts';
 import { withOwnBytes } from './own-bytes.ts';
 import { performCall } from './perform-call.ts';
@@ -36,18 +35,15 @@ export class SchedulerThreadHandler {
     const { endpoints, config, clusterId } = this.#options.data;
     const { post, runtime } = this.#options;
     const options: GrpcSchedulerClientOptions = { endpoints, config, runtime, signal: this.#closing.signal };
-    while (this.#client === undefined && !this.#closing.signal.aborted) {
-      try {
-        this.#use(
-          clusterId === undefined
-            ? await GrpcSchedulerClient.connect({ ...options, isOfNode: true })
-            : GrpcSchedulerClient.resume(options, clusterId),
-        );
-      } catch (error) {
-        const isUnreached = isSchedulerError(error, 'unavailable');
-        post({ type: isUnreached ? 'unreached' : 'refused', error: flattenSchedulerError(error) });
-        if (!isUnreached) return;
-      }
+    const onUnreached = (error: unknown): void => post({ type: 'unreached', error: flattenSchedulerError(error) });
+    try {
+      this.#use(
+        clusterId === undefined
+          ? await GrpcSchedulerClient.connect({ ...options, isOfNode: true, onUnreached })
+          : GrpcSchedulerClient.resume(options, clusterId),
+      );
+    } catch (error) {
+      post({ type: 'refused', error: flattenSchedulerError(error) });
     }
   }
 

@@ -42,6 +42,8 @@ export interface NodeSurveyOptions {
   readonly standing: () => OwnStanding;
   /** Sends a card to an address. Never rejects, and does not wait long. */
   readonly ask: (address: string, own: flotillapb.NodeCard) => Promise<SurveyAnswer>;
+  /** Takes the place of `ask` for questions that are repeated, and waits for a busy process: each repetition would make that process busier. */
+  readonly askPatiently?: NodeSurveyOptions['ask'] | undefined;
   /** Hears that a node at the address belongs to a cluster that has replaced this process's. */
   readonly onGivenUp: (address: string) => void;
   /** Hears of the first rival that is met. */
@@ -72,6 +74,7 @@ export class NodeSurvey {
   #toldGivenUp: readonly number[] = [];
   /** The exchanges of cards with the nodes of a rival, by address. */
   readonly #toldRivals = new Map<string, Promise<unknown>>();
+  #isChoosing = false;
 
   constructor(options: NodeSurveyOptions) {
     this.#options = options;
@@ -118,21 +121,21 @@ export class NodeSurvey {
   }
 
   /** Asks every known address once. */
-  async round(): Promise<ReadonlyMap<string, SurveyAnswer>> {
-    const { join, standing } = this.#options;
-    const addresses = new Set([...join, ...standing().addresses, ...this.#met.values(), ...this.#hearsay]);
-    this.#hearsay.clear();
-    const others = [...addresses].filter((address) => !this.#ownNames.has(address));
-    return new Map(await Promise.all(others.map(async (address) => [address, await this.#ask(address)] as const)));
+  round(): Promise<ReadonlyMap<string, SurveyAnswer>> {
+    return this.#round(this.#options.ask);
   }
 
-  /** Makes rounds until the signal aborts: often while the process has no leader, and seldom otherwise. */
+  /** Makes rounds until the signal aborts: often while the process has no leader, and seldom otherwise. A slow address holds no other back. */
   async follow(signal: AbortSignal): Promise<void> {
-    const { runtime, standing } = this.#options;
+    const { askPatiently, runtime, standing } = this.#options;
+    const awaited = new Set<string>();
     for (let waitedMs = 0; !signal.aborted; waitedMs += unsettledRoundMs) {
-      if (waitedMs >= (standing().isSettled ? settledRoundMs : unsettledRoundMs)) {
+      if (!this.#isChoosing && waitedMs >= (standing().isSettled ? settledRoundMs : unsettledRoundMs)) {
         waitedMs = 0;
-        await this.round();
+        for (const address of this.#takeAddresses().filter((each) => !awaited.has(each))) {
+          awaited.add(address);
+          void this.#ask(address, this.#card(), askPatiently).finally(() => awaited.delete(address));
+        }
       }
       await runtime.timers.sleep(unsettledRoundMs, signal).catch(() => {});
     }
@@ -145,9 +148,21 @@ export class NodeSurvey {
    * @throws {SchedulerError} with code `clusterIdMismatch` if the list spans clusters; rejects with the signal's reason when it aborts.
    */
   async chooseWay(signal: AbortSignal): Promise<'found' | readonly string[]> {
-    const { join, runtime } = this.#options;
+    this.#isChoosing = true;
+    try {
+      return await this.#chooseWay(signal);
+    } finally {
+      this.#isChoosing = false;
+    }
+  }
+
+  async #chooseWay(signal: AbortSignal): Promise<'found' | readonly string[]> {
+    const { ask, askPatiently = ask, join, runtime } = this.#options;
+    let tellAtMs = runtime.clock.monotonicMs();
     for (let rounds = 0; ; rounds += 1) {
-      const all = [...(await this.round())];
+      // A founder's card must say so throughout its last round. Otherwise two founders with different lists could miss each other.
+      const wasFounder = this.#isFounder;
+      const all = [...(await this.#round(rounds === 0 ? ask : askPatiently))];
       const answers = all.filter(([address]) => join.includes(address) && !this.#ownNames.has(address));
       const holders = answers.filter(
         ([, answer]) => answer.type === 'refused' || (answer.type === 'card' && !answer.card.isEmpty),
@@ -159,8 +174,12 @@ export class NodeSurvey {
         const isRival = answer.type === 'card' && answer.card.isFounder && this.#isFounder;
         return isRival ? [`${address} has another --join list`] : [];
       });
-      if (this.#isFounder && obstacles.length === 0) return 'found';
-      if ((rounds * unsettledRoundMs) % tellWaitingEveryMs === 0) {
+      if (this.#isFounder && obstacles.length === 0) {
+        if (wasFounder) return 'found';
+        continue;
+      }
+      if (runtime.clock.monotonicMs() >= tellAtMs) {
+        tellAtMs = runtime.clock.monotonicMs() + tellWaitingEveryMs;
         const waitsFor = obstacles.length > 0 ? obstacles : [`${[...join].sort()[0]} is to found it`];
         runtime.logger.warn('no node of --join has a cluster yet; one is founded when all of them have answered', {
           waitsFor,
@@ -168,6 +187,19 @@ export class NodeSurvey {
       }
       await runtime.timers.sleep(unsettledRoundMs, signal);
     }
+  }
+
+  async #round(ask: NodeSurveyOptions['ask']): Promise<ReadonlyMap<string, SurveyAnswer>> {
+    const answerOf = async (address: string) => [address, await this.#ask(address, this.#card(), ask)] as const;
+    return new Map(await Promise.all(this.#takeAddresses().map(answerOf)));
+  }
+
+  /** The addresses for the next round, which uses the hearsay up. */
+  #takeAddresses(): string[] {
+    const { join, standing } = this.#options;
+    const addresses = new Set([...join, ...standing().addresses, ...this.#met.values(), ...this.#hearsay]);
+    this.#hearsay.clear();
+    return [...addresses].filter((address) => !this.#ownNames.has(address));
   }
 
   get #isFounder(): boolean {
@@ -195,8 +227,8 @@ export class NodeSurvey {
     });
   }
 
-  async #ask(address: string, own = this.#card()): Promise<SurveyAnswer> {
-    const { ask, runtime } = this.#options;
+  async #ask(address: string, own: flotillapb.NodeCard, ask = this.#options.ask): Promise<SurveyAnswer> {
+    const { runtime } = this.#options;
     const askedAtMs = runtime.clock.wallMs();
     const expected = [...this.#met].filter(([, known]) => known === address).map(([memberId]) => memberId);
     const answer = await ask(address, own);

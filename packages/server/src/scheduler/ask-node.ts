@@ -4,16 +4,19 @@ import { Connection } from '@flotilla/rpc/client';
 import type { Runtime } from '@flotilla/runtime';
 import type { SurveyAnswer } from '@flotilla/scheduler';
 
-const timeoutMs = 1_000;
+const briefMs = 1_000;
+const patientMs = 3_000;
 
-/** Exchanges cards with the process at an address, over a connection of its own. Never rejects. */
+/** Exchanges cards with the process at an address, over a connection of its own. A patient question waits for a busy process. Never rejects. */
 export async function askNode(
   address: string,
   own: flotillapb.NodeCard,
   runtime: Runtime,
   signal: AbortSignal,
+  isPatient = false,
 ): Promise<SurveyAnswer> {
-  const patience = { connectTimeoutMs: timeoutMs, keepaliveTimeMs: timeoutMs, keepaliveTimeoutMs: timeoutMs };
+  const timeoutMs = isPatient ? patientMs : briefMs;
+  const patience = { isPatient, connectTimeoutMs: briefMs, keepaliveTimeMs: timeoutMs, keepaliveTimeoutMs: timeoutMs };
   const connection = new Connection(
     { address, clusterId: undefined, ...patience, channelOptions: {}, runtime },
     { prefersFrames: true },

@@ -70,7 +70,7 @@ export class GrpcMemberNetwork implements MemberNetwork {
         headers,
         { deadline },
         (error) => {
-          if (error?.code === status.DEADLINE_EXCEEDED) this.#drop(connection);
+          if (error?.code === status.DEADLINE_EXCEEDED && !connection.isHandshaking) this.#drop(connection);
           resolve(error === null);
         },
       );

@@ -19,7 +19,7 @@ import { createMemberServices, type KnownMembers } from './scheduler-member-serv
 export type HostedMemberOptions = Omit<SchedulerMemberOptions, 'network'>;
 
 /** Options of a process's survey of the others. The host supplies the network, and what its member knows. */
-export interface HostedSurveyOptions extends Omit<NodeSurveyOptions, 'ask' | 'standing'> {
+export interface HostedSurveyOptions extends Omit<NodeSurveyOptions, 'ask' | 'askPatiently' | 'standing'> {
   /** What the process knows without a member. */
   readonly standing: () => Omit<OwnStanding, 'memberId' | 'givenUpClusterIds'>;
 }
@@ -97,10 +97,12 @@ export class SchedulerHost {
       signal,
     }: { readonly endpoints: readonly string[]; readonly runtime: Runtime; readonly signal: AbortSignal },
   ): Promise<Invitation | undefined> {
+    const onUnreached = ({ message }: Error): void =>
+      runtime.logger.warn('still waiting for the scheduler of the cluster', { join: endpoints, reason: message });
     let firstRefusalMs: number | undefined;
     for (;;) {
       try {
-        await using client = await OperatorClient.connect({ endpoints, runtime, signal });
+        await using client = await OperatorClient.connect({ endpoints, runtime, signal, onUnreached });
         const { memberId, members } = await client.addMember(request, signal);
         return memberId === 0 ? undefined : { clusterId: client.clusterId, memberId, members };
       } catch (error) {
@@ -111,10 +113,7 @@ export class SchedulerHost {
           continue;
         }
         if (!isSchedulerError(error, 'unavailable')) throw error;
-        runtime.logger.warn('still waiting for the scheduler of the cluster', {
-          join: endpoints,
-          reason: error.message,
-        });
+        onUnreached(error);
       }
     }
   }
@@ -138,6 +137,7 @@ export class SchedulerHost {
       ...options,
       standing,
       ask: (address, own) => askNode(address, own, options.runtime, signal),
+      askPatiently: (address, own) => askNode(address, own, options.runtime, signal, true),
     });
     void this.#survey.follow(signal);
     return this.#survey;

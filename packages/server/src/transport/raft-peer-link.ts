@@ -28,9 +28,9 @@ export async function openRaftPeerLink(
   events: PeerLinkEvents,
 ): Promise<PeerLink | undefined> {
   const { keepaliveTimeMs, keepaliveTimeoutMs } = config;
-  const keepalive = { keepaliveTimeMs, keepaliveTimeoutMs };
+  const patience = { isPatient: true, keepaliveTimeMs, keepaliveTimeoutMs };
   const connection = await openFramedConnection(
-    { ...parseListenAddress(address), opening: raftOpening, clusterId, maxFrameBytes, ...keepalive, runtime, signal },
+    { ...parseListenAddress(address), opening: raftOpening, clusterId, maxFrameBytes, ...patience, runtime, signal },
     {
       onFrame: () => {},
       onDrain: events.onDrain,
