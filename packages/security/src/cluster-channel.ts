@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { type Certificates, directWay, type Way } from '@flotilla/runtime';
+import { type Certificates, directWay, untilAborted, type Way } from '@flotilla/runtime';
 import {
   type ChannelCredentials,
   Client,
@@ -43,11 +43,11 @@ export function openClient(
       ? credentials.createInsecure()
       : credentials.createFromSecureContext(secureContextOf(certificates));
   // The state of a channel does not tell this: a closed channel may leave `SHUTDOWN` again.
-  let isClosed = false;
+  const closing = new AbortController();
   const adapted = withConnectors(plain, (connector) => {
     if (certificates !== undefined) encryptAsOthers(connector, address, certificates);
     leadOverWay(connector, address, way, connecting);
-    haltOnceClosed(connector, () => isClosed);
+    haltOnceClosed(connector, closing.signal);
     if (onConnected !== undefined) reportSockets(connector, onConnected);
   });
   const client = new Client(way.type === 'relayed' ? way.via : address, adapted, {
@@ -62,7 +62,7 @@ export function openClient(
   // A subclass would load grpc-js with this module.
   const close = client.close.bind(client);
   client.close = () => {
-    isClosed = true;
+    closing.abort();
     close();
   };
   return client;
@@ -126,13 +126,18 @@ function leadOverWay(connector: Connector, address: string, way: Way, { certific
 /**
  * grpc-js goes on connecting for a channel that was closed during its pause after a failure (`Subchannel.unref`), or before its address was
  * resolved. Such an attempt is left waiting, and is collected with its channel. After a failure grpc-js would try again, for ever.
+ *
+ * Nor does grpc-js end a TLS handshake, which keeps the process alive for as long as the server is stopped.
  */
-function haltOnceClosed(connector: Connector, isClosed: () => boolean): void {
+function haltOnceClosed(connector: Connector, closed: AbortSignal): void {
+  const connect = connector.connect.bind(connector);
   const waitForReady = connector.waitForReady.bind(connector);
   connector.waitForReady = async () => {
-    if (!isClosed()) await waitForReady();
-    if (isClosed()) await new Promise(() => {});
+    if (!closed.aborted) await waitForReady();
+    if (closed.aborted) await new Promise(() => {});
   };
+  // grpc-js destroys the socket when this rejects.
+  connector.connect = (socket) => untilAborted(connect(socket), closed);
 }
 
 function reportSockets(connector: Connector, onConnected: (socket: Socket) => void): void {

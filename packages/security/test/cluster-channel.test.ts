@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
+import type { Certificates } from '@flotilla/runtime';
 import { connectivityState } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { openClient } from '../src/cluster-channel.ts';
@@ -24,4 +26,19 @@ it('makes no connection for a client that is closed before its address is resolv
   );
   later.close();
   expect(connections).toBe(1);
+});
+
+it('ends a TLS handshake that the server does not answer when its client is closed', async () => {
+  const silent = createServer();
+  await once(silent.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void silent.close());
+  // The handshake does not get as far as certificates.
+  const certificates = { current: { authorities: '' }, place: {} } as unknown as Certificates;
+  const client = openClient(`127.0.0.1:${(silent.address() as AddressInfo).port}`, { certificates });
+  client.getChannel().getConnectivityState(true);
+  const [socket] = await once(silent, 'connection');
+  const [hello] = await once(socket, 'data');
+  expect(hello[0]).toBe(0x16);
+  client.close();
+  await once(socket, 'close');
 });
