@@ -1,8 +1,7 @@
 import type { Socket } from 'node:net';
-import { type Certificates, directWay, untilAborted, type Way } from '@flotilla/runtime';
+import { type Certificates, directWay, type Way } from '@flotilla/runtime';
 import {
-  type ChannelCredentials,
-  Client,
+  type Client,
   type ClientOptions,
   credentials,
   InterceptingCall,
@@ -10,6 +9,7 @@ import {
   status,
 } from '@grpc/grpc-js';
 import { type Connecting, encrypt } from './cluster-socket.ts';
+import { type Connector, createGrpcClient, withConnectors } from './grpc-client.ts';
 import { tokenHeader } from './login-token.ts';
 import { askToRelay } from './relay-request.ts';
 import { secureContextOf } from './secure-context.ts';
@@ -42,15 +42,12 @@ export function openClient(
     certificates === undefined
       ? credentials.createInsecure()
       : credentials.createFromSecureContext(secureContextOf(certificates));
-  // The state of a channel does not tell this: a closed channel may leave `SHUTDOWN` again.
-  const closing = new AbortController();
   const adapted = withConnectors(plain, (connector) => {
     if (certificates !== undefined) encryptAsOthers(connector, address, certificates);
     leadOverWay(connector, address, way, connecting);
-    haltOnceClosed(connector, closing.signal);
     if (onConnected !== undefined) reportSockets(connector, onConnected);
   });
-  const client = new Client(way.type === 'relayed' ? way.via : address, adapted, {
+  return createGrpcClient(way.type === 'relayed' ? way.via : address, adapted, {
     ...clusterChannelOptions,
     ...own,
     interceptors: [
@@ -59,30 +56,6 @@ export function openClient(
     ],
     'grpc.default_authority': address,
   });
-  // A subclass would load grpc-js with this module.
-  const close = client.close.bind(client);
-  client.close = () => {
-    closing.abort();
-    close();
-  };
-  return client;
-}
-
-/** What makes the connections of a channel. */
-type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>;
-
-/**
- * Has `adapt` change each connector of the credentials. grpc-js shows its sockets to nobody else (`Http2SubchannelConnector.connect` in its
- * `transport.ts`), and has no channel option for them. The method is an abstract one of the exported class, by which credentials are written.
- */
-function withConnectors(plain: ChannelCredentials, adapt: (connector: Connector) => void): ChannelCredentials {
-  const createConnector = plain._createSecureConnector.bind(plain);
-  plain._createSecureConnector = (...args) => {
-    const connector = createConnector(...args);
-    adapt(connector);
-    return connector;
-  };
-  return plain;
 }
 
 /** Has each connection encrypted as all others of the process are: with the latest certificates, and within the same limits. */
@@ -121,23 +94,6 @@ function leadOverWay(connector: Connector, address: string, way: Way, { certific
       );
     return result;
   };
-}
-
-/**
- * grpc-js goes on connecting for a channel that was closed during its pause after a failure (`Subchannel.unref`), or before its address was
- * resolved. Such an attempt is left waiting, and is collected with its channel. After a failure grpc-js would try again, for ever.
- *
- * Nor does grpc-js end a TLS handshake, which keeps the process alive for as long as the server is stopped.
- */
-function haltOnceClosed(connector: Connector, closed: AbortSignal): void {
-  const connect = connector.connect.bind(connector);
-  const waitForReady = connector.waitForReady.bind(connector);
-  connector.waitForReady = async () => {
-    if (!closed.aborted) await waitForReady();
-    if (closed.aborted) await new Promise(() => {});
-  };
-  // grpc-js destroys the socket when this rejects.
-  connector.connect = (socket) => untilAborted(connect(socket), closed);
 }
 
 function reportSockets(connector: Connector, onConnected: (socket: Socket) => void): void {

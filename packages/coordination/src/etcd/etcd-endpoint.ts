@@ -1,5 +1,6 @@
 import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
-import { Client, connectivityState } from '@grpc/grpc-js';
+import { createGrpcClient } from '@flotilla/security/grpc';
+import { type Client, connectivityState } from '@grpc/grpc-js';
 import type { EtcdSettings } from './etcd-options.ts';
 
 /** An endpoint that could not be reached; nothing was sent. */
@@ -63,7 +64,7 @@ export class EtcdEndpoint {
     for (;;) {
       signal.throwIfAborted();
       if (this.#isClosed) throw new EndpointError(`the connection to ${this.address} is closed`);
-      this.#client ??= new Client(this.address, this.#settings.credentials, this.#settings.channelOptions);
+      this.#client ??= createGrpcClient(this.address, this.#settings.credentials, this.#settings.channelOptions);
       const client = this.#client;
       const state = client.getChannel().getConnectivityState(true);
       if (state === connectivityState.READY) return client;
