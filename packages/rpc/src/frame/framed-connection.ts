@@ -53,7 +53,7 @@ export async function openFramedConnection(
   const address = formatListenAddress(options);
   const way = runtime.links?.wayTo(address) ?? directWay;
   if (way.type === 'none') throw new Error(`${address} does not answer`);
-  const timeout = (): Error => new Error('the store did not answer');
+  const timeout = (): Error => new Error('the server did not answer');
   using deadline = new Deadline(runtime, { signal, timeoutMs: Math.max(keepaliveTimeoutMs, handshakeMs) }, { timeout });
   const { connected, transport } = dial(address, way.type === 'relayed' ? way.via : undefined, runtime);
   runtime.links?.track(address, way, transport);
