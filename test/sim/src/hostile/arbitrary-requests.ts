@@ -93,6 +93,11 @@ export class ArbitraryRequests {
     return { keys, primaryLock, startVersion: this.#now, forUpdateTs: this.#now, lockTtl: 1, returnValues: true };
   }
 
+  /** The fields of an entry's write that is valid but for its timestamp, which lies a century ahead. */
+  futureWrite() {
+    return { key: this.#ownKey('future'), value: Uint8Array.of(0), startTs: this.#now + timestampOf(centuryMs, 0) };
+  }
+
   #manyLargeKeys(): Uint8Array[] {
     return Array<Uint8Array>(repetitions).fill(this.#ownKey(largeKey));
   }

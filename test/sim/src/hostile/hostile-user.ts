@@ -81,6 +81,7 @@ export class HostileUser {
     }
     // A node looks a second after a write, so it acts mostly on the last records.
     if (this.#cluster.world.nowMs >= forgesFromMs) await this.#forge(this.#records.build(await this.#now()));
+    else await this.#send(Transactions.kvWriteEntry as unknown as Method, this.#requests.futureWrite());
   }
 
   /** Locks the collection's first key for hours, where a listing of all collections meets the lock. */
