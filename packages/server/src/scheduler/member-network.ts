@@ -19,6 +19,8 @@ const connectionSettings = {
   connectTimeoutMs: timeoutMs,
   keepaliveTimeMs: 10_000,
   keepaliveTimeoutMs: timeoutMs,
+  // Frames replace a connection that works. If a busy member missed their opening, that would happen again at each retry.
+  isPatient: true,
   channelOptions: {
     'grpc.initial_reconnect_backoff_ms': 100,
     'grpc.max_reconnect_backoff_ms': 1000,
@@ -62,7 +64,7 @@ export class GrpcMemberNetwork implements MemberNetwork {
     const deadline = this.#runtime.clock.wallMs() + deliveryTimeoutMs + pieces * pieceTimeoutMs;
     const { path, requestSerialize, responseDeserialize } = flotillapb.Members.deliver;
     return new Promise((resolve) => {
-      const { client, headers } = connection.grpc;
+      const { client, headers, isReady: wasReady } = connection.grpc;
       const call = client.makeClientStreamRequest(
         path,
         requestSerialize,
@@ -70,7 +72,11 @@ export class GrpcMemberNetwork implements MemberNetwork {
         headers,
         { deadline },
         (error) => {
-          if (error?.code === status.DEADLINE_EXCEEDED && !connection.isHandshaking) this.#drop(connection);
+          if (error?.code === status.DEADLINE_EXCEEDED) {
+            // A delivery that has spent its time on connecting does not show that the member is silent.
+            if (wasReady) this.#drop(connection);
+            else connection.renew();
+          }
           resolve(error === null);
         },
       );
