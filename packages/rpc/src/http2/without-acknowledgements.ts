@@ -33,7 +33,12 @@ export function withoutAcknowledgements(socket: Socket, count: number): Socket {
       }
       socket.uncork();
     },
-    final: (done) => socket.end(done),
+    // All writes have left by now. The shutdown is not waited for: if HTTP/2 writes meanwhile, as for a ping, an assertion in Node's
+    // `JSStreamSocket.doWrite` ends the process.
+    final(done) {
+      socket.end();
+      done();
+    },
     destroy(error, done) {
       socket.destroy();
       done(error);
