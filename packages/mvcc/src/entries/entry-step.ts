@@ -37,6 +37,8 @@ export interface EntryWrite {
 export interface StepFacts {
   readonly nowMs: number;
   readonly maxReadTs: bigint;
+  /** Whether the store has no scheduler. Every stored commit then counts as a timestamp that was given out. */
+  readonly isAlone: boolean;
   /** A write that began up to this timestamp may have been applied before. */
   readonly mayBeAppliedUpTo: bigint;
   /** Whether a commit may be computed from `maxReadTs` and this timestamp. */
@@ -56,14 +58,18 @@ const tooManyValues = errorpb.Error.create({
   message: 'the conditions of many writes have failed on large values',
   serverIsBusy: { reason: 'large answers' },
 });
+const commitAhead = errorpb.Error.create({
+  message: 'the key has a commit that is later than the timestamp of this write',
+  serverIsBusy: { reason: 'commit ahead' },
+});
 
 /** Decides the writes of one step in their order. A write sees the earlier ones of the same step. */
 export class EntryStep {
   readonly #scope: RequestScope;
   readonly #facts: StepFacts;
   readonly #written = new Map<string, { readonly records: KeyRecords; readonly entry: StoredEntry | undefined }>();
-  /** The keys at which a repetition was given up. Invariant: the step changes nothing else of such a key. */
-  readonly #givenUp = new Set<string>();
+  /** The keys at which a repetition was given up, or a write was left to a later step. Invariant: the step changes nothing else of such a key. */
+  readonly #closed = new Set<string>();
   #presentBytes = 0;
 
   constructor(scope: RequestScope, facts: StepFacts) {
@@ -76,8 +82,13 @@ export class EntryStep {
    * the result is `undefined` if the key has a commit that late already, or if the write has to wait for a later step.
    */
   decide(write: EntryWrite, stamp: bigint | undefined): kvrpcpb.WriteEntryResponse | undefined {
+    const response = this.#closed.has(write.name) ? undefined : this.#decide(write, stamp);
+    if (response === undefined) this.#closed.add(write.name);
+    return response;
+  }
+
+  #decide(write: EntryWrite, stamp: bigint | undefined): kvrpcpb.WriteEntryResponse | undefined {
     const { changes } = this.#scope;
-    if (this.#givenUp.has(write.name)) return undefined;
     const earlier = this.#written.get(write.name);
     const records = earlier?.records ?? this.#scope.records(write.key, write.name);
     const known = this.#knownOutcomeOf(write);
@@ -97,13 +108,15 @@ export class EntryStep {
         return create({ regionError: tooManyValues });
       this.#presentBytes += answer?.present?.value.length ?? 0;
       // The first copy of the request may still arrive, and must not be applied after this answer.
-      if (write.isRepeated) this.#givenUp.add(write.name);
+      if (write.isRepeated) this.#closed.add(write.name);
       if (write.isRepeated) records.undo(changes, write.start);
       else if (write.start === 0n && earlier === undefined) this.#dropStaleMark(records);
       return create(answer);
     }
     const commit = this.#commitOf(write, stamp, records, rows);
-    if (commit === undefined) return undefined;
+    // A later step has a later stamp. Where even a stamp is too early for a commit of another step, the caller pauses and the store does not spin.
+    if (commit === undefined)
+      return stamp === undefined || earlier !== undefined ? undefined : create({ regionError: commitAhead });
     const start = write.start === 0n ? (stamp as bigint) : write.start;
     assert(commit > start, 'a computed commit lies after its start');
     records.commitEntry(changes, start, commit, effect);
@@ -132,16 +145,13 @@ export class EntryStep {
 
   /** The commit timestamp of a write; `undefined` if one of its keys has a commit that late already. */
   #commitOf(write: EntryWrite, stamp: bigint | undefined, records: KeyRecords, rows: readonly RowWrite[]) {
-    const { maxReadTs } = this.#facts;
+    const { isAlone, maxReadTs } = this.#facts;
     let newest = records.newest.commit;
     for (const row of rows) newest = laterOf(newest, row.records.newest.commit);
-    if (stamp === undefined) {
-      const computed = laterOf(write.calledAt, maxReadTs) + 1n;
-      return computed > newest ? computed : undefined;
-    }
-    const earliest = laterOf(laterOf(stamp, write.start), newest);
+    const given = stamp === undefined ? write.calledAt : laterOf(laterOf(stamp, write.calledAt), isAlone ? newest : 0n);
     // The rows were not latched when the stamp was fetched, and may have been read at a later timestamp.
-    return (rows.length > 0 ? laterOf(earliest, maxReadTs) : earliest) + 1n;
+    const commit = (stamp === undefined || rows.length > 0 ? laterOf(given, maxReadTs) : given) + 1n;
+    return commit > newest ? commit : undefined;
   }
 
   /** The answer to a write that was decided before. */

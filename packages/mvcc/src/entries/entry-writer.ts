@@ -166,12 +166,16 @@ export class EntryWriter {
     this.#enqueue(group, busy);
   }
 
-  /** Each write joins the group that waits for its key. The others make one new group, as a step for each key would cost far more. */
-  #enqueue({ addsData, context, isRepeated }: Group, writes: readonly Pending[]): void {
+  /**
+   * Each write joins the group that waits for its key. The others make one new group, as a step for each key would cost far more.
+   * Writes that a step has left over go ahead of those that came meanwhile, which could otherwise overtake them again and again.
+   */
+  #enqueue({ addsData, context, isRepeated }: Group, writes: readonly Pending[], areLeftOver = false): void {
     if (writes.length === 0) return;
     const groupName = groupNameOf(context, addsData);
     const fresh = groupOf(context, addsData, isRepeated);
     const queueNames: string[] = [];
+    const placed = new Map<Group, number>();
     for (const write of writes) {
       const queueName = `${groupName} ${isRepeated} ${write.name}`;
       let queued = this.#queues.get(queueName);
@@ -180,7 +184,9 @@ export class EntryWriter {
         this.#queues.set(queueName, fresh);
         queueNames.push(queueName);
       }
-      queued.writes.push(write);
+      const at = areLeftOver ? (placed.get(queued) ?? 0) : queued.writes.length;
+      placed.set(queued, at + 1);
+      queued.writes.splice(at, 0, write);
       queued.bytes += write.bytes;
     }
     if (queueNames.length === 0) return;
@@ -222,7 +228,7 @@ export class EntryWriter {
         else if (response instanceof Error) write.reject(response);
         else write.resolve(response);
       }
-      this.#enqueue(group, unstamped);
+      this.#enqueue(group, unstamped, true);
     } catch (error) {
       group.isClosed = true;
       for (const { reject } of writes) reject(error);
@@ -249,7 +255,8 @@ export class EntryWriter {
       return stepRows;
     };
     const nowMs = this.#steps.nowMs();
-    const step = new EntryStep(scope, { nowMs, maxReadTs, mayBeAppliedUpTo, mayCompute, rows, hits });
+    const isAlone = this.#steps.time === undefined;
+    const step = new EntryStep(scope, { nowMs, maxReadTs, isAlone, mayBeAppliedUpTo, mayCompute, rows, hits });
     return writes.map((write, at) => {
       if (write.isRepeated) memory.repeatedUpTo = laterOf(memory.repeatedUpTo, write.start);
       if (stamps.length === 0 && !mayCompute(write.calledAt)) return undefined;
