@@ -35,6 +35,7 @@ export { LeaderTimestamps, type WriteName } from './leader-timestamps.ts';
 export { byTransaction, isBadLock, LockResolver, type Locks } from './lock-resolver.ts';
 export { yieldTo } from './lock-wait.ts';
 export { NearbyReplicas } from './nearby/nearby-replicas.ts';
+export { noteBasisOfWrite } from './nearby/seen-answers.ts';
 export { getNearby, goesNearby, NearbyReader } from './nearby-reader.ts';
 export { maxPresumedValueBytes, PresumptionError } from './presumptions.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';

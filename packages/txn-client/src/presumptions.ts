@@ -7,6 +7,7 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import type { BytePair } from './byte-pair.ts';
 import type { ClientDependencies, PresumedStates } from './client-dependencies.ts';
+import type { ReadFloor } from './nearby/read-floor.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -34,6 +35,11 @@ export class Presumptions implements PresumedStates {
 
   get(key: Uint8Array): { readonly pair: BytePair | undefined } | undefined {
     return this.#states.size === 0 ? undefined : this.#states.get(keyText(key));
+  }
+
+  /** Notes the presumed versions, once a commit has shown that they were stored. */
+  noteHeld(floor: ReadFloor): void {
+    for (const { pair } of this.#states.values()) if (pair?.commitTs) floor.noteEntry(pair.key, pair.commitTs);
   }
 
   /** Whether a prewrite of these writes would check every presumption. */

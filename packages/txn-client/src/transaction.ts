@@ -630,7 +630,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     assertTransition(this.#state, state);
     this.#state = state;
     if (state.type === 'committed' && this.#writes.size > 0) {
-      this.#deps.nearby.session.floor.noteWrite(this.#writes.byKey.values(), state.commit);
+      const { floor } = this.#deps.nearby.session;
+      this.#presumptions?.noteHeld(floor);
+      floor.noteWrite(this.#writes.byKey.values(), state.commit);
     }
     if (hasEnded(state)) this.#deps.onEnd(this);
   }

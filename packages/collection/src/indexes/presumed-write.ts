@@ -1,7 +1,7 @@
 // A single write to an indexed collection, as a transaction without a snapshot: it presumes the entry, and the prewrite checks that. A put
 // of a new entry is one request. Any other write first looks at the entry, without a quorum, since the prewrite checks what it has seen.
 import { kvrpcpb } from '@flotilla/protocol';
-import { type BytePair, type CallTime, TransactionError } from '@flotilla/txn-client';
+import { type BytePair, type CallTime, noteBasisOfWrite, TransactionError } from '@flotilla/txn-client';
 import { type Ruling, ruleOf, stamped } from '@flotilla/txn-format';
 import { invalid } from '../call-options.ts';
 import { readEntry, type WrittenEntry } from '../entries/entry-calls.ts';
@@ -66,7 +66,11 @@ export async function writeByPresumption(
     }
     if (ruling.write === undefined) return outcomeOf(ruling);
     const committed = await commitOver(deps, key, pair, ruling.write, time);
-    if (committed !== undefined) return outcomeOf(ruling, committed);
+    if (committed !== undefined) {
+      // The transaction has noted a presumed version, but only the request tells whether its caller learns of an absence.
+      if (pair === undefined) noteBasisOfWrite(deps.nearby.session.floor, request, committed.commit);
+      return outcomeOf(ruling, committed);
+    }
     if (tries === maxTries) return undefined;
     const presumed = pair;
     pair = await look();

@@ -175,7 +175,10 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
   #changeOf(fetched: FetchedChange): Reported<Value, Key> {
     const shape = this.#shape;
     const { change } = fetched;
-    this.#deps.nearby.session.floor.noteEntry(change.key, change.commitTs);
+    const { floor } = this.#deps.nearby.session;
+    // Even the client's own change shows it the state before, which another client may have written.
+    if (this.#withPrevious) floor.noteRead(change.commitTs);
+    else floor.noteEntry(change.key, change.commitTs);
     fetched.version ??= formatVersion(change.commitTs, change.startTs);
     const { version } = fetched;
     // The cluster version is not proof enough: a process of an earlier release can become the holder of a shared directory.

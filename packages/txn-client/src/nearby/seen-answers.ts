@@ -6,22 +6,25 @@ import type { ReadFloor } from './read-floor.ts';
 
 type Note<Request, Response> = (floor: ReadFloor, request: Request, response: Response) => void;
 
+const { EntryOp } = kvrpcpb;
 const { TinyKv } = tinykvpb;
 const { Transactions } = flotillapb;
 
-/** These show no data. A transaction notes its own commit, and a watch each change that it hands on. */
+/** These show no data. A transaction notes its own commit and its presumptions, and a watch each change that it hands on. */
 const silent = [
   ...[TinyKv.kvCommit, TinyKv.kvBatchRollback, TinyKv.kvCheckTxnStatus, TinyKv.kvResolveLock],
   ...[TinyKv.rawGet, TinyKv.rawPut, TinyKv.rawScan, TinyKv.rawDelete],
   ...[Transactions.kvTxnHeartBeat, Transactions.kvPessimisticRollback, Transactions.kvCheckSecondaryLocks],
-  ...[Transactions.kvValidateReads, Transactions.kvAwaitUnlock, Transactions.kvReserveKeys, Transactions.kvTxnWait],
+  ...[Transactions.kvAwaitUnlock, Transactions.kvTxnWait],
   ...[Transactions.kvGc, Transactions.kvScanLocks, Transactions.kvFenceEntries, Transactions.kvReadClock],
   ...[Transactions.kvReadChanges, Transactions.kvAwaitChange],
 ];
 
 const notes = new Map<string, Note<never, never>>([
   ...silent.map(({ path }) => [path, () => {}] as const),
-  noteOf(TinyKv.kvPrewrite, () => {}),
+  noteOf(TinyKv.kvPrewrite, (floor, _request, { errors }) => noteConflicts(floor, errors)),
+  noteOf(Transactions.kvValidateReads, (floor, _request, { error }) => noteConflicts(floor, error ? [error] : [])),
+  noteOf(Transactions.kvReserveKeys, (floor, _request, { commitVersion }) => floor.noteRead(commitVersion)),
   noteOf(TinyKv.kvGet, (floor, { key, version }, { commitTs = 0n, error, followed }) => {
     for (const pair of followed?.pairs ?? []) floor.noteEntry(pair.key, pair.commitTs ?? 0n);
     if (commitTs > 0n) floor.noteEntry(key, commitTs);
@@ -30,7 +33,10 @@ const notes = new Map<string, Note<never, never>>([
   noteOf(TinyKv.kvScan, (floor, { limit, version }, response) => {
     if (limit > 0) noteSnapshot(floor, response.version ?? version);
   }),
-  noteOf(Transactions.kvPessimisticLock, (floor, { forUpdateTs }) => floor.noteRead(forUpdateTs)),
+  noteOf(Transactions.kvPessimisticLock, (floor, { forUpdateTs }, { errors }) => {
+    floor.noteRead(forUpdateTs);
+    noteConflicts(floor, errors);
+  }),
   noteOf(Transactions.kvVisitEntries, (floor, { deletes, version }) =>
     deletes ? floor.noteDoubt() : noteSnapshot(floor, version),
   ),
@@ -38,8 +44,10 @@ const notes = new Map<string, Note<never, never>>([
     if (error !== undefined && error.abort === '') return;
     if (present?.commitTs) floor.noteEntry(request.key, present.commitTs);
     else if (commitTs === 0n) floor.noteDoubt();
-    else if (request.op === kvrpcpb.EntryOp.IncrementEntry) floor.noteRead(commitTs);
-    else floor.noteWrite([request], commitTs);
+    else {
+      noteBasisOfWrite(floor, request, commitTs);
+      floor.noteWrite([request], commitTs);
+    }
   }),
 ]);
 
@@ -53,6 +61,24 @@ export function noteAnswer<Request, Response>(
   const note = notes.get(method.path) as Note<Request, Response> | undefined;
   if (note === undefined) floor.noteDoubt();
   else note(floor, request, response);
+}
+
+/**
+ * Notes what a committed single write has shown of the entry that it replaced. Only a put or a deletion without a condition shows nothing.
+ * A condition on a version has read that version. In the other cases no answer tells how old the state was, so the write's own commit counts.
+ */
+export function noteBasisOfWrite(floor: ReadFloor, write: kvrpcpb.WriteEntryRequest, commit: bigint): void {
+  const { hasCondition, ifCommitTs, key, op } = write;
+  if (hasCondition && ifCommitTs > 0n) floor.noteEntry(key, ifCommitTs);
+  else if (hasCondition || (op !== EntryOp.PutEntry && op !== EntryOp.DeleteEntry)) floor.noteRead(commit);
+}
+
+/** A conflict shows the commit that was first. A refused presumption is followed by a read, and a rollback is no commit. */
+function noteConflicts(floor: ReadFloor, errors: readonly kvrpcpb.KeyError[]): void {
+  for (const { conflict, isNotAsPresumed } of errors) {
+    if (conflict !== undefined && isNotAsPresumed !== true && conflict.conflictTs !== conflict.startTs)
+      floor.noteEntry(conflict.key, conflict.conflictTs);
+  }
 }
 
 function noteSnapshot(floor: ReadFloor, version: bigint): void {

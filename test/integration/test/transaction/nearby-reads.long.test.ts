@@ -194,6 +194,59 @@ test('a client does not go back behind a value, an absence or a change that it h
   await changes.return?.();
 });
 
+test.each(['no index', 'an index in its region', 'an index in another region'])(
+  'a write whose outcome shows the stored state is a read, in a collection with %s',
+  async (layout) => {
+    const { cluster, connect, writer } = await start();
+    const theirs = writer.db.collection<unknown>('seats');
+    if (layout !== 'no index') await cluster.run(theirs.createIndex('name', { on: 'name', unique: true }));
+    if (layout === 'an index in another region') await cluster.orders.split(clusterKeyOf(indexRowsPrefix('seats')));
+    const { db, get, warmUp } = connect('reader');
+    const seats = db.collection<unknown>('seats');
+    await cluster.run(seats.put('first', 0).then(() => seats.put('second', 0)));
+    const put = (key: string) => theirs.put(key, { name: key });
+    const remove = (key: string) => put(key).then(() => theirs.delete(key).then(() => ''));
+    const fails = (call: Promise<unknown>, code: string) => expect(call).rejects.toMatchObject({ code });
+    /** The other client's write, and the call that learns of it. */
+    const cases: Record<
+      string,
+      [(key: string) => Promise<string>, (key: string, version: string) => Promise<unknown>]
+    > = {
+      'put if absent': [remove, (key) => seats.put(key, 1, { ifVersion: null })],
+      'put if unchanged': [put, (key, ifVersion) => seats.put(key, 1, { ifVersion })],
+      'delete if absent': [remove, (key) => seats.delete(key, { ifVersion: null })],
+      'delete if unchanged': [put, (key, ifVersion) => seats.delete(key, { ifVersion })],
+      'failed condition': [put, (key) => fails(seats.put(key, 1, { ifVersion: null }), 'conflict')],
+      'batch if absent': [remove, (key) => seats.batch([{ type: 'put', key, value: 1, ifVersion: null }])],
+      touch: [put, (key) => seats.touch(key, 60_000)],
+      increment: [remove, (key) => seats.increment(key)],
+      update: [put, (key) => seats.update(key, () => 1)],
+      clear: [put, (key) => seats.clear({ prefix: key })],
+      previous: [
+        put,
+        async (key) => {
+          const changes = seats.watch({ key }, { previous: true });
+          await changes.next();
+          await seats.put(key, 1);
+          expect((await changes.next()).value).toMatchObject({ previous: { name: key } });
+          await changes.return?.();
+        },
+      ],
+    };
+    if (layout !== 'no index') cases.duplicate = [put, (name) => fails(seats.put('other', { name }), 'duplicate')];
+    const missed: string[] = [];
+    for (const [round, [name, [write, learn]]] of Object.entries(cases).entries()) {
+      await warmUp();
+      await cluster.run(writer.notes.put('a', 10 + round));
+      const version = await cluster.run(write(name));
+      expect(await get('a'), `before ${name}`).toBeLessThan(10 + round);
+      await cluster.run(learn(name, version));
+      if ((await get('a')) !== 10 + round) missed.push(name);
+    }
+    expect(missed).toEqual([]);
+  },
+);
+
 test('a snapshot shows one moment of all regions, and nothing that is written after it was taken', async () => {
   const { cluster, connect, writer } = await start();
   await cluster.orders.split(clusterKeyOf(keyOf('notes', 'm')));
