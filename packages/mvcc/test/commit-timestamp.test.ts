@@ -2,6 +2,7 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, indexCatalogKey, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import { encodeCatalog, entryValue, type StoredIndex } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
+import { commitTimestampOf } from '../src/commit-timestamp.ts';
 import { left as context, createTwoRegions } from './two-regions.ts';
 
 const email: StoredIndex = { id: '4', name: 'email', on: ['email'], unique: true, isReady: true, keys: 'text' };
@@ -55,4 +56,14 @@ test('a write to a key with a commit of the future is refused until the oracle i
   expect((await put('ada', {})).regionError?.serverIsBusy?.reason).toBe('commit ahead');
   oracle.given = onePcCommitTs;
   expect((await put('ada', {})).commitTs).toBeGreaterThan(onePcCommitTs);
+});
+
+test.each([
+  [10n, 5n, 0n, 11n],
+  [10n, 20n, 20n, 21n],
+  [10n, 5n, 10n, 11n],
+  [10n, 5n, 11n, undefined],
+  [10n, 20n, 21n, undefined],
+])('given out %s, read up to %s, newest commit %s: the commit is %s', (givenOut, readUpTo, newestCommit, commit) => {
+  expect(commitTimestampOf({ givenOut, readUpTo, newestCommit })).toBe(commit);
 });

@@ -1,5 +1,4 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
-import { assert } from '@flotilla/runtime';
 import {
   expiryOf,
   expiryRule,
@@ -10,6 +9,7 @@ import {
   type Ruling,
   type StoredEntry,
 } from '@flotilla/txn-format';
+import { commitTimestampOf } from '../commit-timestamp.ts';
 import { collectedError, lockedError, retryableError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import type { RequestScope } from '../request-scope.ts';
@@ -118,7 +118,6 @@ export class EntryStep {
     if (commit === undefined)
       return stamp === undefined || earlier !== undefined ? undefined : create({ regionError: commitAhead });
     const start = write.start === 0n ? (stamp as bigint) : write.start;
-    assert(commit > start, 'a computed commit lies after its start');
     records.commitEntry(changes, start, commit, effect);
     for (const { records: row, value } of rows) {
       row.commitAtOnce(changes, { kind: value === undefined ? 'delete' : 'put', start, value }, commit);
@@ -146,12 +145,12 @@ export class EntryStep {
   /** The commit timestamp of a write; `undefined` if one of its keys has a commit that late already. */
   #commitOf(write: EntryWrite, stamp: bigint | undefined, records: KeyRecords, rows: readonly RowWrite[]) {
     const { isAlone, maxReadTs } = this.#facts;
-    let newest = records.newest.commit;
-    for (const row of rows) newest = laterOf(newest, row.records.newest.commit);
-    const given = stamp === undefined ? write.calledAt : laterOf(laterOf(stamp, write.calledAt), isAlone ? newest : 0n);
-    // The rows were not latched when the stamp was fetched, and may have been read at a later timestamp.
-    const commit = (stamp === undefined || rows.length > 0 ? laterOf(given, maxReadTs) : given) + 1n;
-    return commit > newest ? commit : undefined;
+    let newestCommit = records.newest.commit;
+    for (const row of rows) newestCommit = laterOf(newestCommit, row.records.newest.commit);
+    if (stamp === undefined) return commitTimestampOf({ givenOut: write.calledAt, readUpTo: maxReadTs, newestCommit });
+    const givenOut = laterOf(laterOf(stamp, write.calledAt), isAlone ? newestCommit : 0n);
+    // Readers of the entry have waited since before the stamp was fetched. The rows were not latched then, and may have been read later.
+    return commitTimestampOf({ givenOut, readUpTo: rows.length > 0 ? maxReadTs : stamp, newestCommit });
   }
 
   /** The answer to a write that was decided before. */

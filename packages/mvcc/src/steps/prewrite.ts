@@ -1,7 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { assert } from '@flotilla/runtime';
 import { isShortlyBefore, laterOf } from '@flotilla/txn-format';
+import { commitTimestampOf } from '../commit-timestamp.ts';
 import { collectedError, conflictError, lockedError, maxKeyErrors, retryableError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import type { Lock, LockKind } from '../records/lock-record.ts';
@@ -113,12 +113,19 @@ function ordinary(response: kvrpcpb.WholePrewriteResponse): PrewriteOutcome {
   return { response, computed: 0n };
 }
 
-/** The earliest commit timestamp that no reader has missed or was told of; 0 when the client does not allow one that late. */
+/** The earliest commit timestamp that no reader has missed or was told of; 0 when there is none, or the client does not allow one that late. */
 function commitAfter(request: kvrpcpb.WholePrewriteRequest, maxReadTs: bigint, steps: readonly Step[]): bigint {
   const { forUpdateTs, maxCommitTs, minCommitTs, startVersion } = request;
-  const afterReads = laterOf(maxReadTs, laterOf(startVersion, forUpdateTs)) + 1n;
-  const earliest = steps.reduce((most, { held }) => laterOf(most, held?.min ?? 0n), laterOf(afterReads, minCommitTs));
-  return maxCommitTs === 0n || earliest <= maxCommitTs ? earliest : 0n;
+  const givenOut = laterOf(laterOf(startVersion, forUpdateTs), minCommitTs - 1n);
+  let readUpTo = maxReadTs;
+  let newestCommit = 0n;
+  for (const { held, records } of steps) {
+    // A reader that has passed a pessimistic lock has left its timestamp there, plus one.
+    if (held !== undefined) readUpTo = laterOf(readUpTo, held.min - 1n);
+    newestCommit = laterOf(newestCommit, records.newest.commit);
+  }
+  const commit = commitTimestampOf({ givenOut, readUpTo, newestCommit }) ?? 0n;
+  return maxCommitTs === 0n || commit <= maxCommitTs ? commit : 0n;
 }
 
 /** The result of a request, with the commit timestamp that was computed for the keys that it changes. */
@@ -135,7 +142,6 @@ function latest({ computed, unchanged }: Found): bigint {
 /** Commits the whole transaction with this one request. */
 function commitAtOnce(request: kvrpcpb.WholePrewriteRequest, scope: RequestScope, found: Found): PrewriteOutcome {
   const { computed, steps } = found;
-  assert(steps.length === 0 || computed > request.startVersion, 'a computed commit lies after its start');
   for (const { held, mutation, records } of steps) {
     if (held !== undefined) records.deleteLock(scope.changes);
     const { kind, value } = contentOf(mutation);
