@@ -50,6 +50,7 @@ export class GrpcStoreChannels implements StoreChannels {
   readonly #doubted = new Set<number>();
   readonly #closing = new AbortController();
   #listing: Listing | undefined;
+  #connectionChanges = 0;
 
   constructor(
     scheduler: Pick<SchedulerClient, 'clusterId' | 'getStore' | 'links'>,
@@ -63,6 +64,10 @@ export class GrpcStoreChannels implements StoreChannels {
     this.#runtime = { ...runtime, links: runtime.links ?? scheduler.links };
     this.#local = local;
     this.#prefersFrames = prefersFrames;
+  }
+
+  get connectionChanges(): number {
+    return this.#connectionChanges + (this.#local?.connectionChanges ?? 0);
   }
 
   async attempt<Request, Response>(
@@ -226,8 +231,12 @@ export class GrpcStoreChannels implements StoreChannels {
     };
     const { clusterId } = this.#scheduler;
     const patience = { connectTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs };
+    const onChange = (event: 'connected' | 'lost'): void => {
+      // A client's first connections replace none.
+      if (event === 'lost' || this.#connectionChanges > 0) this.#connectionChanges += 1;
+    };
     const connection = new Connection(
-      { address, clusterId, ...patience, channelOptions, runtime: this.#runtime },
+      { address, clusterId, ...patience, channelOptions, onChange, runtime: this.#runtime },
       {
         prefersFrames: former === undefined && this.#prefersFrames,
         onRerouted: () => {

@@ -11,6 +11,8 @@ export interface LocalStore {
   readonly storeId: number;
   /** Whether the store is its whole cluster. It then loses no request, so none is repeated and a write is awaited beyond its deadline. */
   readonly isAlone?: boolean | undefined;
+  /** Rises whenever the process that answers for the store may have changed, as the holder of a shared directory does. */
+  readonly connectionChanges?: number | undefined;
   /**
    * Answers a request of the method at `path` as the store's server would; `undefined` when that method has to go through the
    * server. Rejects with an error whose `code` is `invalidArgument` for a request that is out of its limits, and `notSent` for one that

@@ -1,4 +1,4 @@
-/** What a store's transactions need to know of the cluster version. A `ClusterVersionTracker` is one. An allowed feature stays allowed. */
+/** What a store's transactions need to know of the cluster version. The directories are marked for this feature, so it stays allowed. */
 export interface ClusterFeatures {
   allows(feature: 'historyFamily'): boolean;
   /** Finds out whether the feature is allowed by now. Never rejects. Returns `undefined` if there is nothing to wait for. */

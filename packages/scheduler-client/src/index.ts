@@ -146,6 +146,6 @@ export {
   type VersionFields,
   versionFieldsOf,
 } from './version/cluster-version.ts';
-export { ClusterVersionTracker } from './version/cluster-version-tracker.ts';
+export { ClusterVersionTracker, UnsupportedFeatureError } from './version/cluster-version-tracker.ts';
 export { featureRefusal, type LaggingStores, laggingStores } from './version/lagging-stores.ts';
 export { withConfirmedVersion, withLaterVersions } from './version/recorded-version.ts';

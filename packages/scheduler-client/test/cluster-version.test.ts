@@ -85,3 +85,19 @@ test('a tracker asks once a second until a feature is allowed, and never takes i
   await tracker.ask();
   expect(tracker.allows('wideCommits')).toBe(true);
 });
+
+test('a tracker keeps only what the directories guarantee after a change of connections, and trusts no answer from before', async () => {
+  const clock = { monotonicMs: () => 0, wallMs: () => 0 };
+  let changes = 0;
+  const getAllStores = vi.fn(async () => storesOf('marked'));
+  const tracker = new ClusterVersionTracker({ getAllStores }, { clock, logger: silentLogger }, () => changes);
+  await tracker.require('leaderRows');
+  expect(tracker.allows('leaderRows')).toBe(true);
+  changes += 1;
+  expect([tracker.allows('leaderRows'), tracker.require('indexes')]).toEqual([false, undefined]);
+  const asked = tracker.require('leaderRows');
+  changes += 1;
+  getAllStores.mockResolvedValue(storesOf('0.4'));
+  await expect(asked).rejects.toThrow('leaderRows need release 0.5');
+  expect(getAllStores).toHaveBeenCalledTimes(3);
+});

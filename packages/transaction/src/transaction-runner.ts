@@ -130,7 +130,11 @@ export class TransactionRunner<Data> {
     const requests = new RegionRequests(routing.caller, routing.directory);
     const timestamps = new TimestampSource(schedulerClient, runtime.timers);
     const resolver = new LockResolver(requests, timestamps);
-    const clusterVersion = new ClusterVersionTracker(schedulerClient, runtime);
+    const clusterVersion = new ClusterVersionTracker(
+      schedulerClient,
+      runtime,
+      () => routing.channels.connectionChanges ?? 0,
+    );
     this.#codec = codec;
     this.retryQueue = new RetryQueue(runtime.timers, maxHoldMs);
     this.#contention = new Contention(runtime, config.reserveAtConflictPercent);

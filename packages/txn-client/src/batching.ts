@@ -1,11 +1,10 @@
 import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
-import type { CallTime } from './call-time.ts';
 
 /** The most items of one request, and roughly the most bytes: what a store takes at once, with room to spare. */
 const maxBatchItems = 256;
 const maxBatchBytes = 1024 * 1024;
 /** Stores take so many keys in a step with the features `wideCommits` and `widerCommits`. */
-const maxWideItems = 1_024;
+export const maxWideItems = 1_024;
 const maxWiderItems = 4_096;
 /**
  * A step's raft entry has 8 MiB at most. Beside the request's own bytes, each key can add the short value that it replaces, and copies of
@@ -19,19 +18,13 @@ const copiesOfKey = 5;
 export function batchLimitOf(
   items: readonly { readonly clusterKey: Uint8Array }[],
   clusterVersion: ClusterVersionTracker,
-  time: CallTime,
-): number | Promise<number> {
+): number {
   const count = items.length;
   if (count <= maxBatchItems || count > maxWiderItems) return maxBatchItems;
   const longestKey = items.reduce((most, { clusterKey }) => Math.max(most, clusterKey.length), 0);
   const fits = count * (replacedBytes + copiesOfKey * longestKey) <= maxAddedBytes;
   const feature = count <= maxWideItems ? 'wideCommits' : 'widerCommits';
-  if (!fits || !clusterVersion.allowsOrAsks(feature)) return maxBatchItems;
-  if (feature === 'wideCommits') return count;
-  // A store of release 0.4 could take the prewrite and then refuse the commit, so the remembered version is not enough.
-  return time
-    .waitFor('the cluster version', () => clusterVersion.stillAllows(feature))
-    .then((isAllowed) => (isAllowed ? count : maxBatchItems));
+  return fits && clusterVersion.allows(feature) ? count : maxBatchItems;
 }
 
 /** Sorts items into batches, each of which fits into one request to one region. */

@@ -2,7 +2,7 @@ import { RegionRefusalError } from '@flotilla/client';
 import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { leaderTimestamp, type TransactionFate } from '@flotilla/txn-format';
-import { batchLimitOf } from './batching.ts';
+import { batchLimitOf, maxWideItems } from './batching.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { PresumptionError } from './presumptions.ts';
@@ -57,8 +57,7 @@ export class Committer {
   async run(time: CallTime): Promise<void> {
     const { leaderTimestamps, requests, timestamps } = this.#deps;
     const { commitsAtStart, hasSnapshot, isPresuming, isSecondTry, mutations, start } = this.#plan;
-    const limit = batchLimitOf(mutations, this.#deps.clusterVersion, time);
-    const maxItems = limit instanceof Promise ? await limit : limit;
+    const maxItems = batchLimitOf(mutations, this.#deps.clusterVersion);
     const batching = requests.batchByRegion(mutations, sizeOf, time, maxItems);
     const groups = batching instanceof Promise ? await batching : batching;
     const { isAsync, mayCommitAtOnce } = this.#shortcuts(groups.length);
@@ -141,7 +140,9 @@ export class Committer {
         const commit = await time.timestamp(timestamps);
         await this.#validate?.(commit, round, time);
         const request = { ...this.#commitRequest(commit), onUnknownOutcome };
-        const { items, response } = await requests.group(ordered, request, time.renewed().options);
+        // The node may have gone back to a release that would refuse more keys, and the others can follow in the background.
+        const deciding = ordered.slice(0, maxWideItems);
+        const { items, response } = await requests.group(deciding, request, time.renewed().options);
         if (response.error === undefined) {
           if (mayBeCommitted) return this.#findOut(groups, undefined, time);
           this.#commitRest([without(ordered, items), ...without(groups, [first])], commit);

@@ -3,7 +3,7 @@
 //
 // A write also needs a name by which its repetitions are recognised, before its first request leaves. A name has to be unique but not
 // fresh, so the client keeps some timestamps in stock.
-import { InvalidArgumentError } from '@flotilla/client';
+import { InvalidArgumentError, RegionRefusalError } from '@flotilla/client';
 import type { Runtime } from '@flotilla/runtime';
 import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
 import type { TimestampSource } from './timestamp-source.ts';
@@ -28,15 +28,13 @@ const namesPerStock = 256;
  */
 const maxNameAgeMs = 60_000;
 const renewAfterMs = 20_000;
-/** After a store of release 0.4 has refused, the client brings its own timestamps for this long. */
-const pauseMs = 60_000;
 
 /** Tells whether a client leaves timestamps to the leaders, and names the writes for which it does. */
 export class LeaderTimestamps {
   readonly #timestamps: TimestampSource;
   readonly #clusterVersion: ClusterVersionTracker;
   readonly #runtime: Pick<Runtime, 'clock' | 'logger'>;
-  #pausedUntilMs: number;
+  readonly #isWanted: boolean;
   #stock: Stock | undefined;
   #isRenewing = false;
 
@@ -49,24 +47,22 @@ export class LeaderTimestamps {
     this.#timestamps = timestamps;
     this.#clusterVersion = clusterVersion;
     this.#runtime = runtime;
-    this.#pausedUntilMs = isWanted ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
+    this.#isWanted = isWanted;
   }
 
   /** Whether a request may have `leaderTimestamp` now. */
   get areOffered(): boolean {
-    return this.#nowMs >= this.#pausedUntilMs && this.#clusterVersion.allowsOrAsks('leaderTimestamps');
+    return this.#isWanted && this.#clusterVersion.allows('leaderTimestamps');
   }
 
   /**
-   * Whether a failure is the refusal of `leaderTimestamp` by a store of release 0.4. That attempt has had no effect.
-   *
-   * Only the text tells, which that release has fixed: its code is that of any invalid request. The cluster version cannot rule such a
-   * store out, because a sole node may go back to 0.4 while its clients remember version 5.
+   * Whether a request with `leaderTimestamp` has failed as a store of release 0.4 refuses it, without effect. The request may have been made
+   * before its node went back. The caller repeats it with a timestamp of its own, which also shows a request that is invalid in any case.
    */
   noteRefusal(error: unknown): boolean {
-    if (!(error instanceof InvalidArgumentError && error.message.includes('must be a timestamp of the scheduler')))
-      return false;
-    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#nowMs + pauseMs);
+    // A region's refusal comes after the store has accepted the fields.
+    if (!(error instanceof InvalidArgumentError) || error.cause instanceof RegionRefusalError) return false;
+    this.#clusterVersion.forget();
     return true;
   }
 

@@ -1,8 +1,9 @@
-import { DamagedDataError } from '@flotilla/client';
+import { DamagedDataError, InvalidArgumentError } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { isShortlyBefore, laterOf, leaderTimestamp, timestampOf } from '@flotilla/txn-format';
 import { BatchWaits } from './batch-waits.ts';
+import { maxWideItems } from './batching.ts';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction } from './lock-resolver.ts';
@@ -122,13 +123,19 @@ export class Prewriter {
     };
     const request = { name: 'prewrite', method, build, onUnknownOutcome };
     let open = group;
+    let maxItems = group.length;
     while (open.length > 0) {
       let answer: GroupAnswer<RoutableMutation, kvrpcpb.WholePrewriteResponse>;
       try {
-        answer = await requests.group(open, request, time.options);
+        answer = await requests.group(open.length > maxItems ? open.slice(0, maxItems) : open, request, time.options);
       } catch (error) {
         if (this.#mode.minCommitTs === leaderTimestamp && this.#deps.leaderTimestamps.noteRefusal(error)) {
           await this.#doWithoutLeader(open, time);
+          continue;
+        }
+        // The node may have gone back to a release without `widerCommits` since the keys were batched. The commit goes on as after a split.
+        if (error instanceof InvalidArgumentError && maxItems > maxWideItems) {
+          maxItems = maxWideItems;
           continue;
         }
         if (!(error instanceof DamagedDataError) || this.hasLostAnswer) throw error;

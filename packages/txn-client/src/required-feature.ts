@@ -1,4 +1,4 @@
-import { type ClusterFeature, type ClusterVersionTracker, featureRefusal } from '@flotilla/scheduler-client';
+import { type ClusterFeature, type ClusterVersionTracker, UnsupportedFeatureError } from '@flotilla/scheduler-client';
 import type { CallTime } from './call-time.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -15,7 +15,10 @@ export function requireFeature(
 ): Promise<void> | undefined {
   if (clusterVersion.allows(feature)) return undefined;
   return time.waitFor("the scheduler's list of stores", async () => {
-    const stores = await clusterVersion.ask();
-    if (!clusterVersion.allows(feature)) throw new TransactionError('unsupported', featureRefusal(feature, stores));
+    try {
+      await clusterVersion.require(feature);
+    } catch (error) {
+      throw error instanceof UnsupportedFeatureError ? new TransactionError('unsupported', error.message) : error;
+    }
   });
 }

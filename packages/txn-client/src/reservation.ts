@@ -44,7 +44,7 @@ export class Reservation {
 
   /** Whether the client's transactions reserve their keys at present. */
   get isWanted(): boolean {
-    return this.#contention.isHigh && this.#deps.clusterVersion.isWorthTrying('reservations');
+    return this.#contention.isHigh && this.#deps.clusterVersion.allows('reservations');
   }
 
   /** Whether the keys were reserved for a run that is to begin at once. Otherwise nothing stays reserved during the pause. */

@@ -27,6 +27,6 @@ test('a client that was refused a feature has it with its first call after the u
   expect(requireFeature(tracker, 'collections', timeOf(200_000))).toBeUndefined();
   getAllStores.mockResolvedValue([metapb.Store.create({ id: 1, ...versionFieldsOf() })]);
   await requireFeature(tracker, 'indexes', timeOf(200_000));
-  expect(tracker.allowsOrAsks('reservations')).toBe(true);
+  expect(tracker.allows('reservations')).toBe(true);
   expect(getAllStores).toHaveBeenCalledTimes(2);
 });

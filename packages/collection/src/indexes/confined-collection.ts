@@ -155,6 +155,7 @@ export class ConfinedTransaction {
   /** Takes the presumed states of rows that the transaction will write; `undefined` if it has to read them. */
   readonly presumedRows: Pick<PresumedStates, 'add'> | undefined;
   readonly #collection: string;
+  readonly #tx: ClientTransaction<unknown>;
   readonly #access: EntryAccess;
   readonly #entriesPrefix: Uint8Array;
   readonly #rowsPrefix: Uint8Array;
@@ -170,6 +171,7 @@ export class ConfinedTransaction {
     this.attempt = tx.attempt;
     this.nextSchemaVersion = String(tx.snapshotVersion);
     this.#collection = collection;
+    this.#tx = tx;
     this.#access = tx.entries();
     this.#entriesPrefix = collectionPrefix(collection);
     this.#rowsPrefix = indexRowsPrefix(collection);
@@ -219,6 +221,16 @@ export class ConfinedTransaction {
   writeRow({ key, name, value }: BufferedWrite): void {
     assert(hasPrefix(key, this.#rowsPrefix), "a schema change writes only its collection's rows");
     this.#access.write(key, value, name);
+  }
+
+  /**
+   * Lets the transaction commit only at a store of release 0.5 or later, whatever the client knows of the cluster version. An earlier store
+   * refuses every prewrite with a presumption, and the transaction then runs again. The caller has to write the catalog.
+   */
+  async presumeCatalog(): Promise<void> {
+    const key = indexCatalogKey(this.#collection);
+    const [pair] = await (await this.#access.reader()).readPairs([key]);
+    this.#tx.presume(key, pair);
   }
 
   writeCatalog(catalog: IndexCatalog): void {

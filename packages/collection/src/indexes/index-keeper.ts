@@ -67,7 +67,7 @@ export class IndexKeeper implements IndexUpkeep {
     const { clusterVersion, requests } = this.#deps();
     const region = requests.knownRegionOf(kept.first);
     const isWhole = region !== undefined && endsAfter(region, kept.last);
-    return isWhole && clusterVersion.allowsOrAsks('leaderRows') ? kept.schemaVersion : undefined;
+    return isWhole && clusterVersion.allows('leaderRows') ? kept.schemaVersion : undefined;
   }
 
   /** Whether the client's latest puts to the collection of a stored key have all made new entries. */

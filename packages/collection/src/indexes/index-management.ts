@@ -37,11 +37,15 @@ export async function createIndex(
   let index = existing((await work.read()).catalog, wanted, shape);
   if (index?.isReady === true) return infoOf(shape, index, undefined);
   const feature = wanted.kind === undefined ? 'indexes' : 'indexes with each, ignoreCase, nulls, descending or where';
-  await withinTime(deps, limits, (time) => requireFeature(deps.clusterVersion, feature, time) ?? Promise.resolve());
+  const checkVersion = () =>
+    withinTime(deps, limits, async (time) => requireFeature(deps.clusterVersion, feature, time));
+  await checkVersion();
   const report = await reporterOf(deps, shape, options);
-  await work.runner.editCatalog((catalog, schemaVersion) => {
+  await work.runner.editCatalog(async (catalog, schemaVersion) => {
     index = existing(catalog, wanted, shape);
     if (index !== undefined) return undefined;
+    // The node may have gone back since the check above, or since an earlier run.
+    await checkVersion();
     checkRoom(catalog);
     index = { ...wanted, id: schemaVersion, isReady: false };
     return { ...catalog, generation: schemaVersion, indexes: [...catalog.indexes, index] };

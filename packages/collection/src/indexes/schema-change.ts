@@ -6,7 +6,14 @@
 //   3. Backfill a new index, some entries at a time. The last step marks the index ready.
 import type { Runtime } from '@flotilla/runtime';
 import type { BufferedWrite } from '@flotilla/txn-client';
-import { catalogLimits, type IndexCatalog, IndexRows, type SchemaChange, type StoredIndex } from '@flotilla/txn-format';
+import {
+  catalogLimits,
+  hasIndexKinds,
+  type IndexCatalog,
+  IndexRows,
+  type SchemaChange,
+  type StoredIndex,
+} from '@flotilla/txn-format';
 import { backfillStep } from './backfill.ts';
 import {
   type ConfinedCollection,
@@ -52,9 +59,16 @@ export class SchemaChangeRunner {
   }
 
   /** Changes the catalog, unless `edit` gives `undefined`. */
-  editCatalog(edit: (catalog: IndexCatalog, schemaVersion: string) => IndexCatalog | undefined): Promise<void> {
+  editCatalog(
+    edit: (
+      catalog: IndexCatalog,
+      schemaVersion: string,
+    ) => Promise<IndexCatalog | undefined> | IndexCatalog | undefined,
+  ): Promise<void> {
     return this.#commit(async (state, tx) => {
-      const catalog = edit(state.catalog, tx.nextSchemaVersion);
+      const catalog = await edit(state.catalog, tx.nextSchemaVersion);
+      // A store of release 0.4 would take such a catalog, and then refuse the writers that keep its indexes.
+      if (catalog !== undefined && hasIndexKinds(catalog) && !hasIndexKinds(state.catalog)) await tx.presumeCatalog();
       return catalog && { catalog };
     });
   }

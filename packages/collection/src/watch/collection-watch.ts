@@ -181,7 +181,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
     else floor.noteEntry(change.key, change.commitTs);
     fetched.version ??= formatVersion(change.commitTs, change.startTs);
     const { version } = fetched;
-    // The cluster version is not proof enough: a process of an earlier release can become the holder of a shared directory.
+    // A watch outlives its connections, and with them the cluster version that it has required.
     if (this.#withPrevious && change.previous === undefined && change.wasAbsent !== true) {
       const text = `previous: the node that has ${shape.describe(change.key)} is of a release before 0.5, and tells no previous values; upgrade all nodes`;
       throw new TransactionError('unsupported', text);

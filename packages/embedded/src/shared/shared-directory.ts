@@ -59,6 +59,8 @@ const loadServer = () => import('./server-transport.ts');
 export class SharedDirectory implements LocalStore {
   clusterId = 0;
   storeId = 0;
+  /** Counts the holders that this process has lost. Its scheduler is the holder's, so it learns nothing before it has the next one. */
+  connectionChanges = 0;
   readonly #path: string;
   readonly #runtime: Runtime;
   readonly #timeoutMs: number;
@@ -251,6 +253,7 @@ export class SharedDirectory implements LocalStore {
   #forget(lost: DirectoryTransport): void {
     if (this.#transport !== lost) return;
     this.#transport = undefined;
+    this.connectionChanges += 1;
     if (this.#role === 'peer') this.#find().catch(() => {});
   }
 
@@ -271,6 +274,7 @@ export class SharedDirectory implements LocalStore {
   #leave(): Promise<void> | undefined {
     const transport = this.#transport;
     this.#transport = undefined;
+    this.connectionChanges += 1;
     if (leavers.delete(this.#leaveAtExit) && leavers.size === 0) process.off('beforeExit', leaveAll);
     if (transport !== undefined) this.#leaving = transport.close();
     return this.#leaving;

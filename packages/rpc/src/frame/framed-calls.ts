@@ -32,6 +32,8 @@ export interface FramedCallsOptions {
   readonly keepaliveTimeoutMs: number;
   /** See `FramedConnectionOptions.isPatient`. */
   readonly isPatient?: boolean | undefined;
+  /** Hears of the loss of the connection, unless `close` has ended it. */
+  readonly onChange?: ((event: 'lost') => void) | undefined;
   readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
 }
 
@@ -109,7 +111,10 @@ export class FramedCalls {
     const events: FramedConnectionEvents = {
       onFrame: (payload) => this.#take(flotillapb.CommandAnswer.decode(payload)),
       onDrain: () => {},
-      onEnd: (cause) => this.#lose(cause ?? new Error('the server has ended the connection')),
+      onEnd: (cause) => {
+        if ('address' in this.#options && !this.#closing.signal.aborted) this.#options.onChange?.('lost');
+        this.#lose(cause ?? new Error('the server has ended the connection'));
+      },
     };
     const common = { opening: callOpening, maxFrameBytes: maxReceivedBytes, signal: this.#closing.signal };
     if ('socket' in this.#options) {

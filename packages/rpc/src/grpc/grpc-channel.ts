@@ -35,6 +35,8 @@ export interface ConnectionOptions {
   readonly keepaliveTimeoutMs: number;
   /** For frames; see `FramedConnectionOptions.isPatient`. */
   readonly isPatient?: boolean | undefined;
+  /** Hears whenever gRPC's connection comes to stand or is lost, and when a connection of frames is lost. */
+  readonly onChange?: ((event: 'connected' | 'lost') => void) | undefined;
   /** Further options of grpc-js. */
   readonly channelOptions: ClientOptions;
   readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
@@ -76,6 +78,7 @@ export class GrpcChannel {
     this.client = openClient(address, runtime, own, (socket) => {
       this.#latest = { socket, untilMs: runtime.clock.monotonicMs() + patienceMs };
     });
+    if (options.onChange !== undefined) this.#reportChanges(options.onChange, false);
   }
 
   get isReady(): boolean {
@@ -133,6 +136,15 @@ export class GrpcChannel {
   close(): void {
     for (const cancel of this.#underWay) cancel();
     this.end();
+  }
+
+  #reportChanges(onChange: (event: 'connected' | 'lost') => void, wasReady: boolean): void {
+    const channel = this.client.getChannel();
+    const state = channel.getConnectivityState(false);
+    const isReady = state === connectivityState.READY;
+    if (isReady !== wasReady) onChange(isReady ? 'connected' : 'lost');
+    if (state === connectivityState.SHUTDOWN) return;
+    channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () => this.#reportChanges(onChange, isReady));
   }
 
   #connect(): Promise<void> {

@@ -9,7 +9,10 @@
 // Invariants:
 // - A directory is marked before any store writes the new format, so a release that would misread the directory refuses it.
 // - No directory of an earlier format is marked while a store of an earlier release is left, so an upgraded node can go back until then.
-// - The scheduler admits no store that lacks a feature of the cluster version. Whoever has seen a feature allowed may rely on it for good.
+// - The scheduler admits no store that lacks a feature of the cluster version. But a sole node takes its scheduler along when it goes back,
+//   and so does a shared directory. Only the format of the directories stops that, so only `lastingVersionOf` a version holds for good.
+// - A request may reach another program than the one whose version the client knew. So a store of the lasting version has to refuse
+//   every request with a later feature, or to do no harm with it.
 // - A scheduler of an earlier release drops the fields that it does not know. That makes the cluster version look lower, and never higher.
 //
 // To gate a feature, add it to `firstVersions`, and ask a `ClusterVersionTracker`. To add a format, add a row to `versions` too.
@@ -40,8 +43,8 @@ const firstVersions = {
   reservations: 4,
   /** An archive reads the commits of all keys from the leaders. An earlier store lacks the calls. */
   archive: 5,
-  /** A client may ask leaders to fetch timestamps. A store of 0.4 refuses that without harm, but an earlier one would misread it. */
-  leaderTimestamps: 4,
+  /** A client may ask leaders to fetch timestamps. A store of 0.4 refuses that without harm, and an earlier one would misread it. */
+  leaderTimestamps: 5,
   /** An earlier store would let clients of release 0.4 write beside such an index, and would build it without rows. */
   'indexes with each, ignoreCase, nulls, descending or where': 5,
   /** A leader writes the rows of a single write. An earlier store would refuse the write without harm. */
@@ -80,6 +83,12 @@ export function directoryFormatOf(version: number): number {
   const row = versions.findLast((one) => one.version <= version);
   assert(row !== undefined, 'no version is lower than the oldest');
   return row.directoryFormat;
+}
+
+/** The version below which a cluster that has had `version` cannot fall, since all earlier releases refuse its directories. */
+export function lastingVersionOf(version: number): number {
+  const format = directoryFormatOf(version);
+  return Math.min(...versions.filter((row) => row.directoryFormat === format).map((row) => row.version));
 }
 
 /** What a store of this release says of itself. A store without a directory is ready for every version. */

@@ -31,12 +31,17 @@ export interface OpenTransactionStoreOptions
 export function openTransactionStore(options: OpenTransactionStoreOptions): TransactionStore {
   const { channels, limits, maxWalkedVersions, runtime, schedulerClient, store } = options;
   const timestamps = new TimestampSource(schedulerClient, runtime.timers);
+  const clusterVersion = new ClusterVersionTracker(schedulerClient, runtime);
   const indexAgent = new IndexAgent(options, (request) => transactions.scan(request));
   const transactions: TransactionStore = new TransactionStore({
     indexAgent,
     arbiter: new LockArbiter({ channels, runtime, schedulerClient }, timestamps),
     watermarks: new LeaderWatermarks({ channels, runtime, schedulerClient }),
-    features: new ClusterVersionTracker(schedulerClient, runtime),
+    features: {
+      allows: (feature) => clusterVersion.allows(feature),
+      // Without the feature the store goes on in the former layout.
+      refresh: (feature) => clusterVersion.require(feature)?.catch(() => {}),
+    },
     hasHistoryFamily: options.hasHistoryFamily,
     limits,
     maxWalkedVersions,

@@ -56,10 +56,13 @@ test.each([
 test('a client sends no wider commit to a node that has gone back to release 0.4', async () => {
   await using cluster = await TestCluster.start(1);
   let mostKeys = 0;
-  const through = intercepting('KvPrewrite', (send, _count, request) => {
+  let connectionChanges = 0;
+  const counting = intercepting('KvPrewrite', (send, _count, request) => {
     mostKeys = Math.max(mostKeys, (request as { mutations: unknown[] }).mutations.length);
     return send();
   });
+  const through: typeof counting = (inner) =>
+    Object.defineProperty(counting(inner), 'connectionChanges', { get: () => connectionChanges });
   const options = cluster.transactionClientOptions('client', { through });
   const client = createTransactionClient(options);
   const mostKeysOfCommit = async (): Promise<number> => {
@@ -77,7 +80,8 @@ test('a client sends no wider commit to a node that has gone back to release 0.4
   const stores = await cluster.run(options.schedulerClient.getAllStores());
   options.schedulerClient.getAllStores = async () =>
     stores.map((store) => ({ ...store, binaryVersion: undefined, readyVersion: undefined }));
-  expect(await mostKeysOfCommit()).toBe(256);
+  connectionChanges += 1;
+  expect([await mostKeysOfCommit(), await mostKeysOfCommit()]).toEqual([256, 256]);
 });
 
 test('a client that has used no collection learns that the stores take 1,000 keys in one request', async () => {
