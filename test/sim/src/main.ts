@@ -1,29 +1,47 @@
 import { writeFileSync } from 'node:fs';
 import { CoverageReport } from './coverage-report.ts';
-import { parseSimOptions, type SimOptions, SimOptionsError, usage } from './options.ts';
-import { describeSeed, playSeed } from './play-seed.ts';
+import { explore } from './exploration.ts';
+import {
+  exploreUsage,
+  parseExploreOptions,
+  parseSimOptions,
+  type SimOptions,
+  SimOptionsError,
+  usage,
+} from './options.ts';
+import { playSeed } from './play-seed.ts';
 import { playSeeds } from './seed-pool.ts';
-import type { SimulationOutcome } from './simulation.ts';
+import { print, printFailure } from './seed-report.ts';
+import type { SeedTask } from './seed-thread.ts';
+
+/** Aborts at Ctrl-C. The listeners stay, because npm passes on the signal that the terminal has already sent to both. */
+function interruption(): AbortSignal {
+  const controller = new AbortController();
+  for (const name of ['SIGINT', 'SIGTERM'] as const) process.on(name, () => controller.abort());
+  return controller.signal;
+}
+
+function* seedsInRange({ from, seeds, profile }: SimOptions): Generator<SeedTask> {
+  for (let seed = from; seed < from + seeds; seed += 1) yield { seed, profile };
+}
 
 /** Runs the seeds until Ctrl-C, after which the verdict is on those that were played; answers the exit code. */
 async function runSeeds(options: SimOptions): Promise<number> {
-  const { from, seeds, profile } = options;
+  const { from, seeds } = options;
   const startedAt = performance.now();
   let virtualMs = 0;
   let operations = 0;
   const played = new Set<number>();
   const failed: number[] = [];
   const coverage = new CoverageReport();
-  const interruption = new AbortController();
-  for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => interruption.abort());
-  await playSeeds(options, interruption.signal, (outcome) => {
+  await playSeeds(seedsInRange(options), options, interruption(), (outcome, task) => {
     virtualMs += outcome.virtualMs;
     operations += outcome.operations;
     played.add(outcome.seed);
     coverage.add(outcome);
     if (outcome.failure !== undefined) {
       failed.push(outcome.seed);
-      printFailure(outcome, profile);
+      printFailure(outcome, task, options);
     }
     if (played.size % 25 === 0)
       print(`${played.size} of ${seeds} seeds, ${failed.length} failed, ${speed(virtualMs, startedAt)}`);
@@ -39,7 +57,8 @@ async function runSeeds(options: SimOptions): Promise<number> {
 }
 
 /** Plays one seed, of which more than the verdict is wanted; answers the exit code. */
-async function lookInto({ from: seed, profile, printsTraceHash, historyFile }: SimOptions): Promise<number> {
+async function lookInto(options: SimOptions): Promise<number> {
+  const { from: seed, profile, printsTraceHash, historyFile } = options;
   // Whether it can be written is known before the seed is played.
   if (historyFile !== undefined) writeHistory(historyFile, '');
   const outcome = await playSeed(seed, profile, historyFile !== undefined);
@@ -50,7 +69,7 @@ async function lookInto({ from: seed, profile, printsTraceHash, historyFile }: S
     print(`what clients did and saw is in ${historyFile}; transactions as Elle reads them in ${historyFile}.edn`);
   }
   if (outcome.failure === undefined) return 0;
-  printFailure(outcome, profile);
+  printFailure(outcome, { seed, profile }, options);
   return 1;
 }
 
@@ -68,31 +87,28 @@ function firstMissing(played: ReadonlySet<number>, from: number): number {
   return seed;
 }
 
-function printFailure({ seed, failure, limits, traceHash }: SimulationOutcome, profile: string): void {
-  if (failure === undefined) return;
-  print(`seed ${seed} failed: ${describeSeed(seed, profile)}`);
-  if (limits !== undefined) print(`limits that are not at their defaults: ${limits}`);
-  for (const line of failure.tail) print(`  ${line}`);
-  print(failure.message);
-  print(`trace hash ${traceHash}; replay with: npm run sim -- --seed ${seed} --profile ${profile}`);
-}
-
 function speed(virtualMs: number, startedAt: number): string {
   const wallMs = performance.now() - startedAt;
   const seconds = Math.round(virtualMs / 1_000);
   return `${seconds} simulated seconds in ${(wallMs / 1_000).toFixed(1)} s: ${Math.round(virtualMs / wallMs)} × real time`;
 }
 
-function print(line: string): void {
-  process.stdout.write(`${line}\n`);
+function simulate(args: readonly string[]): Promise<number> {
+  const options = parseSimOptions(args);
+  const isLookedInto = options.printsTraceHash || options.historyFile !== undefined;
+  return isLookedInto ? lookInto(options) : runSeeds(options);
 }
 
+const args = process.argv.slice(2);
+// `npm run explore` puts this word before the user's arguments.
+const explores = args[0] === 'explore';
+const help = explores ? exploreUsage : usage;
 try {
-  const options = parseSimOptions(process.argv.slice(2));
-  const isLookedInto = options.printsTraceHash || options.historyFile !== undefined;
-  process.exitCode = await (isLookedInto ? lookInto(options) : runSeeds(options));
+  if (args.includes('--help') || args.includes('-h')) print(help);
+  else if (explores) process.exitCode = await explore(parseExploreOptions(args.slice(1)), interruption());
+  else process.exitCode = await simulate(args);
 } catch (error) {
   if (!(error instanceof SimOptionsError)) throw error;
-  process.stderr.write(`${error.message}\n${usage}\n`);
+  process.stderr.write(`${error.message}\n${help}\n`);
   process.exitCode = 64;
 }

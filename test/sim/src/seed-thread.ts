@@ -7,7 +7,7 @@ export interface SeedTask {
   readonly profile: string;
 }
 
-// Answers each task with its outcome, one after the other.
+// Says that it has loaded the simulation, and then answers each task with its outcome, one after the other.
 parentPort?.on('message', ({ seed, profile }: SeedTask) => {
   // A seed that waits for something which never comes ends the thread, so that the pool can name it.
   parentPort?.unref();
@@ -16,3 +16,4 @@ parentPort?.on('message', ({ seed, profile }: SeedTask) => {
     parentPort?.postMessage(outcome);
   });
 });
+parentPort?.postMessage('ready');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { parseSimOptions } from '../src/options.ts';
-import { describePlan, disturbances, drawPlan } from '../src/plan.ts';
+import { parseExploreOptions, parseSimOptions } from '../src/options.ts';
+import { describePlan, disturbances, drawPlan, profiles } from '../src/plan.ts';
 
 describe('the options', () => {
   it('name seeds, a profile and threads', () => {
@@ -9,6 +9,7 @@ describe('the options', () => {
       seeds: 10,
       profile: 'crash',
       jobs: 2,
+      seedSeconds: 120,
       printsTraceHash: false,
     });
     expect(parseSimOptions(['--seed', '7', '--trace-hash'])).toMatchObject({
@@ -28,6 +29,36 @@ describe('the options', () => {
     [['--what'], '--what'],
   ])('refuse %j', (args, reason) => {
     expect(() => parseSimOptions(args)).toThrow(reason);
+  });
+});
+
+describe('the options of an exploration', () => {
+  it('ask for ten minutes of all profiles at the lowest priority, from a seed that no test plays', () => {
+    const [first, ...others] = Array.from({ length: 4 }, () => parseExploreOptions([]));
+    expect(first).toMatchObject({ minutes: 10, profiles: Object.keys(profiles), nice: 19 });
+    expect(first?.from).toBeGreaterThanOrEqual(1_000_000);
+    expect(others.some(({ from }) => from !== first?.from)).toBe(true);
+  });
+
+  it('name a time, profiles, a first seed, threads, a priority and a limit', () => {
+    const args = '--minutes 0.5 --profile life,crash,life --from 7 --jobs 3 --nice 0 --seed-seconds 9'.split(' ');
+    const expected = { minutes: 0.5, profiles: ['life', 'crash'], from: 7, jobs: 3, nice: 0, seedSeconds: 9 };
+    expect(parseExploreOptions(args)).toEqual(expected);
+  });
+
+  it.each([
+    [['--minutes', '0'], '--minutes: must be a number above 0'],
+    [['--minutes=-1'], '--minutes: must be a number above 0'],
+    [['--minutes', '10m'], '--minutes: must be a number above 0, got "10m"'],
+    [['--minutes'], '--minutes'],
+    [['10'], "'10'"],
+    [['--profile', 'crash,constructor'], '--profile: there is no constructor'],
+    [['--nice', '20'], '--nice: must be a whole number from 0 to 19'],
+    [['--jobs', '100000'], '--jobs: must be a whole number from 0 to 256'],
+    [['--seed-seconds', '0'], '--seed-seconds: must be a whole number of at least 1'],
+    [['--seeds', '5'], '--seeds'],
+  ])('refuse %j', (args, reason) => {
+    expect(() => parseExploreOptions(args)).toThrow(reason);
   });
 });
 
