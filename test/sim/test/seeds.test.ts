@@ -1,12 +1,11 @@
-import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 // The built modules are twice as fast as transformed sources. The profiles share one thread, since a new one is slow for its first seeds.
 import { lifeActions } from '../dist/life/index.js';
 import { playSeed } from '../dist/play-seed.js';
 import { setbacks } from '../dist/recovery/recovery-simulation.js';
 import { profiles } from '../src/plan.ts';
+import { lowerPriority } from '../src/priority.ts';
+import { seedsToPlay } from './remembered-seeds.ts';
 
 const isThorough = process.env['FLOTILLA_THOROUGH'] !== '0';
 const isSoak = process.env['FLOTILLA_SOAK'] === '1';
@@ -14,37 +13,30 @@ const isSoak = process.env['FLOTILLA_SOAK'] === '1';
 /** A quick run plays these profiles, whose seeds are short. `storm` has all the disturbances of the profiles that play raw keys. */
 const quickProfiles = ['storm', 'collections', 'liveness', 'schedulers', 'turnover', 'recovery', 'life'];
 
-function seedsOf(profile: string): number {
-  const thorough: Record<string, number> = {
-    collections: isSoak ? 8 : 2,
-    swarm: isSoak ? 20 : 2,
-    recovery: setbacks.length,
-    life: lifeActions.length,
-  };
-  return isThorough ? (thorough[profile] ?? (isSoak ? 2 : 1)) : 1;
-}
+/** How many of a profile's first seeds a thorough run plays beside the remembered ones; two unless it is named here. */
+const firstSeeds: Record<string, number> = {
+  collections: 8,
+  swarm: isSoak ? 20 : 8,
+  recovery: setbacks.length,
+  life: lifeActions.length,
+};
+
+const plays = isThorough
+  ? Object.keys(profiles).flatMap((profile) =>
+      seedsToPlay(profile, firstSeeds[profile] ?? 2).map((seed) => ({ profile, seed })),
+    )
+  : quickProfiles.map((profile) => ({ profile, seed: 1 }));
+
+// `npm test -- --thorough` gives the shares `1/2` and `2/2` a process each, which is to take the time that other tests leave unused.
+const [share = 1, shares = 1] = process.env['FLOTILLA_SEEDS_SHARE']?.split('/').map(Number) ?? [];
+if (shares > 1) beforeAll(() => lowerPriority(10));
 
 describe('whole clusters under faults hold', () => {
-  for (const profile of isThorough ? Object.keys(profiles).filter((name) => name !== 'swarm') : quickProfiles) {
-    const seeds = seedsOf(profile);
-    it(`for ${seeds} seeds of the profile ${profile}`, { timeout: 1_800_000 }, async () => {
-      for (let seed = 1; seed <= seeds; seed += 1) {
-        const { failure } = await playSeed(seed, profile);
-        expect(failure, `npm run sim -- --seed ${seed} --profile ${profile}`).toBeUndefined();
-      }
+  for (const { profile, seed } of plays.filter((_, place) => place % shares === share - 1)) {
+    // At its low priority, a seed may wait for a core for as long as the other tests run.
+    it(`for seed ${seed} of the profile ${profile}`, { timeout: 3_600_000 }, async () => {
+      const { failure } = await playSeed(seed, profile);
+      expect(failure, `npm run sim -- --seed ${seed} --profile ${profile}`).toBeUndefined();
     });
   }
 });
-
-it.runIf(isThorough)(
-  `the program plays ${seedsOf('swarm')} seeds of the profile swarm on two threads`,
-  { timeout: 1_800_000 },
-  async () => {
-    const program = fileURLToPath(new URL('../dist/main.js', import.meta.url));
-    const args = [program, '--profile', 'swarm', '--seeds', String(seedsOf('swarm')), '--jobs', '2'];
-    // A failure's message has the program's output, which names the seed.
-    const { stdout } = await promisify(execFile)(process.execPath, args).catch((error) => error);
-    expect(stdout).toMatch(/^shortcut valueCache: \d+, in \d+ of \d+ seeds$/m);
-    expect(stdout).toMatch(new RegExp(`\\n${seedsOf('swarm')} passed, 0 failed\\n$`));
-  },
-);

@@ -5,13 +5,15 @@ import { relative } from 'node:path';
 import { projectsWith } from './projects.mjs';
 import { root } from './setup.mjs';
 
+/** A whole cluster allocates on one thread. A larger young generation saves up to an eighth of its CPU time. */
+export const simulationFlags = ['--min-semi-space-size=32', '--max-semi-space-size=64'];
+
 /** The longest group comes first. A project belongs to the group with the longest folder that its path begins with. */
 const groups = [
   {
     name: 'simulated clusters',
     folders: ['test/integration/', 'test/sim/', 'packages/test-harness/'],
-    // A whole cluster allocates on one thread. A larger young generation saves up to an eighth of its CPU time.
-    nodeFlags: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
+    nodeFlags: simulationFlags,
   },
   { name: 'packages', folders: ['packages/'] },
   { name: 'programs and tools', folders: ['apps/', 'tools/', 'test/'] },

@@ -8,13 +8,21 @@ function section(title, lines) {
   return lines.length === 0 ? [] : ['', `== ${title}`, ...lines];
 }
 
-function lineOf({ name, seconds, passed, failed, skipped = 0 }) {
-  const counts = `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
-  return `${name.padEnd(28)}${counts.padEnd(36)}${seconds.padStart(8)} s`;
+/** Minutes and seconds, such as `2:05`. */
+function clock(seconds) {
+  const whole = Math.round(seconds);
+  return `${Math.floor(whole / 60)}:${String(whole % 60).padStart(2, '0')}`;
 }
 
-/** The slowest files, the failures, a line for each step, and at last `N passed, M failed`. */
-export function summaryOf(steps) {
+/** Steps run side by side, so a line also says when its step began and ended. */
+function lineOf({ name, startSeconds, seconds, passed, failed, skipped = 0 }) {
+  const counts = `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
+  const span = `from ${clock(startSeconds)} to ${clock(startSeconds + seconds)}`;
+  return `${name.padEnd(28)}${counts.padEnd(36)}${seconds.toFixed(1).padStart(8)} s   ${span}`;
+}
+
+/** The slowest files, the failures, a line for each step, the time of the whole run, and at last `N passed, M failed`. */
+export function summaryOf(steps, totalSeconds) {
   const slowest = steps
     .flatMap(({ files = [] }) => files)
     .sort((a, b) => b.seconds - a.seconds)
@@ -27,7 +35,7 @@ export function summaryOf(steps) {
   return [
     ...section(`the ${slowest.length} slowest files`, slowest),
     ...section('what failed', failures),
-    ...section('steps', steps.map(lineOf)),
+    ...section('steps', [...steps.map(lineOf), `the whole run took ${clock(totalSeconds)} minutes`]),
     '',
     `${total('passed')} passed, ${total('failed')} failed\n`,
   ].join('\n');

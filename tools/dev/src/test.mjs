@@ -1,15 +1,15 @@
-// `npm test`: installs when needed, builds, and runs the checks that fit into four minutes on two cores. `npm test -- --thorough` adds the
+// `npm test`: installs when needed, builds, and runs the quick checks. `npm test -- --thorough` adds the
 // files named `*.long.test.ts`, the end-to-end tests, and harm to real processes and files. `npm test -- --soak` also runs the files named
 // `*.soak.test.ts`, and gives some tests more data. Every run ends with `N passed, M failed`, which counts each test, each house rule,
-// and the lint, the build and the types as one each.
+// and the lint, the build and the types as one each. `contributing.md` in the manual says how long a run may take.
 //
 // Tests run against the built modules, in the groups of `test-groups.mjs`, side by side. The steps that replace built files, or that need a
-// quiet machine, run alone at the end.
+// quiet machine, run one after the other at the end. A thorough run plays the simulation's seeds at a low priority beside most of this.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { checkTypes } from './check-types.mjs';
 import { bin, root, runBeside, runToEnd, setUp } from './setup.mjs';
-import { testGroups } from './test-groups.mjs';
+import { simulationFlags, testGroups } from './test-groups.mjs';
 import { readTestReports } from './test-reports.mjs';
 import { summaryOf } from './test-summary.mjs';
 
@@ -29,6 +29,9 @@ const otherNodes = (process.env.FLOTILLA_OTHER_NODES ?? '').split(delimiter).fil
 const endToEndProject = join(root, 'test', 'e2e');
 /** `npm start` replaces the built files, and the contract of discovery has cases that run by the real clock. */
 const loneTests = { npmStart: 'npm-start.test.ts', discovery: 'conformance.soak.test.ts' };
+const seedsTest = 'test/sim/test/seeds.test.ts';
+/** `.ci/run` tells how long it has worked before this run. */
+const secondsBefore = Number(process.env.FLOTILLA_SECONDS_BEFORE ?? 0);
 const steps = [];
 
 /** Runs one step, and returns whether nothing failed in it. */
@@ -36,9 +39,9 @@ async function step(name, action) {
   process.stdout.write(`\n== ${name}\n`);
   const startedAt = performance.now();
   const outcome = await action();
-  const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
-  steps.push({ name, seconds, ...outcome });
-  process.stdout.write(`-- ${name}: ${outcome.passed} passed, ${outcome.failed} failed (${seconds} s)\n`);
+  const seconds = (performance.now() - startedAt) / 1000;
+  steps.push({ name, startSeconds: secondsBefore + startedAt / 1000, seconds, ...outcome });
+  process.stdout.write(`-- ${name}: ${outcome.passed} passed, ${outcome.failed} failed (${seconds.toFixed(1)} s)\n`);
   return outcome.failed === 0;
 }
 
@@ -97,14 +100,7 @@ async function harm(name, program, ...args) {
 
 /** Harm to real processes: the kinds that the machine allows, in an order that is new each time and told with its seed. */
 function chaos() {
-  return harm(
-    'chaos',
-    'main.js',
-    '--minutes',
-    isSoak ? '1.25' : '1',
-    '--history',
-    join(root, '.reports', 'chaos.ndjson'),
-  );
+  return harm('chaos', 'main.js', '--minutes', '1.75', '--history', join(root, '.reports', 'chaos.ndjson'));
 }
 
 /** The limit only asks that every kind of call is served while the fault lasts. The gaps themselves are measured by hand. */
@@ -130,13 +126,29 @@ async function inLanes(lanes, jobs) {
   await Promise.all(Array.from({ length: lanes }, lane));
 }
 
+function oneWorker(nodeFlags = []) {
+  return ['--maxWorkers=1', ...nodeFlags.map((flag) => `--execArgv=${flag}`)];
+}
+
 function groupJobs() {
-  const options = ['--maxWorkers=1', `--exclude=apps/discovery/test/${loneTests.discovery}`];
+  const apart = [`apps/discovery/test/${loneTests.discovery}`, ...(isThorough ? [seedsTest] : [])];
   return testGroups().map(
-    ({ name, folders, nodeFlags = [] }) =>
+    ({ name, folders, nodeFlags }) =>
       () =>
-        tests(name, [...options, ...nodeFlags.map((flag) => `--execArgv=${flag}`), ...folders]),
+        tests(name, [...oneWorker(nodeFlags), ...apart.map((file) => `--exclude=${file}`), ...folders]),
   );
+}
+
+/**
+ * A seed runs in simulated time, so waiting for a core does it no harm. Two processes of a low priority therefore share the seeds, and
+ * take the time in which the other steps wait or leave a core idle.
+ */
+function seedsInBackground() {
+  const play = (share) =>
+    tests(`seeds ${share} of 2`, [...oneWorker(simulationFlags), seedsTest], {
+      environment: { FLOTILLA_SEEDS_SHARE: `${share}/2` },
+    });
+  return Promise.all([play(1), play(2)]);
 }
 
 function quickTests() {
@@ -148,20 +160,23 @@ async function thoroughTests() {
     tests('end-to-end tests', ['--root', endToEndProject, '--maxWorkers=2', `--exclude=**/${loneTests.npmStart}`]);
   const powerCuts = () =>
     step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '2'));
+  const seeds = seedsInBackground();
   await inLanes(4, [endToEnd, ...groupJobs(), powerCuts, mainJobOnOtherNodes]);
+  const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', isSoak ? '20' : '4'];
+  await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
+  const hasSignals = process.platform !== 'win32';
+  if (hasSignals) {
+    await step('chaos', chaos);
+    await step('partitions', partitions);
+  } else process.stdout.write('\nskipped: chaos needs POSIX signals\n');
+  await seeds;
+  if (hasSignals)
+    await step('a busy machine', () => harm('busy', 'main.js', 'busy', '--loops', '20', '--seconds', '8'));
   await tests('tests that run alone', [
     '--maxWorkers=1',
     `test/e2e/test/${loneTests.npmStart}`,
     `apps/discovery/test/${loneTests.discovery}`,
   ]);
-  const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', isSoak ? '20' : '4'];
-  await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
-  if (process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
-  else {
-    await step('chaos', chaos);
-    await step('partitions', partitions);
-    await step('a busy machine', () => harm('busy', 'main.js', 'busy', '--loops', '20', '--seconds', '8'));
-  }
 }
 
 /** Node 20 takes three times as long to start with further certificate authorities. Of the thousands of processes only npm needs them. */
@@ -180,5 +195,5 @@ const isSound =
   (await step('types', () => single(checkTypes()))) &&
   (await step('house rules', houseRules));
 if (isSound) await (isThorough ? thoroughTests() : quickTests());
-process.stdout.write(summaryOf(steps));
+process.stdout.write(summaryOf(steps, secondsBefore + performance.now() / 1000));
 process.exitCode = steps.every(({ failed }) => failed === 0) ? 0 : 1;
