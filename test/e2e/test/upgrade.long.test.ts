@@ -198,10 +198,13 @@ test.for(testedReleases)(
   },
 );
 
-test.skipIf(process.env['FLOTILLA_SOAK'] === '0').for([
+const waysBack = [
   ['0.3', { version: 3, format: 4 }],
   ['0.4', { version: 4, format: 5 }],
-] as const)(
+] as const;
+
+// Only the soak builds the releases before 0.4.
+test.for(process.env['FLOTILLA_SOAK'] === '0' ? waysBack.slice(1) : waysBack)(
   'the first upgraded node of a cluster of %s goes back with all data',
   { timeout: 10 * minute },
   async ([number, { format, version }], context) => {
