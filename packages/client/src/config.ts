@@ -24,8 +24,8 @@ export interface RawClientConfig {
   /** Attempts of one call. */
   readonly maxAttempts: number;
   /**
-   * The calls that run at a time when a burst begins; further ones wait, the oldest first. A call on many keys counts as several. The
-   * limit then follows the time that calls take, between a 32nd of this and eight times as much. 256 unless given.
+   * Further calls wait to begin while the database serves this many requests of the client. A request on many keys counts as several, and
+   * one that only waits does not count. Over a slow link the limit is up to eight times as high. 256 unless given.
    */
   readonly callsAtOnce?: number | undefined;
   /** Calls of one `getMany` under way at once. */

@@ -6,8 +6,10 @@
 // general path, as that path's own first attempt. So both paths have one set of rules on what may be repeated.
 import { kvrpcpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import { onceAborted, type Runtime } from '@flotilla/runtime';
+import type { Admission } from './admission/admission.ts';
 import { type AttemptLimits, toWaitField, withinLimits } from './attempt-limits.ts';
 import type { RawClientConfig } from './config.ts';
+import { CountedRequest } from './counted-request.ts';
 import { followLocalCall, type LocalStore } from './local-store.ts';
 import { type CachedRegion, firstChoice } from './region-cache.ts';
 import type { RegionDirectory } from './region-directory.ts';
@@ -20,6 +22,7 @@ export interface FirstAttempt<Response> {
   readonly located: CachedRegion;
   readonly peer: metapb.Peer;
   readonly startMs: number;
+  readonly counted: CountedRequest;
   /** The attempt's outcome; if there is none yet, the attempt goes on within the limits. Must be called before `takeOver` returns. */
   finish(limits: AttemptLimits): CommandOutcome<Response> | Promise<CommandOutcome<Response>>;
 }
@@ -33,6 +36,7 @@ export type ResultOf<Request, Response, Result> = (
 
 /** The dependencies of first attempts. */
 export interface FirstAttemptsOptions {
+  readonly admission: Admission;
   readonly localStore: LocalStore | undefined;
   readonly commandsTo: (storeId: number) => OpenCommands | undefined;
   readonly directory: Pick<RegionDirectory, 'cache'>;
@@ -48,8 +52,6 @@ export interface FirstAttemptsOptions {
 
 /** What the attempts of one client share. */
 interface AttemptParts extends FirstAttemptsOptions {
-  /** Whether the latest attempt has succeeded before `run` returned. */
-  wasAnsweredAtOnce: boolean;
   /** The header of the latest command. Most commands go to the same region as the one before, and share it. */
   last?: { readonly located: CachedRegion; readonly header: raft_cmdpb.RaftRequestHeader };
 }
@@ -68,15 +70,10 @@ export class FirstAttempts {
   constructor(options: FirstAttemptsOptions) {
     const { config, runtime } = options;
     const longestMs = Math.min(config.attemptTimeoutMs, config.requestTimeoutMs);
-    this.#parts = { ...options, wasAnsweredAtOnce: false };
+    this.#parts = { ...options };
     this.#lists = Array.from({ length: waitingLists }, (_, halvings) => {
       return new WaitingCalls<WaitingAttempt>(runtime, longestMs / 2 ** halvings, (attempt) => attempt.handOver());
     });
-  }
-
-  /** Whether the call of the latest `run` has ended within it. */
-  get wasAnsweredAtOnce(): boolean {
-    return this.#parts.wasAnsweredAtOnce;
   }
 
   /** Hands over all attempts that wait. */
@@ -90,7 +87,6 @@ export class FirstAttempts {
     request: RegionRequest<Request, Response>,
     options: RegionCallOptions,
   ): Promise<Result> | undefined {
-    this.#parts.wasAnsweredAtOnce = false;
     const { commandsTo, config, directory, localStore, runtime } = this.#parts;
     const { isWrite, method, readPreference = config.readPreference } = request;
     const startMs = runtime.clock.monotonicMs();
@@ -119,6 +115,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   readonly located: CachedRegion;
   readonly peer: metapb.Peer;
   readonly startMs: number;
+  readonly counted: CountedRequest;
   readonly #parts: AttemptParts;
   readonly #resultOf: ResultOf<Request, Response, Result>;
   readonly #request: RegionRequest<Request, Response>;
@@ -149,6 +146,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
     this.located = located;
     this.peer = peer;
     this.startMs = startMs;
+    this.counted = new CountedRequest(parts.admission, request, request.method.path);
   }
 
   /** Sends the request to the store of this process, or else over `commands`. */
@@ -165,6 +163,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
       else this.#pending = commands?.start(this.#request.method, this.#build(), (outcome) => this.#hear(outcome));
       // A store of this process may have answered already.
       if (this.#outcome !== undefined) return;
+      this.counted.goTo(this.located.region);
       this.#place = list.add(this);
       if (this.#options.signal === undefined) return;
       this.#onAbort = this.handOver.bind(this);
@@ -228,7 +227,8 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   }
 
   #succeed(response: Response): void {
-    if (this.#place === undefined) this.#parts.wasAnsweredAtOnce = true;
+    if (this.#parts.localStore?.isAlone !== true) this.#parts.admission.noteTrip(this.startMs);
+    this.counted.end(response);
     this.#leave();
     try {
       this.#resolve(this.#resultOf(response, this.#request, this.located.region));

@@ -1,5 +1,6 @@
 import { type kvrpcpb, type MethodDefinition, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import { isForTransactions } from '@flotilla/region';
+import { weightOf } from './admission/call-weight.ts';
 import { RejectedError } from './client-error.ts';
 import type { RegionRequest } from './region-request.ts';
 
@@ -21,6 +22,7 @@ export class KeyRequest implements RegionRequest<Request, Response> {
   readonly key: Uint8Array;
   readonly isWrite: boolean;
   readonly method: MethodDefinition<Request, Response>;
+  readonly weight: number;
   readonly #cf: string;
   readonly #value: Uint8Array;
 
@@ -29,6 +31,7 @@ export class KeyRequest implements RegionRequest<Request, Response> {
     this.key = key;
     this.isWrite = name !== 'get';
     this.method = methods[name] as MethodDefinition<Request, Response>;
+    this.weight = weightOf(1, value.length);
     this.#cf = columnFamily;
     this.#value = value;
   }

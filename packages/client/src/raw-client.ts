@@ -1,6 +1,5 @@
 import type { flotillapb } from '@flotilla/protocol';
 import { copyBytes, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
-import { weightOf } from './admission/call-weight.ts';
 import type { Items } from './batch-cutter.ts';
 import type { CallOptions } from './call-deadline.ts';
 import { InvalidArgumentError } from './client-error.ts';
@@ -135,18 +134,14 @@ class RoutingRawClient implements WholeRawClient {
       if (options !== undefined) checkOptionsOf[name](options);
       const key = this.#inner(userKey);
       const own = name === 'put' ? this.#ownValue(value as Uint8Array) : undefined;
-      return this.#send(
-        new KeyRequest(name, key, options?.columnFamily, own),
-        options ?? undefined,
-        weightOf(1, own?.length),
-      );
+      return this.#send(new KeyRequest(name, key, options?.columnFamily, own), options ?? undefined);
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  #send(request: KeyRequest, options: CallOptions | undefined, weight = 1): Promise<Uint8Array | undefined> {
-    return this.#routing.caller.admitAndCall(keyResultOf, request, options, weight);
+  #send(request: KeyRequest, options: CallOptions | undefined): Promise<Uint8Array | undefined> {
+    return this.#routing.caller.admitAndCall(keyResultOf, request, options);
   }
 
   scan(range?: ScanRange, options?: ScanOptions): AsyncGenerator<Pair> {

@@ -5,7 +5,7 @@ import { weightOfRange } from './admission/call-weight.ts';
 import type { CallOptions } from './call-deadline.ts';
 import { RejectedError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
-import type { RegionCaller } from './region-call.ts';
+import { answerOf, type RegionCaller } from './region-call.ts';
 import type { Pair, ScanRange } from './scan-range.ts';
 
 /** The options of a scan beside its range; `timeoutMs` is for each request of it. */
@@ -66,10 +66,11 @@ export async function* scanPages(
         forDelete: options.forDelete === true,
       });
     };
-    const request = { name: 'scan', key, isWrite: false, method: tinykvpb.TinyKv.rawScan, build };
+    const weight = weightOfRange(range.limit);
+    const request = { name: 'scan', key, isWrite: false, method: tinykvpb.TinyKv.rawScan, weight, build };
     if (hasBegun) return caller.call(request, options);
     hasBegun = true;
-    return caller.admit(weightOfRange(range.limit), options, (limits) => caller.call(request, limits));
+    return caller.admitAndCall(answerOf, request, options);
   };
   const fetchNext = (): Promise<Page> | undefined => {
     if (left <= 0 || bounds === undefined || !isBefore(bounds.start, bounds.end)) return undefined;

@@ -4,7 +4,7 @@ import { weightOf } from './admission/call-weight.ts';
 import type { CallOptions } from './call-deadline.ts';
 import { ClientError, InvalidArgumentError, OutcomeUnknownError, RejectedError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
-import type { RegionCaller } from './region-call.ts';
+import { answerOf, type RegionCaller } from './region-call.ts';
 import type { RegionDirectory } from './region-directory.ts';
 
 /** A put, or without a value a delete. */
@@ -117,11 +117,11 @@ export class RegionBatcher {
     };
     const [{ write: first }] = open as [TrackedWrite];
     const method = flotillapb.RawBatch.rawBatchWrite;
-    const request = { name: 'batch', key: first.key, isWrite: true, method, build };
     const bytes = open.reduce((sum, { write }) => sum + write.value.length, 0);
+    const weight = weightOf(open.length, bytes);
+    const request = { name: 'batch', key: first.key, isWrite: true, method, weight, build };
     try {
-      const weight = weightOf(open.length, bytes);
-      const { response } = await caller.admit(weight, options, (limits) => caller.call(request, limits));
+      const { response } = await caller.admitAndCall(answerOf, request, options);
       if (response.error !== '') throw new RejectedError(`batch: ${response.error}`);
       return { sent };
     } catch (error) {

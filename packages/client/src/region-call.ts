@@ -1,6 +1,6 @@
 import { kvrpcpb, type metapb } from '@flotilla/protocol';
 import { keepProcessAlive, type Runtime } from '@flotilla/runtime';
-import { Admission } from './admission/admission.ts';
+import { Admission, type CallKind } from './admission/admission.ts';
 import type { AdmissionErrors } from './admission/wait-queue.ts';
 import { type AttemptLimits, toWaitField } from './attempt-limits.ts';
 import { CallDeadline, timeIsOver } from './call-deadline.ts';
@@ -19,6 +19,7 @@ import {
 } from './client-error.ts';
 import type { CommandStream } from './command-stream.ts';
 import type { RawClientConfig } from './config.ts';
+import { CountedRequest, singleWrites } from './counted-request.ts';
 import { type FirstAttempt, FirstAttempts, type ResultOf } from './first-attempts.ts';
 import type { LocalStore } from './local-store.ts';
 import { type CachedRegion, firstChoice } from './region-cache.ts';
@@ -74,7 +75,13 @@ const admissionErrors: AdmissionErrors = {
 };
 
 const noOptions: RegionCallOptions = {};
-const answerOf = <Response>(response: Response, _request: unknown, region: metapb.Region) => ({ response, region });
+const singleRead: CallKind = { line: 'reads', isRequestsOnly: true };
+
+/** The `ResultOf` that gives the answer with its region. */
+export const answerOf = <Response>(response: Response, _request: unknown, region: metapb.Region) => ({
+  response,
+  region,
+});
 
 /**
  * Sends requests to the regions of their keys: finds the region and its leader, follows what the stores answer, and retries
@@ -83,7 +90,7 @@ const answerOf = <Response>(response: Response, _request: unknown, region: metap
  * Invariant: a write is repeated only when every earlier attempt certainly took no effect, unless `retryUnknownWrites`.
  */
 export class RegionCaller {
-  /** Admits the calls of the program. A request does not pass it by itself, since it may be a later step of a call. */
+  /** Admits the calls of the program. A request counts there, but does not wait there by itself, since it may be a later step of a call. */
   readonly admission: Admission;
   readonly #options: RegionCallerOptions;
   readonly #replicas: ReplicaChoice;
@@ -98,8 +105,13 @@ export class RegionCaller {
     this.#replicas = new ReplicaChoice(options.runtime.clock);
     const { channels, config, directory, localStore, runtime } = options;
     const { callsAtOnce = defaultCallsAtOnce, requestTimeoutMs: timeoutMs } = config;
-    this.admission = new Admission({ runtime, callsAtOnce, timeoutMs, onCallWaits: options.onCallWaits });
+    const writesTo = (key: Uint8Array) => {
+      const known = directory.cache.find(key);
+      return known && this.admission.workload.destinationOf(known.region, singleWrites);
+    };
+    this.admission = new Admission({ runtime, callsAtOnce, timeoutMs, onCallWaits: options.onCallWaits, writesTo });
     this.#first = new FirstAttempts({
+      admission: this.admission,
       directory,
       commandsTo: options.commandsTo ?? ((storeId) => channels.commandsTo?.(storeId)),
       config,
@@ -127,28 +139,30 @@ export class RegionCaller {
     return this.callFor(answerOf, request, options);
   }
 
-  /** Runs a call of the program once there is room for it. `work` gets the options for its requests, whose time includes the wait. */
+  /** @deprecated Use `admitAndCall`, or `admission` itself. */
   admit<Result>(
     weight: number,
     options: RegionCallOptions | undefined,
     work: (options: RegionCallOptions | undefined) => Promise<Result>,
   ): Promise<Result> {
-    return this.admission.run(weight, options, admissionErrors, ({ sinceMs }) =>
-      work(sinceMs === undefined ? options : { signal: options?.signal, timeoutMs: options?.timeoutMs, sinceMs }),
-    );
+    return this.admission.run(weight, options, admissionErrors, ({ sinceMs }) => work(since(sinceMs, options)));
   }
 
-  /** As `callFor`, for a whole call of the program. A read that this process answers at once is not counted at all. */
+  /** As `callFor`, for a request that is a whole call of the program, and so first waits for admission. */
   admitAndCall<Request, Response extends RegionResponse, Result>(
     resultOf: ResultOf<Request, Response, Result>,
     request: RegionRequest<Request, Response>,
     options: RegionCallOptions | undefined,
-    weight: number,
+    weight = request.weight ?? 1,
   ): Promise<Result> {
-    if (!this.admission.hasRoom)
-      return this.admit(weight, options, (limits) => this.callFor(resultOf, request, limits));
-    const result = this.callFor(resultOf, request, options);
-    return this.#first.wasAnsweredAtOnce ? result : this.admission.run(weight, options, admissionErrors, () => result);
+    if (this.admission.hasRoom) return this.callFor(resultOf, request, options);
+    return this.admission.run(
+      weight,
+      options,
+      admissionErrors,
+      ({ sinceMs }) => this.callFor(resultOf, request, since(sinceMs, options)),
+      request.isWrite ? { line: 'writes', key: () => request.key, isRequestsOnly: true } : singleRead,
+    );
   }
 
   /** As `call`, but resolves with what `resultOf` makes of the answer, which saves the caller a promise. */
@@ -175,9 +189,13 @@ export class RegionCaller {
     const { localStore, runtime } = this.#options;
     const isUntimed = localStore !== undefined && !Number.isFinite(deadline.limitMs);
     const keeper = isUntimed ? keepProcessAlive(runtime.timers) : undefined;
+    const counted = first?.counted ?? new CountedRequest(this.admission, request, request.method.path);
     try {
-      return await this.#repeat(request, deadline, first);
+      const answer = await this.#repeat(request, deadline, counted, first);
+      counted.end(answer.response);
+      return answer;
     } finally {
+      counted.end();
       keeper?.cancel();
       this.#underWay.delete(deadline);
       this.#awaited.delete(deadline);
@@ -188,6 +206,7 @@ export class RegionCaller {
   async #repeat<Request, Response extends RegionResponse>(
     request: RegionRequest<Request, Response>,
     deadline: CallDeadline,
+    counted: CountedRequest,
     first: FirstAttempt<Response> | undefined,
   ): Promise<RegionAnswer<Response>> {
     const { config } = this.#options;
@@ -199,7 +218,7 @@ export class RegionCaller {
       // An attempt that was sent is judged even if the time is over, since it may have taken effect.
       let round = attempt === 0 && first !== undefined ? await this.#finish(request, first, deadline) : undefined;
       if (round === undefined && deadline.ended !== undefined) break;
-      round ??= await this.#round(request, attempt, deadline);
+      round ??= await this.#round(request, attempt, deadline, counted);
       if (round.type === 'done') return round.answer;
       if (round.type === 'failed') throw doubt ?? round.error;
       // Earlier failures tell more than that the time has passed.
@@ -210,7 +229,8 @@ export class RegionCaller {
       }
       // Learning better twice in a row is normal, as after a split; a longer row is stores that disagree.
       if (round.isAtOnce && attempt - pauses < 3) continue;
-      await pauseBeforeRetry(pauses, deadline, this.#options);
+      const pause = () => pauseBeforeRetry(pauses, deadline, this.#options);
+      await (counted.destination?.retries.take(deadline, pause) ?? pause());
       pauses += 1;
     }
     throw doubt ?? ended(request.name, deadline, last);
@@ -236,8 +256,10 @@ export class RegionCaller {
     request: RegionRequest<Request, Response>,
     attempt: number,
     deadline: CallDeadline,
+    counted: CountedRequest,
   ): Promise<Round<Response>> {
     const { directory, channels, config } = this.#options;
+    counted.goTo(directory.cache.find(request.key)?.region);
     let located: CachedRegion | undefined;
     try {
       located = await directory.locate(request.key, deadline.signal);
@@ -255,6 +277,7 @@ export class RegionCaller {
       return later(new UnavailableError(`${request.name}: the scheduler knows no region for the key yet`));
     }
     const { region } = located;
+    counted.goTo(region);
     const { id: regionId, regionEpoch } = region;
     // After a pause of the process the time can be over before its timer has fired. A limit of 0 allows one attempt.
     if (mayWrite(request) && (deadline.ended !== undefined || (deadline.limitMs > 0 && deadline.remainingMs === 0))) {
@@ -371,6 +394,11 @@ type RequestKind = Pick<RegionRequest<never, never>, 'isWrite' | 'onUnknownOutco
 /** A transaction's writes may be repeated, and are told from reads by their care for unknown outcomes. */
 function mayWrite({ isWrite, onUnknownOutcome }: RequestKind): boolean {
   return isWrite || onUnknownOutcome !== undefined;
+}
+
+/** The options of a call whose time has run since `sinceMs`, if it has had to wait. */
+function since(sinceMs: number | undefined, options: RegionCallOptions | undefined): RegionCallOptions | undefined {
+  return sinceMs === undefined ? options : { signal: options?.signal, timeoutMs: options?.timeoutMs, sinceMs };
 }
 
 function later(error: ClientError): Round<never> {

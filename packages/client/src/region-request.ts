@@ -26,6 +26,8 @@ export interface RegionRequest<Request, Response> {
   /** @deprecated The former name of `onUnknownOutcome`. */
   readonly onDoubt?: (() => void) | undefined;
   readonly method: MethodDefinition<Request, Response>;
+  /** The work that the request is, as `weightOf` counts it; 1 unless given. */
+  readonly weight?: number | undefined;
   /** Overrides the configured read preference. */
   readonly readPreference?: ReadPreference | undefined;
   /** The request for a region, built anew for each attempt. */

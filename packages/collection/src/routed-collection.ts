@@ -1,10 +1,10 @@
-import { type AdmittedCall, weightOf, weightOfRange } from '@flotilla/client/routing';
+import { type CallKind, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { retryPauseMs, runBounded } from '@flotilla/runtime';
 import type { BytePair } from '@flotilla/txn-client';
 import { admit, CallTime, goesNearby, maxReadsUnderWay, NearbyReader, TransactionError } from '@flotilla/txn-client';
-import { entryValue, expiryOf, stamped } from '@flotilla/txn-format';
+import { clusterKeyOf, entryValue, expiryOf, stamped } from '@flotilla/txn-format';
 import {
   callOptions,
   checkedTtl,
@@ -33,7 +33,7 @@ import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { nearbyReaderOf, readEntryNearby } from './entries/nearby-reads.ts';
 import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
-import { admittedCall, freshReader, withinTime } from './entries/timed-call.ts';
+import { freshReader, withinTime } from './entries/timed-call.ts';
 import type { UpdatePlace } from './entries/update-lines.ts';
 import { formatVersion, looksLikeVersion, parseVersion } from './entries/version.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
@@ -52,6 +52,7 @@ import type { ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';
 type ChangedEntry = WrittenEntry & { readonly value: Uint8Array | undefined };
 
 const { EntryOp } = kvrpcpb;
+const reading: CallKind = { line: 'reads' };
 const known = {
   put: { ...callOptions, ...expiryOptions, ifVersion: true },
   add: { ...callOptions, ...addOptions },
@@ -97,7 +98,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     checkOptions('getMany', options, readOptions);
     if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
     const stored = Array.from(keys, (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
-    return admittedCall(this.#deps, options, weightOf(stored.length), async (time) => {
+    const read = async (time: CallTime) => {
       const nearby = NearbyReader.for(this.#deps, options?.maxStaleMs, { type: 'entries', keys: stored });
       const reader = nearby ?? (await freshReader(this.#deps, time));
       const values = new Array<Value | undefined>(stored.length);
@@ -106,7 +107,8 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
         values[at] = value && this.#shape.decode(key, value);
       });
       return values;
-    });
+    };
+    return admit(this.#deps, options, weightOf(stored.length), (time) => withinTime(this.#deps, time, read), reading);
   }
 
   /** This is not `async`, because a suspended function would be a fifth of the memory that a waiting put of a burst takes. */
@@ -299,38 +301,44 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
         !goesNearby(this.#deps, options?.maxStaleMs)
           ? withinTime(this.#deps, options, (time) => lookUpLatest(this.#deps, this.#shape, known, key, fields, time))
           : undefined,
-      admit: (limits, weight, work) => this.#admit(limits, weight, work),
+      admit: (limits, weight, work) => admit(this.#deps, limits, weight, () => work(), reading),
     });
-  }
-
-  /** Admits a call whose steps have times of their own, as the pages of a scan do. The wait is one such step. */
-  #admit<Result>(limits: Options | undefined, weight: number, work: () => Promise<Result>): Promise<Result> {
-    return admit(this.#deps, limits, weight, () => work());
   }
 
   #read(call: string, key: Key, options: ReadOptions | undefined): Promise<BytePair | undefined> {
     checkOptions(call, options, readOptions);
     const stored = this.#shape.storedKey(key);
     const maxStaleMs = options?.maxStaleMs;
-    return admittedCall(this.#deps, options, 1, (time) =>
+    const read = (time: CallTime) =>
       maxStaleMs === undefined
         ? readEntry(this.#deps, stored, time)
-        : readEntryNearby(this.#deps, stored, maxStaleMs, time),
-    );
+        : readEntryNearby(this.#deps, stored, maxStaleMs, time);
+    return admit(this.#deps, options, 1, (time) => withinTime(this.#deps, time, read), reading);
   }
 
   #write(write: EntryWrite, options: (Options & Condition) | undefined): Promise<WrittenEntry> {
     const ifVersion = options?.ifVersion;
-    if (ifVersion === undefined) return admittedWrite(this.#deps, write, options);
+    if (ifVersion === undefined) return this.#send(write, options);
     const { commit, start } = ifVersion === null ? absent : parseVersion('ifVersion', ifVersion);
     // Spelled out, because a spread with further fields takes several microseconds.
     const { key, op = EntryOp.PutEntry, value = noBytes } = write;
     const whole = { op, value, key, hasCondition: true, ifCommitTs: commit, ifStartTs: start };
-    return admittedWrite(this.#deps, whole, options).then((written) => {
+    return this.#send(whole, options).then((written) => {
       const { isConditionFailed, present } = written.answer;
       if (!isConditionFailed) return written;
       throw new ConditionError(this.#shape.describe(write.key), ifVersion, present && this.#shape.entryOf(present));
     });
+  }
+
+  #send(write: EntryWrite, options: Options | undefined): Promise<WrittenEntry> {
+    const deps = this.#deps;
+    return admit(
+      deps,
+      options,
+      weightOf(1, write.value?.length),
+      (time) => withinTime(deps, time, () => writeAnyEntry(deps, write, time)),
+      { line: 'writes', key: () => clusterKeyOf(write.key) },
+    );
   }
 
   #putKeepingExpiry(
@@ -347,35 +355,30 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   }
 
   #change(key: Uint8Array, change: EntryChange, options: Options | undefined): Promise<ChangedEntry> {
-    return admit(this.#deps, options, 1, (_time, call) => this.#changeInTurn(key, change, options, call));
+    return admit(this.#deps, options, 1, (time) => this.#changeInTurn(key, change, options, time.options.sinceMs));
   }
 
-  /** Runs a change after this client's earlier changes of the key. Meanwhile the call does not count, so a hot key holds no other key up. */
+  /** Runs a change after this client's earlier changes of the key. */
   async #changeInTurn(
     key: Uint8Array,
     change: EntryChange,
     options: Options | undefined,
-    call: AdmittedCall,
+    sinceMs: number | undefined,
   ): Promise<ChangedEntry> {
     const permit = this.#deps.retryQueue.permit();
     const place = this.#deps.updateLines.join(key);
     // The default time counts from the end of the wait, so that any number of this client's updates get through.
     const { signal, timeoutMs } = options ?? {};
     const limits = { signal, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY };
-    const time = new CallTime(this.#deps, limits, undefined, call.sinceMs);
-    const mustWait = this.#deps.retryQueue.isTaken(key);
+    const time = new CallTime(this.#deps, limits, undefined, sinceMs);
     try {
-      if (mustWait) call.endStep();
       await time
         .waitFor("this client's earlier updates of the key", () => permit.acquire([key]))
-        .finally(() => {
-          if (mustWait) call.beginStep();
-        })
         .catch((error: TransactionError) => {
           throw error.code === 'cancelled' ? error : new TransactionError('lockTimeout', error.message);
         });
       const rest = timeoutMs === undefined ? new CallTime(this.#deps, options) : time;
-      return await this.#swap(key, (pair) => call.runFunction(change, pair), place, rest);
+      return await this.#swap(key, change, place, rest);
     } finally {
       place.leave();
       permit.release();
@@ -442,7 +445,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       const rest = pager?.rest(this.#shape.prefix, stored) ?? stored;
       const nearby = nearbyReaderOf(deps, this.#shape.prefix, limits);
       const items = scanEntries(deps, nearby, rest, { ...limits, limit: pager?.scanLimit ?? limits.limit }, itemOf);
-      return admittedItems(items, (first) => this.#admit(limits, weightOfRange(range.limit), first));
+      return admittedItems(items, (first) => admit(deps, limits, weightOfRange(range.limit), () => first(), reading));
     });
   }
 
@@ -455,23 +458,12 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     checkOptions(call, options, call === 'count' ? readOptions : callOptions);
     const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const stored = this.#shape.storedRange(range);
-    return this.#admit(limits, weightOfRange(undefined), () =>
+    return admit(this.#deps, limits, weightOfRange(undefined), () =>
       call === 'clear'
         ? clearAnyEntries(this.#deps, stored, { signal: limits.signal, timeoutMs: limits.timeoutMs })
         : visitEntries(this.#deps, stored, false, limits, nearbyReaderOf(this.#deps, this.#shape.prefix, limits)),
     );
   }
-}
-
-/** Does what `admittedCall` does with one closure less, which each waiting write of a burst would keep. */
-function admittedWrite(
-  deps: CollectionDependencies,
-  write: EntryWrite,
-  options: Options | undefined,
-): Promise<WrittenEntry> {
-  return admit(deps, options, weightOf(1, write.value?.length), (time) =>
-    withinTime(deps, time, () => writeAnyEntry(deps, write, time)),
-  );
 }
 
 function versionOf({ answer, startTs }: WrittenEntry): string {

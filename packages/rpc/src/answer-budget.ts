@@ -2,6 +2,8 @@
 const budgetBytes = 32 * 1024 * 1024;
 /** What an answer is expected to take on a new connection. */
 const firstGuessBytes = 1024 * 1024;
+/** Calls that only wait may be expected to bring this many bytes, beside the budget. */
+const mostWaitingBytes = 8 * budgetBytes;
 /** Each smaller answer lowers the guess by this factor. */
 const decay = 0.9;
 
@@ -12,16 +14,25 @@ const decay = 0.9;
 export class AnswerBudget {
   #guessBytes = firstGuessBytes;
   #underWay = 0;
+  /** The part of `#underWay` that is taken to wait. */
+  #waiting = 0;
 
   hasRoom(unsentBytes: number): boolean {
-    return unsentBytes + this.#underWay * this.#guessBytes < budgetBytes;
+    const exemptBytes = Math.min(this.#waiting * this.#guessBytes, mostWaitingBytes);
+    return unsentBytes + this.#underWay * this.#guessBytes - exemptBytes < budgetBytes;
   }
 
   begin(): void {
     this.#underWay += 1;
   }
 
-  end(answerBytes: number): void {
+  /** Takes all calls under way for waiting ones, which leave their room to others. */
+  setAside(): void {
+    this.#waiting = this.#underWay;
+  }
+
+  end(answerBytes: number, wasSetAside = false): void {
+    if (wasSetAside) this.#waiting -= 1;
     this.#underWay -= 1;
     this.#guessBytes = Math.max(answerBytes, this.#guessBytes * decay);
   }

@@ -1,16 +1,16 @@
 import { flotillapb } from '@flotilla/protocol';
 import { RecentCallers } from '@flotilla/rpc/server';
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { SimulatedWorld, silentLogger } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { until } from '../../test-harness/test/until.ts';
 import { defaultServerConfig } from '../src/config.ts';
 import { ServedCommands, type ServedCommandsParts } from '../src/store/served-commands.ts';
 
 const { CommandBatch, CommandMethod } = flotillapb;
-const { timers } = createSystemRuntime({ logger: silentLogger });
 
 /** A stream whose store answers only when `answerAll` is called. */
 function served(method: flotillapb.CommandMethod, count: number, answer: object, callers = new RecentCallers()) {
+  const world = new SimulatedWorld(1);
+  const { timers } = world.createRuntime('store');
   const waiting: ((answer: object) => void)[] = [];
   const answered: number[] = [];
   const flow = { isPaused: false, isReading: true };
@@ -46,9 +46,10 @@ function served(method: flotillapb.CommandMethod, count: number, answer: object,
   const answerAll = async (): Promise<void> => {
     const count = answered.length + waiting.length;
     for (const resolve of waiting.splice(0)) resolve(answer);
-    await until(() => answered.length === count);
+    await world.advance(1);
+    expect(answered).toHaveLength(count);
   };
-  return { answerAll, answered, flow, stream, waiting };
+  return { answerAll, answered, flow, stream, timers, waiting, world };
 }
 
 test('one message of 10,000 commands begins 4,096 at a time, and all in their order', async () => {
@@ -64,9 +65,10 @@ test.each([
   [1, [0]],
   [2, []],
 ])('with %i commands under way, the answers %j leave without a turn of the event loop', async (count, early) => {
-  const { answered, waiting } = served(CommandMethod.RawPut, count, {});
+  const { answered, timers, waiting, world } = served(CommandMethod.RawPut, count, {});
   const atTurn = new Promise((resolve) => timers.defer(() => resolve([...answered])));
   waiting[0]!({ error: '' });
+  await world.advance(1);
   expect(await atTurn).toEqual(early);
 });
 
@@ -79,6 +81,34 @@ test('reads of large values begin a few at a time, and not at all while the clie
   expect(waiting).toHaveLength(0);
   stream.drained();
   expect(waiting).toHaveLength(8);
+});
+
+test('commands that only wait are set aside, up to a bound, so that the commands behind them begin', async () => {
+  const { answerAll, answered, waiting, world } = served(CommandMethod.RawPut, 80_000, { error: '' });
+  await world.advance(250);
+  expect(waiting).toHaveLength(3 * 4_096);
+  await world.advance(5_000);
+  expect(waiting).toHaveLength(17 * 4_096);
+  await answerAll();
+  expect(waiting).toHaveLength(4_096);
+  expect(answered).toHaveLength(17 * 4_096);
+});
+
+test('reads that only wait leave their share of the answers to others, up to a bound', async () => {
+  const { waiting, world } = served(CommandMethod.RawGet, 1_000, {});
+  await world.advance(150);
+  expect(waiting).toHaveLength(2 * 32);
+  await world.advance(5_000);
+  expect(waiting).toHaveLength(9 * 32);
+});
+
+test('nothing is set aside while the store answers', async () => {
+  const { waiting, world } = served(CommandMethod.RawPut, 10_000, {});
+  for (let answers = 0; answers < 20; answers += 1) {
+    waiting.shift()?.({ error: '' });
+    await world.advance(50);
+  }
+  expect(waiting).toHaveLength(4_096);
 });
 
 test('while another client calls, a backlog begins 64 at a time', async () => {

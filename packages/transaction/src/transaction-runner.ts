@@ -1,5 +1,5 @@
 import type { RawClientConfig, StoreChannels } from '@flotilla/client';
-import { type AdmittedCall, type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
+import { type CallKind, type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import type { Home } from '@flotilla/collection';
 import { type CollectionCalls, WholeSnapshot, WholeTransaction } from '@flotilla/collection';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
@@ -78,7 +78,7 @@ export type WholeCollectionCalls = CollectionCalls & {
 export interface RunPlan {
   /** The weight with which the call waits for admission. Without one it is the client's own work, or a step of a call, and does not wait. */
   readonly weight?: number | undefined;
-  /** Whether the closure is the program's, and so may wait for anything. */
+  /** Whether the closure is the program's. */
   readonly isOfProgram?: boolean;
   /** Where the retries wait; in the client's queue unless given. */
   readonly retryQueue?: RetryQueue;
@@ -90,6 +90,9 @@ export interface RunPlan {
 
 /** A transaction of the program mostly reads and then writes. */
 export const transactionWeight = 2;
+
+/** The program goes on with a snapshot, or a transaction that it ends by hand, after the call that has begun it. */
+const opening: CallKind = { line: 'others', isRequestsOnly: true };
 
 const begin = { isolation: true, timeoutMs: true, signal: true } as const;
 const checkOptionsOf = {
@@ -183,10 +186,9 @@ export class TransactionRunner<Data> {
         const time = new CallTime(this.deps, { signal, timeoutMs }, undefined, plan.sinceMs);
         return this.#repeat(body, options, attempts, time, plan);
       }
-      return admit(this.deps, options, plan.weight, (time, admitted) => {
+      return admit(this.deps, options, plan.weight, (time) => {
         this.#checkOpen();
-        const run: typeof body = plan.isOfProgram === true ? (tx) => admitted.runFunction(body, tx) : body;
-        return this.#repeat(run, options, attempts, time, plan, admitted);
+        return this.#repeat(body, options, attempts, time, plan);
       });
     } catch (error) {
       return Promise.reject(error);
@@ -215,7 +217,6 @@ export class TransactionRunner<Data> {
     attempts: number,
     time: CallTime,
     plan: RunPlan,
-    admitted?: AdmittedCall,
   ): Promise<Result> {
     const { isolation } = options;
     const retryQueue = plan.retryQueue ?? this.retryQueue;
@@ -230,7 +231,7 @@ export class TransactionRunner<Data> {
         const isNamed = attempt === 1 && plan.beginsWithoutSnapshot === true && !reservation.isWanted;
         const tx =
           (isNamed ? this.#beginWithoutSnapshot(options, call) : undefined) ??
-          (await this.#begin(options, attempt, attempt < attempts, admitted, call, reservation, firstReads));
+          (await this.#begin(options, attempt, attempt < attempts, call, reservation, firstReads));
         try {
           if (retries !== undefined && retries.keysAhead.length > 0) await tx.lockAhead(retries.keysAhead);
           const result = await body(tx);
@@ -267,20 +268,16 @@ export class TransactionRunner<Data> {
     checkOptionsOf.begin(options);
     this.#checkOpen();
     checkBeginOptions(options);
-    return admit(this.deps, options, transactionWeight, (_time, admitted) => this.#begin(options, 1, false, admitted));
+    return admit(this.deps, options, transactionWeight, (time) => this.#begin(options, 1, false, time), opening);
   }
 
   /** A snapshot for the program, which waits for admission. */
   async admittedSnapshot(options: SnapshotOptions = {}): Promise<WholeSnapshot<Data>> {
-    return admit(this.deps, options, 1, (_time, admitted) => this.snapshot(options, admitted));
+    return admit(this.deps, options, 1, (time) => this.snapshot(options, time.options.sinceMs), opening);
   }
 
-  /** `admitted` hears of the snapshot's reads. A snapshot of the present begins with the scan `first`, if that is given. */
-  async snapshot(
-    options: SnapshotOptions = {},
-    admitted?: AdmittedCall,
-    first?: FirstScan,
-  ): Promise<WholeSnapshot<Data>> {
+  /** `sinceMs` is when the call's time began to run. A snapshot of the present begins with the scan `first`, if that is given. */
+  async snapshot(options: SnapshotOptions = {}, sinceMs?: number, first?: FirstScan): Promise<WholeSnapshot<Data>> {
     checkOptionsOf.snapshot(options);
     const { agoMs, at, maxStaleMs, signal, timeoutMs } = options;
     this.#checkOpen();
@@ -291,25 +288,21 @@ export class TransactionRunner<Data> {
       throw new TransactionError('invalidArgument', 'maxStaleMs: cannot be combined with a time of the past');
     }
     const limits = { signal, timeoutMs };
-    const time = new CallTime(this.deps, limits, undefined, admitted?.sinceMs);
+    const time = new CallTime(this.deps, limits, undefined, sinceMs);
     const nearby = NearbyReader.for(this.deps, maxStaleMs, { type: 'all' });
     if (nearby !== undefined) {
       await nearby.snapshot.take(time).catch(rethrow);
-      return this.#snapshotOf(nearby, limits, admitted);
+      return this.#snapshotOf(nearby, limits);
     }
     if (first !== undefined) {
       const reader = await SnapshotReader.forScan(first.range, first.pairs, this.deps, time).catch(rethrow);
-      return this.#snapshotOf(reader, limits, admitted);
+      return this.#snapshotOf(reader, limits);
     }
     const reader = await readerAt(options, this.deps, this.#schedulerClient, time).catch(rethrow);
-    return this.#snapshotOf(reader, limits, admitted);
+    return this.#snapshotOf(reader, limits);
   }
 
-  #snapshotOf(
-    reader: SnapshotReader,
-    limits: Pick<SnapshotOptions, 'signal' | 'timeoutMs'>,
-    admitted?: AdmittedCall,
-  ): WholeSnapshot<Data> {
+  #snapshotOf(reader: SnapshotReader, limits: Pick<SnapshotOptions, 'signal' | 'timeoutMs'>): WholeSnapshot<Data> {
     const noteUse = this.#hold.followUse(reader);
     return new WholeSnapshot(this.home, reader, this.#codec, {
       config: this.deps.config,
@@ -318,13 +311,10 @@ export class TransactionRunner<Data> {
         return new CallTime(this.deps, limits);
       },
       guard: async (work) => {
-        admitted?.beginStep();
         try {
           return await work();
         } catch (error) {
           throw toTransactionError(error);
-        } finally {
-          admitted?.endStep();
         }
       },
     });
@@ -356,28 +346,25 @@ export class TransactionRunner<Data> {
     return transaction as WholeTransaction<Data> & WholeCollectionCalls;
   }
 
-  /** `call` and `reservation` are given for the runs of a closure. */
+  /** `reservation` is given for the runs of a closure, whose steps all share `time`. */
   async #begin(
     options: BeginOptions,
     attempt: number,
     isRepeatable: boolean,
-    admitted: AdmittedCall | undefined,
-    call?: CallTime,
+    time: CallTime,
     reservation?: Reservation,
     firstReads?: FirstReads,
   ): Promise<WholeTransaction<Data> & WholeCollectionCalls> {
     const deps = this.deps;
     const startMs = deps.runtime.clock.monotonicMs();
-    const time = call ?? new CallTime(deps, options, undefined, admitted?.sinceMs);
     try {
       const beginning = {
         start: await (firstReads?.timestamp(time) ?? time.timestamp(deps.timestamps)),
         startMs,
         attempt,
-        call,
+        call: reservation === undefined ? undefined : time,
         isRepeatable,
         reservation,
-        admitted,
       };
       const transaction = new WholeTransaction(this.home, beginning, options, this.#codec, deps);
       this.#hold.follow(transaction);

@@ -1,5 +1,5 @@
 import type { CallOptions } from '@flotilla/client';
-import type { AdmissionErrors, AdmittedCall } from '@flotilla/client/routing';
+import type { AdmissionErrors, AdmittedCall, CallKind } from '@flotilla/client/routing';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { TransactionError } from './transaction-error.ts';
@@ -21,6 +21,7 @@ export function admit<Result>(
   limits: CallOptions | undefined,
   weight: number,
   work: (time: CallTime, call: AdmittedCall) => Promise<Result>,
+  kind?: CallKind,
 ): Promise<Result> {
   const signal = limits?.signal;
   const timeoutMs = limits?.timeoutMs;
@@ -29,5 +30,6 @@ export function admit<Result>(
     { signal, timeoutMs: timeoutMs || deps.config.timeoutMs },
     errors,
     (call) => work(new CallTime(deps, { signal, timeoutMs }, undefined, call.sinceMs), call),
+    kind,
   );
 }

@@ -1,5 +1,5 @@
 import type { CallOptions } from '@flotilla/client';
-import type { RegionCallOptions } from '@flotilla/client/routing';
+import type { Admission, RegionCallOptions } from '@flotilla/client/routing';
 import { Deadline, type DeadlineErrors, type Runtime } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
 import type { TransactionConfig } from './config.ts';
@@ -9,6 +9,8 @@ import { TransactionError, toTransactionError } from './transaction-error.ts';
 interface TimeDependencies {
   readonly config: Pick<TransactionConfig, 'timeoutMs'>;
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+  /** Counts the call's questions to the scheduler as work. */
+  readonly requests?: { readonly admission: Admission };
 }
 
 /** The time that a request is expected to need at the end of a wait. */
@@ -94,34 +96,17 @@ export class CallTime extends Deadline<TransactionError> {
    * @param what Completes "it waited for" in the error.
    */
   waitFor<T>(what: string, work: () => Promise<T>): Promise<T> {
-    return new Promise((resolve, reject) => {
-      let failure: Error | undefined;
-      const giveUp = (end: TransactionError): void => {
-        reject(end.code === 'cancelled' ? end : this.late(`it waited for ${what}`, failure));
-      };
-      // A timer would let quick work succeed after the deadline, again and again.
-      if (this.ended !== undefined) giveUp(this.ended);
-      const leave = this.onEnd(giveUp);
-      const succeed = (result: T): void => {
-        leave();
-        resolve(result);
-      };
-      const fail = (error: unknown): void => {
-        if (isSchedulerError(error, 'unavailable') || isSchedulerError(error, 'notBootstrapped')) {
-          failure = error as Error;
-          this.#deps.runtime.timers.after(askAgainMs, () => this.ended ?? work().then(succeed, fail));
-          return;
-        }
-        leave();
-        reject(error);
-      };
-      work().then(succeed, fail);
-    });
+    return this.#wait(what, work);
+  }
+
+  /** As `waitFor`, for a question to the scheduler that every call of a burst may have. Admission counts the wait as a request. */
+  askScheduler<T>(what: string, work: () => Promise<T>): Promise<T> {
+    return this.#wait(what, work, 'lookups');
   }
 
   /** A timestamp that is later than this moment. */
   timestamp(source: TimestampSource): Promise<bigint> {
-    return this.waitFor('a timestamp from the scheduler', () => source.next());
+    return this.#wait('a timestamp from the scheduler', () => source.next(), 'timestamps');
   }
 
   /** The error for a time that has ended for the given reason. */
@@ -146,5 +131,39 @@ export class CallTime extends Deadline<TransactionError> {
     const text = notDone(this.limitMs);
     if (this.isTooLateToAsk && !error.message.includes(text)) error.message += `; ${text}`;
     return error;
+  }
+
+  #wait<T>(what: string, work: () => Promise<T>, destination?: 'lookups' | 'timestamps'): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const workload = this.#deps.requests?.admission.workload;
+      const request = destination && workload?.begin(workload[destination]);
+      const endRequest = (isServed: boolean): void => {
+        if (request !== undefined && request.state !== 'ended') workload?.end(request, isServed);
+      };
+      let failure: Error | undefined;
+      const giveUp = (end: TransactionError): void => {
+        endRequest(false);
+        reject(end.code === 'cancelled' ? end : this.late(`it waited for ${what}`, failure));
+      };
+      // A timer would let quick work succeed after the deadline, again and again.
+      if (this.ended !== undefined) giveUp(this.ended);
+      const leave = this.onEnd(giveUp);
+      const succeed = (result: T): void => {
+        leave();
+        endRequest(true);
+        resolve(result);
+      };
+      const fail = (error: unknown): void => {
+        if (isSchedulerError(error, 'unavailable') || isSchedulerError(error, 'notBootstrapped')) {
+          failure = error as Error;
+          this.#deps.runtime.timers.after(askAgainMs, () => this.ended ?? work().then(succeed, fail));
+          return;
+        }
+        leave();
+        endRequest(false);
+        reject(error);
+      };
+      work().then(succeed, fail);
+    });
   }
 }

@@ -4,6 +4,7 @@ import type { TransactionFate } from '@flotilla/txn-format';
 import { laterOf, maxTimestamp, physicalOf } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
 import { type PlacedKey, type RegionRequests, routable, without } from './region-requests.ts';
+import { SharedLockWaits } from './shared-lock-waits.ts';
 import { eachBatch } from './side-by-side.ts';
 import type { TimestampSource } from './timestamp-source.ts';
 
@@ -42,6 +43,7 @@ const { Transactions } = flotillapb;
 
 /** Finds out what became of transactions whose locks are in the way, and cleans up behind those that have ended. */
 export class LockResolver {
+  readonly waits = new SharedLockWaits();
   readonly #requests: RegionRequests;
   readonly #timestamps: TimestampSource;
   readonly #known = new Map<bigint, { readonly transaction: string; readonly fate: TransactionFate }>();

@@ -1,7 +1,8 @@
 import type { CallOptions } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { Deadline } from '@flotilla/runtime';
 import { isShortlyBefore } from '@flotilla/txn-format';
-import type { CallTime } from './call-time.ts';
+import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import type { Locks } from './lock-resolver.ts';
 import { TransactionError } from './transaction-error.ts';
@@ -41,7 +42,8 @@ export async function awaitUnlock(
   // Whether or not it was told, the caller looks again.
   await deps.requests.single('await unlock', key, Transactions.kvAwaitUnlock, build, time.options).catch(() => {});
   time.throwIfCancelled();
-  return clock.monotonicMs() - beganMs < waitMs;
+  // The store's timer may fire up to a millisecond early.
+  return clock.monotonicMs() - beganMs < waitMs - 1;
 }
 
 /**
@@ -56,7 +58,9 @@ export function yieldTo(
   deps: ClientDependencies,
   time: CallTime,
 ): Promise<void> {
-  return asLockWait(locks[0], deps, time, makeWay(locks, waiter, deps, time));
+  // A transaction that holds locks waits by itself, since it has to look for a deadlock.
+  const mayShare = waiter.primary === undefined && locks.length === 1 && time.waitLeftMs > 0;
+  return asLockWait(locks[0], deps, time, (mayShare ? makeWayTogether : makeWay)(locks, waiter, deps, time));
 }
 
 /** Makes a wait for a lock the reason of a timeout, and ends the call if the wait leaves no time for its next request. */
@@ -68,6 +72,24 @@ export async function asLockWait(
 ): Promise<void> {
   await wait.finally(() => time.heldUpBy(() => lockTimeout(lock, deps, time)));
   if (time.isTooLateToAsk) throw lockTimeout(lock, deps, time);
+}
+
+/** As `makeWay`, in one wait with the client's other calls that the lock keeps out. */
+async function makeWayTogether(
+  locks: Locks,
+  waiter: WaitingTransaction,
+  deps: ClientDependencies,
+  time: CallTime,
+): Promise<void> {
+  const deadline = new Deadline(deps.runtime, { signal: time.options.signal, timeoutMs: time.waitLeftMs });
+  const begin = (signal: AbortSignal) => {
+    const unlimited = new CallTime(deps, { signal, timeoutMs: Number.POSITIVE_INFINITY });
+    return makeWay(locks, { start: waiter.start, primary: undefined }, deps, unlimited);
+  };
+  if (await deps.resolver.waits.join(locks[0], deadline, begin)) return;
+  time.throwIfCancelled();
+  // A short wait may have ended before the shared one has asked whether the holder lives.
+  if (!time.isTooLateToAsk) await makeWay(locks, waiter, deps, time);
 }
 
 async function makeWay(

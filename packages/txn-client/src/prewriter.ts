@@ -121,7 +121,8 @@ export class Prewriter {
     const onUnknownOutcome = (): void => {
       this.hasLostAnswer = true;
     };
-    const request = { name: 'prewrite', method, build, onUnknownOutcome };
+    const bytes = group.reduce((sum, item) => sum + sizeOf(item), 0);
+    const request = { name: 'prewrite', method, build, bytes, onUnknownOutcome };
     let open = group;
     let maxItems = group.length;
     while (open.length > 0) {

@@ -1,5 +1,6 @@
 import type { CallOptions } from '@flotilla/client';
 import type { Admission, CachedRegion, RegionCaller, RegionDirectory, RegionResponse } from '@flotilla/client/routing';
+import { weightOf } from '@flotilla/client/routing';
 import { kvrpcpb, type MethodDefinition, type metapb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
 import { clusterKeyOf } from '@flotilla/txn-format';
@@ -17,6 +18,8 @@ export interface GroupRequest<Item, Request, Response> {
   readonly build: (items: readonly Item[], context: kvrpcpb.Context) => Request;
   /** Called for each attempt whose outcome is unknown. */
   readonly onUnknownOutcome?: () => void;
+  /** The bytes of the items' values, if they have some. */
+  readonly bytes?: number;
 }
 
 /** The answer of one region, with the items that it is for. */
@@ -86,7 +89,7 @@ export class RegionRequests {
     return (await this.byClusterKey(name, clusterKeyOf(key), method, build, options, onUnknownOutcome)).response;
   }
 
-  /** Asks the region of a key of the cluster; tells which region answered, too. */
+  /** Asks the region of a key of the cluster; tells which region answered, too. `weight` is that of a `RegionRequest`. */
   byClusterKey<Request, Response extends RegionResponse>(
     name: string,
     key: Uint8Array,
@@ -94,6 +97,7 @@ export class RegionRequests {
     build: (context: kvrpcpb.Context, region: metapb.Region) => Request,
     options: CallOptions,
     onUnknownOutcome?: () => void,
+    weight?: number,
   ): Promise<{ readonly response: Response; readonly region: metapb.Region }> {
     const elsewhere = this.#detour?.(name, key, method, build, options);
     if (elsewhere !== undefined) return elsewhere;
@@ -107,7 +111,7 @@ export class RegionRequests {
         noteAnswer(this.#floor, method, sent, response);
         return { response, region };
       },
-      { name, key, isWrite: false, readPreference: 'leader', method, build: buildAndKeep, onUnknownOutcome },
+      { name, key, isWrite: false, readPreference: 'leader', method, weight, build: buildAndKeep, onUnknownOutcome },
       options,
     );
   }
@@ -118,7 +122,7 @@ export class RegionRequests {
    */
   group<Item extends Routable, Request, Response extends RegionResponse>(
     items: readonly Item[],
-    { build, method, name, onUnknownOutcome }: GroupRequest<Item, Request, Response>,
+    { build, bytes, method, name, onUnknownOutcome }: GroupRequest<Item, Request, Response>,
     options: CallOptions,
   ): Promise<GroupAnswer<Item, Response>> {
     let sent: readonly Item[] = [];
@@ -128,7 +132,8 @@ export class RegionRequests {
       sent = items.every(isHere) ? items : items.filter(isHere);
       return build(sent, context);
     };
-    return this.byClusterKey(name, first.clusterKey, method, buildFor, options, onUnknownOutcome).then(
+    const weight = weightOf(items.length, bytes);
+    return this.byClusterKey(name, first.clusterKey, method, buildFor, options, onUnknownOutcome, weight).then(
       ({ response }) => ({
         items: sent,
         response,
@@ -176,7 +181,7 @@ export class RegionRequests {
     const batching = new Batching(sizeOf, maxItems);
     if (this.#batchKnown(items, 0, batching) === items.length) return batching.batches;
     const batch = () => this.#batchAll(items, new Batching(sizeOf, maxItems));
-    return time?.waitFor('the scheduler to tell the regions', batch) ?? batch();
+    return time?.askScheduler('the scheduler to tell the regions', batch) ?? batch();
   }
 
   /** Returns the position of the first item whose region is not cached. */

@@ -14,7 +14,7 @@ export function requireFeature(
   time: CallTime,
 ): Promise<void> | undefined {
   if (clusterVersion.allows(feature)) return undefined;
-  return time.waitFor("the scheduler's list of stores", async () => {
+  return time.askScheduler("the scheduler's list of stores", async () => {
     try {
       await clusterVersion.require(feature);
     } catch (error) {

@@ -1,3 +1,4 @@
+import { weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys, isReservedKey, isReservedRange, keyBefore, keyText, successorOf } from '@flotilla/region';
 import { nextTurn } from '@flotilla/runtime';
@@ -346,8 +347,10 @@ export class SnapshotReader {
         isOfPast: this.#isOfPast,
       });
     };
+    const { requests } = this.#deps;
+    const weight = weightOfRange(limit);
     for (let routed = reverse ? keyBefore(end) : start; ; ) {
-      const answer = await this.#deps.requests.byClusterKey('scan', routed, TinyKv.kvScan, build, time.options);
+      const answer = await requests.byClusterKey('scan', routed, TinyKv.kvScan, build, time.options, undefined, weight);
       routed = answer.region.endKey;
       if (!reverse || routed.length === 0 || compareKeys(routed, end) >= 0) return answer;
     }

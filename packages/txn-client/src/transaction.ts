@@ -38,7 +38,7 @@ export interface Beginning {
   readonly isRepeatable: boolean;
   /** That of the one call. */
   readonly reservation?: Reservation | undefined;
-  /** Hears of the transaction's steps, unless the transaction is the client's own work. */
+  /** @deprecated Ignored. */
   readonly admitted?: AdmittedCall | undefined;
 }
 
@@ -102,7 +102,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   readonly #call: CallTime | undefined;
   readonly #isRepeatable: boolean;
   readonly #reservation: Reservation | undefined;
-  readonly #admitted: AdmittedCall | undefined;
   #state: TransactionState = { type: 'active' };
 
   constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, deps: ClientDependencies) {
@@ -110,7 +109,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#call = begin.call;
     this.#isRepeatable = begin.isRepeatable;
     this.#reservation = begin.reservation;
-    this.#admitted = begin.admitted;
     this.#version = begin.start;
     this.#hasSnapshot = begin.hasNoSnapshot !== true;
     if (!this.#hasSnapshot) this.#presumes = 'byCaller';
@@ -260,15 +258,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#version = await this.#guard(() => time.renewed().timestamp(this.#deps.timestamps), time);
   }
 
-  commit(): Promise<void> {
-    // The call that runs a closure counts until its commit has ended.
-    const admitted = this.#call === undefined ? this.#admitted : undefined;
-    if (admitted === undefined) return this.#commit();
-    admitted.beginStep();
-    return this.#commit().finally(() => admitted.endStep());
-  }
-
-  async #commit(): Promise<void> {
+  async commit(): Promise<void> {
     // The prewrite has to know every key that is locked.
     if (this.#locking !== undefined) await this.#locking.catch(() => {});
     this.#use();
@@ -525,15 +515,12 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** Runs a call; a failure that ends the transaction is told by every later one too. */
   async #guard<T>(work: () => Promise<T>, time?: CallTime): Promise<T> {
-    this.#admitted?.beginStep();
     try {
       return await work();
     } catch (cause) {
       const error = time?.explain(cause) ?? toTransactionError(cause);
       const isEnd = error.isRetryable || error.code === 'snapshotExpired';
       throw isEnd ? this.#fail(error) : error;
-    } finally {
-      this.#admitted?.endStep();
     }
   }
 

@@ -1,82 +1,97 @@
 // A database that is given more calls than it can carry would advance all of them in step, until they meet their deadlines together and
-// none has finished. So a client lets only a limited weight of calls wait for the database. Further calls wait here, the oldest first,
-// and those that could no longer finish never begin.
+// none has finished. So a client begins a call only while the database has little work from it. Further calls wait here, and those that
+// could no longer finish never begin.
+//
+// Only requests are work, and only while they are being served (see `Workload`). A call holds no place, so a call that waits for a lock,
+// for its turn or for the program's own function has nothing to give up.
 //
 // Invariants:
-// - A call waits only before it begins, so a call that fails here has had no effect.
-// - A call that has begun never waits here again, and neither does the client's own work: rollbacks, heartbeats, the rounds of workers.
-// - While a call waits, a tick is due. So the wait ends even if no running call does.
-import type { Runtime, TimerHandle } from '@flotilla/runtime';
+// - A call waits only for what it needs: for work to end, or, if it is a write, behind the stuck writes of its own region.
+// - A call waits only before it begins, so a call that fails here has had no effect. The client's own requests never wait here.
+// - The single writes to a key begin in the order of their calls.
+// - While a call waits, a tick is due. So the wait ends even if no request does.
+import { assert, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { RegionCallOptions } from '../region-request.ts';
-import { AdmissionLimit } from './admission-limit.ts';
-import { AdmittedCall, type CallAccount, isNestedCall } from './admitted-call.ts';
-import { RunningCalls } from './running-calls.ts';
-import { type AdmissionErrors, type Arrival, WaitQueue } from './wait-queue.ts';
+import { AdmittedCall } from './admitted-call.ts';
+import { Line } from './line.ts';
+import { type AdmissionErrors, type Waiter, WaitQueue } from './wait-queue.ts';
+import { type Destination, Workload } from './workload.ts';
 
 /** The settings of an `Admission`. */
 export interface AdmissionOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
-  /** The initial limit, in calls on single keys. */
+  /** The limit of work, in requests on single keys. */
   readonly callsAtOnce: number;
   /** The timeout of a call that has none of its own. */
   readonly timeoutMs: number;
   /** Hears of each call that has to wait. */
   readonly onCallWaits?: (() => void) | undefined;
+  /** The destination of single writes to a key of the cluster, if the key's region is known. */
+  readonly writesTo?: ((key: Uint8Array) => Destination | undefined) | undefined;
 }
 
-/** A `Round` that has not ended. */
-interface OpenRound {
-  readonly startMs: number;
-  /** The round ends when this weight has finished. */
-  readonly quota: number;
-  finishedWeight: number;
-  /** The finished calls that had waited, and the sum of their durations. */
-  timedCalls: number;
-  timedMs: number;
-  timeoutMs: number;
-  wasCrowded: boolean;
+/** What admission has to know of a call. */
+export interface CallKind {
+  /** Each line keeps its order. `others` are the calls that may run the program's code, or have many steps. */
+  readonly line: 'reads' | 'writes' | 'others';
+  /** Gives the key of the cluster that a single write goes to. */
+  readonly key?: () => Uint8Array;
+  /** Whether the call counts by its requests alone: it is one request, or the program makes further ones after it, as with a snapshot. */
+  readonly isRequestsOnly?: boolean;
 }
 
-const tickMs = 250;
+type WaitingCall = Waiter<{ readonly admitted: AdmittedCall; readonly kind: CallKind }>;
+
+const tickMs = 50;
+/** Calls begin after this many ticks in any case, so that the requests of long calls cannot keep new ones out for good. */
+const mostIdleTicks = 10;
+/** One call in so many is the one that has waited longest. */
+const oldestEvery = 8;
+/** A call that has waited begins only with this much time left, and that of three rounds, or else with half of its timeout. */
+const leastNeededMs = 500;
+/** The limit fills a link with this round trip. It grows with a longer one, in which most requests only travel, up to eightfold. */
+const nearMs = 10;
+const otherCall: CallKind = { line: 'others' };
 
 /** Admits the calls of one client. */
 export class Admission {
+  /** Every request of the client has to be entered here. */
+  readonly workload = new Workload(() => this.#admitSoon());
   readonly #options: AdmissionOptions;
-  readonly #limit: AdmissionLimit;
-  readonly #running = new RunningCalls();
-  readonly #queue: WaitQueue<AdmittedCall>;
-  readonly #account: CallAccount;
-  #round: OpenRound | undefined;
-  /** The timeout of the call that has joined the queue last, and when its time began to run. */
-  #latestTimeoutMs = 0;
-  #latestSinceMs = 0;
+  readonly #queue: WaitQueue<WaitingCall['call']>;
+  readonly #lines = {
+    reads: new Line<WaitingCall>(),
+    writes: new Line<WaitingCall>(),
+    others: new Line<WaitingCall>(),
+  };
+  /** The writes that have left their line because their region's writes are stuck. They are older than all in that line. */
+  readonly #behindStuck = new Map<Destination, Line<WaitingCall>>();
+  #limit: number;
+  #shortestTripMs = Number.POSITIVE_INFINITY;
+  /** The weight of the calls that have begun and not ended. Below the limit there is no burst, however many requests they make. */
+  #running = 0;
+  #begunCalls = 0;
+  /** In a round, waiting calls of the limit's weight begin. By Little's law, a call takes about as long as a round. */
+  #round = { startMs: 0, weight: 0, lastMs: 0, usualMs: 0 };
+  #idleTicks = 0;
   #tick: TimerHandle | undefined;
-  #hasQueuedSinceTick = false;
   #isTurnDue = false;
   #isClosed = false;
 
   constructor(options: AdmissionOptions) {
     this.#options = options;
-    this.#limit = new AdmissionLimit(options.callsAtOnce);
+    this.#limit = options.callsAtOnce;
     this.#queue = new WaitQueue(options.runtime);
-    this.#account = {
-      isCrowded: () => this.isCrowded,
-      add: (weight) => this.#running.add(weight),
-      remove: (cohort, weight) => {
-        this.#running.remove(cohort, weight);
-        if (!this.#queue.isEmpty) this.#admitSoon();
-      },
-    };
   }
 
   /** Whether calls wait to begin. */
   get isCrowded(): boolean {
-    return !this.#queue.isEmpty;
+    return this.#queue.size > 0;
   }
 
-  /** Whether a call would begin at once. */
+  /** Whether a call of any kind would begin at once. */
   get hasRoom(): boolean {
-    return this.#queue.isEmpty && this.#running.weight < this.#limit.weight;
+    return !this.isCrowded && this.#running + this.workload.weight < this.#limit;
   }
 
   /** Runs a call when there is room for it, which is mostly at once. Rejects with one of `errors` if the call ends before that. */
@@ -85,23 +100,32 @@ export class Admission {
     limits: RegionCallOptions | undefined,
     errors: AdmissionErrors,
     work: (call: AdmittedCall) => Promise<Result>,
+    kind: CallKind = otherCall,
   ): Promise<Result> {
-    const call = new AdmittedCall(this.#account, weight);
-    const arrival = this.hasRoom ? undefined : this.#arrivalOf(call, limits, errors);
-    if (arrival === undefined) {
-      call.beginStep();
-      return this.#perform(call, work, weight);
+    const admitted = new AdmittedCall(weight);
+    const load = kind.isRequestsOnly === true ? this.workload.weight : this.#running;
+    if ((!this.isCrowded && load < this.#limit) || !this.#mayWait(limits)) {
+      if (kind.isRequestsOnly !== true) this.#running += weight;
+      return this.#perform(admitted, kind, work);
     }
-    // A round is to take as long as whole calls do, so a nested call is part of its caller.
-    const finishedWeight = arrival.isUrgent ? 0 : weight;
-    const admitted = this.#queue.join(arrival);
+    const nowMs = this.#options.runtime.clock.monotonicMs();
+    const { signal, sinceMs = nowMs, timeoutMs = this.#options.timeoutMs } = limits ?? {};
+    if (!this.isCrowded) this.#round = { startMs: nowMs, weight: 0, lastMs: 0, usualMs: 0 };
+    admitted.sinceMs = sinceMs;
+    const arrival = { call: { admitted, kind }, timeoutMs, deadlineMs: sinceMs + timeoutMs, errors };
+    const turn = this.#queue.join(this.#lines[kind.line], arrival, signal);
     this.#options.onCallWaits?.();
-    this.#latestTimeoutMs = arrival.timeoutMs;
-    this.#latestSinceMs = call.sinceMs ?? 0;
-    this.#hasQueuedSinceTick = true;
     this.#tickSoon();
     this.#admitSoon();
-    return admitted.then(() => this.#perform(call, work, finishedWeight));
+    return turn.then(() => this.#perform(admitted, kind, work));
+  }
+
+  /** Takes in a request that was sent at `sentMs`, by the monotonic clock, and has just been answered. */
+  noteTrip(sentMs: number): void {
+    if (this.#shortestTripMs <= nearMs) return;
+    const { callsAtOnce, runtime } = this.#options;
+    this.#shortestTripMs = Math.min(this.#shortestTripMs, runtime.clock.monotonicMs() - sentMs);
+    this.#limit = callsAtOnce * Math.min(Math.max(1, Math.floor(this.#shortestTripMs / nearMs)), 8);
   }
 
   /** Ends the waits. Later calls do not wait, so that their client refuses them. */
@@ -111,123 +135,138 @@ export class Admission {
     this.#queue.close();
   }
 
-  /** `undefined` for a call that is not to wait: its client will refuse it, or it asks for one attempt at once. */
-  #arrivalOf(
-    call: AdmittedCall,
-    limits: RegionCallOptions | undefined,
-    errors: AdmissionErrors,
-  ): Arrival<AdmittedCall> | undefined {
-    const { signal, sinceMs, timeoutMs = this.#options.timeoutMs } = limits ?? {};
-    if (this.#isClosed || typeof timeoutMs !== 'number' || !(timeoutMs > 0)) return undefined;
-    if (signal !== undefined && (!(signal instanceof AbortSignal) || signal.aborted)) return undefined;
-    call.sinceMs = sinceMs ?? this.#options.runtime.clock.monotonicMs();
-    return { call, timeoutMs, deadlineMs: call.sinceMs + timeoutMs, signal, errors, isUrgent: isNestedCall() };
+  /** False for a call that its client will refuse, or that asks for one attempt at once. */
+  #mayWait(limits: RegionCallOptions | undefined): boolean {
+    const { signal, timeoutMs = this.#options.timeoutMs } = limits ?? {};
+    if (this.#isClosed || typeof timeoutMs !== 'number' || !(timeoutMs > 0)) return false;
+    return signal === undefined || (signal instanceof AbortSignal && !signal.aborted);
   }
 
-  #perform<Result>(
-    call: AdmittedCall,
-    work: (call: AdmittedCall) => Promise<Result>,
-    finishedWeight: number,
-  ): Promise<Result> {
+  #perform<Result>(call: AdmittedCall, kind: CallKind, work: (call: AdmittedCall) => Promise<Result>): Promise<Result> {
     let result: Promise<Result>;
     try {
       result = work(call);
     } catch (error) {
       result = Promise.reject(error);
     }
+    if (kind.isRequestsOnly === true) return result;
     return result.then(
       (value) => {
-        this.#finish(call, finishedWeight);
+        this.#finish(call);
         return value;
       },
       (error: unknown) => {
-        this.#finish(call, finishedWeight);
+        this.#finish(call);
         throw error;
       },
     );
   }
 
-  #finish(call: AdmittedCall, finishedWeight: number): void {
-    call.endStep();
-    const round = this.#round;
-    if (round === undefined || finishedWeight === 0) return;
-    const nowMs = this.#options.runtime.clock.monotonicMs();
-    round.finishedWeight += finishedWeight;
-    if (call.admittedAtMs !== undefined) {
-      round.timedCalls += 1;
-      round.timedMs += nowMs - call.admittedAtMs;
-    }
-    if (round.finishedWeight < round.quota) return;
-    this.#round = undefined;
-    const durationMs = round.timedMs / Math.max(1, round.timedCalls);
-    this.#limit.adjust({ ...round, durationMs, elapsedMs: nowMs - round.startMs, isOverrun: this.#queue.isOverrun });
-    if (!this.#queue.isEmpty) this.#admitSoon();
+  #finish({ weight }: AdmittedCall): void {
+    this.#running -= weight;
+    assert(this.#running >= 0, 'a call ends once');
+    this.#admitSoon();
   }
 
-  /** Waits for the end of the turn, by which the running calls have taken their next steps, and lets the new calls share requests. */
+  /** Waits for the end of the turn, by which the running calls have made their next requests, and lets the new calls share requests. */
   #admitSoon(): void {
-    if (this.#isTurnDue) return;
+    if (this.#isTurnDue || !this.isCrowded) return;
     this.#isTurnDue = true;
     this.#options.runtime.timers.defer(() => {
       this.#isTurnDue = false;
-      this.#admit();
+      this.#admit(this.#limit - this.workload.work);
     });
   }
 
-  #admit(): void {
-    const limit = this.#limit;
+  /** Begins calls up to the weight `room`. They make their first requests before the next turn, which then sees what work they are. */
+  #admit(room: number): void {
     const nowMs = this.#options.runtime.clock.monotonicMs();
-    this.#round ??= {
-      startMs: nowMs,
-      quota: Math.max(limit.weight, this.#running.weight),
-      finishedWeight: 0,
-      timedCalls: 0,
-      timedMs: 0,
-      timeoutMs: this.#latestTimeoutMs,
-      wasCrowded: true,
-    };
-    const round = this.#round;
-    const taper = limit.taperFor(this.#latestTimeoutMs - (nowMs - this.#latestSinceMs), this.#latestTimeoutMs);
-    // The caller of a nested call has begun, and what it has done would be lost.
-    const canFinish = ({ deadlineMs, isUrgent, timeoutMs }: Arrival<AdmittedCall>): boolean =>
-      deadlineMs - nowMs > (isUrgent ? 0 : this.#neededMs(timeoutMs, nowMs, taper));
-    while (this.#running.weight < taper * limit.weight) {
-      const arrival = this.#queue.take(canFinish);
-      if (arrival === undefined) {
-        round.wasCrowded = false;
-        return;
+    let left = room;
+    while (left > 0 || this.#running < this.#limit) {
+      const waiter = this.#next(left > 0);
+      if (waiter === undefined) break;
+      const { admitted, kind } = waiter.call;
+      const neededMs = Math.min(Math.max(leastNeededMs, 3 * this.#round.usualMs), waiter.timeoutMs / 2);
+      if (waiter.deadlineMs - nowMs <= neededMs) {
+        this.#queue.move(waiter, undefined);
+        continue;
       }
-      round.timeoutMs = Math.max(round.timeoutMs, arrival.timeoutMs);
-      arrival.call.admittedAtMs = nowMs;
-      arrival.call.beginStep();
+      if (kind.isRequestsOnly !== true) this.#running += admitted.weight;
+      left -= admitted.weight;
+      this.#noteBegun(admitted.weight, nowMs);
+      this.#queue.release(waiter);
     }
+    if (left < room) this.#admitSoon();
+    assert(!this.isCrowded || this.#tick !== undefined, 'a tick is due while a call waits');
   }
 
   /**
-   * The time that a call must have left to begin. In a queue that is overrun the oldest call always has just that time, and a pause
-   * of the garbage collector would fail all that run. There are enough younger calls then, so a call needs half of what the newest has.
+   * The call to begin next. The shortest line mostly goes first, so that a burst of one kind hardly delays other calls, among them those
+   * that its own transactions make.
    */
-  #neededMs(timeoutMs: number, nowMs: number, taper: number): number {
-    const neededMs = this.#limit.neededMs(timeoutMs, taper);
-    if (!this.#queue.isOverrun || !Number.isFinite(timeoutMs)) return neededMs;
-    return Math.max(neededMs, (timeoutMs - (nowMs - this.#latestSinceMs)) / 2);
+  #next(hasRoomForRequests: boolean): WaitingCall | undefined {
+    const isOldestDue = this.#begunCalls % oldestEvery === 0;
+    const rankOf = ({ call, line }: WaitingCall) => (isOldestDue ? call.admitted.sinceMs : line?.size) ?? 0;
+    const { others, reads } = this.#lines;
+    let next: WaitingCall | undefined;
+    for (const first of [reads.oldest?.item, this.#nextWrite(), others.oldest?.item]) {
+      if (first === undefined || (first.call.kind.isRequestsOnly === true && !hasRoomForRequests)) continue;
+      if (next === undefined || rankOf(first) < rankOf(next)) next = first;
+    }
+    return next;
+  }
+
+  /** The oldest write that may begin. More writes to a region that serves none would only end with unknown outcomes. */
+  #nextWrite(): WaitingCall | undefined {
+    for (const [destination, line] of this.#behindStuck) {
+      if (this.#isStuck(destination)) continue;
+      const first = this.#firstFree(line);
+      if (first !== undefined) return first;
+      this.#behindStuck.delete(destination);
+    }
+    return this.#firstFree(this.#lines.writes);
+  }
+
+  /** Moves the first writes of a line behind the stuck writes of their regions, and returns the first that is left. */
+  #firstFree(line: Line<WaitingCall>): WaitingCall | undefined {
+    while (line.oldest !== undefined) {
+      const waiter = line.oldest.item;
+      const key = this.workload.weight > this.workload.work ? waiter.call.kind.key?.() : undefined;
+      const destination = key && this.#options.writesTo?.(key);
+      if (destination === undefined || !this.#isStuck(destination)) return waiter;
+      const behind = this.#behindStuck.get(destination) ?? new Line();
+      this.#behindStuck.set(destination, behind);
+      this.#queue.move(waiter, behind);
+    }
+    return undefined;
+  }
+
+  #isStuck({ stuckWeight, youngWeight }: Destination): boolean {
+    return stuckWeight > 0 && stuckWeight + youngWeight >= this.#limit;
+  }
+
+  #noteBegun(weight: number, nowMs: number): void {
+    this.#begunCalls += 1;
+    this.#idleTicks = 0;
+    this.#round.weight += weight;
+    if (this.#round.weight < this.#limit) return;
+    const lastMs = nowMs - this.#round.startMs;
+    // The shorter of two, so that a single stall does not count.
+    this.#round = { startMs: nowMs, weight: 0, lastMs, usualMs: Math.min(lastMs, this.#round.lastMs) };
   }
 
   #tickSoon(): void {
     if (this.#tick !== undefined) return;
     this.#tick = this.#options.runtime.timers.after(tickMs, () => {
       this.#tick = undefined;
-      const peakWeight = this.#running.tick();
-      const isCrowded = this.#hasQueuedSinceTick;
-      this.#hasQueuedSinceTick = !this.#queue.isEmpty;
-      if (!this.#queue.isEmpty) this.#admit();
-      if (!isCrowded) {
-        this.#round = undefined;
-        this.#limit.relax(peakWeight);
-      }
-      if (isCrowded || this.#limit.isRaised) this.#tickSoon();
+      this.workload.tick();
+      this.#idleTicks = this.isCrowded ? this.#idleTicks + 1 : 0;
+      if (!this.isCrowded) return;
+      this.#tickSoon();
+      if (this.#idleTicks >= mostIdleTicks) this.#admit(Math.max(this.#limit / 4, this.#limit - this.workload.work));
+      else this.#admitSoon();
     });
-    // The calls that run keep the process alive.
+    // The requests under way keep the process alive.
     this.#tick.keepAlive?.(false);
   }
 }

@@ -1,4 +1,5 @@
 import { joinAbort, type Runtime, type TimerHandle } from '@flotilla/runtime';
+import type { Line, Link } from './line.ts';
 
 /** Makes the errors of calls that end before they have begun. */
 export interface AdmissionErrors {
@@ -7,207 +8,132 @@ export interface AdmissionErrors {
   closed(): Error;
 }
 
-/** A call that asks for a place in the queue. */
+/** A call that waits to begin. */
 export interface Arrival<Call> {
   readonly call: Call;
   readonly timeoutMs: number;
   /** By the monotonic clock. */
   readonly deadlineMs: number;
-  readonly signal: AbortSignal | undefined;
   readonly errors: AdmissionErrors;
-  /** Whether the call goes ahead of all calls that are not urgent. */
-  readonly isUrgent: boolean;
 }
 
-interface Place<Call> {
-  /** `undefined` once the wait has ended. */
-  arrival: Arrival<Call> | undefined;
-  /** `undefined` once the place has left its lane. */
-  lane: Lane<Call> | undefined;
-  older: Place<Call> | undefined;
-  newer: Place<Call> | undefined;
+/** An arrival in the queue. */
+export interface Waiter<Call> extends Arrival<Call> {
+  /** `undefined` for a call that can no longer finish, and is left to its deadline. */
+  line: Line<Waiter<Call>> | undefined;
+  link: Link<Waiter<Call>> | undefined;
   readonly slot: Slot<Call>;
-  resolve: () => void;
-  reject: (error: unknown) => void;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
   unlisten: (() => void) | undefined;
 }
 
-interface Lane<Call> {
-  oldest: Place<Call> | undefined;
-  newest: Place<Call> | undefined;
-}
-
-/** The places whose deadlines are so close that they share a timer. */
+/** The waiters whose deadlines are so close that they share a timer. */
 interface Slot<Call> {
   readonly endMs: number;
-  places: Place<Call>[];
-  waiting: number;
-  timer: TimerHandle | undefined;
+  readonly waiters: Set<Waiter<Call>>;
+  readonly timer: TimerHandle | undefined;
 }
 
-/** A wait ends up to this much after its deadline, unless thousands end together. */
+/** A wait ends up to this much after its deadline. */
 const slotMs = 4;
 
-const refusalsPerTurn = 64;
-/** The pause between two turns of refusals while other calls still wait to begin. */
-const refusalPauseMs = 20;
-
-const nothing = (): void => {};
-
 /**
- * The calls that wait to begin, the oldest first. In an overload most of them only ever wait, so a wait has to cost far less than a call:
- * it has no timer of its own, and its error no stack.
+ * Ends the waits of calls by their deadlines and signals; the lines in which the calls stand are the caller's. In an overload most calls
+ * only ever wait, so a wait has to cost far less than a call: those that end together share a timer and an error.
  */
 export class WaitQueue<Call> {
+  /** How many waiters stand in a line. */
+  size = 0;
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
-  readonly #urgent: Lane<Call> = { oldest: undefined, newest: undefined };
-  readonly #ordinary: Lane<Call> = { oldest: undefined, newest: undefined };
-  /** By `endMs`. Invariant: each has a place that still waits. */
+  /** By `endMs`. Invariant: none is empty. */
   readonly #slots = new Map<number, Slot<Call>>();
-  /** The slots whose time has come, each with its newest place first. Invariant: a refusal is due unless this is empty. */
-  readonly #overdue: Slot<Call>[] = [];
-  /** Since the latest refusals. */
-  #arrivals = 0;
-  /** The calls that have lost their places less those that have begun, since the queue was last empty. */
-  #excess = 0;
 
   constructor(runtime: Pick<Runtime, 'clock' | 'timers'>) {
     this.#runtime = runtime;
   }
 
-  get isEmpty(): boolean {
-    return this.#ordinary.oldest === undefined && this.#urgent.oldest === undefined;
-  }
-
-  /** Whether most calls have waited in vain since the queue was last empty, so that there are at least twice as many as can be served. */
-  get isOverrun(): boolean {
-    return this.#excess > 0;
-  }
-
-  /** Resolves once `take` has returned the arrival. */
-  join(arrival: Arrival<Call>): Promise<void> {
+  /** Resolves when the waiter is released. */
+  join(line: Line<Waiter<Call>>, arrival: Arrival<Call>, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
-      const lane = arrival.isUrgent ? this.#urgent : this.#ordinary;
-      const slot = this.#slotOf(arrival.deadlineMs);
-      const older = lane.newest;
-      if (this.isEmpty) this.#excess = 0;
-      const place: Place<Call> = { arrival, lane, older, newer: undefined, slot, resolve, reject, unlisten: undefined };
-      if (older === undefined) lane.oldest = place;
-      else older.newer = place;
-      lane.newest = place;
-      slot.places.push(place);
-      slot.waiting += 1;
-      this.#arrivals += 1;
-      const { errors, signal } = arrival;
-      if (signal === undefined) return;
-      place.unlisten = joinAbort(signal, () => this.#end(place, errors.cancelled(signal.reason)));
+      const { call, deadlineMs, errors, timeoutMs } = arrival;
+      const slot = this.#slotOf(deadlineMs);
+      const waiter: Waiter<Call> = {
+        call,
+        deadlineMs,
+        errors,
+        timeoutMs,
+        line: undefined,
+        link: undefined,
+        slot,
+        resolve,
+        reject,
+        unlisten: undefined,
+      };
+      slot.waiters.add(waiter);
+      this.move(waiter, line);
+      if (signal !== undefined)
+        waiter.unlisten = joinAbort(signal, () => this.#refuse(waiter, errors.cancelled(signal.reason)));
     });
   }
 
-  /** Ends the wait of the first call for which `canFinish` holds. The calls before it lose their places, and are left to their deadlines. */
-  take(canFinish: (arrival: Arrival<Call>) => boolean): Arrival<Call> | undefined {
-    while (true) {
-      const place = this.#urgent.oldest ?? this.#ordinary.oldest;
-      if (place?.arrival === undefined) return undefined;
-      const { arrival } = place;
-      this.#unlink(place);
-      const begins = canFinish(arrival);
-      this.#excess += begins ? -1 : 1;
-      if (!begins) continue;
-      this.#end(place, undefined);
-      return arrival;
-    }
+  /** Takes a waiter out of its line, and puts it at the end of `line` if that is given. */
+  move(waiter: Waiter<Call>, line: Line<Waiter<Call>> | undefined): void {
+    if (waiter.link !== undefined) waiter.line?.delete(waiter.link);
+    this.size += Number(line !== undefined) - Number(waiter.line !== undefined);
+    waiter.line = line;
+    waiter.link = line?.add(waiter);
   }
 
-  /** Ends all waits with an error. Those that are overdue end by themselves. */
+  /** Lets a call begin. */
+  release(waiter: Waiter<Call>): void {
+    this.#remove(waiter);
+    waiter.resolve();
+  }
+
+  /** Ends all waits with an error. */
   close(): void {
-    for (const place of [...this.#slots.values()].flatMap(({ places }) => places)) {
-      if (place.arrival !== undefined) this.#end(place, place.arrival.errors.closed());
-    }
+    for (const { waiters } of this.#slots.values())
+      for (const waiter of waiters) this.#refuse(waiter, waiter.errors.closed());
   }
 
   #slotOf(deadlineMs: number): Slot<Call> {
     const endMs = Math.ceil(deadlineMs / slotMs) * slotMs;
     const known = this.#slots.get(endMs);
     if (known !== undefined) return known;
-    const slot: Slot<Call> = { endMs, places: [], waiting: 0, timer: undefined };
-    this.#slots.set(endMs, slot);
-    if (!Number.isFinite(endMs)) return slot;
     const { clock, timers } = this.#runtime;
-    slot.timer = timers.after(Math.max(0, endMs - clock.monotonicMs()), () => this.#expire(slot));
+    const leftMs = Math.max(0, endMs - clock.monotonicMs());
+    const timer = Number.isFinite(endMs) ? timers.after(leftMs, () => this.#expire(slot)) : undefined;
+    const slot: Slot<Call> = { endMs, waiters: new Set(), timer };
+    this.#slots.set(endMs, slot);
     return slot;
   }
 
-  #expire(slot: Slot<Call>): void {
-    // With no calls overdue, those that have come so far are no backlog.
-    if (this.#overdue.length === 0) this.#arrivals = 0;
+  #expire({ waiters }: Slot<Call>): void {
+    const errors = new Map<number, Error>();
+    for (const waiter of waiters) {
+      const error = errors.get(waiter.timeoutMs) ?? timeoutOf(waiter);
+      errors.set(waiter.timeoutMs, error);
+      this.#refuse(waiter, error);
+    }
+  }
+
+  #refuse(waiter: Waiter<Call>, error: Error): void {
+    this.#remove(waiter);
+    waiter.reject(error);
+  }
+
+  #remove(waiter: Waiter<Call>): void {
+    const { slot } = waiter;
+    this.move(waiter, undefined);
+    waiter.unlisten?.();
+    if (!slot.waiters.delete(waiter) || slot.waiters.size > 0) return;
+    slot.timer?.cancel();
     this.#slots.delete(slot.endMs);
-    slot.places.reverse();
-    if (this.#overdue.push(slot) > 1) return;
-    const timeoutMs = slot.places.find(({ arrival }) => arrival !== undefined)?.arrival?.timeoutMs ?? 0;
-    this.#refuseOverdue(this.#runtime.clock.monotonicMs() + timeoutMs);
-  }
-
-  /**
-   * Refuses a few overdue calls in each turn, and more than have come meanwhile. After a burst that the program took seconds to make,
-   * refusing its first calls at full speed would use up the time of its last ones. So while calls still wait, the turns are rare until
-   * `hurryAtMs`, by which the last calls of the burst have had their time.
-   */
-  #refuseOverdue(hurryAtMs: number): void {
-    let left = refusalsPerTurn + 2 * this.#arrivals;
-    this.#arrivals = 0;
-    const { stackTraceLimit } = Error;
-    // A stack would show only a timer, and take most of the time. `Reflect.set` does not throw where `Error` is frozen.
-    Reflect.set(Error, 'stackTraceLimit', 0);
-    while (left > 0 && this.#overdue.length > 0) {
-      const place = this.#overdue[0]?.places.pop();
-      if (place === undefined) this.#overdue.shift();
-      if (place?.arrival === undefined) continue;
-      this.#end(place, timeoutOf(place.arrival));
-      left -= 1;
-    }
-    Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
-    if (this.#overdue.length === 0) return;
-    const { clock, timers } = this.#runtime;
-    if (this.isEmpty || clock.monotonicMs() >= hurryAtMs) timers.defer(() => this.#refuseOverdue(hurryAtMs));
-    else timers.after(refusalPauseMs, () => this.#refuseOverdue(hurryAtMs));
-  }
-
-  #end(place: Place<Call>, error: Error | undefined): void {
-    const { reject, resolve, slot } = place;
-    this.#unlink(place);
-    place.unlisten?.();
-    // The slot may live on, and must not keep what the call refers to.
-    place.arrival = undefined;
-    place.unlisten = undefined;
-    place.resolve = nothing;
-    place.reject = nothing;
-    slot.waiting -= 1;
-    if (slot.waiting === 0) {
-      slot.timer?.cancel();
-      if (this.#slots.get(slot.endMs) === slot) this.#slots.delete(slot.endMs);
-    } else if (slot.timer === undefined && slot.places.length > 2 * slot.waiting) {
-      // The slot of the calls without a deadline lasts as long as the overload.
-      slot.places = slot.places.filter(({ arrival }) => arrival !== undefined);
-    }
-    if (error === undefined) resolve();
-    else reject(error);
-  }
-
-  #unlink(place: Place<Call>): void {
-    const { lane, newer, older } = place;
-    if (lane === undefined) return;
-    if (older === undefined) lane.oldest = newer;
-    else older.newer = newer;
-    if (newer === undefined) lane.newest = older;
-    else newer.older = older;
-    place.lane = undefined;
-    place.older = undefined;
-    place.newer = undefined;
   }
 }
 
 function timeoutOf({ errors, timeoutMs }: Arrival<unknown>): Error {
-  const reason = "it waited for this client's earlier calls, of which there are more than the database can carry";
+  const reason = "it waited for this client's earlier calls, which the database has not served in that time";
   return errors.timeout(`the call was not done within ${Math.round(timeoutMs)} ms: ${reason}`);
 }

@@ -1,5 +1,6 @@
 // The two calls on a single key. Each is one request to the key's leader, unless a transaction's lock is in the way. A write for which the
 // leader fetches no timestamp asks the scheduler first.
+import { weightOf } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
 import { TransactionError, yieldTo } from '@flotilla/txn-client';
@@ -83,6 +84,7 @@ export async function writeEntry(
         build,
         time.options,
         onUnknownOutcome,
+        weightOf(1, value.length),
       );
       const wasNamed = nameTs !== undefined;
       let answer: kvrpcpb.WriteEntryResponse;

@@ -1,4 +1,5 @@
 // Calls on ranges of a collection, which go from region to region.
+import { weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
 import {
   collectionOfIndexRange,
@@ -77,6 +78,8 @@ export async function visitEntries(
           kvVisitEntries,
           build,
           time.options,
+          undefined,
+          weightOfRange(undefined),
         );
         const { errors, resumeKey } = response;
         count += response.count;

@@ -1,5 +1,5 @@
 import type { ClientDependencies } from '@flotilla/txn-client';
-import { admit, CallTime, requireFeature, SnapshotReader, TransactionError } from '@flotilla/txn-client';
+import { CallTime, requireFeature, SnapshotReader, TransactionError } from '@flotilla/txn-client';
 import type { CollectionCallOptions } from '../call-options.ts';
 
 /**
@@ -19,16 +19,6 @@ export function withinTime<Result>(
       throw time.explain(cause);
     },
   );
-}
-
-/** As `withinTime`, for a whole call of the program, which first waits for admission. */
-export function admittedCall<Result>(
-  deps: ClientDependencies,
-  options: CollectionCallOptions | undefined,
-  weight: number,
-  work: (time: CallTime) => Promise<Result>,
-): Promise<Result> {
-  return admit(deps, options, weight, (time) => withinTime(deps, time, work));
 }
 
 /** A reader of the cluster as it is now. */

@@ -7,7 +7,7 @@ import {
   type RecentCallers,
   recentCallersOf,
 } from '@flotilla/rpc/server';
-import type { Logger, Timers } from '@flotilla/runtime';
+import type { Logger, TimerHandle, Timers } from '@flotilla/runtime';
 import { largeAnswers } from '../access/call-access.ts';
 import type { Caller } from '../access/caller.ts';
 import type { ServerConfig } from '../config.ts';
@@ -34,6 +34,13 @@ const smallestCommandBytes = 16;
  * commands would otherwise wait in the same batches as its thousands.
  */
 const commandsOfBacklog = 64;
+/**
+ * When a full stream has had no answer for this long, its commands wait for something, such as a lock or a majority. They are set aside,
+ * so that the commands behind them can be served.
+ */
+const silenceMs = 100;
+/** The commands that are set aside may be this many times `maxStreamedCommands`, which bounds their memory. */
+const mostAsideFactor = 16;
 /** Answers gathered in one turn leave as messages of about this size. */
 const answerBytes = 1024 * 1024;
 
@@ -93,6 +100,11 @@ export class ServedCommands {
   readonly #held = new HeldCommands();
   readonly #budget = new AnswerBudget();
   #underWay = 0;
+  /** The part of `#underWay` that is set aside: those of the first `#asideUpTo` commands that have no answer yet. */
+  #aside = 0;
+  #asideUpTo = 0;
+  #begun = 0;
+  #silence: TimerHandle | undefined;
   #answerBytes = 0;
   #answers: flotillapb.CommandAnswer[] = [];
   #isFlushDue = false;
@@ -147,7 +159,12 @@ export class ServedCommands {
   closed(): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    this.#silence?.cancel();
     this.#onEnd();
+  }
+
+  get #working(): number {
+    return this.#underWay - this.#aside;
   }
 
   #fail(error: unknown): void {
@@ -163,7 +180,7 @@ export class ServedCommands {
     const limit = Math.min(config.maxStreamedCommands, mustShare ? commandsOfBacklog : Number.POSITIVE_INFINITY);
     try {
       // Answers that wait count too, so that commands which are refused at once cannot hold the thread either.
-      while (!this.#hasEnded && !this.#isBlocked && this.#underWay + this.#answers.length < limit) {
+      while (!this.#hasEnded && !this.#isBlocked && this.#working + this.#answers.length < limit) {
         const command = this.#held.peek();
         if (command === undefined) break;
         const isLarge = largeCommands.has(command.method);
@@ -174,7 +191,7 @@ export class ServedCommands {
     } catch (error) {
       this.#fail(error);
     }
-    this.#hasBacklog ||= !this.#held.isEmpty && this.#underWay >= config.maxStreamedCommands;
+    this.#hasBacklog ||= !this.#held.isEmpty && this.#working >= config.maxStreamedCommands;
     this.#adjustFlow();
     this.#endWhenDone();
   }
@@ -182,15 +199,17 @@ export class ServedCommands {
   #run({ id, method: name, request: bytes }: flotillapb.Command, isLarge: boolean): void {
     const method = commandMethods.get(name);
     const startMs = this.#parts.nowMs();
+    this.#begun += 1;
+    const number = this.#begun;
     const answer = (response: unknown): void => {
       try {
         this.#caller?.noteAnswer((method as Method).path, response);
-        this.#send(this.#answerOf(id, method as Method, startMs, response), isLarge);
+        this.#send(this.#answerOf(id, method as Method, startMs, response), isLarge, number);
       } catch (error) {
         refuse(error);
       }
     };
-    const refuse = (error: unknown): void => this.#send(this.#refusalOf(id, method, startMs, error), isLarge);
+    const refuse = (error: unknown): void => this.#send(this.#refusalOf(id, method, startMs, error), isLarge, number);
     this.#underWay += 1;
     if (isLarge) this.#budget.begin();
     try {
@@ -241,9 +260,11 @@ export class ServedCommands {
     return { id, code, details, response: noBytes };
   }
 
-  #send(answer: flotillapb.CommandAnswer, isLarge: boolean): void {
+  #send(answer: flotillapb.CommandAnswer, isLarge: boolean, number: number): void {
+    const wasAside = number <= this.#asideUpTo;
     this.#underWay -= 1;
-    if (isLarge) this.#budget.end(answer.response.length);
+    if (wasAside) this.#aside -= 1;
+    if (isLarge) this.#budget.end(answer.response.length, wasAside);
     if (this.#hasEnded) return;
     this.#answerBytes += answer.response.length;
     this.#answers.push(answer);
@@ -277,9 +298,27 @@ export class ServedCommands {
   /** Keeps reading while there is room for commands and earlier answers are not backed up. */
   #adjustFlow(): void {
     if (this.#hasEnded) return;
-    const isFull = this.#isBlocked || !this.#held.isEmpty || this.#underWay >= this.#parts.config.maxStreamedCommands;
+    const isFull = this.#isBlocked || !this.#held.isEmpty || this.#working >= this.#parts.config.maxStreamedCommands;
     if (isFull && !this.#stream.isPaused()) this.#stream.pause();
     else if (!isFull && this.#stream.isPaused()) this.#stream.resume();
+    if (isFull && !this.#isBlocked) this.#watchSilence();
+  }
+
+  #watchSilence(): void {
+    if (this.#silence !== undefined || this.#working === 0) return;
+    const { config, timers } = this.#parts;
+    const [begun, working] = [this.#begun, this.#working];
+    this.#silence = timers.after(silenceMs, () => {
+      this.#silence = undefined;
+      const isSilent = this.#begun === begun && this.#working === working;
+      if (isSilent && this.#underWay <= mostAsideFactor * config.maxStreamedCommands) {
+        this.#aside = this.#underWay;
+        this.#asideUpTo = this.#begun;
+        this.#budget.setAside();
+        this.#hasBacklog = false;
+      }
+      this.#goOn();
+    });
   }
 
   #endWhenDone(): void {

@@ -1,5 +1,5 @@
 import type { LocalStore, StoreChannels } from '@flotilla/client';
-import type { CachedRegion, RegionDirectory } from '@flotilla/client/routing';
+import type { CachedRegion, RegionCaller, RegionDirectory } from '@flotilla/client/routing';
 import { type errorpb, flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
 import { nextTurn, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import { momentOf, renewalPeriodMs, renewalsPerRead } from '@flotilla/txn-format';
@@ -12,6 +12,8 @@ export interface NearbyReplicasOptions {
   readonly channels: StoreChannels;
   readonly localStore: LocalStore | undefined;
   readonly runtime: Runtime;
+  /** The caller whose admission counts the reads as work. */
+  readonly caller?: RegionCaller;
 }
 
 /** A read for the replicas of one region. */
@@ -82,7 +84,7 @@ export class NearbyReplicas {
     for (let round = 0; round < 3 && time.ended === undefined; round += 1) {
       const located =
         directory.cache.find(key) ??
-        (await time.waitFor('the scheduler to tell the region', locate).catch(() => undefined));
+        (await time.askScheduler('the scheduler to tell the region', locate).catch(() => undefined));
       if (located === undefined || this.#closing.signal.aborted) return undefined;
       const { region } = located;
       const peers = this.#order(located, question);
@@ -122,15 +124,18 @@ export class NearbyReplicas {
     time: CallTime,
     endMs: number,
   ): Promise<kvrpcpb.NearbyReadResponse | undefined> {
-    const { directory, runtime } = this.#options;
+    const { caller, directory, runtime } = this.#options;
     const { distances } = this.session;
     return new Promise((resolve, reject) => {
+      const workload = caller?.admission.workload;
+      const request = workload?.begin(workload.destinationOf(region, 'nearby reads'));
       let asked = 0;
       let open = 0;
       let isOver = false;
       let timer: TimerHandle | undefined;
       let leave: (() => void) | undefined;
       const end = (response?: kvrpcpb.NearbyReadResponse): void => {
+        if (request !== undefined && !isOver) workload?.end(request, response !== undefined);
         isOver = true;
         timer?.cancel();
         leave?.();
@@ -159,7 +164,10 @@ export class NearbyReplicas {
           else if (directory.cache.find(question.key)?.region !== region) end();
           else if (position === asked || open === 0) askNext();
         };
-        this.#send(peer, region, question.build).then(hear, reject);
+        this.#send(peer, region, question.build).then(hear, (error: unknown) => {
+          reject(error);
+          end();
+        });
       };
       askNext();
       if (!isOver) leave = time.onEnd(() => end());

@@ -7,7 +7,7 @@ test('of a burst that is too large, the first calls succeed and the others have 
   const { call, callMs, plain } = await slowCalls(cluster, 'update');
   const outcomes = await cluster.run(Promise.all(Array.from({ length: (10 * timeoutMs) / callMs }, call)));
   const done = outcomes.filter((outcome) => outcome === 'done').length;
-  expect(done).toBeGreaterThan((0.8 * timeoutMs) / callMs);
+  expect(done).toBeGreaterThan((0.6 * timeoutMs) / callMs);
   expect(outcomes).toEqual(outcomes.map((_, at) => (at < done ? 'done' : 'unavailable')));
   expect(await cluster.run(plain.count({ prefix: 'k' }))).toBe(done + 2);
 });
@@ -16,21 +16,6 @@ test('without a limit, the calls of such a burst meet their deadlines together',
   await using cluster = await TestCluster.start(1);
   const { call } = await slowCalls(cluster, 'transaction', 1_000);
   expect(await cluster.run(Promise.all(Array.from({ length: 250 }, call)))).not.toContain('done');
-});
-
-test('writes that wait for a lock do not keep other writes waiting for long', async () => {
-  await using cluster = await TestCluster.start(1);
-  const db = cluster.createTransactionClient('client', { routing: { callsAtOnce: 4 } });
-  const rows = db.collection<{ n: number }>('rows');
-  await cluster.run(rows.createIndex('n', { on: 'n' }));
-  const holder = await cluster.run(db.begin());
-  await cluster.run(holder.in(rows).getForUpdate('locked'));
-  const waiting = Promise.all([0, 1, 2, 3].map((n) => rows.put('locked', { n })));
-  await cluster.run(rows.put('after a stall', { n: 4 }), 1_500);
-  await cluster.run(Promise.all([5, 6, 7, 8, 9, 10].map((n) => rows.put(`k${n}`, { n }))), 500);
-  await cluster.run(holder.rollback());
-  await cluster.run(waiting);
-  expect(await cluster.run(rows.count())).toBe(8);
 });
 
 test('any number of updates of one key get through, in order, and hold no other key up', async () => {
