@@ -5,7 +5,7 @@
 // The fast path decides nothing but success. An attempt that fails, takes long, is cancelled or meets `close` is handed over to the
 // general path, as that path's own first attempt. So both paths have one set of rules on what may be repeated.
 import { kvrpcpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
-import { onceAborted, type Runtime } from '@flotilla/runtime';
+import { assert, onceAborted, type Runtime } from '@flotilla/runtime';
 import type { Admission } from './admission/admission.ts';
 import { type AttemptLimits, toWaitField, withinLimits } from './attempt-limits.ts';
 import type { RawClientConfig } from './config.ts';
@@ -126,6 +126,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   #list: WaitingCalls<WaitingAttempt> | undefined;
   #place: WaitingPlace<WaitingAttempt> | undefined;
   #onAbort: (() => void) | undefined;
+  #hasLeft = false;
   #outcome: CommandOutcome<Response> | undefined;
   /** The listener of the general path, once that has taken over. */
   #passOn: ((outcome: CommandOutcome<Response>) => void) | undefined;
@@ -238,6 +239,8 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   }
 
   #leave(): void {
+    assert(!this.#hasLeft, 'a first attempt either succeeds or is handed over, and only once');
+    this.#hasLeft = true;
     if (this.#place !== undefined) this.#list?.delete(this.#place);
     if (this.#onAbort !== undefined) this.#options.signal?.removeEventListener('abort', this.#onAbort);
   }

@@ -1,7 +1,9 @@
 // A leader may serve a snapshot once a quorum has confirmed it after the snapshot's timestamp was given out: every later leader begins
 // with a later timestamp, and commits beyond that. This stays true however much time passes, so it depends on no clock. One confirmation
 // therefore serves all gets up to that timestamp, also those that come afterwards.
+
 import type { errorpb, kvrpcpb } from '@flotilla/protocol';
+import { assert } from '@flotilla/runtime';
 import { laterOf } from '@flotilla/txn-format';
 import type { LeaderMemory } from './memory/region-knowledge.ts';
 import type { RegionSteps } from './region-steps.ts';
@@ -58,7 +60,11 @@ export class ConfirmedSnapshots {
   }
 
   async #begin(context: kvrpcpb.Context, confirmed: Confirmed, version: bigint): Confirmation {
-    const { limits, storage } = this.#steps;
+    const { limits, schedulerTime, storage } = this.#steps;
+    assert(
+      schedulerTime?.hasReached(version) === true,
+      'a confirmation counts only for timestamps given out before it',
+    );
     const error = await storage.confirm(context);
     if (error !== undefined) return error;
     confirmed.upTo = laterOf(confirmed.upTo, version);

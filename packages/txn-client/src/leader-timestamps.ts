@@ -4,7 +4,7 @@
 // A write also needs a name by which its repetitions are recognised, before its first request leaves. A name has to be unique but not
 // fresh, so the client keeps some timestamps in stock.
 import { InvalidArgumentError, RegionRefusalError } from '@flotilla/client';
-import type { Runtime } from '@flotilla/runtime';
+import { assert, type Runtime } from '@flotilla/runtime';
 import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
 import type { TimestampSource } from './timestamp-source.ts';
 
@@ -37,6 +37,8 @@ export class LeaderTimestamps {
   readonly #isWanted: boolean;
   #stock: Stock | undefined;
   #isRenewing = false;
+  /** How many timestamps are on their way that later calls have to follow. */
+  #awaited = 0;
 
   constructor(
     timestamps: TimestampSource,
@@ -52,7 +54,19 @@ export class LeaderTimestamps {
 
   /** Whether a request may have `leaderTimestamp` now. */
   get areOffered(): boolean {
-    return this.#isWanted && this.#clusterVersion.allows('leaderTimestamps');
+    return this.#isWanted && this.#awaited === 0 && this.#clusterVersion.allows('leaderTimestamps');
+  }
+
+  /**
+   * Orders the calls that begin from now on behind a timestamp which the client has asked for, and which no caller awaits. A leader could be
+   * at the scheduler first, so until the timestamp has come, those calls ask for their own in the same line.
+   */
+  orderBehind(timestamp: Promise<bigint>): void {
+    this.#awaited += 1;
+    const end = (): void => {
+      this.#awaited -= 1;
+    };
+    timestamp.then(end, end);
   }
 
   /**
@@ -70,6 +84,7 @@ export class LeaderTimestamps {
   takeName(): WriteName | undefined {
     const stock = this.hasName ? this.#stock : undefined;
     if (stock === undefined) return undefined;
+    assert(stock.left > 0, 'a name lies in the range that the scheduler has given to this client');
     stock.left -= 1;
     return { start: stock.next++, startMs: stock.askedAtMs };
   }

@@ -1,6 +1,7 @@
 import { DamagedDataError, InvalidArgumentError } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
 import { isShortlyBefore, laterOf, leaderTimestamp, timestampOf } from '@flotilla/txn-format';
 import { BatchWaits } from './batch-waits.ts';
 import { maxWideItems } from './batching.ts';
@@ -192,6 +193,10 @@ export class Prewriter {
     const { isAsync, mayCommitAtOnce } = this.#mode;
     const sent: kvrpcpb.Mutation[] = [];
     for (const { mutation } of items) sent.push(mutation);
+    assert(
+      this.#minCommitTs === leaderTimestamp || (hasSnapshot && sent.every(({ presumed }) => presumed === undefined)),
+      'a prewrite with presumptions, or without a snapshot, leaves its timestamp to the leader',
+    );
     const secondaries: Uint8Array[] = [];
     if (isAsync && sent.some(({ key }) => compareKeys(key, primary) === 0)) {
       for (const { mutation } of mutations)

@@ -1,4 +1,4 @@
-import type { Timers } from '@flotilla/runtime';
+import { assert, type Timers } from '@flotilla/runtime';
 import { type SchedulerClient, type TimestampCalls, timestampCallsOf } from '@flotilla/scheduler-client';
 import { timestampOf } from '@flotilla/txn-format';
 
@@ -76,6 +76,7 @@ export class TimestampSource {
   }
 
   async #answer(waiting: readonly Waiting[]): Promise<void> {
+    assert(waiting !== this.#waiting, 'no caller joins a request for timestamps that was sent before its call');
     this.#wasAlone = waiting.length === 1 && this.#requests === 1;
     try {
       const first = await this.range(waiting.length);

@@ -1,7 +1,9 @@
 // A lookup in a unique index needs no snapshot. An entry that has the fields at some moment of the call is the answer, since no other has
 // them then. And there is no such entry if the row is absent at some moment, provided that the index is ready from before until after.
+
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { indexCatalogKey } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
 import type { CallTime, ClientDependencies } from '@flotilla/txn-client';
 import { clusterKeyOf, type IndexRows, maxTimestamp, RowSelection } from '@flotilla/txn-format';
 import { readEntry } from '../entries/entry-calls.ts';
@@ -27,6 +29,7 @@ export async function lookUpLatest(
   fields: readonly unknown[],
   time: CallTime,
 ): Promise<Lookup | undefined> {
+  assert(rows.index.unique && rows.index.isReady, 'only an index that was found unique and ready needs no snapshot');
   const build = (context: kvrpcpb.Context) =>
     kvrpcpb.GetRequest.create({ context, key, version: maxTimestamp, withEntry: true });
   const { kvGet } = tinykvpb.TinyKv;

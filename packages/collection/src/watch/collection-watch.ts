@@ -68,7 +68,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
     if (signal?.aborted === true) end();
     // Asked for now, so that the watch sees every write that this client begins after the call.
     const begun = this.#persist((time) => time.timestamp(deps.timestamps));
-    begun.catch(() => {});
+    deps.leaderTimestamps.orderBehind(begun);
     this.#changes = new FlattenedPages(this.#run(begun, resumed, initial));
     onceAborted(this.#ending.signal, () => this.#changes.end());
   }

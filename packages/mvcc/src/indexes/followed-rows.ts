@@ -1,6 +1,8 @@
 // A store adds to the rows of a lookup the keys to which they lead, so that the client need not ask for them.
+
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
 import { targetsOfRows } from '@flotilla/txn-format';
 import { bytesOfPair } from '../key-error.ts';
 import { holdsKey } from '../region-door.ts';
@@ -47,6 +49,10 @@ export function readAsLeader(steps: RegionSteps, context: kvrpcpb.Context, versi
   return (key) => {
     if (!holdsKey(view.value, key) || steps.maxReadTs.beforeKey(key, version) !== undefined) return undefined;
     const found = readKey({ key, version, passLocks: noLocks }, scope);
+    assert(
+      found === undefined || found.notFound || (found.commitTs ?? 0n) <= version,
+      "a followed key lies in its lookup's snapshot",
+    );
     return found === undefined || found.error !== undefined || steps.hasExpired(found.value) ? undefined : found;
   };
 }

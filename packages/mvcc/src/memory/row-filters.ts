@@ -1,7 +1,7 @@
 // Before a leader writes a row of an index, it reads the row's head, and for a new row finds none. These reads are up to a tenth of a
 // backfill's work. So the leader keeps a Bloom filter of the rows of each index that is written much while it still has few rows in the region.
 import { indexJobsPrefix, keyOfText, keyText, prefixEnd } from '@flotilla/region';
-import { type Clock, fnv32OfText } from '@flotilla/runtime';
+import { assert, type Clock, fnv32OfText } from '@flotilla/runtime';
 import { pooledUserKeyOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import { rangeWithin } from '../records/key-walk.ts';
@@ -130,6 +130,7 @@ export class RowFilters {
     const filter = this.#due;
     this.#due = undefined;
     if (filter === undefined) return;
+    assert(filter.state === 'unknown', 'a filter gets empty memory only while no reader believes it');
     filter.writtenRows = 0;
     this.#room.admit(filter);
     const { words } = filter;

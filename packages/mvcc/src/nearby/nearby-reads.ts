@@ -1,6 +1,7 @@
 import { DamageError } from '@flotilla/engine';
 import { errorpb, kvrpcpb, type metapb } from '@flotilla/protocol';
 import { epochOf } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
 import { clusterKeyOf, laterOf, momentOf, mostMsBetween, renewalPeriodMs, userKeyOf } from '@flotilla/txn-format';
 import { followRow, followRows, type ReadAtOnce } from '../indexes/followed-rows.ts';
 import { readSafePoint } from '../records/safe-point-record.ts';
@@ -115,6 +116,7 @@ export class NearbyReads {
         const maxAgeMs = isLastLook ? maxStaleMs : Math.min(maxStaleMs, preferredAgeMs);
         const version = versionFor(request, arrival, watermark, { maxAgeMs, safePoint });
         if (version !== undefined) {
+          assert(version >= request.minVersion, "a nearby read is not older than its client's floor");
           const records = this.#recordsOf({ view, version, safePoint }, watermark);
           const answer = await this.#readRecords(request, records, this.#readerOfReplicas(view, version, maxStaleMs));
           return create({ version, watermark: watermark.upTo, ageMs: ageAt(arrival, watermark), hasWaited, ...answer });
@@ -129,7 +131,11 @@ export class NearbyReads {
     }
   }
 
-  #recordsOf(reading: Omit<ReplicaReading, 'leaderNowMs'>, { askedAt, nowMs }: ReplicaWatermark): ReplicaRecords {
+  #recordsOf(reading: Omit<ReplicaReading, 'leaderNowMs'>, watermark: ReplicaWatermark): ReplicaRecords {
+    const { askedAt, logIndex, nowMs, upTo } = watermark;
+    const { safePoint, version, view } = reading;
+    assert(logIndex <= view.appliedIndex, "a replica reads only once it has applied its watermark's entry");
+    assert(safePoint <= version && version <= upTo, 'a replica reads between the safe point and its watermark');
     const leaderNowMs = nowMs + mostMsBetween(askedAt, momentOf(this.#steps.runtime.clock));
     return new ReplicaRecords(this.#steps, { ...reading, leaderNowMs });
   }

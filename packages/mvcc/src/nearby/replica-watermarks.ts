@@ -72,6 +72,11 @@ export class ReplicaWatermarks {
 
   /** The latest watermark up to which the view has everything. */
   usableIn({ appliedIndex }: ReplicaView): ReplicaWatermark | undefined {
+    // The store may have got another replica of the region in the place of this one, from a raft snapshot of an earlier index.
+    if (this.#usable !== undefined && this.#usable.logIndex > appliedIndex) {
+      this.#pending.unshift({ watermark: this.#usable, cameAtMs: this.#parts.runtime.clock.monotonicMs() });
+      this.#usable = undefined;
+    }
     while (this.#pending[0] !== undefined && this.#pending[0].watermark.logIndex <= appliedIndex) {
       this.#usable = this.#pending.shift()?.watermark;
     }
@@ -162,7 +167,7 @@ export class ReplicaWatermarks {
     const latest = this.#pending.at(-1)?.watermark ?? this.#usable;
     if (watermark !== undefined && round > (latest?.round ?? 0)) {
       // The oldest ones stay, so that a replica which is always behind still reaches some.
-      if (this.#pending.length === mostPending) this.#pending.pop();
+      if (this.#pending.length >= mostPending) this.#pending.pop();
       this.#pending.push({ watermark, cameAtMs: this.#parts.runtime.clock.monotonicMs() });
     }
     if (round >= this.#endedRound) {

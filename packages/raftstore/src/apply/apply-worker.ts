@@ -106,6 +106,7 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
   }
 
   async handleBatch(messages: readonly ApplyMessage[]): Promise<void> {
+    assert(this.#inHand.length === 0, 'no batch begins beside another, not even an urgent one');
     this.#inHand = messages;
     for (const message of messages) await this.#handle(message);
     await this.#flush(messages.length === 1 && this.isUrgent(messages[0] as ApplyMessage));

@@ -1,5 +1,5 @@
 import { collectionNameIn, isEntryKey } from '@flotilla/region';
-import { fnv32 } from '@flotilla/runtime';
+import { assert, fnv32 } from '@flotilla/runtime';
 import { laterOf } from '@flotilla/txn-format';
 
 /** What a nearby read covers: some entries, the entries and indexes of the collection that a key belongs to, or all keys. */
@@ -80,6 +80,7 @@ export class ReadFloor {
 
   /** Notes a timestamp that is later than the first `doubts` of those answers. */
   clearDoubts(doubts: number, version: bigint): void {
+    assert(doubts <= this.#doubts, 'a timestamp stands only for answers that came before it was asked for');
     this.noteRead(version);
     this.#clearedDoubts = Math.max(this.#clearedDoubts, doubts);
   }

@@ -4,7 +4,7 @@ import type { AttemptOutcome } from '@flotilla/client';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import { ProtocolClient, TestCluster, userOf, userWith } from '@flotilla/test-harness';
-import { clusterKeyOf, type IndexingClient } from '@flotilla/transaction';
+import { clusterKeyOf, createTransactionClient, type IndexingClient } from '@flotilla/transaction';
 import { leaderTimestamp } from '@flotilla/transaction/store';
 import { expect, test } from 'vitest';
 import { intercepting, lostAnswer } from './faulty-channels.ts';
@@ -88,6 +88,23 @@ test('a write with an old name lies outside a snapshot that was taken before its
     expect(commit! - start!).toBeGreaterThanOrEqual(100);
     expect(await cluster.run(snapshot.in(collection).get('second'))).toBeUndefined();
   }
+});
+
+test.each(['put', 'batch'])('a watch has the %s that its client begins right after it', async (call) => {
+  await using cluster = await indexedCluster(1);
+  const options = cluster.transactionClientOptions('client');
+  const scheduler = options.schedulerClient;
+  const allocate = scheduler.allocateTimestamps!.bind(scheduler);
+  // The scheduler is nearer to the leader than to the client.
+  scheduler.allocateTimestamps = (count) => cluster.clock.timers.sleep(200).then(() => allocate(count));
+  const notes = createTransactionClient(options).collection('notes');
+  for (const key of ['first', 'second']) await cluster.run(notes.put(key, 0));
+  const changes = notes.watch();
+  await cluster.run(call === 'put' ? notes.put('next', 1) : notes.batch([{ type: 'put', key: 'next', value: 1 }]));
+  expect((await cluster.run(changes.next())).value).toMatchObject({ type: 'current' });
+  await cluster.run(notes.put('last', 2));
+  expect((await cluster.run(changes.next())).value).toMatchObject({ key: 'next' });
+  await changes.return?.();
 });
 
 test.each(['notes', 'users'])('a write to %s goes on when its name is older than the safe point', async (name) => {
