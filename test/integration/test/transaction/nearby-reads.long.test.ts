@@ -233,7 +233,7 @@ test.each(['no index', 'an index in its region', 'an index in another region'])(
         },
       ],
     };
-    if (layout !== 'no index') cases.duplicate = [put, (name) => fails(seats.put('other', { name }), 'duplicate')];
+    if (layout !== 'no index') cases['duplicate'] = [put, (name) => fails(seats.put('other', { name }), 'duplicate')];
     const missed: string[] = [];
     for (const [round, [name, [write, learn]]] of Object.entries(cases).entries()) {
       await warmUp();
