@@ -15,6 +15,7 @@ import { livenessMutants } from './mutants/liveness-mutants.ts';
 import { logMutants } from './mutants/log-mutants.ts';
 import { memberMutants } from './mutants/member-mutants.ts';
 import { nearbyMutants } from './mutants/nearby-mutants.ts';
+import { orderMutants } from './mutants/order-mutants.ts';
 import { queueMutants } from './mutants/queue-mutants.ts';
 import { readMutants } from './mutants/read-mutants.ts';
 import { recoveryMutants } from './mutants/recovery-mutants.ts';
@@ -43,6 +44,7 @@ export const mutants: readonly Mutant[] = [
   ...indexMutants,
   ...roundTripMutants,
   ...nearbyMutants,
+  ...orderMutants,
   ...archiveMutants,
   ...queueMutants,
   ...applicationMutants,

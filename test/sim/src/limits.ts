@@ -108,6 +108,8 @@ export interface Coverage {
 /** The options of a {@link DrawnCluster}. */
 export interface DrawnClusterOptions extends TestClusterOptions {
   readonly seed: number;
+  /** Whether no limit is drawn. With dozens of limits, chance would never leave all of them at their defaults. */
+  readonly hasDefaultLimits?: boolean | undefined;
   /** Whether the cluster runs the machine of coordination. */
   readonly coordinates?: boolean;
   /** Whether several callers share a client, and may wait for each other. */
@@ -122,7 +124,8 @@ export class DrawnCluster extends TestCluster {
 
   constructor({ coordinates = false, sharesClients = false, upgradesWithinMs = 0, ...options }: DrawnClusterOptions) {
     const isDiskSlow = (options.syncMs?.max ?? 0) > quickSyncMs;
-    const draw = (table: Readonly<Record<string, Choices>>) => drawLimits(options.seed, table, isDiskSlow);
+    const draw = (table: Readonly<Record<string, Choices>>) =>
+      options.hasDefaultLimits ? {} : drawLimits(options.seed, table, isDiskSlow);
     const [engineLimits, transactionLimits, config] = [draw(engine), draw(transaction), draw(raftstore)];
     const machineConfig = coordinates ? draw(coordination) : {};
     const clientLimits = sharesClients ? draw(client) : {};

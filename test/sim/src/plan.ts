@@ -50,6 +50,21 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   upheaval: ['ambushes', 'rivals', 'members', 'loss', 'crashes'],
   /** Many transactions, while their regions split, merge and move, leaders are lost and clocks are apart. */
   transactions: ['transfers', 'splits', 'merges', 'members', 'crashes', 'clockJumps', 'clockDrift', 'clientLoss'],
+  /** Any subset of the features of collections, under one checker. Each seed has a few of these disturbances, or none. */
+  everything: [
+    ...([
+      'loss',
+      'clientLoss',
+      'partitions',
+      'crashes',
+      'powerCuts',
+      'pauses',
+      'slowDisk',
+      'schedulerOutages',
+    ] as const),
+    ...(['clockJumps', 'clockDrift', 'members', 'transfers', 'splits'] as const),
+    ...(['shortLogs', 'leaseReads', 'hibernation', 'smallMessages'] as const),
+  ],
   /** Collections with counters, expiry and watches. The profile also splits, merges and moves their regions by itself. */
   collections: ['transfers', 'crashes', 'partitions', 'clientLoss'],
   /** The same beside a user of another collection, who sends arbitrary values. */
@@ -94,6 +109,10 @@ export interface SimulationPlan {
   readonly txnClients: number;
   /** Whether leaders remove expired keys of collections. */
   readonly sweepsExpiredKeys?: boolean | undefined;
+  /** Whether the sizes of caches and pages stay as users have them; false unless given. */
+  readonly hasDefaultLimits?: boolean | undefined;
+  /** Whether each region gets a write of a foreign key after the last fault; true unless given. */
+  readonly probesRegions?: boolean | undefined;
   /** How slow the cluster's own time is: ticks of 100 ms, elections of a second, and all else, times this. */
   readonly timeScale: number;
   /** Virtual time for which clients work and faults happen. */

@@ -3,6 +3,8 @@ import { drawArchivePlan, simulateArchive } from './archive/archive-simulation.t
 import { drawBalancingPlan } from './balancing/balancing-plan.ts';
 import { simulateBalancing } from './balancing/balancing-simulation.ts';
 import { drawCollectionsPlan, simulateCollections } from './collections/collection-simulation.ts';
+import { simulateEverything } from './everything/everything-simulation.ts';
+import { describeSimulatedPlan, drawSimulatedPlan } from './everything/simulated-plan.ts';
 import { drawHealingPlan, simulateHealing } from './healing/healing-simulation.ts';
 import { drawHostilePlan, simulateHostile } from './hostile/hostile-simulation.ts';
 import { drawIndexesPlan, simulateIndexes } from './indexes/index-simulation.ts';
@@ -35,6 +37,9 @@ const recoveryProfile = 'recovery';
 
 /** The profile whose seeds damage replicas. */
 const healingProfile = 'healing';
+
+/** The profile whose seeds combine the features of collections. */
+const everythingProfile = 'everything';
 
 /** The profile whose seeds play the clients of a collection. */
 const collectionsProfile = 'collections';
@@ -81,6 +86,7 @@ export function describeSeed(seed: number, profile: string): string {
   if (profile === membersProfile) return 'the members of a replicated scheduler';
   if (profile === recoveryProfile) return setbackOf(seed).description;
   if (profile === healingProfile) return describePlan(drawHealingPlan(seed));
+  if (profile === everythingProfile) return describeSimulatedPlan(drawSimulatedPlan(seed));
   if (profile === collectionsProfile) return describePlan(drawCollectionsPlan(seed));
   if (profile === indexesProfile) return describePlan(drawIndexesPlan(seed));
   if (profile === archiveProfile) return describePlan(drawArchivePlan(seed));
@@ -100,6 +106,7 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === livenessProfile) return simulateLiveness(seed);
   if (profile === recoveryProfile) return simulateRecovery(seed);
   if (profile === healingProfile) return simulateHealing(seed, keepsHistory);
+  if (profile === everythingProfile) return simulateEverything(seed);
   if (profile === collectionsProfile) return simulateCollections(seed, keepsHistory);
   if (profile === indexesProfile) return simulateIndexes(seed);
   if (profile === archiveProfile) return simulateArchive(seed);

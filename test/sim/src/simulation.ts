@@ -127,8 +127,16 @@ class Simulation {
   }
 
   static async create(plan: SimulationPlan): Promise<Simulation> {
-    const { seed, config, sweepsExpiredKeys, syncMs } = plan;
-    const options = { seed, config, sweepsExpiredKeys, syncMs, marksDatabases: true, slowReads: true };
+    const { seed, config, hasDefaultLimits, sweepsExpiredKeys, syncMs } = plan;
+    const options = {
+      seed,
+      config,
+      hasDefaultLimits,
+      sweepsExpiredKeys,
+      syncMs,
+      marksDatabases: true,
+      slowReads: true,
+    };
     return new Simulation(plan, new DrawnCluster({ ...options, sharesClients: true, upgradesWithinMs: plan.busyMs }));
   }
 
@@ -164,7 +172,7 @@ class Simulation {
     await this.#busyPhase(context, observer.regionStarts, extension);
     await calm(context);
     const restByMs = cluster.world.nowMs + restWithinMs * this.#plan.timeScale;
-    await this.#quietPhase();
+    if (this.#plan.probesRegions !== false) await this.#quietPhase();
     if (extension !== undefined) await extension.settle(context, restByMs);
     await awaitNoUnrest(cluster, restByMs, () => this.#unrest());
     this.#require(await awaitEqualReplicas(cluster, convergenceMs * this.#plan.timeScale));

@@ -11,10 +11,11 @@ const isThorough = process.env['FLOTILLA_THOROUGH'] !== '0';
 const isSoak = process.env['FLOTILLA_SOAK'] === '1';
 
 /** A quick run plays these profiles, whose seeds are short. `storm` has all the disturbances of the profiles that play raw keys. */
-const quickProfiles = ['storm', 'collections', 'liveness', 'schedulers', 'turnover', 'recovery', 'life'];
+const quickProfiles = ['storm', 'everything', 'collections', 'liveness', 'schedulers', 'turnover', 'recovery', 'life'];
 
 /** How many of a profile's first seeds a thorough run plays beside the remembered ones; two unless it is named here. */
 const firstSeeds: Record<string, number> = {
+  everything: 50,
   collections: 8,
   swarm: isSoak ? 20 : 8,
   recovery: setbacks.length,

@@ -33,6 +33,11 @@ export class SchedulerProcess extends SimulatedScheduler {
     return this.#run.core;
   }
 
+  /** The clock of the present run, which a fault may set. */
+  get clock(): SimulatedRuntime['clock'] | undefined {
+    return this.#run?.runtime.clock;
+  }
+
   get isRunning(): boolean {
     return this.#run !== undefined;
   }

@@ -14,6 +14,8 @@ export interface IndexModel {
   readonly options: WholeIndexOptions<User>;
   /** The distinct fields of a user's rows, as texts that sort in the order of the index. */
   rowsOf(user: User): readonly string[];
+  /** The first field of a user's rows as a lookup names it, and as those texts begin when a space follows them. */
+  lookupOf(email: number, team: number): { readonly equals: string | number; readonly rowPrefix: string };
 }
 
 const padded = (number: number | undefined) => (number === undefined ? [] : [String(number).padStart(3, '0')]);
@@ -22,14 +24,21 @@ const email: IndexModel = {
   name: 'email',
   options: { on: 'email', unique: true },
   rowsOf: (user) => padded(user.email),
+  lookupOf: (equals) => ({ equals, rowPrefix: `${padded(equals)} ` }),
 };
 
-const team: IndexModel = { name: 'team', options: { on: 'team' }, rowsOf: (user) => padded(user.team) };
+const team: IndexModel = {
+  name: 'team',
+  options: { on: 'team' },
+  rowsOf: (user) => padded(user.team),
+  lookupOf: (_, equals) => ({ equals, rowPrefix: `${padded(equals)} ` }),
+};
 
 const alias: IndexModel = {
   name: 'alias',
   options: { on: { path: 'aliases', each: true, ignoreCase: true }, unique: true, where: { isGone: null } },
   rowsOf: ({ aliases = [], isGone }) => (isGone ? [] : [...new Set(aliases.map((one) => one.toLowerCase()))]),
+  lookupOf: (email) => ({ equals: `A${email}`, rowPrefix: `a${email} ` }),
 };
 
 const work: IndexModel = {
@@ -41,6 +50,7 @@ const work: IndexModel = {
     ],
   },
   rowsOf: ({ aliases = [''], team = -1 }) => aliases.map((one) => `${5 - team} ${one}`),
+  lookupOf: (_, equals) => ({ equals, rowPrefix: `${5 - equals} ` }),
 };
 
 /** A unique index and another, both without options. */

@@ -1,4 +1,4 @@
-import type { Random, Timers } from '@flotilla/runtime';
+import type { Random, SimulatedRuntime, Timers } from '@flotilla/runtime';
 import { SchedulerProcess } from '../balancing/scheduler-process.ts';
 import type { FaultContext } from '../fault-context.ts';
 
@@ -23,6 +23,11 @@ export class RestartingOracle {
     await oracle.#timers.sleep(2);
     await oracle.#process.start();
     return oracle;
+  }
+
+  /** The oracle's clock; `undefined` during a restart, after which the clock is right again. */
+  get clock(): SimulatedRuntime['clock'] | undefined {
+    return this.#process.clock;
   }
 
   /** Crashes a few times in a row, each time as soon as a timestamp has been given out. */

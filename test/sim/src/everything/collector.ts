@@ -1,0 +1,36 @@
+import type { Random } from '@flotilla/runtime';
+import { timestampCallsOf } from '@flotilla/scheduler-client';
+import type { TestCluster } from '@flotilla/test-harness';
+import { createTransactionClient, physicalOf, type TransactionClient } from '@flotilla/transaction';
+import { commitOf } from './distant-oracle.ts';
+import type { Auditor } from './watchers.ts';
+
+const patienceMs = 2_000;
+
+/** Collects old versions, as far as the auditor has read them and no further. */
+export class Collector {
+  readonly client: TransactionClient<Uint8Array>;
+  readonly #cluster: TestCluster;
+  readonly #auditor: Auditor;
+
+  constructor(cluster: TestCluster, auditor: Auditor) {
+    const options = cluster.transactionClientOptions('collector');
+    const scheduler = timestampCallsOf(cluster.scheduler.createClient());
+    const auditedMs = (): number => physicalOf(commitOf(auditor.version)) - 1;
+    Object.assign(options.schedulerClient, {
+      updateGcSafePoint: (safeMs: number) => scheduler.updateGcSafePoint(Math.min(safeMs, auditedMs())),
+    });
+    this.client = createTransactionClient(options);
+    this.#cluster = cluster;
+    this.#auditor = auditor;
+  }
+
+  /** Makes one attempt, which a fault may thwart. */
+  async collect(random: Random): Promise<void> {
+    const patience = new AbortController();
+    const timer = this.#cluster.clock.timers.after(patienceMs, () => patience.abort());
+    await this.#auditor.catchUp(patience.signal);
+    await this.client.collect(random.integer(0, 500), patience.signal).catch(() => {});
+    timer.cancel();
+  }
+}

@@ -1,0 +1,56 @@
+import type { schedulerpb } from '@flotilla/protocol';
+import type { TestCluster } from '@flotilla/test-harness';
+import { physicalOf, timestampOf } from '@flotilla/transaction';
+import { oneOf } from '../hostile/draws.ts';
+import { ViolationError } from '../violation-error.ts';
+import type { Report } from './history.ts';
+
+/**
+ * Lets timestamps take time on their way, so that a later one can overtake an earlier one, and remembers them. A commit beyond them is
+ * a fault even where the next timestamp happens to be late enough to hide it.
+ */
+export class DistantOracle {
+  /** Makes a read, which gets its timestamp while earlier ones are held back. */
+  overtake: (() => Promise<unknown>) | undefined;
+  #isOvertaking = false;
+  readonly #given = new Set<bigint>();
+
+  /** Stands before whichever oracle the cluster has now. */
+  constructor({ clock, scheduler, world }: TestCluster) {
+    const random = world.random.fork('distance of the oracle');
+    const maxDelayMs = oneOf(random, [0, 0, 2, 10]);
+    // Timestamps that nobody gets make a wrong commit stand out. Without them it is missing from the next snapshot.
+    const gap = oneOf(random, [0, 16, 16]);
+    const allocate = scheduler.allocateTimestamps.bind(scheduler);
+    const allocateTimestamps = async (count: number): Promise<schedulerpb.Timestamp> => {
+      const last = await allocate(gap + count);
+      const timestamp = timestampOf(last.physical, last.logical);
+      for (let back = 0n; back < count; back += 1n) this.#given.add(timestamp - back);
+      // Chance hardly ever puts a read between the timestamps of a group of writes and their use.
+      if (count > 1 && !this.#isOvertaking && this.overtake !== undefined && random.fraction() < 0.7) {
+        this.#isOvertaking = true;
+        void this.overtake();
+        await clock.timers.sleep(maxDelayMs + 3);
+        this.#isOvertaking = false;
+      } else if (maxDelayMs > 0) await clock.timers.sleep(random.fraction() ** 2 * maxDelayMs);
+      return last;
+    };
+    Object.assign(scheduler, { allocateTimestamps });
+  }
+
+  /** @throws {ViolationError} for a commit that is more than one above a timestamp which was given out. */
+  check(changes: readonly Report[]): void {
+    for (const { place, version } of changes) {
+      const commit = commitOf(version);
+      // A safe point is the beginning of a past millisecond, and counts as a read.
+      const followsSafePoint = commit - 1n === timestampOf(physicalOf(commit), 0);
+      if (!followsSafePoint && !this.#given.has(commit) && !this.#given.has(commit - 1n))
+        throw new ViolationError(`timestamps: version ${version} of ${place} lies beyond the oracle's next timestamp`);
+    }
+  }
+}
+
+/** The commit timestamp of a version. */
+export function commitOf(version: string): bigint {
+  return BigInt(`0x${version.slice(0, 16)}`);
+}

@@ -1,0 +1,96 @@
+import type { IndexModel, User } from '../indexes/index-models.ts';
+
+/** A value of the collection `items`. No two writes have the same `id`. */
+export interface Item extends User {
+  readonly id: number;
+  readonly padding?: string;
+}
+
+/** The collection `items` has indexes, and the two others have numbers. Calls get stuck on `aside`. */
+export type CollectionName = 'items' | 'counters' | 'aside';
+
+/** An entry's collection and key in one text, which sorts by the key within a collection. */
+export type Place = `${CollectionName}/${string}`;
+
+/** What a read asks for. */
+export type Query =
+  | { readonly type: 'keys'; readonly places: readonly Place[] }
+  | {
+      readonly type: 'range';
+      readonly start: Place;
+      readonly end: Place;
+      readonly reverse?: boolean;
+      readonly limit?: number;
+    }
+  | {
+      readonly type: 'index';
+      readonly index: IndexModel;
+      /** The rows that begin so, in the texts of the index's model. */
+      readonly rowPrefix: string;
+      readonly limit?: number;
+    };
+
+/** An entry, as far as a call has shown it. */
+export interface Shown {
+  readonly place: Place;
+  readonly value?: Item | number | undefined;
+  readonly version?: string | undefined;
+}
+
+/** The key of a place. */
+export function keyOf(place: Place): string {
+  return place.slice(place.indexOf('/') + 1);
+}
+
+/** The collection of a place. */
+export function collectionOf(place: Place): CollectionName {
+  return place.slice(0, place.indexOf('/')) as CollectionName;
+}
+
+/** The collections that a query reads. */
+export function collectionsOf(query: Query): CollectionName[] {
+  if (query.type === 'index') return ['items'];
+  return query.type === 'keys' ? query.places.map(collectionOf) : [collectionOf(query.start)];
+}
+
+/** The answer to a query, where the database has these entries. */
+export function answerOf<Entry extends Shown>(query: Query, entries: readonly Entry[]): Entry[] {
+  if (query.type === 'keys') return query.places.flatMap((wanted) => entries.filter(({ place }) => place === wanted));
+  const sorted = entries.toSorted((one, other) => compare(one.place, other.place));
+  if (query.type === 'range') {
+    const within = sorted.filter(({ place }) => query.start <= place && place < query.end);
+    return (query.reverse ? within.reverse() : within).slice(0, query.limit);
+  }
+  const rows = sorted
+    .filter(({ place }) => collectionOf(place) === 'items')
+    .flatMap((entry) => query.index.rowsOf(entry.value as Item).map((row) => ({ row, entry })))
+    .filter(({ row }) => `${row} `.startsWith(query.rowPrefix))
+    .sort((one, other) => compare(one.row, other.row));
+  return [...new Set(rows.map(({ entry }) => entry))].slice(0, query.limit);
+}
+
+/** A query in words. */
+export function describeQuery(query: Query): string {
+  if (query.type === 'keys') return query.places.join(', ');
+  const limit = query.limit === undefined ? '' : `, up to ${query.limit}`;
+  if (query.type === 'index') return `the rows "${query.rowPrefix}…" of index ${query.index.name}${limit}`;
+  return `${query.start} to ${query.end}${query.reverse ? ' in reverse' : ''}${limit}`;
+}
+
+/** An answer in words. */
+export function describeAnswer(answer: readonly Shown[] | number): string {
+  if (typeof answer === 'number') return `a count of ${answer}`;
+  const textOf = ({ place, value }: Shown) =>
+    value === undefined ? place : `${place} = ${typeof value === 'number' ? value : `#${value.id}`}`;
+  return `[${answer.map(textOf).join(', ')}]`;
+}
+
+/** Whether two values are the same. */
+export function isSameValue(one: Shown['value'], other: Shown['value']): boolean {
+  if (typeof one !== 'object' || typeof other !== 'object') return one === other;
+  return one.id === other.id && JSON.stringify(one) === JSON.stringify(other);
+}
+
+function compare(one: string, other: string): number {
+  return Number(one > other) - Number(one < other);
+}

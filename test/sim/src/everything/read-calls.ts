@@ -1,0 +1,203 @@
+import type { Entry, IndexedCollection, ReadOptions } from '@flotilla/transaction';
+import { oneOf } from '../hostile/draws.ts';
+import { all, type Caller, type Database, type Intent, itemAt } from './caller.ts';
+import type { readKinds } from './everything-plan.ts';
+import type { Read, Run, View } from './history.ts';
+import type { Item, Place, Query, Shown } from './query.ts';
+
+/** The reads that a collection, a snapshot and a transaction have in common. */
+export type Items = Pick<
+  IndexedCollection<Item>,
+  'get' | 'getEntry' | 'has' | 'getMany' | 'scan' | 'keys' | 'count' | 'page' | 'by'
+>;
+
+type Way = (
+  caller: Caller,
+  items: Items,
+  key: string,
+  options?: ReadOptions,
+) => Promise<Pick<Read, 'query' | 'answer'>>;
+
+/** The range of all items. */
+export const allItems = { type: 'range', start: 'items/', end: 'items/~' } as const satisfies Query;
+
+const staleBoundsMs = [20, 100, 400, 1_000, 5_000];
+
+/** Each way makes one call. */
+const ways = {
+  async get({ random }, items, key, options) {
+    const query = keysQuery([key]);
+    const lot = random.fraction();
+    if (lot < 0.15) return { query, answer: (await items.has(key, options)) ? [{ place: itemAt(key) }] : [] };
+    if (lot < 0.5) return { query, answer: shownValues([key], [await items.get(key, options)]) };
+    return { query, answer: shownEntries([await items.getEntry(key, options)]) };
+  },
+  async getMany(caller, items, key, options) {
+    const keys = [...new Set([key, caller.drawKey(), caller.drawKey(), caller.drawKey()])];
+    return { query: keysQuery(keys), answer: shownValues(keys, await items.getMany(keys, options)) };
+  },
+  async scan(caller, items, key, options) {
+    const { query, range } = drawRange(caller, key);
+    const limits = { reverse: caller.random.fraction() < 0.3, limit: oneOf(caller.random, [1, 3, 100, 100]) };
+    const answer =
+      caller.random.fraction() < 0.2
+        ? (await all(items.keys({ ...range, ...limits }, options))).map((one) => ({ place: itemAt(one) }))
+        : shownEntries(await all(items.scan({ ...range, ...limits }, options)));
+    return { query: { ...query, ...limits }, answer };
+  },
+  async count(caller, items, key, options) {
+    const { query, range } = drawRange(caller, key);
+    return { query, answer: await items.count(range, options) };
+  },
+  async page(caller, items, key, options) {
+    const { query, range } = drawRange(caller, key);
+    const limits = { reverse: caller.random.fraction() < 0.3, limit: caller.random.integer(1, 6) };
+    const { entries } = await items.page({ ...range, ...limits, ...options });
+    return { query: { ...query, ...limits }, answer: shownEntries(entries) };
+  },
+  async lookup({ random, scene }, items, key, options) {
+    const index = oneOf(random, scene.indexes);
+    const rows = items.by(index.name);
+    const { equals, rowPrefix } = index.lookupOf(scene.plan.keys.indexOf(key), random.integer(0, 3));
+    const query = { type: 'index', index, rowPrefix } as const;
+    const whole = { ...query, rowPrefix: '' };
+    const lookups: (() => ReturnType<Way>)[] = [
+      async () => ({ query: { ...query, limit: 1 }, answer: shownEntries([await rows.getEntry(equals, options)]) }),
+      async () => ({ query, answer: shownEntries(await all(rows.scan({ equals }, options))) }),
+      async () => ({ query: whole, answer: shownEntries(await all(rows.scan({}, options))) }),
+      async () => ({ query: whole, answer: await rows.count({}, options) }),
+      async () => ({
+        query: { ...whole, limit: 3 },
+        answer: shownEntries((await rows.page({ limit: 3, ...options })).entries),
+      }),
+    ];
+    // `getEntry` takes all fields of an index.
+    return oneOf(random, lookups.slice(Array.isArray(index.options.on) ? 1 : 0))();
+  },
+} satisfies Record<string, Way>;
+
+/** The calls that only read. */
+export const readCalls: Record<(typeof readKinds)[number], (caller: Caller, key: string) => Promise<unknown>> = {
+  get: (caller, key) => readAlone(caller, 'get', key),
+  getMany: (caller, key) => readAlone(caller, 'getMany', key),
+  scan: (caller, key) => readAlone(caller, 'scan', key),
+  count: (caller, key) => readAlone(caller, 'count', key),
+  page: (caller, key) => readAlone(caller, 'page', key),
+  lookup: (caller, key) => readAlone(caller, 'lookup', key),
+  snapshot(caller, key) {
+    const maxStaleMs = drawStaleness(caller);
+    const view: View =
+      maxStaleMs === undefined ? { type: 'snapshot' } : { type: 'nearby', maxStaleMs, hasAllOwnWrites: true };
+    return readSnapshot(caller, key, { kind: 'snapshot', view, footprint: ['items', 'counters'] }, { maxStaleMs });
+  },
+  'past snapshot'(caller, key) {
+    const { history, plan } = caller.scene;
+    const agoMs = caller.random.integer(1, 300);
+    // The database's time is that of the scheduler's clock.
+    const fromMs = plan.clocks === 'true' ? history.nowMs() - agoMs - 100 : Number.NEGATIVE_INFINITY;
+    const view = { type: 'past', fromMs, toMs: Number.POSITIVE_INFINITY } as const;
+    return readSnapshot(caller, key, { kind: 'past snapshot', view, footprint: ['items', 'counters'] }, { agoMs });
+  },
+  'reading transaction': (caller, key) =>
+    caller.call({ kind: 'reading transaction', footprint: ['items'] }, (beginRun) =>
+      caller.client.database.transaction((tx) => readSome(caller, tx.in(caller.items) as Items, key, beginRun())),
+    ),
+};
+
+/** Makes one to three reads of any kind in a snapshot or a transaction, one after another or at once. */
+export async function readSome(
+  caller: Caller,
+  items: Items,
+  key: string,
+  run: Run,
+  holdsAtCommit = false,
+): Promise<void> {
+  const { random, scene } = caller;
+  const names = (Object.keys(ways) as (keyof typeof ways)[]).filter(
+    (name) => name !== 'lookup' || scene.indexes.length > 0,
+  );
+  const read = async (at: number): Promise<void> => {
+    const way = at === 0 && random.fraction() < 0.6 ? 'get' : oneOf(random, names);
+    const { answer, query } = await ways[way](caller, items, at === 0 ? key : caller.drawKey(), undefined);
+    run.read(query, answer, holdsAtCommit);
+  };
+  const turns = Array.from({ length: random.integer(1, 4) }, (_, at) => at);
+  if (random.fraction() < 0.3) await Promise.all(turns.map(read));
+  else for (const at of turns) await read(at);
+}
+
+/** Reads all entries and all lasting indexes of a database in one snapshot. */
+export async function readWhole({ scene }: Caller, database: Database, run: Run): Promise<void> {
+  const snapshot = await database.snapshot();
+  const items = snapshot.in(database.collection<Item>('items'));
+  run.read(allItems, shownEntries(await all(items.scan())));
+  for (const index of scene.plan.features.has('builds') ? [] : scene.indexes)
+    run.read({ type: 'index', index, rowPrefix: '' }, shownEntries(await all(items.by(index.name).scan())));
+  for (const name of ['counters', 'aside'] as const) {
+    const entries = await all(snapshot.in(database.collection<number>(name)).scan());
+    const shown = entries.map(({ key, value, version }): Shown => ({ place: `${name}/${key}`, value, version }));
+    run.read({ type: 'range', start: `${name}/`, end: `${name}/~` }, shown);
+  }
+}
+
+/** The query for some items. */
+export function keysQuery(keys: readonly string[]): Query {
+  return { type: 'keys', places: keys.map(itemAt) };
+}
+
+/** The answer that has these values under these keys. */
+export function shownValues(keys: readonly string[], values: readonly (Item | undefined)[]): Shown[] {
+  return keys.flatMap((key, at) => (values[at] === undefined ? [] : [{ place: itemAt(key), value: values[at] }]));
+}
+
+/** The answer that has these items. */
+export function shownEntries(entries: readonly (Entry<Item> | undefined)[]): Shown[] {
+  return entries.flatMap((one) =>
+    one === undefined ? [] : [{ place: itemAt(one.key), value: one.value, version: one.version }],
+  );
+}
+
+/** Records the read of a number. */
+export function noteNumber(run: Run, place: Place, value: number | undefined): void {
+  run.read({ type: 'keys', places: [place] }, value === undefined ? [] : [{ place, value }]);
+}
+
+function readAlone(caller: Caller, kind: keyof typeof ways, key: string): Promise<unknown> {
+  const maxStaleMs = drawStaleness(caller);
+  const view: View =
+    maxStaleMs === undefined ? { type: kind === 'get' ? 'key' : 'snapshot' } : { type: 'nearby', maxStaleMs };
+  return caller.call({ kind, view, footprint: [kind === 'get' ? itemAt(key) : 'items'] }, async (beginRun) => {
+    const { answer, query } = await ways[kind](caller, caller.items, key, { maxStaleMs });
+    beginRun().read(query, answer);
+  });
+}
+
+function readSnapshot(
+  caller: Caller,
+  key: string,
+  intent: Intent,
+  options: Parameters<Database['snapshot']>[0],
+): Promise<unknown> {
+  const { client, random, scene } = caller;
+  return caller.call(intent, async (beginRun) => {
+    const snapshot = await client.database.snapshot(options);
+    const run = beginRun();
+    // A nearby snapshot moves on if its versions are collected before its first read.
+    if (intent.view?.type !== 'nearby' || !scene.collects) run.takenBy = scene.history.now();
+    if (random.fraction() < 0.5) await scene.timers.sleep(random.integer(1, 100));
+    await readSome(caller, snapshot.in(caller.items) as Items, key, run);
+    if (scene.plan.kinds.includes('increment'))
+      noteNumber(run, `counters/${key}`, await snapshot.in(client.database.collection<number>('counters')).get(key));
+  });
+}
+
+function drawStaleness({ random, scene }: Caller): number | undefined {
+  return scene.plan.features.has('nearby') && random.fraction() < 0.7 ? oneOf(random, staleBoundsMs) : undefined;
+}
+
+function drawRange({ random }: Caller, key: string) {
+  const lot = random.fraction();
+  if (lot < 0.6) return { range: {}, query: allItems };
+  if (lot < 0.8) return { range: { start: key }, query: { ...allItems, start: itemAt(key) } };
+  return { range: { end: key }, query: { ...allItems, end: itemAt(key) } };
+}

@@ -1,0 +1,35 @@
+import type { Stored } from './commit-log.ts';
+import type { Call, Read, Run } from './history.ts';
+import { answerOf, isSameValue, type Place, type Shown } from './query.ts';
+
+/** Whether a read's answer is that of a state, with the earlier writes of its transaction on top. */
+export function isAnswerOf(state: readonly Stored[], read: Read, run: Run, call: Call): boolean {
+  const { answer, query } = read;
+  const own = new Map<Place | undefined, Shown | undefined>();
+  for (const write of run.writes.slice(0, read.afterWrites))
+    own.set(
+      write.place,
+      write.type === 'put' ? { place: write.place as Place, value: write.value, version: '' } : undefined,
+    );
+  const answerWith = (isThere: (entry: Stored) => boolean): Shown[] => {
+    const others = state.filter((entry) => !own.has(entry.place) && isThere(entry));
+    return answerOf(query, [...others, ...[...own.values()].filter((entry) => entry !== undefined)]);
+  };
+  // Entries expire in a snapshot too, before their expiry is committed.
+  const isRestored = call.view.type === 'past' && call.view.isRestored === true;
+  const isAlive = ({ expiry }: Stored) => expiry === undefined || (!isRestored && call.ended.ms < expiry.fromMs);
+  const mayBeAlive = ({ expiry }: Stored) => expiry === undefined || isRestored || call.began.ms <= expiry.toMs;
+  if (typeof answer === 'number')
+    return answerWith(isAlive).length <= answer && answer <= answerWith(mayBeAlive).length;
+  const isShown = (entry: Stored) => answer.some(({ place }) => place === entry.place);
+  const wanted = answerWith((entry) => isAlive(entry) || (mayBeAlive(entry) && isShown(entry)));
+  return wanted.length === answer.length && answer.every((shown, at) => shows(shown, wanted[at] as Shown));
+}
+
+function shows({ place, value, version }: Shown, entry: Shown): boolean {
+  return (
+    place === entry.place &&
+    (value === undefined || isSameValue(value, entry.value)) &&
+    (version === undefined || version === entry.version)
+  );
+}
