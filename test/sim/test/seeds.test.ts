@@ -10,8 +10,10 @@ import { seedsToPlay } from './remembered-seeds.ts';
 const isThorough = process.env['FLOTILLA_THOROUGH'] !== '0';
 const isSoak = process.env['FLOTILLA_SOAK'] === '1';
 
-/** A quick run plays these profiles, whose seeds are short. `storm` has all the disturbances of the profiles that play raw keys. */
-const quickProfiles = ['storm', 'everything', 'collections', 'liveness', 'schedulers', 'turnover', 'recovery', 'life'];
+/** `storm` has all the disturbances of these profiles, which play raw keys. */
+const withinStorm = ['swarm', 'network', 'crash', 'disks', 'regions', 'ambush', 'leases', 'upheaval', 'reads'];
+const onlyThorough = [...withinStorm, 'scheduling', 'balancing', 'healing'];
+const quickProfiles = Object.keys(profiles).filter((profile) => !onlyThorough.includes(profile));
 
 /** How many of a profile's first seeds a thorough run plays beside the remembered ones; two unless it is named here. */
 const firstSeeds: Record<string, number> = {
