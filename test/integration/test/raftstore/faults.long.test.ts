@@ -77,7 +77,7 @@ async function run(seed: number, rounds: number): Promise<string> {
 }
 
 describe('under crashes, partitions, loss and transfers', () => {
-  const seeds = Number(process.env['FLOTILLA_SEEDS'] ?? (process.env['FLOTILLA_SOAK'] === '0' ? 4 : 12));
+  const seeds = Number(process.env['FLOTILLA_SEEDS'] ?? 12);
   for (let seed = 1; seed <= seeds; seed += 1) {
     it(`every read is linearizable and nothing acknowledged is lost, from seed ${seed}`, async () => {
       const summary = await run(seed, 25);

@@ -75,7 +75,7 @@ function isTidy(cluster: TestCluster, node: TestNode): boolean {
 }
 
 describe('under changes of membership, crashes and loss', () => {
-  const seeds = Number(process.env['FLOTILLA_SEEDS'] ?? (process.env['FLOTILLA_SOAK'] === '0' ? 2 : 8));
+  const seeds = Number(process.env['FLOTILLA_SEEDS'] ?? 8);
   for (let seed = 1; seed <= seeds; seed += 1) {
     it(`every read is linearizable and nothing acknowledged is lost, from seed ${seed}`, () => run(seed));
   }

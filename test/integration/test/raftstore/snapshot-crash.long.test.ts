@@ -8,8 +8,6 @@ const crashes: readonly ((count: number) => CrashOptions)[] = [
   (count) => (count % 2 === 0 ? { keepsFileNames: true } : { keepsPageCache: true }),
 ];
 
-/** Each step takes a cluster of its own, so `npm test -- --thorough` crashes at every eleventh, and the soak at all. */
-const stride = process.env['FLOTILLA_SOAK'] === '0' ? 11 : 1;
 const timeout = 900_000;
 
 interface PowerCut {
@@ -44,9 +42,9 @@ function filesOf(cluster: TestCluster): string[] {
 /** Crashes one node at every step of a laggard's catching up, each step in a cluster of its own; the steps there were. */
 async function crashAtEveryStep(chosen: (leader: TestNode, laggard: TestNode) => TestNode): Promise<Set<string>> {
   const seen = new Set<string>();
-  for (const [kind, crashAfter] of crashes.entries()) {
+  for (const crashAfter of crashes) {
     let isComplete = false;
-    for (let count = (3 * kind) % stride; !isComplete; count += stride) {
+    for (let count = 0; !isComplete; count += 1) {
       const { cluster, laggard } = await withLaggard();
       const node = chosen(await cluster.awaitLeader(), laggard);
       const crash = crashAfter(count);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { runCourse } from '../reads/course.ts';
 
-const seeds = Number(process.env['FLOTILLA_SEEDS'] ?? (process.env['FLOTILLA_SOAK'] === '0' ? 2 : 6));
+const seeds = Number(process.env['FLOTILLA_SEEDS'] ?? 6);
 
 describe('regions that fall asleep between uses, under partitions, pauses, restarts, transfers and clocks that drift', () => {
   for (let seed = 1; seed <= seeds; seed += 1) {

@@ -181,7 +181,7 @@ function isTidy(cluster: TestCluster): boolean {
 }
 
 describe('under storms of learners, promotions, demotions and joint changes, with crashes, cuts, loss and transfers', () => {
-  const seeds = Number(process.env['FLOTILLA_SEEDS'] ?? (process.env['FLOTILLA_SOAK'] === '0' ? 2 : 8));
+  const seeds = Number(process.env['FLOTILLA_SEEDS'] ?? 8);
   let jointSeen = 0;
   for (let seed = 1; seed <= seeds; seed += 1) {
     it(`every read is linearizable and nothing acknowledged is lost, from seed ${seed}`, async () => {

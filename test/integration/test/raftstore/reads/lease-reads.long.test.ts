@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { runCourse } from './course.ts';
 
-const seeds = Number(process.env['FLOTILLA_SEEDS'] ?? (process.env['FLOTILLA_SOAK'] === '0' ? 2 : 8));
+const seeds = Number(process.env['FLOTILLA_SEEDS'] ?? 8);
 
 describe('lease reads under partitions, pauses, restarts, transfers and clocks that drift', () => {
   for (let seed = 1; seed <= seeds; seed += 1) {
