@@ -115,7 +115,6 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   readonly located: CachedRegion;
   readonly peer: metapb.Peer;
   readonly startMs: number;
-  readonly counted: CountedRequest;
   readonly #parts: AttemptParts;
   readonly #resultOf: ResultOf<Request, Response, Result>;
   readonly #request: RegionRequest<Request, Response>;
@@ -123,6 +122,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   #resolve!: (result: Result | Promise<Result>) => void;
   #commands: OpenCommands | undefined;
   #pending: unknown;
+  #counted: CountedRequest | undefined;
   #list: WaitingCalls<WaitingAttempt> | undefined;
   #place: WaitingPlace<WaitingAttempt> | undefined;
   #onAbort: (() => void) | undefined;
@@ -147,7 +147,12 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
     this.located = located;
     this.peer = peer;
     this.startMs = startMs;
-    this.counted = new CountedRequest(parts.admission, request, request.method.path);
+  }
+
+  /** Made when it is first needed, since a request that this process answers at once is never counted. */
+  get counted(): CountedRequest {
+    this.#counted ??= new CountedRequest(this.#parts.admission, this.#request, this.#request.method.path);
+    return this.#counted;
   }
 
   /** Sends the request to the store of this process, or else over `commands`. */
@@ -229,7 +234,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
 
   #succeed(response: Response): void {
     if (this.#parts.localStore?.isAlone !== true) this.#parts.admission.noteTrip(this.startMs);
-    this.counted.end(response);
+    this.#counted?.end(response);
     this.#leave();
     try {
       this.#resolve(this.#resultOf(response, this.#request, this.located.region));

@@ -1,4 +1,4 @@
-import { SimulatedWorld } from '@flotilla/runtime';
+import { nextTurn, SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { Admission, type CallKind } from '../src/admission/admission.ts';
 import { Destination } from '../src/admission/workload.ts';
@@ -78,6 +78,17 @@ test.each([1, 4, 12])('of a burst that is too large, all calls that begin end in
   const done = (await all(times(10_000, () => run(() => askBusy(ms))))).filter((end) => typeof end === 'number');
   expect(done.length).toBeGreaterThan(2_000 / ms);
   expect(Math.max(...done)).toBeLessThan(4_000);
+});
+
+test('the refusals of a huge burst leave turns to the calls that can still finish', async () => {
+  const { all, ask, run, world } = admissionOf(1, 100);
+  await world.advance(1_000);
+  let refused = 0;
+  const first = run(() => ask(1));
+  const overdue = times(5_000, () => run(() => expect.unreachable(), { sinceMs: 0 }).then(() => (refused += 1)));
+  const byNextTurn = overdue[0]!.then(() => nextTurn(world.createRuntime('program').timers)).then(() => refused);
+  await all([first, ...overdue, byNextTurn]);
+  expect(await byNextTurn).toBeLessThan(1_000);
 });
 
 test('calls that wait without a request keep nobody waiting', async () => {

@@ -24,12 +24,19 @@ export class SchedulerTime {
   /** The monotonic time at which `#reached` came. */
   #heardMs = Number.POSITIVE_INFINITY;
   #questions = 0;
+  /** The time that the latest answer has taken. */
+  #tripMs = 0;
   /** Whether the last question got no answer in time. Requests do not wait until there is one again. */
   #isSilent = false;
 
   constructor(time: ClusterTime, runtime: Runtime) {
     this.#time = time;
     this.#runtime = runtime;
+  }
+
+  /** How long to wait for a timestamp that a request cannot do without. A scheduler that is only slow answers within this time. */
+  get patienceMs(): number {
+    return Math.max(maxAskingMs, 2 * this.#tripMs);
   }
 
   /** Whether the scheduler has certainly reached a timestamp. */
@@ -57,13 +64,13 @@ export class SchedulerTime {
    * A timestamp that is later than all that were given out before the call; `undefined` if the scheduler gives none in time. The calls of
    * one turn share a request.
    */
-  next(): Promise<bigint | undefined> {
+  next(waitMs = maxAskingMs): Promise<bigint | undefined> {
     if (this.#isSilent) {
       if (this.#questions === 0) void this.#fetch();
       return Promise.resolve(undefined);
     }
     return new Promise((resolve) => {
-      const timer = this.#runtime.timers.after(maxAskingMs, () => {
+      const timer = this.#runtime.timers.after(waitMs, () => {
         this.#isSilent = true;
         resolve(undefined);
       });
@@ -75,6 +82,7 @@ export class SchedulerTime {
   }
 
   async #fetch(): Promise<bigint | undefined> {
+    const askedMs = this.#runtime.clock.monotonicMs();
     this.#questions += 1;
     const timestamp = await this.#time.timestamp().catch(() => undefined);
     this.#questions -= 1;
@@ -83,6 +91,7 @@ export class SchedulerTime {
     this.#reached = laterOf(this.#reached, timestamp);
     this.#reachedMs = physicalOf(this.#reached);
     this.#heardMs = this.#runtime.clock.monotonicMs();
+    this.#tripMs = this.#heardMs - askedMs;
     return timestamp;
   }
 }

@@ -11,7 +11,7 @@ const errors: AdmissionErrors = {
 };
 
 /**
- * Runs a call of the program once the client has room for it. Only the outermost step of a call may ask for this. `work` gets the call's
+ * Runs a call of the program once the client has room for it. Only a call that holds no lock may ask for this. `work` gets the call's
  * time, which includes the wait. That object is made only then, so that the waiting calls of a burst take little memory.
  *
  * @throws {TransactionError} with code `unavailable`, `cancelled` or `closed` if the call ends before `work` has begun.

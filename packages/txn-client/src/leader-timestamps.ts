@@ -4,8 +4,10 @@
 // A write also needs a name by which its repetitions are recognised, before its first request leaves. A name has to be unique but not
 // fresh, so the client keeps some timestamps in stock.
 import { InvalidArgumentError, RegionRefusalError } from '@flotilla/client';
+import { keyText } from '@flotilla/region';
 import { assert, type Runtime } from '@flotilla/runtime';
 import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
+import type { CallTime } from './call-time.ts';
 import type { TimestampSource } from './timestamp-source.ts';
 
 /** A timestamp that names one write, and that may be older than the write's call. */
@@ -37,6 +39,8 @@ export class LeaderTimestamps {
   readonly #isWanted: boolean;
   #stock: Stock | undefined;
   #isRenewing = false;
+  /** How many single writes to each key wait for a timestamp of their own. */
+  readonly #fetching = new Map<string, number>();
   /** How many timestamps are on their way that later calls have to follow. */
   #awaited = 0;
 
@@ -87,6 +91,30 @@ export class LeaderTimestamps {
     assert(stock.left > 0, 'a name lies in the range that the scheduler has given to this client');
     stock.left -= 1;
     return { start: stock.next++, startMs: stock.askedAtMs };
+  }
+
+  /** As `takeName`, for a single write. The write gets no name while an earlier one to its key waits in `fetchFor`, which it would overtake. */
+  takeNameFor(key: Uint8Array): WriteName | undefined {
+    return this.#fetching.size > 0 && this.#fetching.has(keyText(key)) ? undefined : this.takeName();
+  }
+
+  /** Whether earlier writes may be under way with names, so that they still wait for their leaders' timestamps. */
+  get areNamesInUse(): boolean {
+    return this.#stock !== undefined && this.#nowMs - this.#stock.askedAtMs <= maxNameAgeMs && this.areOffered;
+  }
+
+  /** The timestamp of a single write that has no name. */
+  fetchFor(key: Uint8Array, time: CallTime): Promise<bigint> {
+    const name = keyText(key);
+    const timestamp = time.timestamp(this.#timestamps);
+    const leave = (): void => {
+      const others = (this.#fetching.get(name) ?? 0) - 1;
+      if (others > 0) this.#fetching.set(name, others);
+      else this.#fetching.delete(name);
+    };
+    this.#fetching.set(name, (this.#fetching.get(name) ?? 0) + 1);
+    timestamp.then(leave, leave);
+    return timestamp;
   }
 
   /** Whether `takeName` would give a name. If not, names are fetched for later calls. */

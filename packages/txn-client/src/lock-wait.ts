@@ -2,16 +2,23 @@ import type { CallOptions } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { Deadline } from '@flotilla/runtime';
 import { isShortlyBefore } from '@flotilla/txn-format';
+import { admit } from './admit.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import type { Locks } from './lock-resolver.ts';
-import { TransactionError } from './transaction-error.ts';
+import { TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** A chain of waits that is longer is followed no further now; whoever is last in it asks again. */
 const maxChainLength = 64;
 
 /** Most locks are those of a commit under way, and gone within this time. Waiting for that is cheaper than asking for its status. */
 const briefMs = 50;
+
+/** After this time the calls of a shared wait look at their key again, since the lock may have gone while its holder could not be asked. */
+const sharedWaitMs = 10_000;
+
+/** More calls that one lock has gathered are a burst, however slowly they came, and pass admission again. */
+const mostResumedAtOnce = 64;
 
 const { Transactions } = flotillapb;
 
@@ -83,13 +90,21 @@ async function makeWayTogether(
 ): Promise<void> {
   const deadline = new Deadline(deps.runtime, { signal: time.options.signal, timeoutMs: time.waitLeftMs });
   const begin = (signal: AbortSignal) => {
-    const unlimited = new CallTime(deps, { signal, timeoutMs: Number.POSITIVE_INFINITY });
-    return makeWay(locks, { start: waiter.start, primary: undefined }, deps, unlimited);
+    const shared = new CallTime(deps, { signal, timeoutMs: sharedWaitMs });
+    return makeWay(locks, { start: waiter.start, primary: undefined }, deps, shared).catch((error: unknown) => {
+      const { code } = toTransactionError(error);
+      if (code !== 'lockTimeout' && code !== 'unavailable') throw error;
+    });
   };
-  if (await deps.resolver.waits.join(locks[0], deadline, begin)) return;
+  const ahead = await deps.resolver.waits.join(locks[0], deadline, begin);
   time.throwIfCancelled();
+  if (time.isTooLateToAsk) return;
   // A short wait may have ended before the shared one has asked whether the holder lives.
-  if (!time.isTooLateToAsk) await makeWay(locks, waiter, deps, time);
+  if (ahead === undefined) return makeWay(locks, waiter, deps, time);
+  if (ahead < mostResumedAtOnce) return;
+  await admit(deps, { signal: time.options.signal, timeoutMs: time.remainingMs }, 1, async () => {}, {
+    line: 'writes',
+  });
 }
 
 async function makeWay(

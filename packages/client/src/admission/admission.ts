@@ -6,9 +6,9 @@
 // for its turn or for the program's own function has nothing to give up.
 //
 // Invariants:
-// - A call waits only for what it needs: for work to end, or, if it is a write, behind the stuck writes of its own region.
-// - A call waits only before it begins, so a call that fails here has had no effect. The client's own requests never wait here.
-// - The single writes to a key begin in the order of their calls.
+// - A call waits only for what it needs: for work to end, or, if it is a single write, behind the stuck requests of its region or scheduler.
+// - A call that waits here holds no lock and has no request under way. So nothing waits for it but its caller.
+// - The single writes to a key begin in the order of their calls, unless their region splits or merges while it is stuck.
 // - While a call waits, a tick is due. So the wait ends even if no request does.
 import { assert, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { RegionCallOptions } from '../region-request.ts';
@@ -36,6 +36,8 @@ export interface CallKind {
   readonly line: 'reads' | 'writes' | 'others';
   /** Gives the key of the cluster that a single write goes to. */
   readonly key?: () => Uint8Array;
+  /** Whether a single write would have to ask the scheduler first. */
+  readonly needsScheduler?: () => boolean;
   /** Whether the call counts by its requests alone: it is one request, or the program makes further ones after it, as with a snapshot. */
   readonly isRequestsOnly?: boolean;
 }
@@ -209,7 +211,10 @@ export class Admission {
     const rankOf = ({ call, line }: WaitingCall) => (isOldestDue ? call.admitted.sinceMs : line?.size) ?? 0;
     const { others, reads } = this.#lines;
     let next: WaitingCall | undefined;
-    for (const first of [reads.oldest?.item, this.#nextWrite(), others.oldest?.item]) {
+    const write = this.#nextWrite();
+    // Thousands of writes that waited for the scheduler would all be sent at once when it returns.
+    const isHeld = this.#isStuck(this.workload.timestamps) && write?.call.kind.needsScheduler?.() === true;
+    for (const first of [reads.oldest?.item, isHeld ? undefined : write, others.oldest?.item]) {
       if (first === undefined || (first.call.kind.isRequestsOnly === true && !hasRoomForRequests)) continue;
       if (next === undefined || rankOf(first) < rankOf(next)) next = first;
     }

@@ -1,5 +1,5 @@
 import { joinAbort, type Runtime, type TimerHandle } from '@flotilla/runtime';
-import type { Line, Link } from './line.ts';
+import { Line, type Link } from './line.ts';
 
 /** Makes the errors of calls that end before they have begun. */
 export interface AdmissionErrors {
@@ -35,8 +35,10 @@ interface Slot<Call> {
   readonly timer: TimerHandle | undefined;
 }
 
-/** A wait ends up to this much after its deadline. */
+/** A wait ends up to this much after its deadline, unless thousands end together. */
 const slotMs = 4;
+/** After a burst that the program took seconds to make, refusing its first calls all at once would use up the time of its last ones. */
+const refusalsPerTurn = 256;
 
 /**
  * Ends the waits of calls by their deadlines and signals; the lines in which the calls stand are the caller's. In an overload most calls
@@ -48,6 +50,10 @@ export class WaitQueue<Call> {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   /** By `endMs`. Invariant: none is empty. */
   readonly #slots = new Map<number, Slot<Call>>();
+  /** The slots whose time has come. Invariant: a refusal is due unless this is empty. */
+  readonly #overdue = new Line<Slot<Call>>();
+  /** The calls that have come since the latest refusals. As many more are refused, so that a lasting overload leaves no backlog. */
+  #arrivals = 0;
 
   constructor(runtime: Pick<Runtime, 'clock' | 'timers'>) {
     this.#runtime = runtime;
@@ -71,6 +77,7 @@ export class WaitQueue<Call> {
         unlisten: undefined,
       };
       slot.waiters.add(waiter);
+      this.#arrivals += 1;
       this.move(waiter, line);
       if (signal !== undefined)
         waiter.unlisten = joinAbort(signal, () => this.#refuse(waiter, errors.cancelled(signal.reason)));
@@ -109,12 +116,29 @@ export class WaitQueue<Call> {
     return slot;
   }
 
-  #expire({ waiters }: Slot<Call>): void {
+  #expire(slot: Slot<Call>): void {
+    this.#overdue.add(slot);
+    if (this.#overdue.size > 1) return;
+    this.#arrivals = 0;
+    this.#runtime.timers.defer(() => this.#refuseOverdue());
+  }
+
+  #refuseOverdue(): void {
     const errors = new Map<number, Error>();
-    for (const waiter of waiters) {
-      const error = errors.get(waiter.timeoutMs) ?? timeoutOf(waiter);
-      errors.set(waiter.timeoutMs, error);
-      this.#refuse(waiter, error);
+    let left = refusalsPerTurn + this.#arrivals;
+    this.#arrivals = 0;
+    for (let link = this.#overdue.oldest; link !== undefined; link = this.#overdue.oldest) {
+      for (const waiter of link.item.waiters) {
+        if (left === 0) {
+          this.#runtime.timers.defer(() => this.#refuseOverdue());
+          return;
+        }
+        left -= 1;
+        const error = errors.get(waiter.timeoutMs) ?? timeoutOf(waiter);
+        errors.set(waiter.timeoutMs, error);
+        this.#refuse(waiter, error);
+      }
+      this.#overdue.delete(link);
     }
   }
 

@@ -46,8 +46,14 @@ export async function writeEntry(
   time: CallTime,
   indexGeneration?: bigint,
 ): Promise<WrittenEntry> {
-  let nameTs = deps.leaderTimestamps.takeName()?.start;
+  // The store would only tell of the lock again, and thousands of such requests would delay the writes to other keys.
+  const knownLock = deps.resolver.waits.lockOf(write.key);
+  if (knownLock !== undefined && time.waitLeftMs > 0)
+    await yieldTo([knownLock], { start: 0n, primary: undefined }, deps, time);
+  let nameTs = deps.leaderTimestamps.takeNameFor(write.key)?.start;
   let startTs = nameTs ?? 0n;
+  // With a timestamp of its own, the write would overtake the named writes before it. So that timestamp serves as its name.
+  let needsName = nameTs === undefined && deps.leaderTimestamps.areNamesInUse;
   let isRepeated = false;
   const onUnknownOutcome = (): void => {
     isRepeated = true;
@@ -75,7 +81,9 @@ export async function writeEntry(
   const clusterKey = clusterKeyOf(key);
   try {
     while (true) {
-      if (!isRepeated && nameTs === undefined) startTs = await time.timestamp(deps.timestamps);
+      if (!isRepeated && nameTs === undefined) startTs = await deps.leaderTimestamps.fetchFor(key, time);
+      if (needsName) nameTs = startTs;
+      needsName = false;
       const { kvWriteEntry } = flotillapb.Transactions;
       const asked = deps.requests.byClusterKey(
         'write',

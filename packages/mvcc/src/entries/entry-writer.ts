@@ -272,9 +272,14 @@ export class EntryWriter {
   }
 
   async #fetchStamps(count: number): Promise<readonly bigint[] | undefined> {
-    const { maxReadTs, time } = this.#steps;
-    if (time !== undefined)
-      return Promise.all(Array.from({ length: count }, () => time.timestamp())).catch(() => undefined);
+    const { maxReadTs, schedulerTime } = this.#steps;
+    if (schedulerTime !== undefined) {
+      // The wait has to end even if the scheduler hangs, since reads of the latched keys wait with it.
+      const stamps = await Promise.all(
+        Array.from({ length: count }, () => schedulerTime.next(schedulerTime.patienceMs)),
+      );
+      return stamps.every((stamp) => stamp !== undefined) ? stamps : undefined;
+    }
     // A store that is alone knows of every timestamp that was read.
     const first = maxReadTs.value + 1n;
     maxReadTs.raise(first + BigInt(count));

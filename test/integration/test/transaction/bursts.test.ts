@@ -1,4 +1,5 @@
 import { TestCluster } from '@flotilla/test-harness';
+import { createTransactionClient } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { slowCalls, timeoutMs } from './burst-kinds.ts';
 
@@ -16,6 +17,24 @@ test('without a limit, the calls of such a burst meet their deadlines together',
   await using cluster = await TestCluster.start(1);
   const { call } = await slowCalls(cluster, 'transaction', 1_000);
   expect(await cluster.run(Promise.all(Array.from({ length: 250 }, call)))).not.toContain('done');
+});
+
+test('the puts of a burst to one key keep their order, also when they use up the names for writes', async () => {
+  await using cluster = await TestCluster.start(1);
+  const options = cluster.transactionClientOptions('client');
+  const scheduler = options.schedulerClient as Required<typeof options.schedulerClient>;
+  const allocate = scheduler.allocateTimestamps.bind(scheduler);
+  scheduler.allocateTimestamps = (count) => cluster.clock.timers.sleep(10).then(() => allocate(count));
+  const rows = createTransactionClient(options).collection<number>('rows');
+  await cluster.run(rows.put('k', -1));
+  const puts: Promise<string>[] = [];
+  while (puts.length < 600) {
+    for (let n = 0; n < 30; n += 1) puts.push(rows.put('k', puts.length));
+    await cluster.sleep(1);
+  }
+  const versions = await cluster.run(Promise.all(puts));
+  expect(versions).toEqual([...versions].sort());
+  expect(await cluster.run(rows.get('k'))).toBe(599);
 });
 
 test('any number of updates of one key get through, in order, and hold no other key up', async () => {

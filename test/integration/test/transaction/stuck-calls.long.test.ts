@@ -94,6 +94,18 @@ async function expectServed({ cluster }: Setup, calls: () => Promise<unknown>[])
   await cluster.run(Promise.all(calls()), soonMs);
 }
 
+/** Channels that count their requests. */
+function counting() {
+  const counts = { requests: 0, underWay: 0, mostUnderWay: 0 };
+  const through = intercepting('', (send) => {
+    counts.requests += 1;
+    counts.underWay += 1;
+    counts.mostUnderWay = Math.max(counts.mostUnderWay, counts.underWay);
+    return send().finally(() => (counts.underWay -= 1));
+  });
+  return { counts, through };
+}
+
 const writes = ['put', 'increment', 'update', 'batch', 'blind transaction', 'getForUpdate'] as const;
 
 test.for(writes)('a locked key delays no other key, nor its holder: %s', async (kind) => {
@@ -151,48 +163,65 @@ test.for([...writes, 'count'] as const)('a scheduler that is down delays no get 
   expect(new Set(outcomes)).toEqual(new Set(['done']));
 });
 
-test('thousands of calls that wait for one lock share their requests', async () => {
-  let requests = 0;
-  const setup = await start(
-    256,
-    intercepting('', (send, count) => {
-      requests = count;
-      return send();
-    }),
-  );
+test('a key can be read while its writes wait for timestamps of a scheduler that hangs', async () => {
+  const setup = await start(4);
+  const { bad, cluster, first } = setup;
+  first.schedulerLink?.hang(false);
+  const outcomes = pileUp(setup, 'put', 150);
+  for (let reads = 0; reads < 20; reads += 1) {
+    await cluster.run(bad.get('k'), 1_000);
+    await cluster.sleep(100);
+  }
+  first.schedulerLink?.replace();
+  await cluster.poll('the end of the stuck calls', () => outcomes.length === 150);
+  expect(new Set(outcomes)).toEqual(new Set(['done']));
+});
+
+test('thousands of calls that wait for one lock share their requests, and then go on a few hundred at a time', async () => {
+  const { counts, through } = counting();
+  const setup = await start(256, through);
   const { bad, cluster, db } = setup;
   const holder = await cluster.run(db.begin());
   await cluster.run(holder.in(bad).getForUpdate('k'));
   const outcomes = pileUp(setup, 'put', 3_000);
   await expectServed(setup, () => elsewhere(setup));
-  const before = requests;
+  const before = counts.requests;
+  expect(before).toBeLessThan(1_000);
   await cluster.sleep(3_000);
-  expect(requests - before).toBeLessThan(50);
+  expect(counts.requests - before).toBeLessThan(50);
   await cluster.run(holder.rollback());
   await cluster.poll('the end of the stuck calls', () => outcomes.length === 3_000);
   expect(new Set(outcomes)).toEqual(new Set(['done']));
+  expect(counts.mostUnderWay).toBeLessThan(3 * 256);
 });
 
 test('thousands of calls to a region without a leader take turns with their retries, and all go on once it has one', async () => {
-  let requests = 0;
-  const setup = await start(
-    256,
-    intercepting('', (send, count) => {
-      requests = count;
-      return send();
-    }),
-  );
+  const { counts, through } = counting();
+  const setup = await start(256, through);
   const { cluster, first } = setup;
   cluster.crash(first);
   const outcomes = pileUp(setup, 'get', 3_000);
   await expectServed(setup, () => elsewhere(setup));
-  const before = requests;
+  const before = counts.requests;
   await cluster.sleep(1_000);
-  expect(requests - before).toBeLessThan(3_000);
+  expect(counts.requests - before).toBeLessThan(3_000);
   await cluster.restart(first);
   await cluster.poll('the first answer', () => outcomes.length > 0);
   await cluster.sleep(soonMs);
   expect(outcomes).toEqual(Array.from({ length: 3_000 }, () => 'done'));
+});
+
+test('thousands of puts that wait for the scheduler go on a few hundred at a time', async () => {
+  const { counts, through } = counting();
+  const setup = await start(256, through);
+  const { cluster } = setup;
+  cluster.scheduler.available = false;
+  const outcomes = pileUp(setup, 'put', 3_000);
+  await expectServed(setup, () => withoutScheduler(setup));
+  cluster.scheduler.available = true;
+  await cluster.poll('the end of the stuck calls', () => outcomes.length === 3_000);
+  expect(new Set(outcomes)).toEqual(new Set(['done']));
+  expect(counts.mostUnderWay).toBeLessThan(3 * 256);
 });
 
 test('the writes behind those that a hanging leader has got fail without effect', async () => {

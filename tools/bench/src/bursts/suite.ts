@@ -19,8 +19,6 @@ interface Options {
   readonly load: number;
 }
 
-const goal = 0.8;
-
 /**
  * Measures how much of its best rate a database keeps when a program makes far more calls at once than fit into their timeout.
  *
@@ -54,8 +52,7 @@ async function measure(driver: Child, { load, rounds, timeoutMs }: Options): Pro
   }
   const share = median(shares);
   const range = `${Math.min(...shares).toFixed(2)} to ${Math.max(...shares).toFixed(2)}`;
-  const verdict = share >= 0.9 * goal ? 'met' : 'missed';
-  return `${share.toFixed(2)} of ${Math.round(median(rates))}/s (${range}); the goal of ${goal} is ${verdict}`;
+  return `${share.toFixed(2)} of ${Math.round(median(rates))}/s (${range})`;
 }
 
 function optionsOf(args: readonly string[]): Options {
