@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import { findFreePorts, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -6,33 +6,20 @@ import {
   isEtcdInstalled,
   startEtcd,
 } from '../../../../packages/coordination/test/etcd/etcd-process.ts';
+import { CommandCluster } from '../../src/command-cluster.ts';
 import { awaitFirstRegions } from '../../src/first-regions.ts';
 import { programs } from '../../src/programs.ts';
 import { RegionCluster } from '../../src/region-cluster.ts';
 import { accountCases } from './account-cases.ts';
+import { archiveCases } from './archive-cases.ts';
 import { clusterCases, type StillCluster } from './cluster-cases.ts';
 import { type CommandCases, CommandUnderTest, tooWide } from './command-case.ts';
+import { covered, groups } from './command-list.ts';
 import { coordinationCases } from './coordination-cases.ts';
 import { dataCases } from './data-cases.ts';
 import { discoveryCases } from './discovery-cases.ts';
 
 // Every command of the installed `flotilla` on a colour terminal of 80 columns, against real nodes. The cases run in their order.
-
-/** The words of each command, from the completion script, which the program makes by walking its own table of commands. */
-const commands = Array.from(
-  execFileSync(process.execPath, [programs.flotilla, 'completion', 'bash'], { encoding: 'utf8' }).matchAll(
-    /^ *'flotilla ([^']+)'\) words=/gm,
-  ),
-  ([, name = '']) => name,
-);
-const groups = commands.filter((name) => commands.some((other) => other.startsWith(`${name} `)));
-const covered = new Set(
-  [dataCases, coordinationCases, discoveryCases, accountCases, clusterCases].flatMap(Object.keys),
-);
-
-test('every command has a case, and every case a command', () => {
-  expect([...covered].sort()).toEqual(commands.filter((name) => covered.has(name) || !groups.includes(name)).sort());
-});
 
 const unusedAddress = `127.0.0.1:${await findFreePorts(1)}`;
 
@@ -108,6 +95,18 @@ describe.skipIf(process.platform === 'win32')('on a terminal', () => {
   test('an etcd that does not answer is named', async () => {
     const shows = new RegExp(`^error: .*\\nis etcd running at ${unusedAddress}\\?\\n$`);
     await commandOf('config get').run(`colour --etcd ${unusedAddress} --timeout-ms 300`, shows, 69);
+  });
+  describe('with a cluster that writes an archive', () => {
+    let archived: CommandCluster;
+    beforeAll(async () => {
+      archived = await CommandCluster.start(1);
+    });
+    afterAll(() => archived?.close());
+    testEach(
+      archiveCases,
+      () => ({ archive: join(archived.directory, 'shelf') }),
+      () => ['--scheduler', archived.schedulerAddress],
+    );
   });
   testEach(accountCases, () => world);
   testEach(clusterCases, () => world);
