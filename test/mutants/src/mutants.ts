@@ -22,6 +22,7 @@ import { recoveryMutants } from './mutants/recovery-mutants.ts';
 import { regionMutants } from './mutants/region-mutants.ts';
 import { roundTripMutants } from './mutants/round-trip-mutants.ts';
 import { schedulingMutants } from './mutants/scheduling-mutants.ts';
+import { sessionMutants } from './mutants/session-mutants.ts';
 import { shortcutMutants } from './mutants/shortcut-mutants.ts';
 import { storageMutants } from './mutants/storage-mutants.ts';
 import { transactionMutants } from './mutants/transaction-mutants.ts';
@@ -45,6 +46,7 @@ export const mutants: readonly Mutant[] = [
   ...roundTripMutants,
   ...nearbyMutants,
   ...orderMutants,
+  ...sessionMutants,
   ...archiveMutants,
   ...queueMutants,
   ...applicationMutants,

@@ -42,6 +42,8 @@ export class Scene {
   readonly indexes: readonly IndexModel[];
   /** Whether old versions may be collected. */
   collects = false;
+  /** Whether watches may ask for previous values, which release 0.4 lacks. */
+  hasPreviousValues = true;
   #lastId = 0;
 
   constructor(plan: EverythingPlan, history: History, timers: Pick<Timers, 'sleep'>) {

@@ -16,6 +16,7 @@ import { ViolationError } from '../violation-error.ts';
 import type { Caller } from './caller.ts';
 import { Collector } from './collector.ts';
 import { DistantOracle } from './distant-oracle.ts';
+import { GoingBack } from './going-back.ts';
 import { readCalls } from './read-calls.ts';
 import { drawSimulatedPlan, type Extra, type SimulatedPlan } from './simulated-plan.ts';
 import { lockTtlMs, SimulatedStage } from './simulated-stage.ts';
@@ -48,6 +49,7 @@ class EverythingUsers implements SimulationExtension {
   #oracle!: DistantOracle;
   #workload: Workload | undefined;
   #archive: SimulatedArchive | undefined;
+  #goingBack: GoingBack | undefined;
   #mortal: { readonly life: Life; readonly caller: Caller } | undefined;
   #lives = 0;
 
@@ -76,6 +78,12 @@ class EverythingUsers implements SimulationExtension {
     this.#oracle = new DistantOracle(cluster);
     this.#workload = new Workload(plan, this.#stage);
     this.#workload.scene.collects = extras.has('garbage collection');
+    if (extras.has('going back')) {
+      this.#goingBack = new GoingBack(cluster);
+      this.#stage.through = this.#goingBack.through;
+      this.#workload.scene.hasPreviousValues = false;
+      await cluster.run(this.#goingBack.prepare(this.#stage), limitMs);
+    }
     await cluster.run(this.#workload.prepare(), limitMs);
     if (plan.features.has('archive')) await cluster.run(this.#startArchive(), limitMs);
   }
@@ -107,6 +115,7 @@ class EverythingUsers implements SimulationExtension {
       repeat('dying client', 100, (random) => this.#actOrDie(workload, random)),
       repeat('oracle restarts', 1_500, () => stage.oracle?.restartRapidly()),
       repeat('lagging replica', 300, () => stage.letReplicaLag()),
+      this.#goingBack?.strikeWithin(plan.busyMs),
     ]);
     this.#oracle.overtake = undefined;
     this.#mortal?.life.die();
@@ -119,6 +128,9 @@ class EverythingUsers implements SimulationExtension {
     for (const end of this.#outageEnds) end(recoveryMs);
     if (this.#plan.workload.hasFaults) await cluster.sleep(recoveryMs + 1);
     await cluster.run(workload.finish(), limitMs);
+    const { blockade, hasFaults } = this.#plan.workload;
+    if (this.#goingBack !== undefined)
+      await cluster.run(this.#goingBack.check(hasFaults || blockade === 'scheduler'), limitMs);
     const hasTrueClocks =
       this.#plan.workload.clocks === 'true' && !plan.active.has('clockJumps') && !plan.active.has('clockDrift');
     if (this.#archive !== undefined) await this.#readArchive(this.#archive, workload, hasTrueClocks);

@@ -1,5 +1,6 @@
 import { createSeededRandom } from '@flotilla/runtime';
 import { oneOf } from '../hostile/draws.ts';
+import { indexModelsOf, plainIndexes } from '../indexes/index-models.ts';
 import { type Disturbance, describePlan, drawPlan, profiles, type SimulationPlan } from '../plan.ts';
 import {
   describeEverythingPlan,
@@ -18,7 +19,8 @@ export type Extra =
   | 'dying client'
   | 'oracle restarts'
   | 'overtaking reads'
-  | 'lagging replica';
+  | 'lagging replica'
+  | 'going back';
 
 /** A seed of the profile `everything` in the simulation. */
 export interface SimulatedPlan {
@@ -65,6 +67,7 @@ export function drawSimulatedPlan(seed: number): SimulatedPlan {
     1,
   );
   const isSole = workload.blockade !== 'region' && workload.blockade !== 'majority' && random.fraction() < 0.3;
+  if (isSole && canGoBack(workload) && random.fork('going back').fraction() < 0.7) extras.add('going back');
   const busyMs = random.integer(1_000, 1_500) * (workload.hasFaults || extras.has('reshaping') ? 3 : 1);
   const cluster = {
     ...plan,
@@ -81,6 +84,12 @@ export function drawSimulatedPlan(seed: number): SimulatedPlan {
     config: { ...plan.config, regionHeartbeatIntervalMs: 300 },
   };
   return { workload, cluster, extras };
+}
+
+/** Release 0.4 has neither archives nor indexes with options, and its reads with `maxStaleMs` need the scheduler. */
+function canGoBack({ blockade, features, seed }: EverythingPlan): boolean {
+  const hasOptions = (features.has('indexes') || features.has('builds')) && indexModelsOf(seed) !== plainIndexes;
+  return !hasOptions && !features.has('archive') && !(features.has('nearby') && blockade === 'scheduler');
 }
 
 /** A plan in one line, for people. */

@@ -1,7 +1,7 @@
 import { eraftpb, type metapb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import type { Random, SimulatedRuntime, Timers } from '@flotilla/runtime';
-import type { TestCluster } from '@flotilla/test-harness';
+import type { TestCluster, TransactionClientPlan } from '@flotilla/test-harness';
 import { clusterKeyOf, type TransactionClient } from '@flotilla/transaction';
 import { oneOf } from '../hostile/draws.ts';
 import type { RestartingOracle } from '../queues/restarting-oracle.ts';
@@ -21,6 +21,8 @@ export class SimulatedStage implements Stage, WallClocks {
   readonly clients: TransactionClient<Uint8Array>[] = [];
   /** The real oracle, in the seeds that have it. */
   oracle: RestartingOracle | undefined;
+  /** What stands between the clients and their connections, in the seeds that have such a fault. */
+  through: TransactionClientPlan['through'];
   readonly #cluster: TestCluster;
   readonly #random: Random;
   readonly #runtimes: SimulatedRuntime[] = [];
@@ -63,7 +65,7 @@ export class SimulatedStage implements Stage, WallClocks {
       reserveAtConflictPercent: random.fraction() < 0.3 ? 0 : undefined,
     };
     const routing = { retryMaxMs: 300, ...(this.#callsAtOnce !== undefined && { callsAtOnce: this.#callsAtOnce }) };
-    const database = this.#cluster.createTransactionClient(name, { runtime, config, routing });
+    const database = this.#cluster.createTransactionClient(name, { runtime, config, routing, through: this.through });
     this.#runtimes.push(runtime);
     this.clients.push(database);
     return { name, database };

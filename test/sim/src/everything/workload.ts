@@ -6,6 +6,7 @@ import { ViolationError } from '../violation-error.ts';
 import { type Blocker, playBlockade } from './blockades.ts';
 import { Caller, type Client, type Database, Scene } from './caller.ts';
 import { actsPerRush, type CallKind, type EverythingPlan } from './everything-plan.ts';
+import { playHearsay } from './hearsay.ts';
 import { History } from './history.ts';
 import { type Circumstances, judge } from './judge.ts';
 import { queueCalls, startWorker, tasksOf } from './queue-calls.ts';
@@ -88,6 +89,7 @@ export class Workload {
       ...this.#callers.map(work),
       plan.features.has('builds') && build(this.callerOf(this.#first.client, 'builder')),
       untilRush().then(() => this.#blockade()),
+      plan.features.has('nearby') && this.#hearsay(),
     ]);
   }
 
@@ -150,6 +152,11 @@ export class Workload {
 
   get #first(): Caller {
     return this.#callers[0] as Caller;
+  }
+
+  async #hearsay(): Promise<void> {
+    const callerAlone = async (name: string) => this.callerOf(await this.#stage.connect(name), name);
+    await playHearsay(await callerAlone('the teller'), await callerAlone('the hearer'));
   }
 
   async #blockade(): Promise<void> {
