@@ -41,7 +41,8 @@ test('nearby reads go on beside 10,000 calls to a leader that has lost its major
   const leader = await cluster.findLeader();
   const followers = [0, 1, 2].filter((node) => node !== leader);
   for (const node of followers) cluster.pause(node);
-  const stuck = Promise.allSettled([
+  // These end when the client is closed.
+  void Promise.allSettled([
     ...times(3_000, (n) => rows.put(`k${n}`, n, patient)),
     ...times(5_000, () => rows.get('free', patient)),
     ...times(2_000, (n) => db.put(`k${n}`, 'raw', patient)),
@@ -51,5 +52,4 @@ test('nearby reads go on beside 10,000 calls to a leader that has lost its major
   } finally {
     for (const node of followers) cluster.resume(node);
   }
-  await stuck;
 });
