@@ -11,6 +11,8 @@ import { runBusy } from './availability/busy-run.ts';
 import { busyUsage, parseBusyOptions, parsePartitionsOptions, partitionsUsage } from './availability/options.ts';
 import { runPartitions } from './availability/partitions-run.ts';
 import { ChaosRun } from './chaos-run.ts';
+import { everythingUsage, parseEverythingOptions } from './everything/everything-options.ts';
+import { runEverything } from './everything/everything-run.ts';
 import { reportRun } from './judge/report.ts';
 import { writeSummary } from './judge/summary-file.ts';
 import {
@@ -41,6 +43,7 @@ if (first === 'slow-store') await subcommand(parseSlowStoreOptions(others), slow
 else if (first === 'partitions') await partitions(others);
 else if (first === 'busy') await subcommand(parseBusyOptions(others), busyUsage, runBusy);
 else if (first === 'archive') await subcommand(parseArchiveOptions(others), archiveUsage, runArchive);
+else if (first === 'everything') await subcommand(parseEverythingOptions(others), everythingUsage, runEverything);
 else if (first === 'life') await subcommand(parseLifeOptions(others), lifeUsage, runLife);
 else if (first === 'large-requests')
   await subcommand(parseLargeRequestsOptions(others), largeRequestsUsage, runLargeRequests);

@@ -36,7 +36,7 @@ export const usage = `usage: npm run chaos -- [option ...]
 
 Runs a scheduler and storage nodes as processes, lets clients write, read and scan, does harm to the processes meanwhile, and
 judges what the clients saw. The last line is "N passed, M failed". Ctrl-C ends the run early, with the verdict so far.
-The subcommands busy, large-requests, life, partitions and slow-store have their own --help.
+The subcommands archive, busy, everything, large-requests, life, partitions and slow-store have their own --help.
 
   --minutes M        how long there are faults, 0.1 to 120 (2)
   --nodes N          storage nodes, 3 to 5; replicas move only among 4 or more (4)

@@ -11,6 +11,9 @@ import { programs } from '../programs.ts';
 const split = 5;
 const limitMs = 240_000;
 
+/** What the nodes and commands get into their environment, such as the credentials of an S3 server. */
+type Server = Pick<S3Server, 'variables'>;
+
 /** The node that writes an archive. */
 export interface WritingNode {
   readonly node: number;
@@ -18,14 +21,14 @@ export interface WritingNode {
   readonly coveredMs: number;
 }
 
-/** Nodes with default settings that run the scheduler themselves, and have the credentials of an S3 server. */
+/** Nodes with default settings that run the scheduler themselves, and can write an archive. */
 export class ArchivedCluster implements AsyncDisposable {
   readonly processes: ProcessCluster;
   readonly addresses: string[];
-  readonly #server: S3Server;
+  readonly #server: Server;
   readonly #runtime: Runtime;
 
-  private constructor(processes: ProcessCluster, server: S3Server, runtime: Runtime) {
+  private constructor(processes: ProcessCluster, server: Server, runtime: Runtime) {
     this.processes = processes;
     this.addresses = processes.plans.map(({ listen }) => listen);
     this.#server = server;
@@ -35,7 +38,7 @@ export class ArchivedCluster implements AsyncDisposable {
   /** Resolves when every region has a replica on each node. */
   static async found(
     directory: string,
-    { nodes, runtime, server }: { readonly nodes: number; readonly server: S3Server; readonly runtime: Runtime },
+    { nodes, runtime, server }: { readonly nodes: number; readonly server: Server; readonly runtime: Runtime },
   ): Promise<ArchivedCluster> {
     await mkdir(directory);
     const processes = await ProcessCluster.create({
