@@ -4,6 +4,7 @@ import { physicalOf, timestampOf } from '@flotilla/transaction';
 import { oneOf } from '../hostile/draws.ts';
 import { ViolationError } from '../violation-error.ts';
 import type { Report } from './history.ts';
+import { pastMs } from './read-calls.ts';
 
 /**
  * Lets timestamps take time on their way, so that a later one can overtake an earlier one, and remembers them. A commit beyond them is
@@ -20,7 +21,7 @@ export class DistantOracle {
     const random = world.random.fork('distance of the oracle');
     const maxDelayMs = oneOf(random, [0, 0, 2, 10]);
     // Timestamps that nobody gets make a wrong commit stand out. Without them it is missing from the next snapshot.
-    const gap = oneOf(random, [0, 16, 16]);
+    const gap = oneOf(random, [0, 16, 16, 16]);
     const allocate = scheduler.allocateTimestamps.bind(scheduler);
     const allocateTimestamps = async (count: number): Promise<schedulerpb.Timestamp> => {
       const last = await allocate(gap + count);
@@ -42,11 +43,15 @@ export class DistantOracle {
   check(changes: readonly Report[]): void {
     for (const { place, version } of changes) {
       const commit = commitOf(version);
-      // A safe point is the beginning of a past millisecond, and counts as a read.
-      const followsSafePoint = commit - 1n === timestampOf(physicalOf(commit), 0);
-      if (!followsSafePoint && !this.#given.has(commit) && !this.#given.has(commit - 1n))
+      if (!this.#given.has(commit) && !this.#mayBeReadAt(commit - 1n))
         throw new ViolationError(`timestamps: version ${version} of ${place} lies beyond the oracle's next timestamp`);
     }
+  }
+
+  /** A snapshot of the past and a safe point make their timestamps up, before one that was given out. */
+  #mayBeReadAt(timestamp: bigint): boolean {
+    const isSafePoint = timestamp === timestampOf(physicalOf(timestamp), 0);
+    return isSafePoint || [0, ...pastMs].some((agoMs) => this.#given.has(timestamp + timestampOf(agoMs, 0)));
   }
 }
 

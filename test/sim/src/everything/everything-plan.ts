@@ -32,9 +32,9 @@ export const queueKinds = ['job', 'job in a transaction', 'look at jobs'] as con
 export type CallKind = (typeof writeKinds | typeof readKinds | typeof queueKinds)[number];
 
 /** The share of the seeds that have each feature. */
-const featureShares = { indexes: 0.6, builds: 0.2, watch: 0.6, nearby: 0.4, queue: 0.2, archive: 0.12 };
+const featureShares = { indexes: 0.6, builds: 0.2, watch: 0.6, nearby: 0.4, queue: 0.2, archive: 0.12, onlooker: 0.3 };
 
-/** With `indexes` the items have indexes from the start, and with `builds` indexes come and go. */
+/** With `indexes` the items have indexes from the start, and with `builds` indexes come and go. An `onlooker` is a client that only reads. */
 export type Feature = keyof typeof featureShares;
 
 /** What wall clocks do. */
@@ -50,6 +50,7 @@ export type Blockade = (typeof blockades)[number];
 export interface EverythingPlan {
   readonly seed: number;
   readonly features: ReadonlySet<Feature>;
+  /** The first kind is the commonest. */
   readonly kinds: readonly CallKind[];
   readonly callers: number;
   /** Callers take the clients in turn. */

@@ -112,6 +112,11 @@ class EverythingUsers implements SimulationExtension {
       disturbClocks(workloadPlan.clocks, stage, cluster.world.random.fork('clocks'), stage.timers, isOver),
       repeat('reshaping', 400, () => regions.reshape()),
       repeat('garbage collection', 500, (random) => collector.collect(random)),
+      // A new client knows no index, no route and no watermark.
+      repeat('new clients', plan.busyMs / 5, async () => {
+        const name = `new client ${stage.clients.length}`;
+        await workload.act(workload.callerOf(await stage.connect(name), name));
+      }),
       repeat('dying client', 100, (random) => this.#actOrDie(workload, random)),
       repeat('oracle restarts', 1_500, () => stage.oracle?.restartRapidly()),
       repeat('lagging replica', 300, () => stage.letReplicaLag()),
@@ -140,8 +145,7 @@ class EverythingUsers implements SimulationExtension {
     if (plan.active.has('slowDisk'))
       workload.scene.history.outages.push({ need: 'calm', fromMs: 0, toMs: patience.soonMs });
     Object.assign(this.counts, workload.judge({ ...patience, hasTrueClocks }));
-    // A snapshot of the past makes its timestamp up, and a commit may follow that one.
-    if (!this.#plan.workload.kinds.includes('past snapshot')) this.#oracle.check(workload.scene.history.changes);
+    this.#oracle.check(workload.scene.history.changes);
     await cluster.run(Promise.all(this.#stage.clients.map((client) => client.close())), limitMs);
   }
 

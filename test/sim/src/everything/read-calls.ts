@@ -21,6 +21,9 @@ type Way = (
 /** The range of all items. */
 export const allItems = { type: 'range', start: 'items/', end: 'items/~' } as const satisfies Query;
 
+/** How long ago the snapshots of the past lie. */
+export const pastMs = [3, 40, 300];
+
 const staleBoundsMs = [20, 100, 400, 1_000, 5_000];
 
 /** Each way makes one call. */
@@ -72,7 +75,8 @@ const ways = {
       }),
     ];
     // `getEntry` takes all fields of an index.
-    return oneOf(random, lookups.slice(Array.isArray(index.options.on) ? 1 : 0))();
+    const isGet = !Array.isArray(index.options.on) && random.fraction() < 0.4;
+    return oneOf(random, isGet ? lookups.slice(0, 1) : lookups.slice(1))();
   },
 } satisfies Record<string, Way>;
 
@@ -92,7 +96,7 @@ export const readCalls: Record<(typeof readKinds)[number], (caller: Caller, key:
   },
   'past snapshot'(caller, key) {
     const { history, plan } = caller.scene;
-    const agoMs = caller.random.integer(1, 300);
+    const agoMs = oneOf(caller.random, pastMs);
     // The database's time is that of the scheduler's clock.
     const fromMs = plan.clocks === 'true' ? history.nowMs() - agoMs - 100 : Number.NEGATIVE_INFINITY;
     const view = { type: 'past', fromMs, toMs: Number.POSITIVE_INFINITY } as const;

@@ -19,6 +19,7 @@ export type Extra =
   | 'dying client'
   | 'oracle restarts'
   | 'overtaking reads'
+  | 'new clients'
   | 'lagging replica'
   | 'going back';
 
@@ -48,7 +49,8 @@ export function drawSimulatedPlan(seed: number): SimulatedPlan {
   if (workload.clocks !== 'true' || active.has('clockJumps')) active.delete('clockDrift');
   const extras = new Set([
     ...some<Extra>(['split items', 'split rows', 'reshaping', 'garbage collection'], 0.2),
-    ...some<Extra>(['overtaking reads'], 0.7),
+    ...some<Extra>(['overtaking reads'], 0.8),
+    ...(random.fork('new clients').fraction() < 0.25 ? (['new clients'] as const) : []),
     ...faultyExtras.filter((kind) => active.has(kind)),
   ]);
   const plan = drawPlan(

@@ -38,6 +38,7 @@ export class Workload {
   readonly #stage: Stage;
   readonly #random: Random;
   #callers: Caller[] = [];
+  #onlooker: Caller | undefined;
   #watchers: Watcher[] = [];
   #workers: QueueWorker[] = [];
 
@@ -60,6 +61,8 @@ export class Workload {
     await this.auditor.catchUp();
     if (plan.features.has('indexes'))
       for (const { name, options } of indexes) await usersOf(this.#first).createIndex(name, options);
+    if (plan.features.has('onlooker'))
+      this.#onlooker = this.callerOf(await this.#stage.connect('the onlooker'), 'onlooker');
     if (plan.features.has('watch')) this.#watchers = [new Watcher(callersOf('watcher', plan.clients))];
     if (plan.features.has('queue')) this.#workers = callersOf('worker', plan.clients).map(startWorker);
   }
@@ -77,16 +80,21 @@ export class Workload {
     const { history, plan, timers } = this.scene;
     const beganMs = history.nowMs() + this.#random.fraction() * 0.8 * periodMs;
     const untilRush = () => timers.sleep(periodMs - ((history.nowMs() + periodMs - beganMs) % periodMs));
-    const work = async (caller: Caller): Promise<void> => {
+    const work = async (caller: Caller, kinds = plan.kinds): Promise<void> => {
       for (await untilRush(); !isOver(); await untilRush()) {
-        for (let count = 0; count < actsPerRush; count += 1) await this.act(caller);
+        for (let count = 0; count < actsPerRush; count += 1) await this.act(caller, kinds);
       }
     };
     const build = async (builder: Caller): Promise<void> => {
       for (; !isOver(); await timers.sleep(builder.random.fraction() * 400)) await manageIndexes(builder);
     };
     await Promise.all([
-      ...this.#callers.map(work),
+      ...this.#callers.map((caller) => work(caller)),
+      this.#onlooker &&
+        work(
+          this.#onlooker,
+          plan.kinds.filter((kind) => kind in readCalls),
+        ),
       plan.features.has('builds') && build(this.callerOf(this.#first.client, 'builder')),
       untilRush().then(() => this.#blockade()),
       plan.features.has('nearby') && this.#hearsay(),
@@ -94,10 +102,10 @@ export class Workload {
   }
 
   /** Makes one call, or several at once that mostly have the same kind and key. */
-  async act(caller: Caller): Promise<void> {
+  async act(caller: Caller, kinds = this.scene.plan.kinds): Promise<void> {
     const { random } = caller;
-    const { callsAtOnce, kinds } = this.scene.plan;
-    const [kind, key] = [oneOf(random, kinds), caller.drawKey()];
+    const { callsAtOnce } = this.scene.plan;
+    const [kind, key] = [random.fraction() < 0.3 ? (kinds[0] as CallKind) : oneOf(random, kinds), caller.drawKey()];
     const isSpread = random.fraction() < 0.2;
     const count = random.fraction() < 0.5 ? 1 : callsAtOnce;
     const call = async (): Promise<unknown> => {
