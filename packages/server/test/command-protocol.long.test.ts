@@ -123,7 +123,9 @@ it('shows a caller that it lives while it has too much to do to listen', async (
     heard = Buffer.concat([heard, chunk]);
   });
   const greeting = Buffer.concat([commandOpening, textFrame('7')]);
-  socket.write(Buffer.concat([greeting, encodeFrame(flotillapb.CommandBatch, { commands: [put(1, 'a')] })]));
+  // More commands than the stream sets aside while they wait.
+  const commands = Array.from({ length: 20 }, (_, at) => put(at + 1, 'a'));
+  socket.write(Buffer.concat([greeting, encodeFrame(flotillapb.CommandBatch, { commands })]));
   const accepted = Buffer.concat([commandOpening, emptyFrame]);
   await until(() => heard.length > accepted.length);
   expect(heard).toEqual(Buffer.concat([accepted, emptyFrame]));
