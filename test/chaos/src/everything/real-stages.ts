@@ -48,7 +48,13 @@ export function clientOf(name: string, database: Database): Client {
 }
 
 function basicsOf({ runtime }: Site) {
-  return { crowd: 2_000, recoveryMs: 30_000, timers: runtime.timers, nowMs: () => runtime.clock.monotonicMs() };
+  return {
+    crowd: 2_000,
+    warmUpMs: 3_000,
+    recoveryMs: 30_000,
+    timers: runtime.timers,
+    nowMs: () => runtime.clock.monotonicMs(),
+  };
 }
 
 async function openDatabase(directory: string | undefined, site: Site): Promise<RealStage> {

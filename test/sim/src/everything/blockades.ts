@@ -14,6 +14,8 @@ export interface Blocker {
   readonly crowd: number;
   /** The time that the crowd gets after the blockade. */
   readonly recoveryMs: number;
+  /** The time after which every replica has a watermark, if a client keeps reading nearby. */
+  readonly warmUpMs: number;
   /** Takes a majority away: from the region of `aside`, from the scheduler, or from everything. The result gives it back. */
   block(what: Exclude<Blockade, 'lock'>): () => void;
 }
@@ -37,6 +39,10 @@ export async function playBlockade(blockade: Blockade, caller: Caller, blocker: 
   await increment(caller, own, { kind: 'increment' });
   // The client learns its routes, and the replicas get watermarks.
   await read(caller, own, usualNeeds, blockade === 'majority');
+  for (let leftMs = blockade === 'majority' ? blocker.warmUpMs : 0; leftMs > 0; leftMs -= 200) {
+    await timers.sleep(200);
+    await read(caller, own, usualNeeds, true);
+  }
   let crowd: Promise<unknown>[] = [];
   const whileBlocked = async (): Promise<void> => {
     crowd = Array.from({ length: blocker.crowd }, () => stuckCall(blockade, caller));

@@ -17,6 +17,7 @@ export const lockTtlMs = 1_000;
 export class SimulatedStage implements Stage, WallClocks {
   readonly timers: Timers;
   readonly crowd: number;
+  readonly warmUpMs = 200;
   readonly recoveryMs = 15_000;
   readonly clients: TransactionClient<Uint8Array>[] = [];
   /** The real oracle, in the seeds that have it. */

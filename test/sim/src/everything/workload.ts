@@ -61,7 +61,7 @@ export class Workload {
     await this.auditor.catchUp();
     if (plan.features.has('indexes'))
       for (const { name, options } of indexes) await usersOf(this.#first).createIndex(name, options);
-    if (plan.features.has('onlooker'))
+    if (plan.features.has('onlooker') || plan.features.has('builds'))
       this.#onlooker = this.callerOf(await this.#stage.connect('the onlooker'), 'onlooker');
     if (plan.features.has('watch')) this.#watchers = [new Watcher(callersOf('watcher', plan.clients))];
     if (plan.features.has('queue')) this.#workers = callersOf('worker', plan.clients).map(startWorker);
@@ -86,13 +86,19 @@ export class Workload {
       }
     };
     const build = async (builder: Caller): Promise<void> => {
-      for (; !isOver(); await timers.sleep(builder.random.fraction() * 400)) await manageIndexes(builder);
+      for (; !isOver(); await timers.sleep(builder.random.fraction() * 400)) {
+        await manageIndexes(builder);
+        // A client that never writes learns late that an index was dropped or built anew.
+        const key = builder.drawKey();
+        await writeCalls.put(builder, key);
+        for (let count = 0; count < 2; count += 1) await readCalls.lookup(this.#onlooker as Caller, key);
+      }
     };
     await Promise.all([
       ...this.#callers.map((caller) => work(caller)),
-      this.#onlooker &&
+      plan.features.has('onlooker') &&
         work(
-          this.#onlooker,
+          this.#onlooker as Caller,
           plan.kinds.filter((kind) => kind in readCalls),
         ),
       plan.features.has('builds') && build(this.callerOf(this.#first.client, 'builder')),
