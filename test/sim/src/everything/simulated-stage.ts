@@ -85,8 +85,9 @@ export class SimulatedStage implements Stage, WallClocks {
 
   /** For a while one follower gets no entries, although it hears its leader and gets watermarks. */
   async letReplicaLag(): Promise<void> {
-    const { leader, region } = oneOf(this.#random, this.#cluster.scheduler.regions());
-    const followers = region.peers.filter(({ id }) => id !== leader?.id);
+    const followers = this.#cluster.scheduler
+      .regions()
+      .flatMap(({ leader, region }) => region.peers.filter(({ id }) => id !== leader?.id));
     this.#laggard = followers.length === 0 ? undefined : oneOf(this.#random, followers);
     await this.timers.sleep(this.#random.integer(300, 1_500));
     this.#laggard = undefined;
