@@ -40,6 +40,8 @@ export class Reservation {
   constructor(contention: Contention, deps: ClientDependencies) {
     this.#contention = contention;
     this.#deps = deps;
+    // A new client asks for the version beside its first timestamp, so that it knows at its first prewrite.
+    deps.clusterVersion.allows('reservations');
   }
 
   /** Whether the client's transactions reserve their keys at present. */
