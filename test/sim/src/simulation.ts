@@ -88,6 +88,9 @@ export async function simulate(
   } catch (error) {
     message = error instanceof ViolationError ? error.message : String((error as Error)?.stack ?? error);
   }
+  // Whatever else has gone wrong is likely to follow from that.
+  const [broken] = simulation.brokenInvariants;
+  if (broken !== undefined) message = `a call has broken an invariant of its store: ${broken.stack}`;
   return simulation.outcome(message, keepsHistory, extension?.history);
 }
 
@@ -138,6 +141,10 @@ class Simulation {
       slowReads: true,
     };
     return new Simulation(plan, new DrawnCluster({ ...options, sharesClients: true, upgradesWithinMs: plan.busyMs }));
+  }
+
+  get brokenInvariants(): readonly Error[] {
+    return this.#cluster.brokenInvariants;
   }
 
   outcome(message: string | undefined, keepsHistory: boolean, added: HistoryRecorder | undefined): SimulationOutcome {

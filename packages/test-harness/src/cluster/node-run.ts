@@ -1,5 +1,6 @@
 import type { LocalStream } from '@flotilla/client';
 import type { RaftStoreError, Transport } from '@flotilla/raftstore';
+import { InvariantError } from '@flotilla/runtime';
 import type { LocalStoreCalls } from '@flotilla/server/local-store';
 
 /** A promise that never settles. Each call makes a new one, because a shared promise would keep all its waiters in memory. */
@@ -14,6 +15,8 @@ export function never(): Promise<never> {
 export class NodeRun {
   /** Called before each effect, and may end the run. */
   onEffect: (() => void) | undefined;
+  /** Hears of a call that has broken an assertion. Its client only sees a failure, and would hide that by another attempt. */
+  onBrokenInvariant: ((error: InvariantError) => void) | undefined;
   #isOver = false;
 
   get isOver(): boolean {
@@ -52,7 +55,7 @@ export class NodeRun {
       storeId: inner.storeId,
       call: (path, request) => {
         const answer = inner.call(path, request);
-        return answer === undefined ? undefined : this.answer(answer);
+        return answer === undefined ? undefined : this.answer(answer, true);
       },
       ...(inner.execute === undefined ? {} : { execute }),
       stream: (path, request) => {
@@ -64,7 +67,7 @@ export class NodeRun {
 
   #stream(inner: LocalStream): LocalStream {
     return {
-      next: () => this.answer(inner.next()),
+      next: () => this.answer(inner.next(), true),
       get isCutOff() {
         return inner.isCutOff;
       },
@@ -73,9 +76,12 @@ export class NodeRun {
   }
 
   /** The outcome of a call, unless the run ends before the answer has left. */
-  async answer<T>(outcome: Promise<T>): Promise<T> {
+  async answer<T>(outcome: Promise<T>, isOfStore = false): Promise<T> {
     try {
       return await outcome;
+    } catch (error) {
+      if (isOfStore && !this.#isOver && error instanceof InvariantError) this.onBrokenInvariant?.(error);
+      throw error;
     } finally {
       if (!this.step()) await never();
     }

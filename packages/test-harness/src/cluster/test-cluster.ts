@@ -121,6 +121,8 @@ export class TestCluster implements AsyncDisposable {
   readonly shortcuts: Tally = new Tally();
   /** The splits and the garbage collection of all stores. */
   readonly upkeep: Tally = new Tally();
+  /** The assertions that calls have broken in the stores. */
+  readonly brokenInvariants: Error[] = [];
   readonly #config: Partial<RaftStoreConfig>;
   readonly #syncMs: TestClusterOptions['syncMs'];
   readonly #machines: readonly RegionMachineKind[];
@@ -243,6 +245,7 @@ export class TestCluster implements AsyncDisposable {
   async open(node: TestNode): Promise<RaftStore> {
     const run = new NodeRun();
     node.run = run;
+    run.onBrokenInvariant = (error) => this.brokenInvariants.push(error);
     for (const disk of [node.kvDisk, node.raftDisk]) disk.watch = () => run.step();
     node.schedulerLink = new SchedulerLink(this.#connectScheduler(node.runtime), run);
     const store = await this.run(this.#openStore(node, run, node.schedulerLink));
