@@ -69,8 +69,6 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   collections: ['transfers', 'crashes', 'partitions', 'clientLoss'],
   /** The same beside a user of another collection, who sends arbitrary values. */
   hostile: ['transfers'],
-  /** A collection whose indexes are built and dropped beside its writers. */
-  indexes: ['transfers'],
   /** Transfers under an archive whose target comes and goes. The profile also splits their regions by itself. */
   archive: ['transfers', 'crashes'],
   /** Reads with `maxStaleMs` beside writers, with wrong clocks. The profile also splits, merges and moves their regions by itself. */

@@ -7,7 +7,6 @@ import { simulateEverything } from './everything/everything-simulation.ts';
 import { describeSimulatedPlan, drawSimulatedPlan } from './everything/simulated-plan.ts';
 import { drawHealingPlan, simulateHealing } from './healing/healing-simulation.ts';
 import { drawHostilePlan, simulateHostile } from './hostile/hostile-simulation.ts';
-import { drawIndexesPlan, simulateIndexes } from './indexes/index-simulation.ts';
 import { firstActionOf, simulateLife } from './life/life-simulation.ts';
 import { simulateLiveness } from './liveness/liveness-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
@@ -43,9 +42,6 @@ const everythingProfile = 'everything';
 
 /** The profile whose seeds play the clients of a collection. */
 const collectionsProfile = 'collections';
-
-/** The profile whose seeds build and drop indexes. */
-const indexesProfile = 'indexes';
 
 /** The profile whose seeds write an archive, and restore from it. */
 const archiveProfile = 'archive';
@@ -88,7 +84,6 @@ export function describeSeed(seed: number, profile: string): string {
   if (profile === healingProfile) return describePlan(drawHealingPlan(seed));
   if (profile === everythingProfile) return describeSimulatedPlan(drawSimulatedPlan(seed));
   if (profile === collectionsProfile) return describePlan(drawCollectionsPlan(seed));
-  if (profile === indexesProfile) return describePlan(drawIndexesPlan(seed));
   if (profile === archiveProfile) return describePlan(drawArchivePlan(seed));
   if (profile === nearbyProfile) return describePlan(drawNearbyPlan(seed));
   if (profile === applicationProfile) return describePlan(drawApplicationPlan(seed));
@@ -108,7 +103,6 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === healingProfile) return simulateHealing(seed, keepsHistory);
   if (profile === everythingProfile) return simulateEverything(seed);
   if (profile === collectionsProfile) return simulateCollections(seed, keepsHistory);
-  if (profile === indexesProfile) return simulateIndexes(seed);
   if (profile === archiveProfile) return simulateArchive(seed);
   if (profile === nearbyProfile) return simulateNearby(seed);
   if (profile === applicationProfile) return simulateApplication(seed);

@@ -1,6 +1,6 @@
 import type { Mutant } from '../mutant.ts';
 
-const profile = 'indexes';
+const profile = 'everything';
 
 /** Bugs in indexes: which writers a store lets in, which rows a writer keeps, and who finishes a build. */
 export const indexMutants: readonly Mutant[] = [

@@ -14,7 +14,7 @@ export const roundTripMutants: readonly Mutant[] = [
   {
     id: 'presumed-entry-believed',
     description: 'a store takes an entry or a row for absent because a prewrite presumes so',
-    profile: 'indexes',
+    profile: 'everything',
     edits: [{ module: 'mvcc/steps/prewrite', find: 'mutation.presumed !== undefined &&', replace: 'false &&' }],
   },
   {
@@ -26,13 +26,13 @@ export const roundTripMutants: readonly Mutant[] = [
   {
     id: 'miss-trusts-dropped-index',
     description: 'a lookup that finds no row does not check that its index still exists',
-    profile: 'indexes',
+    profile: 'everything',
     edits: [{ module: 'collection/indexes/unique-lookup', find: 'pair.commitTs === catalogCommit', replace: 'true' }],
   },
   {
     id: 'followed-entry-from-the-future',
     description: "a store follows a snapshot's rows to the latest entries",
-    profile: 'indexes',
+    profile: 'everything',
     edits: [
       {
         module: 'mvcc/indexes/followed-rows',

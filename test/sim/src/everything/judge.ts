@@ -1,4 +1,4 @@
-import type { IndexModel } from '../indexes/index-models.ts';
+import type { IndexModel } from '../index-models.ts';
 import { ViolationError } from '../violation-error.ts';
 import { checkLiveness, type Patience } from './check-liveness.ts';
 import { checkOrder } from './check-order.ts';

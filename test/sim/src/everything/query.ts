@@ -1,4 +1,4 @@
-import type { IndexModel, User } from '../indexes/index-models.ts';
+import type { IndexModel, User } from '../index-models.ts';
 
 /** A value of the collection `items`. No two writes have the same `id`. */
 export interface Item extends User {

@@ -1,6 +1,6 @@
 import { createSeededRandom } from '@flotilla/runtime';
 import { oneOf } from '../hostile/draws.ts';
-import { indexModelsOf, plainIndexes } from '../indexes/index-models.ts';
+import { indexModelsOf, plainIndexes } from '../index-models.ts';
 import { type Disturbance, describePlan, drawPlan, profiles, type SimulationPlan } from '../plan.ts';
 import {
   describeEverythingPlan,

@@ -1,7 +1,7 @@
 import { createSeededRandom, type Random, type Timers } from '@flotilla/runtime';
 import type { QueueWorker } from '@flotilla/transaction';
 import { oneOf } from '../hostile/draws.ts';
-import type { User } from '../indexes/index-models.ts';
+import type { User } from '../index-models.ts';
 import { ViolationError } from '../violation-error.ts';
 import { type Blocker, playBlockade } from './blockades.ts';
 import { Caller, type Client, type Database, Scene } from './caller.ts';

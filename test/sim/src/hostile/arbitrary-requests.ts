@@ -12,8 +12,8 @@ import {
 import type { Random } from '@flotilla/runtime';
 import { maxTimestamp, physicalOf, timestampOf } from '@flotilla/transaction';
 import { leaderTimestamp } from '@flotilla/transaction/store';
-import { usersName } from '../indexes/index-workload.ts';
 import { oneOf, weighted } from './draws.ts';
+import { usersName } from './index-workload.ts';
 
 /** A key of an honest client, with the start of a transaction that has used it. */
 export interface Sighting {

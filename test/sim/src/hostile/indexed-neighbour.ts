@@ -2,9 +2,9 @@ import { collectionPrefix } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
 import type { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf, type IndexingClient, TransactionError } from '@flotilla/transaction';
-import { plainIndexes } from '../indexes/index-models.ts';
-import { IndexWorkload, usersName } from '../indexes/index-workload.ts';
+import { plainIndexes } from '../index-models.ts';
 import { ViolationError } from '../violation-error.ts';
+import { IndexWorkload, usersName } from './index-workload.ts';
 import { secret } from './secrets.ts';
 
 type Client = IndexingClient<Uint8Array>;

@@ -1,6 +1,6 @@
 import type { WholeIndexOptions } from '@flotilla/transaction';
 
-/** A value of the profile `indexes`. */
+/** A value with fields that indexes use. */
 export interface User {
   readonly email?: number;
   readonly team?: number;

@@ -1,11 +1,11 @@
 import type { Random } from '@flotilla/runtime';
 import { type Entry, type IndexingClient, TransactionError } from '@flotilla/transaction';
+import { type IndexModel, type User, userOf } from '../index-models.ts';
 import { isProbeKey } from '../key-space.ts';
-import { type IndexModel, type User, userOf } from './index-models.ts';
 
 type Client = IndexingClient<Uint8Array>;
 
-/** The collection of the profile `indexes`. */
+/** The indexed collection of honest users. */
 export const usersName = 'users';
 /** Spread like the keys at which `CollectionRegions` splits. */
 const keys = Array.from({ length: 20 }, (_, at) => (0x100 + at * 0xc0).toString(16));
@@ -19,15 +19,12 @@ const expectedCodes = new Set([
 
 /** Writes one collection in every way while its indexes come and go, and compares the indexes with the entries of the same snapshot. */
 export class IndexWorkload {
-  readonly counts = { 'indexed writes': 0, duplicates: 0, builds: 0, drops: 0, 'compared indexes': 0, lookups: 0 };
+  readonly counts = { 'indexed writes': 0, duplicates: 0, 'compared indexes': 0 };
   /** The first thing that was wrong. */
   violation: string | undefined;
   readonly #hasTrueClocks: boolean;
   readonly #indexes: readonly IndexModel[];
   #lastEmail = 0;
-  /** `lookUp` has keys and emails of its own. It leaves a key after a failed put, which may yet be applied. */
-  #ownEmail = emails;
-  #ownEntry: { readonly key: string; readonly email: number } | undefined;
 
   constructor(indexes: readonly IndexModel[], hasTrueClocks: boolean) {
     this.#indexes = indexes;
@@ -75,50 +72,11 @@ export class IndexWorkload {
     return this.#attempt('indexed writes', writes[random.integer(0, writes.length)] as () => Promise<unknown>);
   }
 
-  /** Creates an index, or drops one. */
-  manage(client: Client, random: Random): Promise<void> {
-    const users = client.collection<User>(usersName);
-    const { name, options } = this.#indexes[random.integer(0, this.#indexes.length)] as IndexModel;
-    if (random.fraction() < 0.3) return this.#attempt('drops', () => users.dropIndex(name));
-    return this.#attempt('builds', () => users.createIndex(name, options));
-  }
-
-  /** Gives an entry a new email, and has another client look for that and for the former one. Both have to see the write. */
-  lookUp(writer: Client, reader: Client): Promise<void> {
-    const email = this.#ownEmail++;
-    const { email: former, key: ownKey = `777/${email}` } = this.#ownEntry ?? {};
-    // With this team the user is not deleted softly.
-    const team = (email + 1) % 4;
-    this.#ownEntry = undefined;
-    const users = reader.collection<User>(usersName);
-    const finds = async ({ name }: IndexModel, wanted: number): Promise<boolean> => {
-      if (name === 'email' || name === 'alias')
-        return (await users.by(name).get(name === 'email' ? wanted : `a${wanted}`)) !== undefined;
-      const found = await all(users.by(name).scan({ prefix: [team] }));
-      return found.some(({ key, value }) => key === ownKey && value.email === wanted);
-    };
-    return this.#attempt('lookups', async () => {
-      await writer.collection<User>(usersName).put(ownKey, userOf(email, team));
-      this.#ownEntry = { key: ownKey, email };
-      for (const index of this.#indexes) {
-        await this.#attempt('lookups', async () => {
-          const [hasNew, hasFormer] = await Promise.all([
-            finds(index, email),
-            former !== undefined && finds(index, former),
-          ]);
-          if (!hasNew || hasFormer)
-            this.violation ??= `a lookup in index ${index.name} misses the write of email ${email}`;
-        });
-      }
-    });
-  }
-
-  /** Compares the indexes that are ready in one snapshot. Writes during `pause` must not show in the snapshot. */
-  async compare(client: Client, pause?: () => Promise<void>): Promise<void> {
+  /** Compares the indexes that are ready in one snapshot. */
+  async compare(client: Client): Promise<void> {
     for (const index of this.#indexes) {
       await this.#attempt('compared indexes', async () => {
         const users = (await client.snapshot()).in(client.collection(usersName, { values: 'text' }));
-        await pause?.();
         // Entries expire in a snapshot too, so the index is read first.
         const found = await all(users.by(index.name).scan());
         const count = await users.by(index.name).count();
