@@ -165,3 +165,12 @@ test('the limit rises over a slow link, and falls with the first quick answer', 
   const startMs = world.nowMs;
   expect((await all(times(8, () => run(() => ask(40))))).at(-1)).toBe(startMs + 80);
 });
+
+test('a transaction does not wait until a burst of earlier ones has begun', async () => {
+  const { all, ask, askBusy, run, sleep } = admissionOf(4);
+  const burst = times(2_000, () => run(() => askBusy(1)));
+  const later = sleep(100).then(() => run(() => ask(1, 1)));
+  const [endMs, ...others] = await all([later, ...burst]);
+  expect(endMs).toBeLessThan(120);
+  expect(Math.max(...(others as number[]))).toBe(2_000);
+});

@@ -32,7 +32,7 @@ export interface AdmissionOptions {
 
 /** What admission has to know of a call. */
 export interface CallKind {
-  /** Each line keeps its order. `others` are the calls that may run the program's code, or have many steps. */
+  /** Reads and writes keep their order. `others` are the calls that may run the program's code, or have many steps. */
   readonly line: 'reads' | 'writes' | 'others';
   /** Gives the key of the cluster that a single write goes to. */
   readonly key?: () => Uint8Array;
@@ -49,6 +49,8 @@ const tickMs = 50;
 const mostIdleTicks = 10;
 /** One call in so many is the one that has waited longest. */
 const oldestEvery = 8;
+/** The calls of further turns share the last line. */
+const mostTurnLines = 8;
 /** A call that has waited begins only with this much time left, and that of three rounds, or else with half of its timeout. */
 const leastNeededMs = 500;
 /** The limit fills a link with this round trip. It grows with a longer one, in which most requests only travel, up to eightfold. */
@@ -61,11 +63,10 @@ export class Admission {
   readonly workload = new Workload(() => this.#admitSoon());
   readonly #options: AdmissionOptions;
   readonly #queue: WaitQueue<WaitingCall['call']>;
-  readonly #lines = {
-    reads: new Line<WaitingCall>(),
-    writes: new Line<WaitingCall>(),
-    others: new Line<WaitingCall>(),
-  };
+  readonly #lines = { reads: new Line<WaitingCall>(), writes: new Line<WaitingCall>() };
+  /** The other calls of each turn have a line of their own, so that a transaction need not wait until thousands before it have met their lock. */
+  #others: Line<WaitingCall>[] = [];
+  #isNewTurn = true;
   /** The writes that have left their line because their region's writes are stuck. They are older than all in that line. */
   readonly #behindStuck = new Map<Destination, Line<WaitingCall>>();
   #limit: number;
@@ -115,7 +116,11 @@ export class Admission {
     if (!this.isCrowded) this.#round = { startMs: nowMs, weight: 0, lastMs: 0, usualMs: 0 };
     admitted.sinceMs = sinceMs;
     const arrival = { call: { admitted, kind }, timeoutMs, deadlineMs: sinceMs + timeoutMs, errors };
-    const turn = this.#queue.join(this.#lines[kind.line], arrival, signal);
+    const turn = this.#queue.join(
+      kind.line === 'others' ? this.#lineOfTurn() : this.#lines[kind.line],
+      arrival,
+      signal,
+    );
     this.#options.onCallWaits?.();
     this.#tickSoon();
     this.#admitSoon();
@@ -142,6 +147,15 @@ export class Admission {
     const { signal, timeoutMs = this.#options.timeoutMs } = limits ?? {};
     if (this.#isClosed || typeof timeoutMs !== 'number' || !(timeoutMs > 0)) return false;
     return signal === undefined || (signal instanceof AbortSignal && !signal.aborted);
+  }
+
+  #lineOfTurn(): Line<WaitingCall> {
+    if (this.#isNewTurn) {
+      this.#others = this.#others.filter(({ size }) => size > 0);
+      if (this.#others.length < mostTurnLines) this.#others.push(new Line());
+    }
+    this.#isNewTurn = false;
+    return this.#others.at(-1) as Line<WaitingCall>;
   }
 
   #perform<Result>(call: AdmittedCall, kind: CallKind, work: (call: AdmittedCall) => Promise<Result>): Promise<Result> {
@@ -176,6 +190,7 @@ export class Admission {
     this.#isTurnDue = true;
     this.#options.runtime.timers.defer(() => {
       this.#isTurnDue = false;
+      this.#isNewTurn = true;
       this.#admit(this.#limit - this.workload.work);
     });
   }
@@ -209,12 +224,12 @@ export class Admission {
   #next(hasRoomForRequests: boolean): WaitingCall | undefined {
     const isOldestDue = this.#begunCalls % oldestEvery === 0;
     const rankOf = ({ call, line }: WaitingCall) => (isOldestDue ? call.admitted.sinceMs : line?.size) ?? 0;
-    const { others, reads } = this.#lines;
     let next: WaitingCall | undefined;
     const write = this.#nextWrite();
     // Thousands of writes that waited for the scheduler would all be sent at once when it returns.
     const isHeld = this.#isStuck(this.workload.timestamps) && write?.call.kind.needsScheduler?.() === true;
-    for (const first of [reads.oldest?.item, isHeld ? undefined : write, others.oldest?.item]) {
+    const others = this.#others.map(({ oldest }) => oldest?.item);
+    for (const first of [this.#lines.reads.oldest?.item, isHeld ? undefined : write, ...others]) {
       if (first === undefined || (first.call.kind.isRequestsOnly === true && !hasRoomForRequests)) continue;
       if (next === undefined || rankOf(first) < rankOf(next)) next = first;
     }
