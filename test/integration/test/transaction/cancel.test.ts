@@ -6,7 +6,7 @@ import { lostAnswer } from './faulty-channels.ts';
 
 test('a signal ends the wait for a scheduler that does not answer', async () => {
   await using cluster = await TestCluster.start(1);
-  const options = cluster.transactionClientOptions('client');
+  const options = cluster.transactionClientOptions('client', { config: { leaderTimestamps: false } });
   const db = createTransactionClient(options);
   const giveUp = new AbortController();
   const { signal } = giveUp;

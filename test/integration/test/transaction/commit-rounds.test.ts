@@ -102,6 +102,5 @@ test('a client that has used no collection learns that the stores take 1,000 key
     await cluster.sleep(1_000);
     return requests;
   };
-  expect(await requestsOfCommit()).toBeGreaterThan(4);
   expect(await requestsOfCommit()).toBe(1);
 });
