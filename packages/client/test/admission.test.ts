@@ -174,3 +174,14 @@ test('a transaction does not wait until a burst of earlier ones has begun', asyn
   expect(endMs).toBeLessThan(120);
   expect(Math.max(...(others as number[]))).toBe(2_000);
 });
+
+test('a write passes a burst of earlier writes, but none to its own key', async () => {
+  const { all, ask, askBusy, run, sleep } = admissionOf(4);
+  const burst = times(2_000, () => run(() => askBusy(1), undefined, writeTo(0)));
+  const later = ([1, 0] as const).map((region) =>
+    sleep(100).then(() => run(() => ask(10, region), undefined, writeTo(region))),
+  );
+  const [otherKeyMs, sameKeyMs] = await all([...later, ...burst]);
+  expect(otherKeyMs).toBeLessThan(130);
+  expect(sameKeyMs).toBeGreaterThan(2_000);
+});

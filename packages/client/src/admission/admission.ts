@@ -10,9 +10,11 @@
 // - A call that waits here holds no lock and has no request under way. So nothing waits for it but its caller.
 // - The single writes to a key begin in the order of their calls, unless their region splits or merges while it is stuck.
 // - While a call waits, a tick is due. So the wait ends even if no request does.
+import { keyText } from '@flotilla/region';
 import { assert, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { RegionCallOptions } from '../region-request.ts';
 import { AdmittedCall } from './admitted-call.ts';
+import { BurstLines } from './burst-lines.ts';
 import { Line } from './line.ts';
 import { type AdmissionErrors, type Waiter, WaitQueue } from './wait-queue.ts';
 import { type Destination, Workload } from './workload.ts';
@@ -32,7 +34,7 @@ export interface AdmissionOptions {
 
 /** What admission has to know of a call. */
 export interface CallKind {
-  /** Reads and writes keep their order. `others` are the calls that may run the program's code, or have many steps. */
+  /** Each kind has lines of its own. `others` are the calls that may run the program's code, or have many steps. */
   readonly line: 'reads' | 'writes' | 'others';
   /** Gives the key of the cluster that a single write goes to. */
   readonly key?: () => Uint8Array;
@@ -49,8 +51,6 @@ const tickMs = 50;
 const mostIdleTicks = 10;
 /** One call in so many is the one that has waited longest. */
 const oldestEvery = 8;
-/** The calls of further turns share the last line. */
-const mostTurnLines = 8;
 /** A call that has waited begins only with this much time left, and that of three rounds, or else with half of its timeout. */
 const leastNeededMs = 500;
 /** The limit fills a link with this round trip. It grows with a longer one, in which most requests only travel, up to eightfold. */
@@ -63,11 +63,9 @@ export class Admission {
   readonly workload = new Workload(() => this.#admitSoon());
   readonly #options: AdmissionOptions;
   readonly #queue: WaitQueue<WaitingCall['call']>;
-  readonly #lines = { reads: new Line<WaitingCall>(), writes: new Line<WaitingCall>() };
-  /** The other calls of each turn have a line of their own, so that a transaction need not wait until thousands before it have met their lock. */
-  #others: Line<WaitingCall>[] = [];
-  #isNewTurn = true;
-  /** The writes that have left their line because their region's writes are stuck. They are older than all in that line. */
+  readonly #lines: Record<CallKind['line'], BurstLines<WaitingCall>>;
+  #turn = 0;
+  /** The writes that have left their line because their region's writes are stuck. They are older than the writes to their keys that have not. */
   readonly #behindStuck = new Map<Destination, Line<WaitingCall>>();
   #limit: number;
   #shortestTripMs = Number.POSITIVE_INFINITY;
@@ -84,6 +82,8 @@ export class Admission {
   constructor(options: AdmissionOptions) {
     this.#options = options;
     this.#limit = options.callsAtOnce;
+    const lines = () => new BurstLines<WaitingCall>(options.callsAtOnce);
+    this.#lines = { reads: lines(), writes: lines(), others: lines() };
     this.#queue = new WaitQueue(options.runtime);
   }
 
@@ -116,14 +116,15 @@ export class Admission {
     if (!this.isCrowded) this.#round = { startMs: nowMs, weight: 0, lastMs: 0, usualMs: 0 };
     admitted.sinceMs = sinceMs;
     const arrival = { call: { admitted, kind }, timeoutMs, deadlineMs: sinceMs + timeoutMs, errors };
-    const turn = this.#queue.join(
-      kind.line === 'others' ? this.#lineOfTurn() : this.#lines[kind.line],
-      arrival,
-      signal,
-    );
+    const [lines, name] = [this.#lines[kind.line], kind.key && keyText(kind.key())];
+    const turn = this.#queue.join(lines.join(this.#turn, name), arrival, signal);
     this.#options.onCallWaits?.();
     this.#tickSoon();
     this.#admitSoon();
+    if (name !== undefined) {
+      const leave = (): void => lines.leave(name);
+      turn.then(leave, leave);
+    }
     return turn.then(() => this.#perform(admitted, kind, work));
   }
 
@@ -147,15 +148,6 @@ export class Admission {
     const { signal, timeoutMs = this.#options.timeoutMs } = limits ?? {};
     if (this.#isClosed || typeof timeoutMs !== 'number' || !(timeoutMs > 0)) return false;
     return signal === undefined || (signal instanceof AbortSignal && !signal.aborted);
-  }
-
-  #lineOfTurn(): Line<WaitingCall> {
-    if (this.#isNewTurn) {
-      this.#others = this.#others.filter(({ size }) => size > 0);
-      if (this.#others.length < mostTurnLines) this.#others.push(new Line());
-    }
-    this.#isNewTurn = false;
-    return this.#others.at(-1) as Line<WaitingCall>;
   }
 
   #perform<Result>(call: AdmittedCall, kind: CallKind, work: (call: AdmittedCall) => Promise<Result>): Promise<Result> {
@@ -190,7 +182,7 @@ export class Admission {
     this.#isTurnDue = true;
     this.#options.runtime.timers.defer(() => {
       this.#isTurnDue = false;
-      this.#isNewTurn = true;
+      this.#turn += 1;
       this.#admit(this.#limit - this.workload.work);
     });
   }
@@ -218,33 +210,40 @@ export class Admission {
   }
 
   /**
-   * The call to begin next. The shortest line mostly goes first, so that a burst of one kind hardly delays other calls, among them those
-   * that its own transactions make.
+   * The call to begin next. The kind with the fewest waiting calls mostly goes first, so that a burst of one kind hardly delays other calls, among
+   * them those that its own transactions make. Within a kind, the shortest line and the earliest take turns.
    */
   #next(hasRoomForRequests: boolean): WaitingCall | undefined {
     const isOldestDue = this.#begunCalls % oldestEvery === 0;
-    const rankOf = ({ call, line }: WaitingCall) => (isOldestDue ? call.admitted.sinceMs : line?.size) ?? 0;
+    const isShortestDue = this.#begunCalls % 2 === 1;
+    const rankOf = ({ call, line }: WaitingCall): number => {
+      if (isOldestDue) return call.admitted.sinceMs ?? 0;
+      return Math.max(line?.size ?? 0, isShortestDue ? 0 : this.#lines[call.kind.line].size);
+    };
+    const { others, reads } = this.#lines;
     let next: WaitingCall | undefined;
-    const write = this.#nextWrite();
-    // Thousands of writes that waited for the scheduler would all be sent at once when it returns.
-    const isHeld = this.#isStuck(this.workload.timestamps) && write?.call.kind.needsScheduler?.() === true;
-    const others = this.#others.map(({ oldest }) => oldest?.item);
-    for (const first of [this.#lines.reads.oldest?.item, isHeld ? undefined : write, ...others]) {
-      if (first === undefined || (first.call.kind.isRequestsOnly === true && !hasRoomForRequests)) continue;
+    const consider = (first: WaitingCall | undefined): void => {
+      if (first === undefined || (first.call.kind.isRequestsOnly === true && !hasRoomForRequests)) return;
       if (next === undefined || rankOf(first) < rankOf(next)) next = first;
-    }
+    };
+    // Thousands of writes that waited for the scheduler would all be sent at once when it returns.
+    const isSchedulerStuck = this.#isStuck(this.workload.timestamps);
+    for (const line of reads.lines) consider(line.oldest?.item);
+    for (const write of this.#nextWrites())
+      if (!isSchedulerStuck || write?.call.kind.needsScheduler?.() !== true) consider(write);
+    for (const line of others.lines) consider(line.oldest?.item);
     return next;
   }
 
-  /** The oldest write that may begin. More writes to a region that serves none would only end with unknown outcomes. */
-  #nextWrite(): WaitingCall | undefined {
+  /** The writes of which one may begin next. More writes to a region that serves none would only end with unknown outcomes. */
+  #nextWrites(): (WaitingCall | undefined)[] {
     for (const [destination, line] of this.#behindStuck) {
       if (this.#isStuck(destination)) continue;
       const first = this.#firstFree(line);
-      if (first !== undefined) return first;
+      if (first !== undefined) return [first];
       this.#behindStuck.delete(destination);
     }
-    return this.#firstFree(this.#lines.writes);
+    return this.#lines.writes.lines.map((line) => this.#firstFree(line));
   }
 
   /** Moves the first writes of a line behind the stuck writes of their regions, and returns the first that is left. */
