@@ -185,3 +185,11 @@ test('a write passes a burst of earlier writes, but none to its own key', async 
   expect(otherKeyMs).toBeLessThan(130);
   expect(sameKeyMs).toBeGreaterThan(2_000);
 });
+
+test('a write does not wait for the writes to a hot key that its region serves slowly', async () => {
+  const { all, ask, askBusy, run, sleep } = admissionOf(64, 60_000);
+  const hot = times(500, () => run(() => askBusy(50), undefined, writeTo(0)));
+  const otherKey: CallKind = { line: 'writes', key: () => Uint8Array.of(0, 1) };
+  const [endMs] = await all([sleep(3_000).then(() => run(() => ask(10), undefined, otherKey)), ...hot]);
+  expect(endMs).toBeLessThan(3_200);
+});

@@ -237,13 +237,20 @@ export class Admission {
 
   /** The writes of which one may begin next. More writes to a region that serves none would only end with unknown outcomes. */
   #nextWrites(): (WaitingCall | undefined)[] {
+    const firsts = this.#lines.writes.lines.map((line) => this.#firstFree(line));
     for (const [destination, line] of this.#behindStuck) {
       if (this.#isStuck(destination)) continue;
       const first = this.#firstFree(line);
-      if (first !== undefined) return [first];
+      if (first !== undefined) return [first, ...firsts.filter((write) => this.#isLone(write))];
       this.#behindStuck.delete(destination);
     }
-    return this.#lines.writes.lines.map((line) => this.#firstFree(line));
+    return firsts;
+  }
+
+  /** Whether no other write to a write's key is waiting, so that the write can overtake none. */
+  #isLone(write: WaitingCall | undefined): boolean {
+    const key = write?.call.kind.key?.();
+    return key !== undefined && this.#lines.writes.writesTo(keyText(key)) === 1;
   }
 
   /** Moves the first writes of a line behind the stuck writes of their regions, and returns the first that is left. */
@@ -253,6 +260,8 @@ export class Admission {
       const key = this.workload.weight > this.workload.work ? waiter.call.kind.key?.() : undefined;
       const destination = key && this.#options.writesTo?.(key);
       if (destination === undefined || !this.#isStuck(destination)) return waiter;
+      // The stuck writes of a region that serves stand in line for hot keys, which a lone write to another key does not need.
+      if (this.workload.isServing(destination) && this.#isLone(waiter)) return waiter;
       const behind = this.#behindStuck.get(destination) ?? new Line();
       this.#behindStuck.set(destination, behind);
       this.#queue.move(waiter, behind);

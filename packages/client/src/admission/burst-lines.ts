@@ -43,6 +43,11 @@ export class BurstLines<Item> {
     return known.line;
   }
 
+  /** How many writes to a key are waiting. */
+  writesTo(key: string): number {
+    return this.#ofKey.get(key)?.writes ?? 0;
+  }
+
   leave(key: string): void {
     const known = this.#ofKey.get(key);
     if (known !== undefined && --known.writes === 0) this.#ofKey.delete(key);

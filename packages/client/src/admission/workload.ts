@@ -24,6 +24,8 @@ export class Destination {
   stuckWeight = 0;
   /** The patience that slow answers have earned, as the tick at which it has shrunk to nothing. */
   patientUntilTick = 0;
+  /** The tick at which a request was last served. */
+  servedAtTick = Number.NEGATIVE_INFINITY;
   readonly retries = new RetryTurns();
 
   get work(): number {
@@ -88,9 +90,15 @@ export class Workload {
     if (isServed) {
       const patience = Math.min(patienceFactor * (this.#tick - startTick), mostPatienceTicks);
       destination.patientUntilTick = Math.max(destination.patientUntilTick, this.#tick + 2 * patience);
+      destination.servedAtTick = this.#tick;
       destination.retries.wakeAll();
     }
     this.#onEnd();
+  }
+
+  /** Whether a destination still serves requests. Its stuck ones then wait for something of their own, such as a hot key. */
+  isServing({ servedAtTick }: Destination): boolean {
+    return this.#tick - servedAtTick < leastPatienceTicks;
   }
 
   /** Lets the requests age. */
