@@ -445,7 +445,10 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     first: number,
     most: number,
   ) {
-    const order = (left: FoundRow, right: FoundRow) => compareKeys(left.key, right.key) * (range.isReverse ? -1 : 1);
+    // Until the commit refuses that, an own entry may share a row of a unique index with a stored one.
+    const order = (left: FoundRow, right: FoundRow) =>
+      (compareKeys(left.key, right.key) || compareKeys(rows.entryKeyOf(left.value), rows.entryKeyOf(right.value))) *
+      (range.isReverse ? -1 : 1);
     const ownRows = own.within(range);
     let next = ownRows.next().value;
     const merged: FoundRow[] = [];

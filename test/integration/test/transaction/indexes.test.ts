@@ -153,3 +153,16 @@ test('only a plain index is created while the cluster has a store of release 0.4
   await cluster.run(users.createIndex('email', { on: { path: 'email', ignoreCase: false }, where: {} }));
   expect(await cluster.run(users.indexes())).toEqual([{ name: 'email', on: ['email'], unique: false, state: 'ready' }]);
 });
+
+test('in a transaction, own and stored entries that share a unique field sort by their keys', async () => {
+  await using cluster = await TestCluster.start(1);
+  const client = cluster.createTransactionClient('client');
+  const users = client.collection<{ email: string }>('users');
+  await cluster.run(users.createIndex('email', { on: 'email', unique: true }));
+  await cluster.run(users.put('bo', { email: 'a' }));
+  const own = (await cluster.run(client.begin())).in(users);
+  for (const key of ['al', 'cy']) own.put(key, { email: 'a' });
+  const keysOf = async (reverse: boolean) =>
+    (await cluster.run(own.by('email').page({ reverse }))).entries.map(({ key }) => key).join();
+  expect([await keysOf(false), await keysOf(true)]).toEqual(['al,bo,cy', 'cy,bo,al']);
+});
