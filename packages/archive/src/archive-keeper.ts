@@ -127,6 +127,8 @@ export class ArchiveKeeper {
   /** Starts or ends the writer, as the store's role and the record demand. */
   async #look(): Promise<void> {
     const { runtime, store } = this.#options;
+    // No change tells of the end of a region that was merged away.
+    if (Ledger.isBeingMerged(store)) this.#lookSoon();
     if (this.#ledger?.isHeld !== true) {
       await this.#endWriter();
       const taken = this.#closing.signal.aborted

@@ -57,6 +57,11 @@ export class Ledger {
     return new Ledger(store, isAlone ? undefined : leader, ownRecord(record, store.clusterId), clock.wallMs());
   }
 
+  /** Whether the store leads both the record's region and the region that has just absorbed it. */
+  static isBeingMerged(store: LedgerStore): boolean {
+    return store.status().filter(leadsRecord).length > 1;
+  }
+
   /** Whether the store still leads, as far as it knows. */
   get isHeld(): boolean {
     return this.#leader() !== undefined;
