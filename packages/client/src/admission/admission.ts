@@ -7,6 +7,7 @@
 //
 // Invariants:
 // - A call waits only for what it needs: for work to end, or, if it is a single write, behind the stuck requests of its region or scheduler.
+//   The only waiting write to a key passes stuck requests while its region still serves others.
 // - A call that waits here holds no lock and has no request under way. So nothing waits for it but its caller.
 // - The single writes to a key begin in the order of their calls, unless their region splits or merges while it is stuck.
 // - While a call waits, a tick is due. So the wait ends even if no request does.

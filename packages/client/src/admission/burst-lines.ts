@@ -7,7 +7,7 @@ const mostLines = 8;
  * The lines of one kind of call. A burst keeps its line to itself, and the calls of later turns begin another. So a call need not wait
  * until thousands before it have met their lock, which takes seconds of the processor.
  *
- * Invariant: the waiting writes to one key stand in one line.
+ * Invariant: the writes to one key stand in no more than one of these lines.
  */
 export class BurstLines<Item> {
   lines: Line<Item>[] = [];
