@@ -28,7 +28,8 @@ export class ArchiveCalls implements Disposable {
     options: CallOptions & { readonly allowsOutage?: boolean },
   ): Promise<flotillapb.ArchiveStatus | undefined> {
     const { allowsOutage = false, signal, timeoutMs } = options;
-    const build = (context: kvrpcpb.Context) => ({ context, url, keepMs, keyFile, allowsOutage });
+    const build = (context: kvrpcpb.Context) =>
+      flotillapb.StartArchiveRequest.create({ context, url, keepMs, keyFile, allowsOutage });
     return this.#call('start the archive', Archives.startArchive, build, { signal, timeoutMs });
   }
 

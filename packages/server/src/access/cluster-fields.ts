@@ -85,5 +85,14 @@ export const clusterFields = {
   readCut: { ...ofCut, page: compared },
   takeCut: { ...ofCut, regionIds: ids },
   ofArchive: { context },
-  startArchive: { context, url: text, keepMs: boundedByHandler, keyFile: text, allowsOutage: flag },
+  startArchive: {
+    context,
+    url: text,
+    keepMs: boundedByHandler,
+    keyFile: text,
+    allowsOutage: flag,
+    intervalMs: boundedByHandler,
+    takeOver: text,
+    isUnattended: flag,
+  },
 };
