@@ -14,6 +14,7 @@ import { runIndexesSuite } from './indexes/suite.ts';
 import { runLargeSuite } from './large/suite.ts';
 import { runLatencySuite } from './latency/suite.ts';
 import { runOverviewSuite } from './overview/suite.ts';
+import { runPathSuite } from './path/suite.ts';
 import { runPausesSuite } from './pauses/suite.ts';
 import { runQueueSuite } from './queue/suite.ts';
 import { runRaftSuite } from './raft/suite.ts';
@@ -43,6 +44,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['large', runLargeSuite],
   ['latency', runLatencySuite],
   ['overview', runOverviewSuite],
+  ['path', runPathSuite],
   ['pauses', runPausesSuite],
   ['queue', runQueueSuite],
   ['raft', runRaftSuite],
