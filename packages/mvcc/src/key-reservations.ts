@@ -1,7 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert, type TimerHandle, TransientMap } from '@flotilla/runtime';
-import { clusterKeyOf, physicalOf } from '@flotilla/txn-format';
+import { clusterKeyOf, msBetween } from '@flotilla/txn-format';
 import type { KeyRecords } from './records/key-records.ts';
 import type { RegionSteps } from './region-steps.ts';
 import type { RegionOutcome } from './region-storage.ts';
@@ -136,5 +136,5 @@ function positionOf(key: Uint8Array, request: kvrpcpb.ReserveKeysRequest): numbe
 
 /** Whether a key has the lock of a commit whose ttl was not over at `start`. Any other lock is left to the prewrite, which finds out about its transaction. */
 function isBeingCommitted({ lock }: KeyRecords, start: bigint): boolean {
-  return lock !== undefined && lock.kind !== 'pessimistic' && physicalOf(start) - physicalOf(lock.start) < lock.ttl;
+  return lock !== undefined && lock.kind !== 'pessimistic' && msBetween(lock.start, start) < lock.ttl;
 }

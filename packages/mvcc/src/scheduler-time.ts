@@ -1,5 +1,5 @@
 import type { Runtime } from '@flotilla/runtime';
-import { laterOf, physicalOf } from '@flotilla/txn-format';
+import { laterOf, msBetween } from '@flotilla/txn-format';
 import type { ClusterTime } from './memory/region-knowledge.ts';
 
 /** The estimate goes this far beyond the last timestamp, since the scheduler's time may stand still. It is renewed half way. */
@@ -20,7 +20,6 @@ export class SchedulerTime {
   readonly #time: ClusterTime;
   readonly #runtime: Runtime;
   #reached = 0n;
-  #reachedMs = 0;
   /** The monotonic time at which `#reached` came. */
   #heardMs = Number.POSITIVE_INFINITY;
   #questions = 0;
@@ -46,7 +45,7 @@ export class SchedulerTime {
 
   /** Whether the scheduler has reached a timestamp by the estimate. That is wrong by up to 5 ms, or a second while its time stands still. */
   hasProbablyReached(timestamp: bigint): boolean {
-    const leadMs = physicalOf(timestamp) - this.#reachedMs;
+    const leadMs = msBetween(this.#reached, timestamp);
     const passedMs = this.#runtime.clock.monotonicMs() - this.#heardMs;
     if (leadMs > Math.min(passedMs, maxEstimatedMs) + slackMs) return false;
     if (leadMs > maxEstimatedMs / 2 && this.#questions === 0) void this.#fetch();
@@ -89,7 +88,6 @@ export class SchedulerTime {
     this.#isSilent = timestamp === undefined;
     if (timestamp === undefined) return undefined;
     this.#reached = laterOf(this.#reached, timestamp);
-    this.#reachedMs = physicalOf(this.#reached);
     this.#heardMs = this.#runtime.clock.monotonicMs();
     this.#tripMs = this.#heardMs - askedMs;
     return timestamp;

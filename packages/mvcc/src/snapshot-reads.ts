@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
-import { expiryOf, leaderTimestamp, physicalOf } from '@flotilla/txn-format';
+import { expiryOf, leaderTimestamp, timeOf } from '@flotilla/txn-format';
 import { ConfirmedSnapshots } from './confirmed-snapshots.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
 import { followRow, followRows, readAsLeader } from './indexes/followed-rows.ts';
@@ -126,7 +126,7 @@ export class SnapshotReads {
 
   /** A read of the past sees an entry that was alive then. */
   #hasExpired(value: Uint8Array, { isOfPast, version }: Pick<kvrpcpb.GetRequest, 'isOfPast' | 'version'>): boolean {
-    return this.#steps.hasExpired(value) && (isOfPast !== true || (expiryOf(value) ?? 0) <= physicalOf(version));
+    return this.#steps.hasExpired(value) && (isOfPast !== true || (expiryOf(value) ?? 0) <= timeOf(version, 0));
   }
 
   /** Nobody waits for this step: without it, the next leader only has to pass the deleted keys once more. */

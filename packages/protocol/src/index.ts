@@ -19,6 +19,19 @@ export * as tinykvpb from './generated/tinykvpb.ts';
 export * as v3electionpb from './generated/v3electionpb.ts';
 export * as v3lockpb from './generated/v3lockpb.ts';
 export {
+  firstTimestampOf,
+  lastTimestampAt,
+  lastTimestampOf,
+  leadOf,
+  msBetween,
+  physicalOf,
+  tickOf,
+  timeOf,
+  timestampAfter,
+  timestampIn,
+  timestampOf,
+} from './timestamp-time.ts';
+export {
   asBuffer,
   type Codec,
   type CodedMethod,

@@ -1,5 +1,5 @@
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
-import { timestampOf } from '@flotilla/txn-format';
+import { firstTimestampOf } from '@flotilla/txn-format';
 
 /**
  * Creates the lookup of a timestamp before which the cluster has no history. A restore or a recovery makes a cluster with a new id whose
@@ -9,7 +9,7 @@ export function historyStart(scheduler: Pick<SchedulerClient, 'clusterId' | 'get
   let known: { readonly clusterId: number; readonly start: Promise<bigint> } | undefined;
   const ask = async (): Promise<bigint> => {
     try {
-      return timestampOf(await timestampCallsOf(scheduler).getGcSafePoint(), 0);
+      return firstTimestampOf(await timestampCallsOf(scheduler).getGcSafePoint());
     } catch (error) {
       known = undefined;
       throw error;

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from '@flotilla/client';
 import { asBuffer, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import type { TransactionFate } from '@flotilla/txn-format';
-import { laterOf, maxTimestamp, physicalOf } from '@flotilla/txn-format';
+import { laterOf, maxTimestamp, msBetween } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
 import { type PlacedKey, type RegionRequests, routable, without } from './region-requests.ts';
 import { SharedLockWaits } from './shared-lock-waits.ts';
@@ -67,7 +67,7 @@ export class LockResolver {
     // The primary is not locked yet, so that the commit is later than this question, and the question later than the reader's snapshot.
     if (reader !== 0n) return { type: 'alive', mayPass: true };
     // A writer gives the transaction the time that its other lock tells, and its client a chance to say that it lives.
-    const isExpired = physicalOf(lock.lockVersion) + lock.lockTtl < physicalOf(now);
+    const isExpired = msBetween(lock.lockVersion, now) > lock.lockTtl;
     if (!isExpired || (await this.#isAlive(lock, time))) return { type: 'alive', mayPass: false };
     return (await this.#ask(lock, question, time)) ?? { type: 'alive', mayPass: false };
   }
@@ -151,7 +151,7 @@ export class LockResolver {
   ): Promise<TransactionFate> {
     const { lockVersion: start, primaryLock } = lock;
     const { currentTs = 0n } = question;
-    const isExpired = currentTs === maxTimestamp || physicalOf(start) + status.lockTtl < physicalOf(currentTs);
+    const isExpired = currentTs === maxTimestamp || msBetween(start, currentTs) > status.lockTtl;
     if (!isExpired) return { type: 'alive', mayPass: false };
     let commit = status.lockInfo?.minCommitTs ?? 0n;
     let open: readonly PlacedKey[] = (status.lockInfo?.secondaries ?? []).map((key) => routable({ key }));

@@ -2,7 +2,7 @@ import { DamagedDataError, InvalidArgumentError } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import { isShortlyBefore, laterOf, leaderTimestamp, timestampOf } from '@flotilla/txn-format';
+import { isShortlyBefore, laterOf, leaderTimestamp, timestampAfter } from '@flotilla/txn-format';
 import { BatchWaits } from './batch-waits.ts';
 import { maxWideItems } from './batching.ts';
 import type { CallTime } from './call-time.ts';
@@ -211,7 +211,7 @@ export class Prewriter {
       lockTtl,
       minCommitTs: this.#minCommitTs,
       // A store that was read at a timestamp of the future would compute a commit that no snapshot sees until then.
-      maxCommitTs: start + timestampOf(lockTtl, 0),
+      maxCommitTs: timestampAfter(start, lockTtl),
       useAsyncCommit: isAsync,
       secondaries,
       tryOnePc: mayCommitAtOnce && items.length === mutations.length,

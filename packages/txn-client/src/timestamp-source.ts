@@ -1,6 +1,6 @@
 import { assert, type Timers } from '@flotilla/runtime';
 import { type SchedulerClient, type TimestampCalls, timestampCallsOf } from '@flotilla/scheduler-client';
-import { timestampOf } from '@flotilla/txn-format';
+import { timestampIn } from '@flotilla/txn-format';
 
 interface Waiting {
   readonly resolve: (timestamp: bigint) => void;
@@ -45,8 +45,7 @@ export class TimestampSource {
 
   /** The first of `count` timestamps in a row, in a request of their own. */
   async range(count: number): Promise<bigint> {
-    const { logical, physical } = await this.#scheduler.allocateTimestamps(count);
-    return timestampOf(physical, logical - count + 1);
+    return timestampIn(await this.#scheduler.allocateTimestamps(count), count);
   }
 
   /** Whether a timestamp has only just come, so that whoever was given it has waited for nothing since. */

@@ -3,8 +3,8 @@ import { compareKeys, maxHeldMs, successorOf } from '@flotilla/region';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import {
   clusterKeyOf,
-  physicalOf,
-  timestampOf,
+  firstTimestampOf,
+  tickOf,
   transactionKeyEnd,
   transactionKeyStart,
   userKeyOf,
@@ -41,15 +41,15 @@ export async function collectVersions(
   signal?: AbortSignal,
 ): Promise<GarbageCollectionResult> {
   const now = await new CallTime(deps, { signal }).timestamp(deps.timestamps);
-  const nowMs = physicalOf(now);
+  const nowMs = tickOf(now);
   let safeMs = Math.max(0, nowMs - lifetimeMs);
   for (const hold of await readHolds(deps)) {
     // A client renews its hold for a minute at a time. One that claims to last for hours would never go.
     if (hold.untilMs < nowMs || hold.untilMs > nowMs + maxHeldMs) await removeHold(hold, deps);
     // What began at the safe point itself could still read, but no longer write.
-    else safeMs = Math.min(safeMs, Math.max(physicalOf(hold.oldest) - 1, nowMs - maxHeldMs));
+    else safeMs = Math.min(safeMs, Math.max(tickOf(hold.oldest) - 1, nowMs - maxHeldMs));
   }
-  const safePoint = timestampOf(await timestampCallsOf(schedulerClient).updateGcSafePoint(safeMs, signal), 0);
+  const safePoint = firstTimestampOf(await timestampCallsOf(schedulerClient).updateGcSafePoint(safeMs, signal));
   // A deletion would be collected before the puts that it hides are there, and a lock undone before its primary key is.
   if (await isRestoring(deps, signal)) return { safePoint, skippedRegions: 0 };
   const unclean: Uint8Array[] = [];
@@ -102,7 +102,7 @@ async function staysAlive(
   time: CallTime,
 ): Promise<boolean> {
   const [{ lockVersion, primaryLock }] = locks;
-  const isOverdue = physicalOf(lockVersion) < nowMs - maxHeldMs;
+  const isOverdue = tickOf(lockVersion) < nowMs - maxHeldMs;
   try {
     const fate = isOverdue
       ? await resolver.finish(lockVersion, primaryLock, time)

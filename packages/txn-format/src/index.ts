@@ -1,3 +1,16 @@
+export {
+  firstTimestampOf,
+  lastTimestampAt,
+  lastTimestampOf,
+  leadOf,
+  msBetween,
+  physicalOf,
+  tickOf,
+  timeOf,
+  timestampAfter,
+  timestampIn,
+  timestampOf,
+} from '@flotilla/protocol';
 export { clearingRule, expiryRule, type Rule, type Ruling, ruleOf, type StoredEntry } from './entry-rules.ts';
 export { contentOf, entryValue, expiryOf, numberIn, stamped, storedValue, withContent } from './entry-value.ts';
 export { conditionOf, fieldOfCondition } from './indexes/field-condition.ts';
@@ -58,10 +71,8 @@ export {
   laterOf,
   leaderTimestamp,
   maxTimestamp,
-  physicalOf,
   readTimestamp,
   snapshotTooOld,
-  timestampOf,
   writeTimestamp,
 } from './timestamp.ts';
 export type { TransactionFate } from './transaction-fate.ts';

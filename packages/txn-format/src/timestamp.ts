@@ -1,3 +1,5 @@
+import { msBetween } from '@flotilla/protocol';
+
 /** The largest timestamp: for a reader the latest state, for an age later than everything. */
 export const maxTimestamp: bigint = 2n ** 64n - 1n;
 
@@ -6,18 +8,6 @@ export const maxTimestamp: bigint = 2n ** 64n - 1n;
  * release 0.4 refuses such a request as invalid, and so never acts on it without the fields that it does not know.
  */
 export const leaderTimestamp: bigint = maxTimestamp - 1n;
-
-const logicalBits = 18n;
-
-/** A timestamp of physical milliseconds and a count within them. */
-export function timestampOf(physical: number, logical: number): bigint {
-  return (BigInt(physical) << logicalBits) | BigInt(logical);
-}
-
-/** The milliseconds of a timestamp. */
-export function physicalOf(timestamp: bigint): number {
-  return Number(timestamp >> logicalBits);
-}
 
 /** The later of two timestamps. */
 export function laterOf(left: bigint, right: bigint): bigint {
@@ -31,7 +21,7 @@ export function earlierOf(left: bigint, right: bigint): bigint {
 
 /** Whether a transaction began less than a second before another. The locks of an even older one are not expected to go soon. */
 export function isShortlyBefore(start: bigint, other: bigint): boolean {
-  return start < other && physicalOf(other) - physicalOf(start) < 1_000;
+  return start < other && msBetween(start, other) < 1_000;
 }
 
 /** Timestamps pass through these eight bytes: a DataView converts them without the arithmetic on bigints that a Buffer's methods do. */

@@ -1,10 +1,10 @@
 import { createCoordinationMachine } from '@flotilla/coordination/machine';
 import { dataRange, dataRanges, userKey } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
+import { tickOf } from '@flotilla/protocol';
 import { gapsBetween, type ReplayedRegion, type ReplayOptions, replayLogs } from '@flotilla/raftstore';
 import type { SchedulerDataSummary } from '@flotilla/scheduler';
 import { lineageNumbersPerMs } from '@flotilla/scheduler-client';
-import { physicalOf } from '@flotilla/transaction';
 import { versionIn } from '@flotilla/transaction/store';
 import type { CommandContext } from '../command-context.ts';
 import { withProgress } from './check-progress.ts';
@@ -82,7 +82,7 @@ export async function timeAfterCommits(
 const maxUnknownLeadMs = 365 * 24 * 3_600_000;
 
 /**
- * The physical part of the latest commit in the copy; 0 if there is none. Earlier versions stored any timestamp that a client made up, so a
+ * The tick of the latest commit in the copy; 0 if there is none. Earlier versions stored any timestamp that a client made up, so a
  * record that lies absurdly far beyond the cluster's time does not count.
  */
 export async function latestCommitMs(
@@ -100,7 +100,7 @@ export async function latestCommitMs(
       const records = dataRange(family, new Uint8Array(0), new Uint8Array(0));
       for await (const pairs of readPairs(kv, records, context.interrupt, onProgress)) {
         for (const { key, value } of pairs) {
-          const atMs = physicalOf(versionIn(family, userKey(family, key), value) ?? 0n);
+          const atMs = tickOf(versionIn(family, userKey(family, key), value) ?? 0n);
           if (atMs <= limitMs) latestMs = Math.max(latestMs, atMs);
         }
       }

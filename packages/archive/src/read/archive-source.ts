@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { flotillapb } from '@flotilla/protocol';
 import { formatTime } from '@flotilla/runtime';
-import { physicalOf } from '@flotilla/txn-format';
+import { lastTimestampAt, leadOf, tickOf } from '@flotilla/txn-format';
 import type { ArchiveFiles } from '../archive-files.ts';
 import { archiveRecordKey, encodeRecord } from '../archive-record.ts';
 import { BackupError } from '../backup-error.ts';
@@ -14,7 +14,7 @@ import type { ArchiveCatalog } from './archive-catalog.ts';
 import { isDamage } from './last-file.ts';
 import { MomentRecords } from './moment-records.ts';
 import { readAhead } from './read-ahead.ts';
-import { leadOf, planRestore, type RestorePlan } from './restore-plan.ts';
+import { planRestore, type RestorePlan } from './restore-plan.ts';
 
 const partsAtOnce = 3;
 /** Small files cost a request each and little memory, large ones the reverse. */
@@ -47,14 +47,14 @@ function sourceOf(
   ofFull: flotillapb.BackupHeader,
 ): RestoreSource {
   const { last, manifest, timeMs, upTo } = plan;
-  const leadMs = Math.max(physicalOf(upTo) - timeMs, leadOf((catalog.head ?? last).mark));
+  const leadMs = Math.max(leadOf({ timestamp: upTo, timeMs }), leadOf((catalog.head ?? last).mark));
   return {
     header: {
       ...ofFull,
       // A restore that was stopped goes on only with the same records.
       id: createHash('sha256').update(`${manifest.name} ${timeMs}`).digest().subarray(0, 16),
       timeMs,
-      timestampMs: timeMs + leadMs + 1,
+      timestampMs: tickOf(lastTimestampAt(timeMs, leadMs)) + 1,
     },
     bytes: manifest.bytes + last.changeBytes - manifest.base.changeBytes,
     isArchive: true,

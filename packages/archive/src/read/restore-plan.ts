@@ -1,5 +1,5 @@
 import { formatTime } from '@flotilla/runtime';
-import { physicalOf, timestampOf } from '@flotilla/txn-format';
+import { earlierOf, lastTimestampAt, leadOf } from '@flotilla/txn-format';
 import { BackupError } from '../backup-error.ts';
 import type { ChangeFileHeader, Manifest, Mark } from '../format/file-content.ts';
 import type { ArchiveCatalog } from './archive-catalog.ts';
@@ -82,12 +82,7 @@ function timestampAt(atMs: number, marks: readonly Mark[]): bigint {
   const after = marks.find(({ timeMs }) => timeMs > atMs) as Mark;
   const share = (atMs - before.timeMs) / (after.timeMs - before.timeMs);
   const leadMs = Math.round(leadOf(before) + share * (leadOf(after) - leadOf(before)));
-  const timestamp = timestampOf(atMs + leadMs + 1, 0) - 1n;
+  const timestamp = lastTimestampAt(atMs, leadMs);
   if (timestamp < before.timestamp) return before.timestamp;
-  return timestamp > after.timestamp ? after.timestamp : timestamp;
-}
-
-/** How far the timestamps were ahead of the clock. */
-export function leadOf({ timeMs, timestamp }: Mark): number {
-  return physicalOf(timestamp) - timeMs;
+  return earlierOf(timestamp, after.timestamp);
 }

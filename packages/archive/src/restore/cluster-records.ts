@@ -8,7 +8,7 @@ import {
   restoreMarkKey,
 } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
-import { coordinationpb } from '@flotilla/protocol';
+import { coordinationpb, tickOf, timestampIn } from '@flotilla/protocol';
 import {
   clusterVersionOf,
   featureRefusal,
@@ -44,9 +44,9 @@ export class ClusterRecords {
     this.#machine = createMachineClient({ ...reach, key: machineStart });
   }
 
-  /** The physical part of a timestamp that is later than those of all transactions. */
+  /** The tick of a timestamp that is later than those of all transactions. */
   async timestampMs(signal: AbortSignal): Promise<number> {
-    return (await timestampCallsOf(this.#scheduler).allocateTimestamps(1, signal)).physical;
+    return tickOf(timestampIn(await timestampCallsOf(this.#scheduler).allocateTimestamps(1, signal)));
   }
 
   /** Moves the safe point to the present, so that no watch and no transaction of the former cluster goes on as if nothing was lost. */

@@ -5,7 +5,7 @@ import { machineRange } from '@flotilla/coordination/machine';
 import type { KeyRange } from '@flotilla/region';
 import { untilAborted } from '@flotilla/runtime';
 import { timestampCallsOf } from '@flotilla/scheduler-client';
-import { maxTimestamp, physicalOf, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
+import { maxTimestamp, tickOf, timeOf, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
 import type { Position } from '../archive-record.ts';
 import type { Mark } from '../format/file-content.ts';
 import type { ArchivedDatabase } from './archived-database.ts';
@@ -174,7 +174,7 @@ export class ChangeRounds {
     const askedMs = Math.floor(runtime.clock.wallMs());
     const timestamp = await untilAborted(this.#database.timestamps.next(), signal);
     // Mostly the timestamp has the time of the clock, and tells best when it was given out.
-    const timeMs = Math.max(askedMs, Math.min(physicalOf(timestamp), Math.floor(runtime.clock.wallMs())));
+    const timeMs = Math.max(askedMs, Math.min(timeOf(timestamp, 0), Math.floor(runtime.clock.wallMs())));
     return { timestamp, timeMs, revision, accountsRevision };
   }
 
@@ -183,7 +183,7 @@ export class ChangeRounds {
     const { limits, runtime, signal } = this.#parts;
     await this.#log.savePosition();
     const safePointMs = await timestampCallsOf(this.#database.schedulerClient).getGcSafePoint(signal);
-    const pauseMs = Math.max(leastIdleNoteMs, (physicalOf(timestamp) - safePointMs) / 4);
+    const pauseMs = Math.max(leastIdleNoteMs, (tickOf(timestamp) - safePointMs) / 4);
     this.#idleNoteAtMs = runtime.clock.monotonicMs() + Math.min(pauseMs, limits.idleNoteMs);
   }
 

@@ -1,4 +1,4 @@
-import { flotillapb } from '@flotilla/protocol';
+import { flotillapb, tickOf, timestampIn } from '@flotilla/protocol';
 import { type FileWrite, type Runtime, whenAborted } from '@flotilla/runtime';
 import {
   type OperatorClient,
@@ -120,7 +120,7 @@ async function headerOf(source: BackupSource, signal: AbortSignal): Promise<flot
     id: Uint8Array.from({ length: 16 }, () => runtime.random.integer(0, 256)),
     clusterId: schedulerClient.clusterId,
     timeMs,
-    timestampMs: (await times.allocateTimestamps(1, signal)).physical,
+    timestampMs: tickOf(timestampIn(await times.allocateTimestamps(1, signal))),
     safePointMs: await times.getGcSafePoint(signal),
     ...(operators === undefined ? {} : await heritageOf(operators, signal)),
   });

@@ -2,7 +2,7 @@ import type { StoreChannels } from '@flotilla/client';
 import { keyText } from '@flotilla/region';
 import type { ClientDependencies } from '@flotilla/txn-client';
 import { SnapshotReader, TransactionError } from '@flotilla/txn-client';
-import { physicalOf } from '@flotilla/txn-format';
+import { msBetween } from '@flotilla/txn-format';
 import { type ChangeBatch, ChangeRound, type WatchedRange } from './change-round.ts';
 import { FeedStreams } from './feed-stream.ts';
 import { PushedRange } from './pushed-range.ts';
@@ -81,7 +81,7 @@ export class ChangeFeed {
 
   /** Watchers that are at about the same place share a round. */
   #readOnce(position: bigint): Promise<ChangeBatch> {
-    const isNear = ({ after }: UnderWay) => after <= position && physicalOf(position - after) < maxJoinedLagMs;
+    const isNear = ({ after }: UnderWay) => after <= position && msBetween(after, position) < maxJoinedLagMs;
     const near = [...this.#underWay].find(isNear);
     if (near !== undefined) return near.batch;
     const fetch = async (): Promise<ChangeBatch> => {

@@ -1,5 +1,5 @@
 import { firstWhere } from '@flotilla/runtime';
-import { laterOf, timestampOf } from '@flotilla/txn-format';
+import { laterOf, timestampAfter } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import { bytesOfCommits, type EarliestChanges, type NameRange, type RecentChange } from './earliest-changes.ts';
 
@@ -17,8 +17,8 @@ interface Block extends Listed {
 }
 
 /** Commits beyond `leastBytes` are kept for a minute, and for ten after a call of `hold`. */
-const keptTime = timestampOf(60_000, 0);
-const heldTime = timestampOf(600_000, 0);
+const keptTime = timestampAfter(0n, 60_000);
+const heldTime = timestampAfter(0n, 600_000);
 const leastBytes = 4 * 1024 * 1024;
 
 /**

@@ -1,6 +1,6 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { expiryRule, laterOf, leaderTimestamp, type Rule, ruleOf, timestampOf } from '@flotilla/txn-format';
+import { expiryRule, laterOf, leaderTimestamp, type Rule, ruleOf, timestampAfter } from '@flotilla/txn-format';
 import { retryableError } from '../key-error.ts';
 import type { HeldKeys } from '../latches.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
@@ -31,7 +31,7 @@ interface Group {
 
 const maxGroupBytes = 1024 * 1024;
 /** A commit is computed only this far beyond its call; a read at a timestamp of the future would otherwise hide it for long. */
-const maxComputedLead = timestampOf(3_000, 0);
+const maxComputedLead = timestampAfter(0n, 3_000);
 
 const { create } = kvrpcpb.WriteEntryResponse;
 const noTimestamps = errorpb.Error.create({

@@ -1,5 +1,5 @@
 import { assert, firstWhere } from '@flotilla/runtime';
-import { laterOf, physicalOf } from '@flotilla/txn-format';
+import { laterOf, tickOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
 
@@ -92,7 +92,7 @@ export class TombstoneRuns {
         assert(isAfterFormer && isBeforeNext, 'tombstone runs do not overlap');
         this.#runs.splice(position, 0, run);
         for (const name of written) if (run.from <= name && name < run.to) this.#remove(name, `${name}\0`);
-        this.#join(physicalOf(run.since) - joinAfterMs);
+        this.#join(tickOf(run.since) - joinAfterMs);
       },
       end: () => this.#recorders.delete(written),
     };
@@ -127,7 +127,7 @@ export class TombstoneRuns {
 
   #join(upToMs: number): void {
     const isCrowded = this.#runs.length > this.#limits.deadRanges / 2;
-    const joined = joinNeighbours(this.#runs, (since) => isCrowded || physicalOf(since) <= upToMs);
+    const joined = joinNeighbours(this.#runs, (since) => isCrowded || tickOf(since) <= upToMs);
     this.#runs = joined.length > this.#limits.deadRanges ? [] : joined;
   }
 

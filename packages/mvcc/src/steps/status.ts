@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { laterOf, maxTimestamp, physicalOf } from '@flotilla/txn-format';
+import { laterOf, maxTimestamp, msBetween } from '@flotilla/txn-format';
 import { abortError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import type { Lock } from '../records/lock-record.ts';
@@ -37,7 +37,7 @@ export function checkTxnStatus(
 
 /** Whether the transaction is taken for dead: its ttl counts from its start, in whole milliseconds. */
 function isExpired({ start, ttl }: Lock, currentTs: bigint): boolean {
-  return currentTs === maxTimestamp || physicalOf(start) + ttl < physicalOf(currentTs);
+  return currentTs === maxTimestamp || msBetween(start, currentTs) > ttl;
 }
 
 function checkLock(

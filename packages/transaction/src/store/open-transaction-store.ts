@@ -5,7 +5,7 @@ import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import { ClusterVersionTracker, type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { TimestampSource } from '@flotilla/txn-client';
-import { timestampOf } from '@flotilla/txn-format';
+import { firstTimestampOf } from '@flotilla/txn-format';
 import { IndexAgent } from './index-agent.ts';
 import { LeaderWatermarks } from './leader-watermarks.ts';
 import { LockArbiter } from './lock-arbiter.ts';
@@ -49,7 +49,7 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
     storage: createRaftRegionStorage(store, runtime.timers),
     time: {
       timestamp: () => timestamps.next(),
-      safePoint: async () => timestampOf(await timestampCallsOf(schedulerClient).getGcSafePoint(), 0),
+      safePoint: async () => firstTimestampOf(await timestampCallsOf(schedulerClient).getGcSafePoint()),
     },
   });
   if (options.sweeps !== false) followRegions(options, transactions, indexAgent);
