@@ -1,6 +1,7 @@
 import type { BackupError, BackupErrorCode } from '@flotilla/archive';
 import { HalfRestoredError } from '@flotilla/client';
 import { FileWriteError } from '@flotilla/runtime';
+import { isUnimplemented } from '@flotilla/scheduler-client';
 import { CommanderError } from 'commander';
 import { CommandError } from './command-context.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
@@ -61,6 +62,8 @@ const hintOfExitCode = new Map<ExitCode, string>([
   [exitCode.outcomeUnknown, 'the write may or may not have been applied: read the key before trying again'],
 ]);
 
+const earlierReleaseHint =
+  'a node may run an earlier release that lacks the call; `flotilla status` shows the releases';
 const holderHint = 'is the program that holds the directory running, and its event loop free?';
 
 /** Turns whatever a command failed with into a message and an exit code. */
@@ -83,6 +86,8 @@ export function describeFailure(error: unknown, isOnDirectory = false): FailureR
     return { message, exitCode: exitCodeOfBackupError[code] ?? exitCode.internal, hint };
   }
   const code = isDenied(error) ? exitCode.notPermitted : exitCodeOfCode.get(codeOf(error) ?? '');
+  if (code === undefined && isUnimplemented(error))
+    return { message: withCauses(error), exitCode: exitCode.notDone, hint: earlierReleaseHint };
   if (code === undefined) return { message: withCauses(error), exitCode: exitCode.internal };
   const hint = isOnDirectory && code === exitCode.unavailable ? holderHint : hintOfExitCode.get(code);
   return { message: withCauses(error), exitCode: code, hint };

@@ -3,8 +3,8 @@
 import { errorpb, flotillapb } from '@flotilla/protocol';
 import type { RaftStore } from '@flotilla/raftstore';
 import { Deadline, type Runtime, Semaphore, type TimerHandle } from '@flotilla/runtime';
-import { clusterVersionOf, firstVersionOf, releaseOf, type SchedulerClient } from '@flotilla/scheduler-client';
-import { answerOf } from './archive-calls.ts';
+import { clusterVersionOf, firstVersionOf, type SchedulerClient } from '@flotilla/scheduler-client';
+import { answerOf, earlierReleaseError } from './archive-calls.ts';
 import { type ArchiveSettings, checkedRemoteSettings } from './archive-settings.ts';
 import { BackupError } from './backup-error.ts';
 import type { ArchiveWriter, ArchiveWriterOptions, WriterSurroundings } from './write/archive-writer.ts';
@@ -154,10 +154,7 @@ export class ArchiveKeeper {
     }
     const needed = firstVersionOf('archive');
     if (clusterVersionOf(await this.#options.schedulerClient.getAllStores()) < needed) {
-      throw new BackupError(
-        'invalidSetting',
-        `an archive needs release ${releaseOf(needed)} on every node; flotilla status shows their releases`,
-      );
+      throw earlierReleaseError();
     }
     const running = this.#writer;
     const isSame = running?.settings.keepMs === settings.keepMs && running.settings.keyFile === settings.keyFile;

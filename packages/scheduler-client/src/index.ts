@@ -67,7 +67,7 @@ export {
   unreportedRegion,
 } from './operator/region-report.ts';
 export { RegionMirror } from './region-mirror.ts';
-export { unlessUnimplemented } from './remote/earlier-version.ts';
+export { isUnimplemented, unlessUnimplemented } from './remote/earlier-version.ts';
 export {
   defaultGrpcSchedulerClientConfig,
   type GrpcSchedulerClientConfig,
