@@ -23,7 +23,10 @@ storage:
 # topology.kubernetes.io/zone.
 nodeLabels: {}
 
-# Further options of the nodes, such as `FLOTILLA_LOG_LEVEL: debug`.
+# Further options of the nodes, such as `FLOTILLA_LOG_LEVEL: debug`. These settings of V8 and glibc save memory, and cost a busy node CPU time:
+#   NODE_OPTIONS: --max-semi-space-size=16
+#   MALLOC_ARENA_MAX: 2
+#   MALLOC_TRIM_THRESHOLD_: 2097152
 env: {}
 
 # The longest time for which a pod that is to stop waits until the cluster can do without it. With 0 it does not wait.

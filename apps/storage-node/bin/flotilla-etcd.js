@@ -1,6 +1,4 @@
 #!/usr/bin/env node
 // The same program as `flotilla-node etcd`. Test frameworks call it through a link named `etcd`, so its name tells nothing.
-import './young-generation.js';
-
 process.argv.splice(2, 0, 'etcd');
 await import('./flotilla-node.js');

@@ -1,6 +1,5 @@
 #!/usr/bin/env node
 import { existsSync } from 'node:fs';
-import './young-generation.js';
 
 const main = new URL('../dist/main.bundle.js', import.meta.url);
 if (existsSync(main)) {

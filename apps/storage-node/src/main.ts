@@ -16,8 +16,6 @@ import { bannerOf } from './banner.ts';
 import type { StorageNodeConfig } from './config.ts';
 import { type EtcdCommand, etcdArgumentsOf, readEtcdCommand } from './etcd/etcd-command-line.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { keepHeapSmall, ownHeap } from './heap-keeper.ts';
-import { keepMemoryTrimmed, ownMemory } from './memory-trimmer.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
 import { PlaygroundLink } from './playground-link.ts';
 import { startStorageNode } from './start-storage-node.ts';
@@ -26,7 +24,7 @@ import { storageNodeProgram } from './storage-node-program.ts';
 import { notifierOf } from './systemd/notify-socket.ts';
 import { StartReport } from './systemd/start-report.ts';
 
-// The one module of this program that owns the process: its streams, its signals, its heap and its exit code.
+// The one module of this program that owns the process: its streams, its signals and its exit code.
 
 /** The time allowed for a shutdown in addition to the leadership handover. */
 const closeTimeoutMs = 20_000;
@@ -81,6 +79,7 @@ for (const warning of etcd?.warnings ?? []) logger.warn(warning);
 routeGrpcLogs(logger);
 const runtime = createSystemRuntime({ logger });
 const notifySocket = process.platform === 'linux' ? process.env['NOTIFY_SOCKET'] : undefined;
+// Made before the node has connections and threads; see `loadCLibrary`.
 const systemd = notifySocket ? new StartReport(notifierOf(notifySocket), runtime) : undefined;
 const starting = new AbortController();
 let started: Promise<StorageNode> | undefined;
@@ -119,7 +118,6 @@ try {
   const playground = process.send === undefined ? undefined : new PlaygroundLink(process, portOf(config.http));
   const ports =
     etcd === undefined ? {} : { withoutHttp: !etcd.hasHttp, withoutSchedulerPort: true, holdsAllData: true };
-  const memory = ownMemory();
   started = startStorageNode(config, runtime, {
     version,
     signal: starting.signal,
@@ -130,8 +128,6 @@ try {
   });
   void systemd?.follow(started, starting.signal);
   const node = await started;
-  keepHeapSmall(ownHeap, runtime);
-  if (memory !== undefined) keepMemoryTrimmed(memory, runtime);
   // Test frameworks wait for these words of etcd's.
   if (etcd !== undefined) logger.info('ready to serve client requests', { ...node.addresses, storeId: node.storeId });
   else if (isTty && isPretty) process.stdout.write(bannerOf(node, config, version, hasColour));

@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { endianness } from 'node:os';
 import { promisify } from 'node:util';
-import { type CLibrary, loadCLibrary } from '../c-library.ts';
+import { type CLibrary, loadCLibrary } from './c-library.ts';
 
 /** Sends one message, whose lines are assignments such as `READY=1`. */
 export type Notify = (lines: readonly string[]) => Promise<void>;

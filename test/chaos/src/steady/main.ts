@@ -11,7 +11,8 @@ import { wholeNumber } from '../whole-number.ts';
 import { type Footprint, measureFootprint } from './footprint.ts';
 import { SteadyLoad } from './steady-load.ts';
 
-const mostResidentMb = 350;
+/** What the manual's `sizing.md` plans for such a node. */
+const mostResidentMb = 1_024;
 const mostDirectoryMb = 100;
 /** By how much the last quarter's median may lie above that of the quarter before it. */
 const mostGrowth = 1.1;
@@ -22,7 +23,7 @@ const usage = `usage: npm run soak:steady -- [--minutes 60] [--speed 1]
 
 Keeps one node with default settings under a light load on 10 MB of data, and prints its memory and the size of its directory for each
 minute. In each minute's median, memory has to stay below ${mostResidentMb} MB and the directory below ${mostDirectoryMb} MB.
-Both have to level off. The last line is "N passed, M failed".
+Both have to level off. The node gets this command's NODE_OPTIONS and MALLOC_ variables. The last line is "N passed, M failed".
 
   --minutes N   the length of the run; old versions pile up for the first 15 minutes
   --speed N     makes the calls of N minutes in one, and shortens all lifetimes to match; for finding a cause, since the limits are for speed 1
@@ -84,7 +85,9 @@ async function run(directory: string, minutes: number, speed: number): Promise<[
   const dataDir = join(directory, 'data');
   const args = [programs.node, '--data-dir', dataDir, '--listen', listen, '--http', http];
   args.push('--scheduler-listen', scheduler, '--version-lifetime-ms', String(Math.ceil(600_000 / speed)));
-  const node = new ProcessUnderTest('node', args, { logPath: join(directory, 'node.log') });
+  const settings = Object.entries(process.env).filter(([name]) => /^(NODE_OPTIONS$|MALLOC_)/.test(name));
+  const environment = Object.fromEntries(settings.map(([name, value = '']) => [name, value]));
+  const node = new ProcessUnderTest('node', args, { environment, logPath: join(directory, 'node.log') });
   await waitUntil(
     'the node to be ready',
     async () => node.hasEnded || (await fetch(`http://${http}/readyz`)).ok,

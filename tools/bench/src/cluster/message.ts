@@ -45,33 +45,18 @@ export type LoadTarget =
 
 /** A request from the benchmark to one of its processes. Each gets one reply; a load and a probe get two. */
 export type BenchRequest =
-  /** Puts every key once. The load generator needs a target, a storage node is its own. */
+  /** Puts every key once. The load generator needs a target, a program with a node inside is its own. */
   | { readonly type: 'fill'; readonly target?: LoadTarget; readonly plan: LoadPlan }
   | { readonly type: 'load'; readonly target?: LoadTarget; readonly plan: LoadPlan }
   /** Counts the calls that fit into a timeout, and then makes `load` times as many at once. */
   | { readonly type: 'burst'; readonly load: number }
   | { readonly type: 'probe'; readonly target: LoadTarget; readonly plan: ProbePlan }
-  /** Asks a storage node, or a process of watchers, for its state. */
+  /** Asks a process of watchers for its state. */
   | { readonly type: 'state' }
-  /** Has a storage node hand leadership of what it leads to another store. */
-  | { readonly type: 'handOver'; readonly toStoreId: number }
-  | { readonly type: 'split'; readonly position: number }
-  /** Splits at a transactional key, given as hexadecimal digits. */
-  | { readonly type: 'splitAt'; readonly hexKey: string }
   /** Has the driver of the large suite begin a phase, and asks how far that phase has come. */
   | { readonly type: 'beginPhase'; readonly plan: PhasePlan }
   | { readonly type: 'progress' }
   | { readonly type: 'stop' };
-
-/** The state that a storage node reports. */
-export interface NodeState {
-  readonly storeId: number;
-  /** Peers here. */
-  readonly regions: number;
-  readonly leaders: number;
-  /** The fewest voters of any region here. */
-  readonly fewestPeers: number;
-}
 
 /** A reply from a process to the benchmark. */
 export type BenchReply =
@@ -84,10 +69,7 @@ export type BenchReply =
   | { readonly type: 'loaded'; readonly result: LoadResult }
   /** The longest time in which no put was answered. */
   | { readonly type: 'probed'; readonly pauseMs: number }
-  | { readonly type: 'state'; readonly state: NodeState }
-  | { readonly type: 'handedOver' }
   /** The changes that the watchers of a process have read, all together. */
   | { readonly type: 'watched'; readonly changes: number }
-  | { readonly type: 'split' }
   | { readonly type: 'progress'; readonly progress: PhaseProgress }
   | { readonly type: 'failed'; readonly reason: string };

@@ -66,14 +66,17 @@ export async function startSystems(
     const cluster = await startFlotilla(workshop, timers, { ...options, certs });
     systems.push(tlsSystem(cluster, await generatorNamed('tls-generator'), certs));
   }
-  if (wanted.some((name) => name !== 'etcd' && name !== 'tls')) {
+  if (wanted.some((name) => name !== 'etcd' && name !== 'tls' && name !== 'embedded')) {
     note('starting three storage nodes');
     const cluster = await startFlotilla(workshop, timers, options);
     if (wanted.includes('grpc')) systems.push(grpcSystem(cluster, await generatorNamed('generator')));
     if (wanted.includes('collection'))
       systems.push(collectionSystem(cluster, await generatorNamed('collection-generator')));
-    if (wanted.includes('embedded')) systems.push(embeddedSystem(cluster));
     if (wanted.includes('etcdClient')) systems.push(etcdClientSystem(cluster, await startEtcdGenerator(parts)));
+  }
+  if (wanted.includes('embedded')) {
+    note('starting a program with a storage node inside, and two further nodes');
+    systems.push(embeddedSystem(await startFlotilla(workshop, timers, { ...options, isEmbedded: true })));
   }
   for (const system of systems) {
     note(`filling ${system.name} with ${plan.keys} keys`);

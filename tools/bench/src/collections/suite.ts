@@ -191,8 +191,7 @@ async function measureDelays({ items, print, rounds, seconds }: Stage, where: st
 async function splitCollection(cluster: FlotillaCluster, regions: number): Promise<void> {
   for (let part = 1; part < regions; part += 1) {
     const key = Buffer.concat([collectionPrefix('bench'), Buffer.from(keyAt((part * keys) / regions))]);
-    cluster.first.send({ type: 'splitAt', hexKey: key.toString('hex') });
-    await cluster.first.reply('split');
+    await cluster.splitAt(key);
   }
 }
 

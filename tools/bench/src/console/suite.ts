@@ -1,12 +1,12 @@
 import { type ChildProcess, fork, spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../cluster/free-ports.ts';
 import { UsageError } from '../cluster/options.ts';
 import { readProcessUsage } from '../cluster/process-usage.ts';
+import { shippedCommand } from '../cluster/shipped-node.ts';
 import type { ClusterSize } from './busy-cluster.ts';
 import { StoreCrowd } from './store-crowd.ts';
 
@@ -139,8 +139,7 @@ function startScheduler(directory: string, { regions }: ClusterSize, { addresses
 }
 
 function startNode(dataDir: string, scheduler: string, port: number, nodeArgs: readonly string[]): ChildProcess {
-  const manifest = createRequire(import.meta.url).resolve('@flotilla/storage-node');
-  const bin = join(dirname(manifest), '..', 'bin', 'flotilla-node.js');
+  const bin = shippedCommand('flotilla-node');
   const options = ['--data-dir', dataDir, '--scheduler', scheduler, '--log-level', 'error'];
   const places = ['--listen', '127.0.0.1:0', '--http', `127.0.0.1:${port}`];
   return spawn(process.execPath, [...nodeArgs, bin, ...options, ...places], {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { type Child, ChildError } from '../cluster/child.ts';
 import { etcdMemberFlags, type MemberAddresses, planMembers } from '../cluster/etcd-cluster.ts';
+import { shippedCommand } from '../cluster/shipped-node.ts';
 import type { ClusterBenchParts } from '../cluster/system.ts';
 import type { Program } from './options.ts';
 
@@ -30,14 +30,13 @@ export async function startIdleCluster(
   { etcdCommand = 'etcd', timers, workshop }: ClusterBenchParts,
 ): Promise<IdleCluster> {
   const all = await planMembers(program);
-  const script = fileURLToPath(new URL(`../../../../apps/storage-node/bin/${program}.js`, import.meta.url));
   const started = all.map((member) => {
     const { name } = member;
     const flags = flagsOf(program, member, all, { certs, data: join(workshop.directory, name) });
     const how =
       program === 'etcd'
         ? { command: etcdCommand, args: flags }
-        : { command: process.execPath, args: [script, ...flags] };
+        : { command: process.execPath, args: [shippedCommand(program), ...flags] };
     return { ...member, child: workshop.start({ ...how, name, logPath: workshop.logPath(name), channel: 'none' }) };
   });
   const members = started.map(({ child }) => child);

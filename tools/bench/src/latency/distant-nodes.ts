@@ -1,4 +1,3 @@
-import { fileURLToPath } from 'node:url';
 import { flotillapb } from '@flotilla/protocol';
 import { collectionPrefix, indexCatalogKey, indexRowsPrefix, isKeyInRegion } from '@flotilla/region';
 import { connect, type Database, open } from 'flotilla';
@@ -6,6 +5,7 @@ import { createSystemRuntime, silentLogger } from 'flotilla/runtime';
 import { isSchedulerError, OperatorClient } from 'flotilla/scheduler-client';
 import { clusterKeyOf } from 'flotilla/transaction';
 import type { Child } from '../cluster/child.ts';
+import { shippedCommand } from '../cluster/shipped-node.ts';
 import type { ClusterBenchParts } from '../cluster/system.ts';
 import type { DelayedLinks, DelayedPort } from './delayed-links.ts';
 
@@ -115,7 +115,7 @@ function orderOf(type: flotillapb.OrderType, storeId: number, keys: Uint8Array[]
 }
 
 function startNode({ workshop }: ClusterBenchParts, name: string, port: DelayedPort, all: readonly string[]): Child {
-  const script = fileURLToPath(new URL('../../../../apps/storage-node/bin/flotilla-node.js', import.meta.url));
+  const script = shippedCommand('flotilla-node');
   const flags = {
     'data-dir': workshop.directoryOf(name),
     listen: port.direct,

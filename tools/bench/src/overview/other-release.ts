@@ -5,7 +5,7 @@ import { UsageError } from '../cluster/options.ts';
 import type { Workshop } from '../cluster/workshop.ts';
 
 /**
- * Copies the programs of nodes and load generators to a directory in which they import the `flotilla` of `project`, and returns that directory.
+ * Copies the load generators to a directory in which they find the `flotilla` of `project`, as do the nodes, and returns that directory.
  *
  * @throws {UsageError} if the project has no `flotilla`.
  */

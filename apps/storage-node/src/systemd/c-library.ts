@@ -1,5 +1,4 @@
 // Calls of the C library for which Node has no function, through the prebuilt addon ffi-rs.
-import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 
 /** The kinds of parameters that are used: `int`, `size_t`, and a pointer to bytes. */
@@ -15,11 +14,14 @@ interface ForeignFunctions {
   load(call: object): { readonly value: number; readonly errnoMessage: string };
 }
 
-/** The C library of this process; `undefined` where the addon cannot be loaded. */
+/**
+ * The C library of this process; `undefined` where the addon cannot be loaded. Call this before the node starts: the addon's loader makes
+ * a diagnostic report of Node, which looks up the name of every connected address and waits for each worker thread.
+ */
 export function loadCLibrary(): CLibrary | undefined {
   let ffi: ForeignFunctions;
   try {
-    ffi = requireAddon();
+    ffi = createRequire(import.meta.url)('ffi-rs') as ForeignFunctions;
     // An empty path stands for the running program and its libraries.
     ffi.open({ library: 'self', path: '' });
   } catch {
@@ -34,20 +36,4 @@ export function loadCLibrary(): CLibrary | undefined {
     if (value < 0) throw new Error(`${funcName}: ${errnoMessage}`);
     return value;
   };
-}
-
-/**
- * The addon's loader tells glibc from musl by Node's diagnostic report. That report looks up the name of every connected address and waits
- * for each worker thread, so it could hold up a running node for seconds. The loader gets the one field that it reads instead.
- */
-function requireAddon(): ForeignFunctions {
-  const { report } = process;
-  const { getReport } = report;
-  const hasGlibc = /\/libc(\.so\.6|-[\d.]+\.so)/.test(readFileSync('/proc/self/maps', 'latin1'));
-  report.getReport = () => ({ header: { glibcVersionRuntime: hasGlibc ? 'unknown' : undefined } });
-  try {
-    return createRequire(import.meta.url)('ffi-rs') as ForeignFunctions;
-  } finally {
-    report.getReport = getReport;
-  }
 }
