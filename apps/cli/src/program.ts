@@ -59,7 +59,8 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
   program.commandsGroup('Commands for the cluster:');
   program
     .command('status')
-    .description('show stores, regions, leaders, terms and log indexes, and how many nodes can be lost')
+    .description('show stores, regions, leaders, terms and log indexes, how many nodes can be lost, and what is wrong')
+    .option('--check', 'end with 73 unless the cluster is well')
     .action(runs(run, async () => (await import('./command/status.ts')).status));
   addRegionCommands(program, run);
   addStoreCommands(program, run);

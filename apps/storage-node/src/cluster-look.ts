@@ -1,12 +1,21 @@
 import { createRawClient, type RawClient } from '@flotilla/client';
 import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import {
+  type AskedStore,
+  type BackupCondition,
+  backupConditionOf,
+  conditionOf,
+  type Finding,
+  findLostMajority,
   gatherToleranceFacts,
+  judgeHealth,
   judgeTolerance,
   OperatorClient,
+  storeConditionOf,
   type Tolerance,
   type ToleranceFacts,
 } from '@flotilla/scheduler-client';
+import { registerFindingMetrics } from '@flotilla/server/metrics';
 import { Gauge, type Registry } from 'prom-client';
 import { currentEndpoints, type SchedulerLink } from './scheduler-link.ts';
 
@@ -37,7 +46,14 @@ const gauges = [
   },
 ] as const;
 
-/** A node's look at the whole cluster, for its probe, its console and its metric. Nothing is opened or asked until one of them needs it. */
+/** What a node makes of one look at its cluster. */
+export interface ClusterVerdict {
+  readonly tolerance: Tolerance;
+  readonly backups: BackupCondition;
+  readonly findings: readonly Finding[];
+}
+
+/** A node's look at the whole cluster, for its probe, its console and its metrics. Nothing is opened or asked until one of them needs it. */
 export class ClusterLook {
   readonly #link: SchedulerLink;
   readonly #runtime: Runtime;
@@ -46,7 +62,10 @@ export class ClusterLook {
   #operators: OperatorClient | undefined;
   #client: RawClient | undefined;
   #asking: Promise<ToleranceFacts> | undefined;
-  #latest: { readonly tolerance: Tolerance; readonly untilMs: number } | undefined;
+  #latest: { readonly verdict: ClusterVerdict; readonly untilMs: number } | undefined;
+
+  /** The findings of the latest look for a scrape that has ended, whether or not the scrape could wait for it. */
+  #scraped: readonly Finding[] = [];
 
   /** @param answerTimeoutMs A store that takes longer counts as silent. */
   constructor(link: SchedulerLink, runtime: Runtime, answerTimeoutMs = 1_000) {
@@ -63,38 +82,42 @@ export class ClusterLook {
     return this.#asking;
   }
 
-  /** The losses that the cluster survives. `hasChanged` says that an earlier result is known to be out of date. Rejects as `facts` does. */
-  async tolerance(hasChanged = false): Promise<Tolerance> {
+  /** Judges the cluster. `hasChanged` says that an earlier result is known to be out of date. Rejects as `facts` does. */
+  async verdict(hasChanged = false): Promise<ClusterVerdict> {
     const { clock } = this.#runtime;
     if (!hasChanged && this.#latest !== undefined && clock.monotonicMs() < this.#latest.untilMs) {
-      return this.#latest.tolerance;
+      return this.#latest.verdict;
     }
     this.#latest = undefined;
     const facts = await this.facts();
     const tolerance = judgeTolerance(facts);
+    const { findings } = judgeHealth(conditionOf(facts, { tolerance, nowMs: clock.wallMs() }));
+    const verdict = { tolerance, backups: backupConditionOf(facts.stores), findings };
     const replicas = facts.stores.reduce((sum, { status }) => sum + (status?.regions.length ?? 0), 0);
     const reuseMs = Math.max(replicas * reuseMsPerReplica, (facts.stores.length - fewStores) * reuseMsPerStore);
-    this.#latest = { tolerance, untilMs: clock.monotonicMs() + Math.min(longestReuseMs, reuseMs) };
-    return tolerance;
+    this.#latest = { verdict, untilMs: clock.monotonicMs() + Math.min(longestReuseMs, reuseMs) };
+    return verdict;
   }
 
-  /** Adds the figures to a node's metrics. */
-  register(registry: Registry): void {
+  /** Adds the figures and the findings to a node's metrics. `own` gives the node's own store, which it can judge without the scheduler. */
+  register(registry: Registry, own?: () => AskedStore): void {
     // A scrape collects all gauges at once, and they share one judgement.
     let judging: Promise<Tolerance | undefined> | undefined;
+    const judge = (): Promise<Tolerance | undefined> => {
+      judging ??= this.#judgeForScrape(own).finally(() => {
+        judging = undefined;
+      });
+      return judging;
+    };
     for (const { figureOf, help, name } of gauges) {
       const gauge: Gauge = new Gauge({
         name,
         help,
         registers: [registry],
-        collect: async () => {
-          judging ??= this.#toleranceForScrape().finally(() => {
-            judging = undefined;
-          });
-          gauge.set(figureOf(await judging)?.tolerates ?? 0);
-        },
+        collect: async () => gauge.set(figureOf(await judge())?.tolerates ?? 0),
       });
     }
+    registerFindingMetrics(registry, () => judge().then(() => this.#scraped));
   }
 
   async close(): Promise<void> {
@@ -103,9 +126,33 @@ export class ClusterLook {
     await Promise.all([this.#client?.close(), this.#operators?.close()]);
   }
 
-  async #toleranceForScrape(): Promise<Tolerance | undefined> {
+  /** A store that hangs makes every look outlast its scrape. So the look goes on, and its findings serve the next scrape. */
+  async #judgeForScrape(own: (() => AskedStore) | undefined): Promise<Tolerance | undefined> {
     using deadline = new Deadline(this.#runtime, { timeoutMs: scrapeWaitMs });
-    return await untilAborted(this.tolerance(), deadline.signal).catch(() => undefined);
+    const judging = this.verdict().then(
+      ({ findings, tolerance }) => {
+        this.#scraped = findings;
+        return tolerance;
+      },
+      async () => {
+        this.#scraped = await this.#findingsWithoutScheduler(own);
+        return undefined;
+      },
+    );
+    return await untilAborted(judging, deadline.signal).catch(() => undefined);
+  }
+
+  async #findingsWithoutScheduler(own: (() => AskedStore) | undefined): Promise<readonly Finding[]> {
+    const [link, runtime, { signal }] = [this.#link, this.#runtime, this.#closing];
+    if (signal.aborted) return [];
+    const lostMajority = await findLostMajority(currentEndpoints(link), runtime, signal);
+    const asked = own === undefined || signal.aborted ? [] : [own()];
+    return judgeHealth({
+      silentScheduler: { address: link.address, lostMajority },
+      stores: asked.map((store) => storeConditionOf(store)),
+      backups: backupConditionOf(asked),
+      nowMs: runtime.clock.wallMs(),
+    }).findings;
   }
 
   async #ask(): Promise<ToleranceFacts> {

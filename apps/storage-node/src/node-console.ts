@@ -73,7 +73,7 @@ export class NodeConsole {
         return OperatorClient.connect({ endpoints: currentEndpoints(link), runtime, signal, config });
       },
       findLostMajority: (signal) => findLostMajority(currentEndpoints(link), runtime, signal),
-      tolerance: (hasChanged) => look.tolerance(hasChanged),
+      verdict: (hasChanged) => look.verdict(hasChanged),
       localStore: createLocalStore(store, defaultServerConfig, transactions),
       history,
     };

@@ -2,6 +2,7 @@ import type { EngineReader } from '@flotilla/engine';
 import { isDirectoryLocked } from '@flotilla/engine';
 import type { RaftStore } from '@flotilla/raftstore';
 import { Deadline, type Runtime } from '@flotilla/runtime';
+import type { AskedStore } from '@flotilla/scheduler-client';
 import { AccessList } from '@flotilla/security';
 import {
   type ClusterAddresses,
@@ -195,7 +196,7 @@ async function start(context: StartContext): Promise<NodeRun> {
   });
   const look = new ClusterLook(link, runtime);
   cleanup.push('the look at the cluster', () => look.close());
-  look.register(registry);
+  look.register(registry, () => ownAnswerOf(serving, context.version));
   nodeConsole.join(serving, link, history, look);
   opened.store = serving;
   const { clusterId, storeId } = serving.store;
@@ -208,6 +209,13 @@ async function start(context: StartContext): Promise<NodeRun> {
   const { clientUrls: etcd, metricsUrls: etcdMetrics } = etcdPorts;
   const further = { ...(etcd.length > 0 && { etcd }), ...(etcdMetrics.length > 0 && { etcdMetrics }) };
   return runOf({ ...context, host }, serving, databases.kv, link, { grpc: listen, http, ...further });
+}
+
+/** What the node's store would tell a look at the cluster. */
+function ownAnswerOf(serving: ServingStore, version: string): AskedStore {
+  const { archive, description } = serving;
+  const status = storeStatus({ ...serving, describe: () => description, version });
+  return { store: description, status: { ...status, archive: archive.status() } };
 }
 
 /** A second process on a directory finds the ports of the first taken, or takes the first for its twin. The lock tells the cause. */

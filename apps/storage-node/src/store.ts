@@ -52,6 +52,7 @@ import { NodeError } from './node-error.ts';
 import { labelsOfNode } from './node-labels.ts';
 import type { ReadinessProbe } from './readiness-probe.ts';
 import { removeStore } from './remove-store.ts';
+import { leadsRestoreMark } from './restore-mark.ts';
 import { lateSnapshot } from './start-checks.ts';
 import type { WaitListener } from './start-wait.ts';
 import { trustedSitesOfNode } from './trusted-sites.ts';
@@ -259,6 +260,7 @@ async function serve(
       history: (request) => history.read(request),
       damage: () => parts.damageOf(store),
       archive: () => archive.status(),
+      backups: () => ({ hasNoArchive: archive.hasNoArchive, isRestoring: leadsRestoreMark(store) }),
       isStopping: () => parts.probe.phase === 'stopping',
     }),
   ];

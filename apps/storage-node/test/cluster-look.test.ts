@@ -36,3 +36,22 @@ test('one look at the cluster gives a scrape the figures of nodes, hosts and zon
   ]);
   expect(facts).toHaveBeenCalledOnce();
 });
+
+const findingsIn = async (registry: Registry) => (await registry.metrics()).match(/^flotilla_findings.*/gm);
+
+test('a scrape counts the findings, and a look that outlasts it serves the next one', async () => {
+  const world = new SimulatedWorld(1);
+  const runtime = world.createRuntime('node');
+  const look = new ClusterLook({} as SchedulerLink, runtime);
+  const facts = factsOfFive();
+  const stores = facts.stores.map((asked, at) => (at < 3 ? asked : { store: asked.store }));
+  vi.spyOn(look, 'facts').mockImplementation(() => runtime.timers.sleep(2_000).then(() => ({ ...facts, stores })));
+  const registry = new Registry();
+  look.register(registry);
+  const scrape = async () => (await Promise.all([findingsIn(registry), world.advance(15_000)]))[0];
+  expect(await scrape()).toBeNull();
+  expect(await scrape()).toEqual([
+    'flotilla_findings{kind="storeSilent",severity="warning"} 2',
+    'flotilla_findings{kind="bareMajority",severity="warning"} 1',
+  ]);
+});

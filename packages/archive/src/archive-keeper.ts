@@ -72,8 +72,14 @@ export class ArchiveKeeper {
       isEncrypted: keyFile !== undefined,
       lagMs,
       problem,
+      trouble: isInherited ? flotillapb.ArchiveTrouble.NotTheWriter : flotillapb.ArchiveTrouble.NoTrouble,
       storeId,
     });
+  }
+
+  /** Whether it is this node's turn, and the cluster has no archive. */
+  get hasNoArchive(): boolean {
+    return this.#ledger?.isHeld === true && this.#ledger.record.order === undefined;
   }
 
   startArchive({ allowsOutage, keepMs, keyFile, url }: flotillapb.StartArchiveRequest): Answer {

@@ -1,4 +1,5 @@
 import type { Glance, Traffic } from '../src/api/glance.ts';
+import { ArchiveCard } from './archive-card.tsx';
 import { ConnectionNotice } from './connection-notice.tsx';
 import { HealthCard } from './health-card.tsx';
 import { useLive } from './live.ts';
@@ -19,6 +20,7 @@ export function GlancePage() {
     <>
       <ConnectionNotice live={live} />
       {glance === undefined ? <p class="soft">Asking the cluster …</p> : <HealthCard glance={glance} />}
+      {glance?.archive !== undefined && <ArchiveCard archive={glance.archive} />}
       {traffic !== undefined && <TrafficCharts traffic={traffic} />}
       {glance !== undefined && glance.stores.length > 0 && <StoreTable stores={glance.stores} />}
     </>

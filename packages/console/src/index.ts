@@ -1,4 +1,4 @@
-export type { Finding, Glance, Health, StoreGlance, ToleranceGlance, Traffic } from './api/glance.ts';
+export type { ArchiveGlance, Finding, Glance, Health, StoreGlance, ToleranceGlance, Traffic } from './api/glance.ts';
 export {
   type Playground,
   type PlaygroundAction,

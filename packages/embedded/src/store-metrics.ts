@@ -1,4 +1,10 @@
-import { registerArchiveMetrics, registerStoreMetrics, registerTransactionMetrics } from '@flotilla/server/metrics';
+import { archiveFindings } from '@flotilla/scheduler-client';
+import {
+  registerArchiveMetrics,
+  registerFindingMetrics,
+  registerStoreMetrics,
+  registerTransactionMetrics,
+} from '@flotilla/server/metrics';
 import { Registry } from 'prom-client';
 
 /** The metrics of a store, of its transactions and of its archive, in Prometheus's text format. */
@@ -10,6 +16,9 @@ export function storeMetrics(
   const registry = new Registry();
   registerStoreMetrics(registry, store);
   registerTransactionMetrics(registry, transactions);
-  if (archive !== undefined) registerArchiveMetrics(registry, archive);
+  if (archive !== undefined) {
+    registerArchiveMetrics(registry, archive);
+    registerFindingMetrics(registry, () => [archive() ?? []].flat().flatMap(archiveFindings));
+  }
   return registry.metrics();
 }

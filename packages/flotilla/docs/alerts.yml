@@ -110,16 +110,37 @@ groups:
         annotations:
           summary: A job has waited for more than ten minutes. The queue's workers are down or too few. `flotilla queue list` shows the counts.
       - alert: FlotillaArchiveBehind
-        expr: max(flotilla_archive_lag_seconds) > 60
+        expr: max(flotilla_findings{kind=~"archiveBehind|archiveTaken"}) > 0
         for: 2m
         labels:
           severity: critical
         annotations:
-          summary: The archive lacks more than a minute of writes, and will get a gap once their old versions are collected. `flotilla archive status` tells why.
+          summary: New writes do not reach the archive in time, and it will get a gap once their old versions are collected. `flotilla archive status` tells why.
       - alert: FlotillaArchiveFailing
-        expr: max(flotilla_archive_failing) > 0
+        expr: max(flotilla_findings{kind=~"archive.*"}) > 0
         for: 15m
         labels:
           severity: warning
         annotations:
           summary: A step of the archive keeps failing, such as a full backup or the removal of old files. `flotilla archive status` tells why.
+      - alert: FlotillaRestoreUnfinished
+        expr: max(flotilla_findings{kind="restoreUnfinished"}) > 0
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: The cluster has only a part of a backup. Unless `flotilla restore` is still running, run it again.
+      - alert: FlotillaClusterTrouble
+        expr: max by (kind) (flotilla_findings{severity="trouble",kind!~"archive.*|restoreUnfinished"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Clients suffer, or data are in danger. The label `kind` names the finding, and `flotilla status` and the console say what to do.
+      - alert: FlotillaClusterWarning
+        expr: max by (kind) (flotilla_findings{severity="warning",kind!~"archive.*"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster is not well. The label `kind` names the finding, and `flotilla status` and the console say what to do.

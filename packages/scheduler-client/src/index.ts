@@ -27,6 +27,11 @@ export {
 export { type BackoffBounds, backoffMs } from '@flotilla/runtime';
 export { describeDiskTrouble } from './disk-trouble.ts';
 export { describeDownLinks, type StoreLinks } from './down-links.ts';
+export { conditionOf, type FurtherFacts, storeConditionOf } from './health/asked-condition.ts';
+export { archiveFindings, type BackupCondition, backupConditionOf } from './health/backup-findings.ts';
+export { type ClusterCondition, type Health, judgeHealth, type StoreCondition } from './health/cluster-health.ts';
+export { type Finding, type FindingKind, findingText, isProblem } from './health/finding.ts';
+export { type RegionTally, tallyRegions } from './health/region-tally.ts';
 export { describeCores, describeHotSpot } from './hot-spot.ts';
 export { type InProcessScheduler, InProcessSchedulerClient } from './in-process-scheduler-client.ts';
 export { leaderHint } from './leader-hint.ts';

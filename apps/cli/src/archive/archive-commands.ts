@@ -1,7 +1,9 @@
 import { type ArchiveCalls, checkedSettings, defaultKeepMs } from '@flotilla/archive/calls';
+import { archiveFindings, isProblem } from '@flotilla/scheduler-client';
 import { type Command, type CommandContext, printResult, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { archiveJson, archiveLine, archiveProblemsOf } from './archive-status.ts';
+import { findingLines } from '../finding-lines.ts';
+import { archiveJson, archiveLine, restorableLines } from './archive-status.ts';
 
 /** Arguments of `archive start`. */
 export interface StartArguments {
@@ -54,10 +56,10 @@ export const archiveStatus: Command<Record<string, never>> = async (context) => 
     await printResult(context, null, 'no archive is being written\n');
     return exitCode.notFound;
   }
-  const problems = archiveProblemsOf(status);
-  const warnings = problems.map((problem) => `${terminal.style('output', ['red', 'bold'], 'WARNING:')} ${problem}\n`);
-  await printResult(context, archiveJson(status), archiveLine(status) + warnings.join(''));
-  return problems.length === 0 ? exitCode.ok : exitCode.notDone;
+  const findings = archiveFindings(status);
+  const text = archiveLine(status) + restorableLines(status) + findingLines(findings, terminal);
+  await printResult(context, { ...archiveJson(status), findings }, text);
+  return findings.some(isProblem) ? exitCode.notDone : exitCode.ok;
 };
 
 function withCalls<Result>(context: CommandContext, work: (calls: ArchiveCalls) => Promise<Result>): Promise<Result> {

@@ -4,7 +4,6 @@ import { counted, grouped } from '../load/progress.ts';
 import type { Terminal } from '../terminal.ts';
 import { type Cell, TextTable } from '../text-table.ts';
 import type { ClusterOverview, PeerStatus, RegionOverview, StoreOverview } from './cluster-overview.ts';
-import { renderStoreDamage } from './store-damage.ts';
 import { renderStoreLoad } from './store-load.ts';
 
 /** Renders the overview as tables, page after page: a cluster may have many thousand regions. */
@@ -26,7 +25,6 @@ export function* renderStatus(overview: ClusterOverview, terminal: Terminal): Ge
   yield* stores.pages();
   yield* regions.pages();
   yield renderStoreLoad(overview.stores, terminal);
-  yield renderStoreDamage(overview.stores, terminal);
 }
 
 function storeRow({ report, labels = [], regions, leaders }: StoreOverview): Cell[] {

@@ -1,65 +1,62 @@
 import type { StoreReport } from '@flotilla/client';
 import { type flotillapb, type metapb, raft_serverpb } from '@flotilla/protocol';
 import {
+  conditionOf,
+  findingText,
+  isProblem,
+  judgeHealth,
   judgeTolerance,
   labelsOfStore,
   type RegionWithLeader,
   type ToleranceFacts,
-  unlessUnimplemented,
 } from '@flotilla/scheduler-client';
-import { archiveJson, archiveLine, archiveProblemsOf } from '../archive/archive-status.ts';
+import { archiveJson, archiveLine } from '../archive/archive-status.ts';
 import { type Command, type CommandContext, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { findingLines } from '../finding-lines.ts';
 import { groupBy } from '../group-by.ts';
+import { clusterKeyText } from '../key-range-text.ts';
 import { TextTable } from '../text-table.ts';
 import type { ClusterOverview } from './cluster-overview.ts';
 import { explainingLostMajority, LostMajorityError } from './lost-majority.ts';
 import { hotSpotsOf } from './status-hot-spots.ts';
-import { problemsOf } from './status-problems.ts';
 import { renderStatus } from './status-table.ts';
 import { renderVersion, versionStatusOf } from './status-version.ts';
 import { storeMetricsJson } from './store-load.ts';
 import { askCluster, renderTolerance, toleranceJson } from './tolerance-report.ts';
 
-/** `status`: stores, regions, leaders, terms, log indexes and the losses that the cluster survives, as tables or with `--json` as one object. */
-export const status: Command<Record<string, never>> = async (context) => {
-  const { interrupt, options, terminal } = context;
+/** Arguments of `status`. */
+export interface StatusArguments {
+  /** Whether the exit code says if the cluster is well. */
+  readonly check?: boolean | undefined;
+}
+
+/** `status`: stores, regions, the losses that the cluster survives and the findings on its health, as tables or with `--json` as one object. */
+export const status: Command<StatusArguments> = async (context, { check = false }) => {
+  const { interrupt, options, runtime, terminal } = context;
   const read = () =>
     withConnection(context, async (connection) => {
       const facts = await askCluster(context, connection);
-      const overview = overviewOf(
-        connection.clusterId,
-        facts.stores,
-        await connection.regions(interrupt),
-        facts.setLabels,
-      );
-      const operators = await connection.operators(interrupt);
-      const hotSpots = hotSpotsOf(await unlessUnimplemented(operators.listStores(interrupt), []));
-      const archive = overview.stores.flatMap(
-        ({ report }) => (report.type === 'answered' && report.status.archive) || [],
-      )[0];
-      return {
-        archive,
-        hotSpots,
-        overview,
-        problems: [...problemsOf(overview, facts.maxReplicas ?? 0), ...(archive ? archiveProblemsOf(archive) : [])],
-        tolerance: judgeTolerance(facts),
-      };
+      return { clusterId: connection.clusterId, facts, regions: await connection.regions(interrupt) };
     });
-  const { archive, hotSpots, overview, problems, tolerance } = await explainingLostMajority(context, read).catch(
-    async (error: unknown) => {
-      if (error instanceof LostMajorityError) await reportMembers(context, error);
-      throw error;
-    },
-  );
-  const clusterVersion = versionStatusOf(overview.stores.map(({ report }) => report));
+  const { clusterId, facts, regions } = await explainingLostMajority(context, read).catch(async (error: unknown) => {
+    if (error instanceof LostMajorityError) await reportMembers(context, error);
+    throw error;
+  });
+  const overview = overviewOf(clusterId, facts.stores, regions, facts.setLabels);
+  const clusterVersion = versionStatusOf(facts.stores);
+  const tolerance = judgeTolerance(facts);
+  const condition = conditionOf(facts, { tolerance, regions, nowMs: runtime.clock.wallMs() });
+  const health = judgeHealth(condition, clusterKeyText);
+  const archive = condition.backups?.archive === 'none' ? undefined : condition.backups?.archive;
   if (options.json) {
     const json = {
       ...jsonOf(overview),
       clusterVersion,
       ...toleranceJson(tolerance),
-      problems,
-      hotSpots,
+      health,
+      problems: health.findings.filter(isProblem).map(findingText),
+      hotSpots: hotSpotsOf(facts.listed ?? []),
       archive: archive && archiveJson(archive),
     };
     await terminal.write(`${JSON.stringify(json)}\n`);
@@ -67,28 +64,26 @@ export const status: Command<Record<string, never>> = async (context) => {
     for (const page of renderStatus(overview, terminal)) await terminal.write(page);
     await terminal.write(renderVersion(clusterVersion));
     if (archive !== undefined) await terminal.write(archiveLine(archive));
-    await terminal.write(renderTolerance(tolerance, terminal));
-    for (const { message } of hotSpots)
-      await terminal.write(`${terminal.style('output', 'yellow', 'NOTE:')} ${message}\n`);
-    for (const problem of problems)
-      await terminal.write(`${terminal.style('output', ['red', 'bold'], 'WARNING:')} ${problem}\n`);
+    await terminal.write(renderTolerance(tolerance, terminal) + findingLines(health.findings, terminal));
   }
-  return exitCode.ok;
+  return check && !health.isWell ? exitCode.notDone : exitCode.ok;
 };
 
 /** Shows what the nodes that answer know without a leader. */
 async function reportMembers(
-  { options, terminal }: CommandContext,
+  { options, runtime, terminal }: CommandContext,
   { lost, message }: LostMajorityError,
 ): Promise<void> {
   const members = [...lost.answering, ...lost.silent].map((address) => ({
     address,
     answers: lost.answering.includes(address),
   }));
-  if (options.json)
-    return terminal.write(
-      `${JSON.stringify({ clusterId: lost.clusterId, members, tolerates: 0, problems: [message] })}\n`,
-    );
+  if (options.json) {
+    const silentScheduler = { address: options.scheduler, lostMajority: lost };
+    const health = judgeHealth({ silentScheduler, stores: [], nowMs: runtime.clock.wallMs() });
+    const json = { clusterId: lost.clusterId, members, tolerates: 0, problems: [message], health };
+    return terminal.write(`${JSON.stringify(json)}\n`);
+  }
   const table = new TextTable(terminal, ['member of the scheduler', 'state']);
   for (const { address, answers } of members)
     table.push(address, answers ? { text: 'up', style: 'green' } : { text: 'no answer', style: 'red' });

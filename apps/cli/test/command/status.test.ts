@@ -68,7 +68,7 @@ test('names a hot spot with its key, and does not count it as a problem', async 
   operators.listStores = async () => [flotillapb.StoreInfo.create({ store: stores[0], hotSpot })];
   expect(await bench.run('status')).toBe(0);
   expect(bench.terminal.output).toContain(
-    'NOTE: Region 10 is a hot spot: it takes 42 % of a core on store 1, and is not split, as one key has it all (at top). Cache it.\n',
+    'NOTE: Region 10 is a hot spot: it takes 42 % of a core on store 1, and is not split, as one key has it all (at top). Cache it. To see where the load lies: flotilla region explain 10\n',
   );
 });
 
@@ -94,7 +94,15 @@ test('shows a store that does not answer, and what the scheduler knows of its pe
       { storeId: null, address: '' },
     ],
     hotSpots: [],
-    problems: [expect.stringMatching(/^1 region has no majority.*flotilla recover/)],
+    health: {
+      isWell: false,
+      headline: '1 region cannot be read or written, and 1 more problem',
+      findings: ['regionsWithoutMajority', 'storeSilent'].map((kind) => expect.objectContaining({ kind })),
+    },
+    problems: [
+      expect.stringMatching(/^1 region cannot be read or written.*flotilla recover/),
+      expect.stringMatching(/^Store 1 at 127.0.0.1:7410 does not answer/),
+    ],
     stores: [
       { id: 1, address: '127.0.0.1:7410', labels: {}, answers: false, reason: 'not here', regions: 1, leaders: 1 },
       { id: 2, address: '127.0.0.1:7420', labels: {}, answers: true, regions: 1, leaders: 0 },
@@ -178,16 +186,15 @@ test('tells of damage and renewals below the tables, and as JSON', async () => {
     damagedFiles: ['kv/\u001b5.ldb'],
     damagedRegionIds: [10, 12],
     soleRegionIds: [12],
-    storeRenewal: { count: 1, atMs: 0, reason: 'kv/3.log is damaged', formerStoreId: 9, isFinished: true },
+    storeRenewal: { count: 1, atMs: Date.now(), reason: 'kv/3.log is damaged', formerStoreId: 9, isFinished: true },
   });
   const status = { ...statusOf(peers[0]!, peers[0]!, 6), damage };
   bench.cluster.reports = [{ type: 'answered', store: stores[0]!, status }, answered(1, 0, 6)];
   expect(await bench.run('status')).toBe(0);
-  expect(bench.terminal.output.split('\n').filter((line) => line.startsWith('store '))).toEqual([
-    'store 1 has 2 damaged ranges of keys, in kv/?5.ldb; its log names the keys',
-    expect.stringMatching(/^store 1 has the only copy of the damaged keys in region 12; restore a backup/),
-    'store 1 is rebuilding region 10 from other stores',
-    'store 1 has replaced store 9, which was found damaged at 1970-01-01T00:00:00Z: kv/3.log is damaged',
+  expect(bench.terminal.output.split('\n').filter((line) => /^(NOTE|WARNING)/.test(line))).toEqual([
+    expect.stringMatching(/^NOTE: Store 1 has replaced store 9, .*kv.3.log is damaged/),
+    expect.stringMatching(/^WARNING: Store 1 is rebuilding 1 damaged replica .* in kv.\?5.ldb/),
+    expect.stringMatching(/^WARNING: Store 1 has damaged keys of which there is no other copy, in region 12/),
   ]);
   expect(await bench.run('status', '--json')).toBe(0);
   expect(JSON.parse(bench.terminal.output.trimEnd().split('\n').at(-1)!).stores[0].damage).toEqual(damage);
@@ -219,4 +226,20 @@ test('names a store whose disk is sick', async () => {
   await bench.run('status', '--json');
   const told = JSON.parse(bench.terminal.output).stores;
   expect(told[1].diskTrouble).toEqual({ part: 'log', waitMs: 1_200, hasQuickerPeers: true });
+});
+
+test.each([
+  [{ hasNoArchive: true }, 'NOTE: The cluster has no archive. ', 0],
+  [{ isRestoring: true }, 'WARNING: A restore is unfinished. ', 73],
+  [
+    { archive: flotillapb.ArchiveStatus.create({ url: '/a', lagMs: 69_000, problem: '403 AccessDenied' }) },
+    'WARNING: The archive /a is 1m9s behind. The cause: 403 AccessDenied.',
+    73,
+  ],
+])('tells of the archive and of a restore, and only --check changes the exit code: %#', async (told, line, code) => {
+  const status = { ...statusOf(peers[0]!, peers[0]!, 6), ...told };
+  bench.cluster.reports = [{ type: 'answered', store: stores[0]!, status }, answered(1, 0, 6)];
+  expect(await bench.run('status')).toBe(0);
+  expect(bench.terminal.output).toContain(line);
+  expect(await bench.run('status', '--check')).toBe(code);
 });

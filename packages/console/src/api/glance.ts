@@ -2,6 +2,8 @@
 
 /** One thing that is wrong or worth knowing. */
 export interface Finding {
+  /** What the finding is about, such as `storeSilent`; the manual lists the kinds. */
+  readonly kind?: string;
   /** `trouble`: clients suffer or data are in danger; `warning`: they may soon; `note`: worth knowing. */
   readonly severity: 'trouble' | 'warning' | 'note';
   /** The finding, in one sentence. */
@@ -69,6 +71,23 @@ export interface ToleranceGlance {
   readonly zones?: LocationGlance | undefined;
 }
 
+/** The archive that the cluster writes. */
+export interface ArchiveGlance {
+  readonly url: string;
+  /** For how long writes have been made that a restore might not bring back. */
+  readonly lagMs: number;
+  readonly keepMs: number;
+  readonly isEncrypted: boolean;
+  /** The latest full backup; `null` while the present changes follow none. */
+  readonly fullBackupAtMs: number | null;
+  /** Whether a full backup is under way. */
+  readonly isBackingUp: boolean;
+  /** The store whose node writes the archive. */
+  readonly storeId: number;
+  /** The times that can be restored, the earliest first, as far as the writer knows. A writer of release 0.5.0 tells none. */
+  readonly restorable: readonly { readonly fromMs: number; readonly toMs: number }[];
+}
+
 /** The answer of `/api/glance`. */
 export interface Glance {
   readonly clusterId: number;
@@ -78,6 +97,8 @@ export interface Glance {
   readonly regionCount: number;
   /** Missing while the scheduler does not answer. */
   readonly tolerance?: ToleranceGlance | undefined;
+  /** Missing if the cluster has none, and while the scheduler or the archive's writer does not answer. */
+  readonly archive?: ArchiveGlance | undefined;
 }
 
 /** The answer of `/api/traffic`: the cluster's traffic of the last hour, one column of numbers for each figure. */

@@ -8,7 +8,13 @@ import {
 import { type Coordinator, coordinatorOver } from '@flotilla/coordination';
 import type { flotillapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import type { LostMajority, OperatorClient, SchedulerClient, Tolerance } from '@flotilla/scheduler-client';
+import type {
+  BackupCondition,
+  LostMajority,
+  OperatorClient,
+  SchedulerClient,
+  Tolerance,
+} from '@flotilla/scheduler-client';
 import {
   createTransactionClient,
   type IndexedCollection,
@@ -29,7 +35,13 @@ export interface ConsoleCluster {
   readonly connectOperators: (signal: AbortSignal) => Promise<OperatorClient>;
   /** Asks the members of the scheduler one by one whether they are there. */
   readonly findLostMajority?: ((signal: AbortSignal) => Promise<LostMajority | undefined>) | undefined;
-  /** The losses that the cluster survives. `hasChanged` says that stores have come or gone since the last call. */
+  /** The losses that the cluster survives, its archive and its restore. `hasChanged` says that stores have come or gone since the last call. */
+  readonly verdict?:
+    | ((
+        hasChanged: boolean,
+      ) => Promise<{ readonly tolerance: Tolerance; readonly backups?: BackupCondition | undefined }>)
+    | undefined;
+  /** Stands in for `verdict`, with the losses alone. */
   readonly tolerance?: ((hasChanged: boolean) => Promise<Tolerance>) | undefined;
   readonly localStore: LocalStore;
   /** What this node remembers of its store. A directory has none. */

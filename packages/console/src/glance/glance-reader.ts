@@ -1,13 +1,20 @@
 import { type flotillapb, metapb } from '@flotilla/protocol';
-import { labelsOfStore, nameOfNode } from '@flotilla/scheduler-client';
-import type { Glance, StoreGlance, ToleranceGlance, Traffic } from '../api/glance.ts';
-import type { ClusterAccess } from '../cluster/cluster-access.ts';
+import {
+  judgeHealth,
+  labelsOfStore,
+  nameOfNode,
+  type StoreCondition,
+  type Tolerance,
+} from '@flotilla/scheduler-client';
+import type { ArchiveGlance, Glance, StoreGlance, ToleranceGlance, Traffic } from '../api/glance.ts';
+import type { ClusterAccess, ConsoleCluster } from '../cluster/cluster-access.ts';
 import type { RegionSnapshot, RegionWatch } from '../cluster/region-watch.ts';
 import { type RememberedStore, StoreMemory } from '../cluster/store-memory.ts';
 import { trafficIntervalMs, trafficKeptMs } from '../history/store-history.ts';
-import { judgeHealth } from './cluster-health.ts';
 import { RegionSums } from './region-sums.ts';
 import { perSecond, TrafficSeries, type UnknownTime } from './traffic-series.ts';
+
+type Verdict = Awaited<ReturnType<NonNullable<ConsoleCluster['verdict']>>>;
 
 const leastIntervalMs = 2_000;
 const intervalPerStoreMs = 200;
@@ -48,31 +55,30 @@ export class GlanceReader {
     const stores = present.map((info) => this.#storeGlance(info, regionBytes));
     const lost = new Set(stores.filter(({ state }) => state === 'silent').map(({ id }) => id));
     const wantedReplicas = this.#lastRegions?.maxReplicas ?? 0;
-    const tolerance = schedulerRefusal === undefined ? await this.#tolerance(stores) : undefined;
+    const { cluster, closing } = this.#access;
+    const { backups, tolerance } = (schedulerRefusal === undefined ? await this.#verdict(stores) : undefined) ?? {};
+    // No finding names a key, since this page is also for those who may not read it.
     const health = judgeHealth({
-      tolerance,
-      schedulerRefusal,
-      lostMajority:
+      silentScheduler:
         schedulerRefusal === undefined
           ? undefined
-          : await this.#access.cluster.findLostMajority?.(this.#access.closing),
-      schedulerAddress: this.#access.cluster.schedulerAddress,
-      stores,
+          : { address: cluster.schedulerAddress, lostMajority: await cluster.findLostMajority?.(closing) },
+      stores: present.flatMap((info) => this.#storeCondition(info)),
       tally: regions === undefined ? undefined : this.#sums.tally(regions, lost, wantedReplicas),
+      tolerance,
       wantedReplicas,
-      inconsistentStores: [...this.#memory.stores]
-        .filter(([, { inconsistencies }]) => inconsistencies > 0)
-        .map(([storeId]) => storeId),
-      damage: new Map(
-        [...this.#memory.stores].flatMap(([storeId, { damage }]) => (damage ? [[storeId, damage] as const] : [])),
-      ),
-      downLinks: new Map([...this.#memory.stores].map(([storeId, { downLinks = [] }]) => [storeId, downLinks])),
-      diskTroubles: new Map([...this.#memory.stores].map(([storeId, { diskTrouble }]) => [storeId, diskTrouble])),
-      hotSpots: new Map(present.flatMap(({ hotSpot, store }) => (hotSpot ? [[store?.id ?? 0, hotSpot] as const] : []))),
+      backups,
       nowMs: atMs,
     });
-    const { clusterId } = this.#access.cluster;
-    return { clusterId, atMs, health, stores, regionCount: regions?.length ?? 0, tolerance };
+    return {
+      clusterId: cluster.clusterId,
+      atMs,
+      health,
+      stores,
+      regionCount: regions?.length ?? 0,
+      tolerance: tolerance && toleranceGlance(tolerance),
+      archive: typeof backups?.archive === 'object' ? archiveGlance(backups.archive) : undefined,
+    };
   }
 
   /** The traffic of the last hour. Sends no requests while `glance` keeps the samples fresh. */
@@ -81,14 +87,29 @@ export class GlanceReader {
     return this.#traffic.until(this.#memory.askedAtMs, this.#unknownTimes());
   }
 
-  async #tolerance(stores: readonly StoreGlance[]): Promise<ToleranceGlance | undefined> {
+  async #verdict(stores: readonly StoreGlance[]): Promise<Verdict | undefined> {
     const before = this.#judgedStates;
     const hasDiskTrouble = (id: number): boolean => this.#memory.stores.get(id)?.diskTrouble !== undefined;
     this.#judgedStates = stores.map(({ id, state }) => `${id} ${state} ${hasDiskTrouble(id)}`).join();
-    const found = await this.#access.cluster.tolerance?.(before !== this.#judgedStates).catch(() => undefined);
-    if (found === undefined) return undefined;
-    const mustStay = found.mustStay.map((node) => ({ name: nameOfNode(node), storeId: node.storeId ?? null }));
-    return { tolerates: found.tolerates, reason: found.reason, mustStay, hosts: found.hosts, zones: found.zones };
+    const hasChanged = before !== this.#judgedStates;
+    const { cluster } = this.#access;
+    const asking =
+      cluster.verdict?.(hasChanged) ?? cluster.tolerance?.(hasChanged).then((tolerance) => ({ tolerance }));
+    return asking?.catch(() => undefined);
+  }
+
+  #storeCondition(info: flotillapb.WholeStoreInfo): StoreCondition[] {
+    const { store } = info;
+    if (store === undefined) return [];
+    const {
+      damage,
+      diskTrouble,
+      downLinks = [],
+      inconsistencies = 0,
+      refusal,
+    } = this.#memory.stores.get(store.id) ?? {};
+    const answer = { damage, diskTrouble, inconsistencies, links: { down: [...downLinks] } };
+    return [{ store, info, answer: refusal === undefined ? answer : undefined }];
   }
 
   /** For each silent store, the time from its last known sample to its last heartbeat. It has served nothing since. */
@@ -159,6 +180,17 @@ export class GlanceReader {
       isHere: id === this.#access.cluster.storeId,
     };
   }
+}
+
+function toleranceGlance({ hosts, mustStay, reason, tolerates, zones }: Tolerance): ToleranceGlance {
+  const nodes = mustStay.map((node) => ({ name: nameOfNode(node), storeId: node.storeId ?? null }));
+  return { tolerates, reason, mustStay: nodes, hosts, zones };
+}
+
+function archiveGlance(status: flotillapb.ArchiveStatus): ArchiveGlance {
+  const { fullBackupMs, isBackingUp, isEncrypted, keepMs, lagMs, restorable = [], storeId, url } = status;
+  const fullBackupAtMs = fullBackupMs === 0 ? null : fullBackupMs;
+  return { url, lagMs, keepMs, isEncrypted, fullBackupAtMs, isBackingUp, storeId, restorable };
 }
 
 function stateOf({ store }: flotillapb.WholeStoreInfo, told: RememberedStore | undefined): StoreGlance['state'] {

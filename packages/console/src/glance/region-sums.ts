@@ -1,5 +1,5 @@
 import type { flotillapb } from '@flotilla/protocol';
-import { type RegionTally, tallyRegions } from './region-tally.ts';
+import { type RegionTally, tallyRegions } from '@flotilla/scheduler-client';
 
 type Regions = readonly flotillapb.RegionInfo[];
 

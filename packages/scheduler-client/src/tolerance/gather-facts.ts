@@ -41,6 +41,7 @@ export async function gatherToleranceFacts<Store extends AskedStore>(
   return {
     stores,
     members,
+    listed,
     silentMembers: apart.filter((_, position) => clusterIds[position] !== clusterId),
     maxReplicas: Number(settings.find(({ name }) => name === 'maxReplicas')?.value ?? 0),
     setLabels: new Map(listed.map(({ labels, store }) => [store?.id ?? 0, labels])),

@@ -25,6 +25,8 @@ export interface ToleranceFacts {
   readonly maxReplicas?: number | undefined;
   /** The labels that an administrator has set, by store id. */
   readonly setLabels?: ReadonlyMap<number, readonly StoreLabel[]> | undefined;
+  /** The scheduler's own list of the stores, which the findings on health need. */
+  readonly listed?: readonly flotillapb.WholeStoreInfo[] | undefined;
 }
 
 /** A process that can be lost: a storage node, or a scheduler that runs on its own and so has no store. */
@@ -50,12 +52,16 @@ export interface RaftGroup {
 /** The groups of a cluster. */
 export interface RaftGroups {
   readonly groups: readonly RaftGroup[];
+  /** The regions, each as its best informed replica knows it. */
+  readonly regions: readonly { readonly region: metapb.Region }[];
   /** Whether the regions cover all keys. They do not if all stores of a region are silent. */
   readonly isComplete: boolean;
 }
 
 /** The doubt about a voter whose node is silent. */
 export const silence = 'does not answer';
+/** The doubt about a voter that is behind. */
+export const catchingUp = 'is catching up';
 
 /** A replica that is further behind might not catch up within an election. The stores' answers differ by a moment, too. */
 const maxMissingEntries = 1_000;
@@ -92,6 +98,7 @@ export function raftGroupsOf(facts: ToleranceFacts): RaftGroups {
   const regions = currentRegions([...stores.values()].flatMap(({ replicas }) => [...replicas.values()]));
   return {
     groups: [...regions.flatMap((latest) => groupsOfRegion(latest, stores)), groupOfScheduler(facts, stores)],
+    regions,
     isComplete: coverAllKeys(regions.map(({ region }) => region)),
   };
 }
@@ -165,7 +172,7 @@ function doubtReplica(store: KnownStore, own: ReplicaStatus | undefined, leader:
   // A replica that has not applied its own promotion does not stand for election.
   const lacksChange = isEpochStale(epochOf(own.region), epochOf(leader.region));
   const isBehind = awaitsSnapshot || lacksChange || leader.appliedIndex - own.appliedIndex > maxMissingEntries;
-  return isBehind ? 'is catching up' : undefined;
+  return isBehind ? catchingUp : undefined;
 }
 
 function groupOfScheduler(
@@ -188,5 +195,5 @@ function doubtMember(info: flotillapb.MemberInfo): string | undefined {
   const { behindMs = 0, isAlive, mayLackChange, missingChanges, silentMs } = info;
   if (!isAlive || silentMs > maxMemberSilenceMs) return 'follows no leader';
   if (behindMs > maxMemberBehindMs) return 'does not store changes in time';
-  return mayLackChange === true || missingChanges > maxMissingChanges ? 'is catching up' : undefined;
+  return mayLackChange === true || missingChanges > maxMissingChanges ? catchingUp : undefined;
 }

@@ -20,6 +20,8 @@ export interface AdminServiceOptions {
   readonly damage?: (() => flotillapb.DamageReport) | undefined;
   /** Returns the status of the cluster's archive, if this node writes it. */
   readonly archive?: (() => flotillapb.ArchiveStatus | undefined) | undefined;
+  /** Returns what else the store knows of the cluster's archive and of a restore, by the regions that it leads. */
+  readonly backups?: (() => Pick<flotillapb.StoreStatusResponse, 'hasNoArchive' | 'isRestoring'>) | undefined;
   /** Whether the node has begun to stop. */
   readonly isStopping?: (() => boolean) | undefined;
   readonly config: ServerConfig;
@@ -51,6 +53,7 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
         ...storeStatus(options),
         links: links(),
         archive: options.archive?.(),
+        ...options.backups?.(),
         isStopping: options.isStopping?.() ?? false,
       })),
       regionHash: serveUnary(hash, context, (request) => regionHash(options.store, request)),

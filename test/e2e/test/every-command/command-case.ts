@@ -82,7 +82,7 @@ function listOf(args: Arguments): readonly string[] {
 const knownSequence = /^\[(\d{1,2}m|1G|2K|2J|1;1H)/;
 
 /** The sentences below the tables of `status` that tell of trouble, such as a node that was slow. The terminal may break them. */
-const troubleReport = /^(tolerates no loss|WARNING): /;
+const troubleReport = /^(tolerates no loss|WARNING|NOTE): /;
 
 /** Checks what holds for every command: no stack trace, no unknown or filtered escape sequence, and tables that fit and are aligned. */
 function expectCleanScreen({ received, text }: TerminalProcess): void {

@@ -1,6 +1,5 @@
 import type { flotillapb } from '@flotilla/protocol';
-import type { Finding } from '../api/glance.ts';
-import { counted } from '../counted.ts';
+import { counted, type Finding } from './finding.ts';
 
 /** How long a finished renewal is worth a note. */
 const notedMs = 7 * 24 * 3_600_000;
@@ -18,6 +17,7 @@ function presentFindings(storeId: number, report: flotillapb.DamageReport): Find
   if (soleRegionIds.length > 0) {
     const ids = `${soleRegionIds.slice(0, maxNamedRegions).join(', ')}${soleRegionIds.length > maxNamedRegions ? ', …' : ''}`;
     findings.push({
+      kind: 'damage',
       severity: 'trouble',
       what: `Store ${storeId} has damaged keys of which there is no other copy, in ${soleRegionIds.length === 1 ? 'region' : 'regions'} ${ids}`,
       todo: `${where} All other keys are served. Restore a backup, or stop the node and give the damaged keys up. DIR is the node's data directory, and --export FILE instead saves what is whole:`,
@@ -27,6 +27,7 @@ function presentFindings(storeId: number, report: flotillapb.DamageReport): Find
   const rebuilding = damagedRegionIds.length - soleRegionIds.length;
   if (rebuilding > 0) {
     findings.push({
+      kind: 'damage',
       severity: 'warning',
       what: `Store ${storeId} is rebuilding ${counted(rebuilding, 'damaged replica')} from other stores`,
       todo: `${where} Check the disk of that store.`,
@@ -34,6 +35,7 @@ function presentFindings(storeId: number, report: flotillapb.DamageReport): Find
   }
   if (damagedRanges > 0 && damagedRegionIds.length === 0) {
     findings.push({
+      kind: 'damage',
       severity: 'note',
       what: `Store ${storeId} has damage outside the keys of its replicas`,
       todo: where,
@@ -47,11 +49,12 @@ function pastFindings(storeId: number, report: flotillapb.DamageReport, nowMs: n
   const findings: Finding[] = [];
   if (replicasRebuilt > 0) {
     const what = `Store ${storeId} has rebuilt ${counted(replicasRebuilt, 'damaged replica')}`;
-    findings.push({ severity: 'note', what, todo: 'Check the disk of that store.' });
+    findings.push({ kind: 'healed', severity: 'note', what, todo: 'Check the disk of that store.' });
   }
   if (storeRenewal !== undefined && (!storeRenewal.isFinished || nowMs - storeRenewal.atMs < notedMs)) {
     const { formerStoreId, isFinished } = storeRenewal;
     findings.push({
+      kind: isFinished ? 'healed' : 'damage',
       severity: isFinished ? 'note' : 'warning',
       what: `Store ${storeId} ${isFinished ? 'has replaced' : 'is replacing'} store ${formerStoreId}, whose data were damaged`,
       todo: adviceAfter(storeRenewal),
@@ -59,7 +62,7 @@ function pastFindings(storeId: number, report: flotillapb.DamageReport, nowMs: n
   }
   if (memberRenewal !== undefined && nowMs - memberRenewal.atMs < notedMs) {
     const what = `The node of store ${storeId} has replaced its damaged member of the scheduler`;
-    findings.push({ severity: 'note', what, todo: adviceAfter(memberRenewal) });
+    findings.push({ kind: 'healed', severity: 'note', what, todo: adviceAfter(memberRenewal) });
   }
   return findings;
 }

@@ -8,24 +8,29 @@ export interface RegionTally {
   readonly weakened: number;
   /** Regions with fewer replicas than configured. */
   readonly short: number;
+  /** Of those, the one with the fewest. */
+  readonly shortest?: { readonly regionId: number; readonly voters: number } | undefined;
   /** Replicas that are behind their leader. */
   readonly laggingReplicas: number;
 }
 
 /** Counts regions by what is unusual about them; `lostStores` are those that do not answer. */
 export function tallyRegions(
-  regions: readonly flotillapb.RegionInfo[],
+  regions: readonly Partial<Pick<flotillapb.RegionInfo, 'pendingPeers' | 'region'>>[],
   lostStores: ReadonlySet<number>,
   wantedReplicas: number,
 ): RegionTally {
   const tally = { withoutMajority: 0, weakened: 0, short: 0, laggingReplicas: 0 };
-  for (const { region, pendingPeers } of regions) {
+  let shortest: RegionTally['shortest'];
+  for (const { region, pendingPeers = [] } of regions) {
     const voters = (region?.peers ?? []).filter(({ role }) => role !== metapb.PeerRole.Learner);
     const lost = voters.filter(({ storeId }) => lostStores.has(storeId)).length;
     if (lost > 0 && 2 * lost >= voters.length) tally.withoutMajority += 1;
     else if (lost > 0) tally.weakened += 1;
     if (voters.length < wantedReplicas) tally.short += 1;
+    if (voters.length < (shortest?.voters ?? wantedReplicas))
+      shortest = { regionId: region?.id ?? 0, voters: voters.length };
     tally.laggingReplicas += pendingPeers.filter(({ storeId }) => !lostStores.has(storeId)).length;
   }
-  return tally;
+  return { ...tally, shortest };
 }

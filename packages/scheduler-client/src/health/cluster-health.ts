@@ -1,0 +1,225 @@
+// The one judgement of a cluster's health. `flotilla status`, the console and the metric behind the alerts only gather a
+// `ClusterCondition`, each as cheaply as it can, and show the findings. No threshold and no severity belongs anywhere else.
+import { type flotillapb, metapb } from '@flotilla/protocol';
+import { describeDiskTrouble } from '../disk-trouble.ts';
+import { describeDownLinks } from '../down-links.ts';
+import { describeHotSpot } from '../hot-spot.ts';
+import { describeLostMajority, type LostMajority } from '../remote/lost-majority.ts';
+import { type BackupCondition, backupFindings } from './backup-findings.ts';
+import { damageFindings } from './damage-findings.ts';
+import { counted, type Finding, isProblem } from './finding.ts';
+import type { RegionTally } from './region-tally.ts';
+
+/** What is known of a store that has not been removed. */
+export interface StoreCondition {
+  readonly store: metapb.Store;
+  /** What the scheduler knows of the store. */
+  readonly info?: flotillapb.WholeStoreInfo | undefined;
+  /** What the store says of itself; `undefined` if it does not answer. */
+  readonly answer:
+    | Pick<flotillapb.StoreHistoryResponse, 'damage' | 'diskTrouble' | 'inconsistencies' | 'links'>
+    | undefined;
+}
+
+/** The facts from which a cluster's health is judged. Those that are absent could not be found out. */
+export interface ClusterCondition {
+  /** Set if the scheduler does not answer, with `lostMajority` if the reason is that at most half of its members do. */
+  readonly silentScheduler?: { readonly address: string; readonly lostMajority?: LostMajority | undefined } | undefined;
+  readonly stores: readonly StoreCondition[];
+  readonly tally?: RegionTally | undefined;
+  readonly tolerance?: { readonly mustStay: readonly { readonly storeId?: number | null | undefined }[] } | undefined;
+  readonly wantedReplicas?: number | undefined;
+  readonly backups?: BackupCondition | undefined;
+  /** Unix time in milliseconds. */
+  readonly nowMs: number;
+}
+
+/** Whether a cluster is well. */
+export interface Health {
+  readonly isWell: boolean;
+  /** The state of the cluster in one line. */
+  readonly headline: string;
+  /** The worst first. */
+  readonly findings: readonly Finding[];
+}
+
+/** Shows a key to people. */
+type KeyText = (key: Uint8Array) => string;
+
+const leastFreeShare = 0.1;
+const order = ['trouble', 'warning', 'note'] as const;
+
+/** Says in plain sentences whether a cluster is well, what is wrong, and what to do. Without `keyText`, no finding names a key. */
+export function judgeHealth(condition: ClusterCondition, keyText?: KeyText): Health {
+  const { backups, nowMs, stores } = condition;
+  // Nobody should be told to start a store again that its node has given up.
+  const replaced = stores.map(({ answer }) => answer?.damage?.storeRenewal?.formerStoreId);
+  const weakening = weakeningOf(condition);
+  const findings = [
+    ...regionFindings(condition),
+    ...schedulerFindings(condition),
+    ...stores.flatMap(({ answer, store }) => (answer?.damage ? damageFindings(store.id, answer.damage, nowMs) : [])),
+    ...stores.filter(({ store }) => !replaced.includes(store.id)).flatMap(storeFindings),
+    ...diskFindings(condition),
+    ...linkFindings(condition),
+    ...dataFindings(condition),
+    ...replicaFindings(condition),
+    ...hotSpotFindings(condition, keyText),
+    ...(backups === undefined ? [] : backupFindings(backups)),
+    ...(weakening === undefined ? [] : [weakening]),
+  ].sort((a, b) => order.indexOf(a.severity) - order.indexOf(b.severity));
+  const wrong = findings.filter(isProblem);
+  const isWell = wrong.length === 0;
+  return { isWell, headline: isWell ? 'The cluster is well' : headlineOf(wrong, weakening), findings };
+}
+
+function headlineOf(wrong: readonly Finding[], weakening: Finding | undefined): string {
+  const [first] = wrong;
+  // The weakening follows from a silent store, and is no further problem.
+  const others = wrong.slice(1).filter((finding) => finding !== weakening).length;
+  return `${first?.what}${others === 0 ? '' : `, and ${counted(others, 'more problem')}`}`;
+}
+
+function regionFindings({ tally }: ClusterCondition): Finding[] {
+  if (tally === undefined || tally.withoutMajority === 0) return [];
+  return [
+    {
+      kind: 'regionsWithoutMajority',
+      severity: 'trouble',
+      what: `${counted(tally.withoutMajority, 'region')} cannot be read or written`,
+      todo: 'There is no majority of replicas. Start the stores that do not answer; nothing is lost as long as their disks are there. If the disks are gone for good, make a new cluster from what is left:',
+      command: 'flotilla recover --help',
+    },
+  ];
+}
+
+function schedulerFindings({ silentScheduler }: ClusterCondition): Finding[] {
+  if (silentScheduler === undefined) return [];
+  const { address, lostMajority } = silentScheduler;
+  const kind = 'schedulerSilent';
+  if (lostMajority !== undefined) return [{ kind, severity: 'trouble', ...describeLostMajority(lostMajority) }];
+  return [
+    {
+      kind,
+      severity: 'warning',
+      what: `The scheduler at ${address} does not answer`,
+      todo: 'Start it again, or a majority of the nodes that run it. Meanwhile regions with a majority take reads and writes; no region is split or moved, and transactions wait for timestamps.',
+    },
+  ];
+}
+
+function storeFindings({ answer, info, store }: StoreCondition): Finding[] {
+  const name = `Store ${store.id} at ${store.address || 'an unknown address'}`;
+  if (answer === undefined) {
+    return [
+      {
+        kind: 'storeSilent',
+        severity: 'warning',
+        what: `${name} does not answer`,
+        todo: 'Start its node again, or look at its machine and its network. If it is lost for good, take it out of the cluster:',
+        command: `flotilla store remove ${store.id}`,
+      },
+    ];
+  }
+  const findings: Finding[] = [];
+  if (store.state === metapb.StoreState.Offline) {
+    const left = info === undefined ? '' : `: ${counted(info.regionCount, 'replica')} still to be moved`;
+    findings.push({ kind: 'storeLeaving', severity: 'note', what: `${name} is leaving${left}`, todo: '' });
+  }
+  const { available = 0, capacity = 0 } = info?.stats ?? {};
+  if (available < leastFreeShare * capacity) {
+    findings.push({
+      kind: 'diskNearlyFull',
+      severity: 'warning',
+      what: `The disk of store ${store.id} is nearly full: ${Math.floor((100 * available) / capacity)} % are free`,
+      todo: 'Make room on it, or add a store, to which the scheduler then moves regions. A store without room takes no writes.',
+    });
+  }
+  return findings;
+}
+
+function diskFindings({ stores }: ClusterCondition): Finding[] {
+  return stores.flatMap(({ answer, store }) => {
+    const trouble = answer?.diskTrouble;
+    if (trouble === undefined) return [];
+    const severity = trouble.hasQuickerPeers ? 'warning' : 'trouble';
+    return { kind: 'diskSick', severity, ...describeDiskTrouble(store, trouble) };
+  });
+}
+
+function linkFindings({ stores }: ClusterCondition): Finding[] {
+  const reports = stores.map(({ answer, store }) => ({ ...store, downLinks: answer && (answer.links?.down ?? []) }));
+  return describeDownLinks(reports).map((finding) => ({ kind: 'linkDown', severity: 'warning', ...finding }));
+}
+
+function hotSpotFindings({ silentScheduler, stores }: ClusterCondition, keyText: KeyText | undefined): Finding[] {
+  if (silentScheduler !== undefined) return [];
+  return stores.flatMap(({ info, store }) => {
+    const hotSpot = info?.hotSpot;
+    if (hotSpot === undefined) return [];
+    const place = keyText === undefined || hotSpot.key.length === 0 ? '' : ` (at ${keyText(hotSpot.key)})`;
+    return {
+      kind: 'hotSpot',
+      severity: 'note',
+      what: `${describeHotSpot(store.id, hotSpot)}${place}`,
+      todo: `${hotSpot.advice} To see where the load lies:`,
+      command: `flotilla region explain ${hotSpot.regionId}`,
+    };
+  });
+}
+
+function dataFindings({ stores }: ClusterCondition): Finding[] {
+  return stores
+    .filter(({ answer }) => (answer?.inconsistencies ?? 0) > 0)
+    .map(({ store }) => ({
+      kind: 'replicasDiffer',
+      severity: 'trouble',
+      what: `Store ${store.id} has replicas whose data differ from their leaders'`,
+      todo: 'Look for "inconsistent" in its log and check its disk. Then give its node an empty directory, and take the old store out of the cluster:',
+      command: `flotilla store remove ${store.id}`,
+    }));
+}
+
+function replicaFindings(condition: ClusterCondition): Finding[] {
+  const { laggingReplicas = 0, short = 0 } = condition.tally ?? {};
+  const findings = short === 0 ? [] : [shortageOf(short, condition)];
+  if (laggingReplicas === 0) return findings;
+  const what = `${counted(laggingReplicas, 'replica')} ${laggingReplicas === 1 ? 'is' : 'are'} catching up`;
+  return [...findings, { kind: 'replicasCatchingUp', severity: 'note', what, todo: '' }];
+}
+
+/** A single store is what a developer starts with, and is well. Any other shortage is a safety that was meant to be there. */
+function shortageOf(short: number, { stores, tally, wantedReplicas = 0 }: ClusterCondition): Finding {
+  const kind = 'tooFewReplicas';
+  const present = stores.filter(({ store }) => store.state === metapb.StoreState.Up).length;
+  const what = `${counted(short, 'region')} ${short === 1 ? 'has' : 'have'} too few replicas: ${tally?.shortest?.voters} of ${wantedReplicas}`;
+  if (present >= wantedReplicas) {
+    const todo = 'The scheduler adds them by itself. To see what it waits for:';
+    return { kind, severity: 'warning', what, todo, command: `flotilla region explain ${tally?.shortest?.regionId}` };
+  }
+  const add = `Add ${counted(wantedReplicas - present, 'store')}`;
+  const command = 'npx flotilla-node --join HOST:PORT';
+  if (stores.length > 1) {
+    const todo = `Lower maxReplicas with flotilla scheduler set, or ${add.toLowerCase()}:`;
+    return { kind, severity: 'warning', what, todo, command };
+  }
+  const alone = 'There is only one store, so the data have no second copy';
+  return { kind, severity: 'note', what: alone, todo: `${add}, and the loss of one costs nothing:`, command };
+}
+
+/** What the silent stores mean for the regions that still work. */
+function weakeningOf({ tally, tolerance }: ClusterCondition): Finding | undefined {
+  if (tally === undefined || tally.weakened === 0) return undefined;
+  const { weakened } = tally;
+  if (tolerance?.mustStay.every(({ storeId }) => typeof storeId !== 'number') === true) {
+    const what = `${counted(weakened, 'region')} ${weakened === 1 ? 'goes' : 'go'} on with the replicas that are left`;
+    return { kind: 'bareMajority', severity: 'note', what, todo: '' };
+  }
+  return {
+    kind: 'bareMajority',
+    severity: 'warning',
+    what: 'One more lost store could stop reads and writes',
+    todo: 'They go on with a bare majority. Before you stop or upgrade another node, ask:',
+    command: 'flotilla store safe-to-stop ID',
+  };
+}

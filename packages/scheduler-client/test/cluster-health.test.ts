@@ -1,0 +1,177 @@
+import { flotillapb, metapb } from '@flotilla/protocol';
+import { expect, test } from 'vitest';
+import { archiveFindings, backupConditionOf } from '../src/health/backup-findings.ts';
+import { type ClusterCondition, judgeHealth, type StoreCondition } from '../src/health/cluster-health.ts';
+import { findingText } from '../src/health/finding.ts';
+import { tallyRegions } from '../src/health/region-tally.ts';
+
+function up(id: number, answer: Partial<StoreCondition['answer']> = {}, info: object = {}): StoreCondition {
+  return {
+    store: metapb.Store.create({ id, address: `host-${id}:7410` }),
+    info: flotillapb.StoreInfo.create(info),
+    answer: { inconsistencies: 0, ...answer },
+  };
+}
+
+const silent = (id: number): StoreCondition => ({ ...up(id), answer: undefined });
+
+function regionOn(...storeIds: number[]): flotillapb.RegionInfo {
+  const peers = storeIds.map((storeId) => metapb.Peer.create({ id: storeId * 10, storeId }));
+  return flotillapb.RegionInfo.create({ region: metapb.Region.create({ id: 1, peers }) });
+}
+
+function judge(
+  stores: readonly StoreCondition[],
+  regions: readonly flotillapb.RegionInfo[],
+  fields: Partial<ClusterCondition> = {},
+) {
+  const lost = new Set(stores.filter(({ answer }) => answer === undefined).map(({ store }) => store.id));
+  return judgeHealth({ stores, wantedReplicas: 3, tally: tallyRegions(regions, lost, 3), nowMs: 0, ...fields });
+}
+
+const three = [1, 2, 3].map((id) => up(id));
+
+test('a cluster with all it needs is well', () => {
+  expect(judge(three, [regionOn(1, 2, 3)])).toEqual({ isWell: true, headline: 'The cluster is well', findings: [] });
+});
+
+test('a hot spot is a note without its key', () => {
+  const hotSpot = flotillapb.HotSpot.create({ regionId: 1, cores: 0.5, cause: 'why', key: Buffer.from('secret') });
+  const health = judge([up(1), up(2, {}, { hotSpot }), up(3)], [regionOn(1, 2, 3)]);
+  expect(health).toMatchObject({
+    isWell: true,
+    findings: [
+      { what: expect.stringMatching(/^Region 1 is a hot spot.* store 2/), command: 'flotilla region explain 1' },
+    ],
+  });
+  expect(JSON.stringify(health)).not.toContain('secret');
+});
+
+test('a single store is well, and told what would make it safe', () => {
+  const { isWell, findings } = judge([up(1)], [regionOn(1)]);
+  expect([isWell, findings.map(({ severity }) => severity)]).toEqual([true, ['note']]);
+  expect(findings[0]?.todo).toContain('Add 2 stores');
+});
+
+test('a silent store is named, with the regions that go on without it', () => {
+  const stores = [up(1), up(2), silent(3)];
+  const tolerance = { tolerates: 0, reason: '', mustStay: [{ name: 'store 1', storeId: 1 }] };
+  const { isWell, headline, findings } = judge(stores, [regionOn(1, 2, 3)], { tolerance });
+  expect([isWell, headline]).toEqual([false, 'Store 3 at host-3:7410 does not answer']);
+  expect(findings.at(-1)).toMatchObject({ severity: 'warning', what: expect.stringMatching(/^One more lost store/) });
+  const five = [...stores, up(4), up(5)];
+  const spare = { tolerance: { tolerates: 1, reason: '', mustStay: [] } };
+  expect(judge(five, [regionOn(1, 2, 3, 4, 5)], spare).findings.at(-1)).toMatchObject({
+    severity: 'note',
+    what: '1 region goes on with the replicas that are left',
+  });
+});
+
+test('regions without a majority come before everything else', () => {
+  const stores = [up(1), silent(2), silent(3)];
+  const { headline, findings } = judge(stores, [regionOn(1, 2, 3), regionOn(1, 2, 3)], {
+    silentScheduler: { address: 'host:7400' },
+  });
+  expect(headline).toBe('2 regions cannot be read or written, and 3 more problems');
+  expect(findings[0]?.severity).toBe('trouble');
+});
+
+test('full disks and replicas that differ are told', () => {
+  const stores = [up(1, {}, { stats: { capacity: 100, available: 5 } }), up(2, { inconsistencies: 1 }), up(3)];
+  const { findings } = judge(stores, [regionOn(1, 2, 3)]);
+  expect(findings.map(({ severity, what }) => [severity, what])).toEqual([
+    ['trouble', "Store 2 has replicas whose data differ from their leaders'"],
+    ['warning', 'The disk of store 1 is nearly full: 5 % are free'],
+  ]);
+});
+
+test('damaged keys are trouble where they have no other copy, and a warning while they are rebuilt', () => {
+  const report = { damagedRanges: 2, damagedFiles: ['kv/000005.ldb'], damagedRegionIds: [4, 6, 8], soleRegionIds: [6] };
+  const { findings } = judge([up(2, { damage: flotillapb.DamageReport.create(report) })], []);
+  expect(findings).toMatchObject([
+    { severity: 'trouble', what: 'Store 2 has damaged keys of which there is no other copy, in region 6' },
+    { severity: 'warning', what: 'Store 2 is rebuilding 2 damaged replicas from other stores' },
+  ]);
+  expect(findings[0]?.todo).toContain('kv/000005.ldb');
+});
+
+test('a renewal is a warning in place of the silent store, then a note for a week', () => {
+  const judgeRenewal = (isFinished: boolean, days: number) => {
+    const storeRenewal = { count: 1, atMs: 0, reason: 'kv/000003.log is damaged', formerStoreId: 9, isFinished };
+    const renewed = up(2, { damage: flotillapb.DamageReport.create({ storeRenewal }) });
+    const stores = isFinished ? [renewed] : [renewed, silent(9)];
+    const { findings } = judge(stores, [], { nowMs: days * 24 * 3_600_000 });
+    return findings.map(({ severity, what }) => `${severity}: ${what}`);
+  };
+  expect(judgeRenewal(false, 8)).toEqual(['warning: Store 2 is replacing store 9, whose data were damaged']);
+  expect(judgeRenewal(true, 6)).toEqual(['note: Store 2 has replaced store 9, whose data were damaged']);
+  expect(judgeRenewal(true, 8)).toEqual([]);
+});
+
+test('a store with a sick disk is named', () => {
+  const diskTrouble = flotillapb.DiskTrouble.create({ waitMs: 2_400, hasQuickerPeers: true });
+  const { findings, headline } = judge([up(1), up(2), up(3, { diskTrouble })], [regionOn(1, 2, 3)]);
+  expect(headline).toBe("Store 3 at host-3:7410 has a disk that hangs or is far slower than the others'");
+  expect(findings[0]?.todo).toMatch(/^It has waited 2\.4 s for its raft log\. The store hands over/);
+});
+
+test('too few replicas are a warning as soon as there is a second store', () => {
+  const what = '1 region has too few replicas: 2 of 3';
+  expect(judge(three, [regionOn(1, 2, 3), regionOn(1, 2)]).findings).toMatchObject([
+    { severity: 'warning', what, command: 'flotilla region explain 1' },
+  ]);
+  expect(judge([up(1), up(2)], [regionOn(1, 2)]).findings).toMatchObject([
+    { severity: 'warning', what, todo: expect.stringContaining('add 1 store') },
+  ]);
+});
+
+const { NotTheWriter, RetentionFails, TargetFails } = flotillapb.ArchiveTrouble;
+const archiveOf = (fields: Partial<flotillapb.ArchiveStatus>) =>
+  flotillapb.ArchiveStatus.create({ url: '/a', fullBackupMs: 1, ...fields });
+
+test.each<[string, Partial<flotillapb.ArchiveStatus>, string[]]>([
+  ['keeps up', { lagMs: 29_000 }, []],
+  ['lags by its interval', { lagMs: 310_000, intervalMs: 300_000 }, []],
+  ['lags beyond its interval', { lagMs: 331_000, intervalMs: 300_000 }, ['trouble archiveBehind']],
+  ['has begun to fail', { problem: '503', trouble: TargetFails }, ['warning archiveFailing']],
+  ['fails on a node of 0.5.0', { problem: '503' }, ['warning archiveFailing']],
+  ['has failed for long', { problem: '503', trouble: TargetFails, lagMs: 69_000 }, ['trouble archiveBehind']],
+  ['is taken', { problem: 'taken', trouble: NotTheWriter }, ['trouble archiveTaken']],
+  ['keeps old files', { problem: '403', trouble: RetentionFails }, ['warning archiveKeepsOldFiles']],
+  [
+    'keeps old files and lags',
+    { problem: '403', trouble: RetentionFails, lagMs: 69_000 },
+    ['trouble archiveBehind', 'warning archiveKeepsOldFiles'],
+  ],
+  ['makes its first backup', { lagMs: 69_000, fullBackupMs: 0, isBackingUp: true }, ['note firstFullBackup']],
+  [
+    'cannot make its first backup',
+    { lagMs: 69_000, fullBackupMs: 0, isBackingUp: true, problem: '503' },
+    ['trouble archiveBehind'],
+  ],
+])('an archive that %s', (_, fields, expected) => {
+  const archive = archiveOf(fields);
+  const { findings } = judge(three, [], { backups: { archive, isRestoring: false } });
+  expect(findings.map(({ kind, severity }) => `${severity} ${kind}`)).toEqual(expected);
+  expect(findings.map(findingText).join()).toContain(archive.problem);
+});
+
+test('files that cannot be removed are not called a lag, and the words of a server stay text', () => {
+  const archive = archiveOf({ problem: 'denied\u001b[2J', trouble: RetentionFails });
+  expect(archiveFindings(archive).map(findingText)).toEqual([
+    'Old files of the archive /a cannot be removed. The archive grows beyond what it is to keep. The cause: denied?[2J.',
+  ]);
+});
+
+test('a cluster is said to have no archive only on the word of the store that would write it', () => {
+  const kindsOf = (...answers: Partial<flotillapb.StoreStatusResponse>[]) => {
+    const store = metapb.Store.create();
+    const asked = answers.map((answer) => ({ store, status: flotillapb.StoreStatusResponse.create(answer) }));
+    const { findings, isWell } = judge(three, [], { backups: backupConditionOf(asked) });
+    return [isWell, ...findings.map(({ kind }) => kind)];
+  };
+  expect(kindsOf({}, {})).toEqual([true]);
+  expect(kindsOf({}, { hasNoArchive: true })).toEqual([true, 'noArchive']);
+  expect(kindsOf({ isRestoring: true }, { hasNoArchive: true })).toEqual([false, 'restoreUnfinished']);
+  expect(kindsOf({ archive: archiveOf({ lagMs: 69_000 }) }, { archive: archiveOf({}) })).toEqual([true]);
+});
