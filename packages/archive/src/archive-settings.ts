@@ -16,7 +16,7 @@ export type ArchivePlace =
   | { readonly type: 'directory'; readonly url: string }
   | { readonly type: 's3'; readonly url: string; readonly bucket: string; readonly prefix: string };
 
-/** The variables of a process, of which those that begin with `AWS_` are read. */
+/** The variables of a process, of which the home directory and those that begin with `AWS_` are read. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Seven days. */

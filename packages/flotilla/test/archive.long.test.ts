@@ -184,4 +184,10 @@ test('an archive in S3', async ({ skip }) => {
     code: 'archiveDenied',
     message: expect.stringMatching(/403 SignatureDoesNotMatch$/),
   });
+
+  const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = server.variables;
+  await writeFile(join(root, 'keys'), `[default]\r\naws_access_key_id=${id}\r\naws_secret_access_key=${secret}\r\n`);
+  for (const name of ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_PROFILE']) vi.stubEnv(name, '');
+  vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', join(root, 'keys'));
+  await restore(archive, join(root, 'by a file'));
 });

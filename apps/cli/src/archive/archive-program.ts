@@ -53,6 +53,7 @@ export function addArchiveCommands(program: Command, run: Run): void {
 }
 
 const startHelp = `
-The nodes reach S3 with their own variables AWS_ACCESS_KEY_ID,
-AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_REGION and AWS_ENDPOINT_URL.
+The nodes reach S3 with their own credentials: AWS_ACCESS_KEY_ID and
+AWS_SECRET_ACCESS_KEY, a shared credentials file, or a web identity.
+AWS_REGION and AWS_ENDPOINT_URL name the server; docs/s3.md has the rest.
 Run the command again to change --keep.`;

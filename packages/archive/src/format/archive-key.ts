@@ -4,7 +4,9 @@ import { BackupError } from '../backup-error.ts';
 
 const minBytes = 32;
 const maxBytes = 4_096;
-const advice = 'make one with: openssl rand -hex 32 > archive.key';
+/** Names no command that makes a key: whoever has mistyped a path might run it, and overwrite the only key of an archive. */
+const hint =
+  'check the path: an archive needs the very key that it was begun with. For a new archive, see "Encryption" in docs/backup.md';
 
 /** The secret with which an archive's files are encrypted. */
 export class ArchiveKey {
@@ -26,13 +28,13 @@ export class ArchiveKey {
 /** Reads a key file. Line ends at its end do not count, since editors add and remove them. @throws {BackupError} `invalidSetting`. */
 export async function readKeyFile(path: string): Promise<ArchiveKey> {
   const unreadable = (cause: NodeJS.ErrnoException): never => {
-    throw new BackupError('invalidSetting', `cannot read the key file ${path}: ${cause.code}`, { hint: advice });
+    throw new BackupError('invalidSetting', `cannot read the key file ${path}: ${cause.code}`, { hint });
   };
   // A device or a pipe might never end.
   const found = await stat(path).catch(unreadable);
   if (!found.isFile() || found.size < minBytes || found.size > maxBytes) {
-    const text = `the key file ${path} must be a file of ${minBytes} to ${maxBytes} random bytes; ${advice}`;
-    throw new BackupError('invalidSetting', text);
+    const text = `the key file ${path} must be a file of ${minBytes} to ${maxBytes} random bytes`;
+    throw new BackupError('invalidSetting', text, { hint });
   }
   const content = await readFile(path, 'latin1').catch(unreadable);
   return new ArchiveKey(Buffer.from(content.replace(/[\r\n]+$/, ''), 'latin1'));
