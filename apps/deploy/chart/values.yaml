@@ -27,7 +27,26 @@ nodeLabels: {}
 #   NODE_OPTIONS: --max-semi-space-size=16
 #   MALLOC_ARENA_MAX: 2
 #   MALLOC_TRIM_THRESHOLD_: 2097152
+# In the place of a value, a variable can have `valueFrom`:
+#   AWS_SECRET_ACCESS_KEY: { valueFrom: { secretKeyRef: { name: s3, key: secret } } }
 env: {}
+# Secrets and config maps whose keys all become variables, such as `- secretRef: { name: flotilla-s3 }`.
+envFrom: []
+
+# A secret with archive.key, the key of an encrypted archive. The nodes have it as /archive-key/archive.key.
+archiveKeySecret: ""
+
+# Further volumes of the pods and their mounts, as Kubernetes writes them: for an archive in a directory, or a credentials file.
+extraVolumes: []
+extraVolumeMounts: []
+
+serviceAccount:
+  # Whether the chart makes the account.
+  create: false
+  # Unless given, an account that the chart makes has the name of the StatefulSet. Otherwise the pods have the namespace's default account.
+  name: ""
+  # Of an account that the chart makes, such as eks.amazonaws.com/role-arn.
+  annotations: {}
 
 # The longest time for which a pod that is to stop waits until the cluster can do without it. With 0 it does not wait.
 safeStopSeconds: 3600

@@ -24,6 +24,12 @@
 {{ join "," $labels }}
 {{- end -}}
 
+{{/* The pods' service account; empty for the namespace's default one. An upgrade with --reuse-values may lack the value altogether. */}}
+{{- define "flotilla.serviceAccount" -}}
+{{- $account := .Values.serviceAccount | default dict -}}
+{{- if $account.name }}{{ $account.name }}{{ else if $account.create }}{{ include "flotilla.name" . }}{{ end -}}
+{{- end -}}
+
 {{- define "flotilla.selector" -}}
 app.kubernetes.io/name: flotilla
 app.kubernetes.io/instance: {{ .Release.Name | quote }}

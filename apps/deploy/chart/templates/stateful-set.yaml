@@ -28,6 +28,9 @@ spec:
     spec:
       # After the hook, a node needs up to 40 s to hand on what it leads.
       terminationGracePeriodSeconds: {{ add $safeStopSeconds 40 }}
+      {{- with include "flotilla.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       # The variables for a service named flotilla would begin with FLOTILLA_, as the node's options do.
       enableServiceLinks: false
@@ -89,9 +92,17 @@ spec:
             - { name: FLOTILLA_CERTS, value: /certs }
             {{- end }}
             {{- range $name, $value := .Values.env }}
+            {{- if kindIs "map" $value }}
+            - { name: {{ quote $name }}, valueFrom: {{ toJson $value.valueFrom }} }
+            {{- else }}
             {{- /* Helm reads every number as a float, and would write a large one with an exponent. */}}
             - { name: {{ quote $name }}, value: {{ kindIs "float64" $value | ternary (int64 $value) $value | quote }} }
             {{- end }}
+            {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - { name: flotilla, containerPort: 7410 }
             - { name: console, containerPort: 7411 }
@@ -137,6 +148,12 @@ spec:
             {{- if not .Values.insecure }}
             - { name: certificates, mountPath: /certs, readOnly: true }
             {{- end }}
+            {{- if .Values.archiveKeySecret }}
+            - { name: archive-key, mountPath: /archive-key, readOnly: true }
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - { name: scratch, emptyDir: {} }
         {{- if not .Values.insecure }}
@@ -150,6 +167,17 @@ spec:
               - { key: ca.crt, path: ca.crt }
               - { key: node.crt, path: node.crt }
               - { key: node.key, path: node.key }
+        {{- end }}
+        {{- with .Values.archiveKeySecret }}
+        - name: archive-key
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 288
+            items:
+              - { key: archive.key, path: archive.key }
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
