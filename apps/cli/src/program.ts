@@ -268,6 +268,11 @@ function addBackups(program: Command, run: Run): void {
       'a file of `flotilla backup`, a pipe, - for standard input, or an archive: a directory or s3://bucket/prefix',
     )
     .option('--check', 'only read the source, and tell whether it is whole')
+    .addOption(
+      new Option('--trial', 'make a copy that never writes the archive of the database that it comes from').conflicts(
+        'in',
+      ),
+    )
     .addOption(atOption('restore the data as they were at this time', Date.now))
     .addOption(keyFileOption())
     .addOption(

@@ -1,7 +1,7 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { hasFormerMarker } from '@flotilla/engine';
+import { hasFormerMarker, unfinishedRestoreOf } from '@flotilla/engine';
 import { keepPrivate, makeWritable } from '@flotilla/program';
 import { type DirectoryIdentity, formatVersion, type Marker, readMarker, updateMarker } from './marker.ts';
 import { NodeError } from './node-error.ts';
@@ -68,6 +68,8 @@ async function findDataDirectory(
   withoutMarker: (path: string) => Promise<Marker>,
 ): Promise<DataDirectory> {
   const path = resolve(dataDir);
+  const unfinished = unfinishedRestoreOf(path);
+  if (unfinished !== undefined) throw new NodeError('damagedData', `${unfinished} (${path})`);
   await makeWritable(path, (message, options) => new NodeError('directoryNotWritable', message, options));
   const found = await readMarker(path);
   const marker = found?.marker ?? (await withoutMarker(path));

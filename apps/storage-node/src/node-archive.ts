@@ -16,7 +16,7 @@ export interface ArchiveParts {
   readonly scheduler: SchedulerClient;
   readonly schedulerEndpoints: () => readonly string[];
   readonly registry: Registry;
-  readonly onArchiveWarning?: ((text: string) => void) | undefined;
+  readonly onArchiveWarning?: ((text: string, kind: 'behind' | 'note') => void) | undefined;
 }
 
 /** Lets the node write the cluster's archive when it is its turn. The credentials are those of the node's own environment. */
@@ -31,9 +31,9 @@ export function keepArchive(parts: ArchiveParts, store: RaftStore, transactions:
       reach: { runtime, schedulerClient, localStore: createLocalStore(store, defaultServerConfig, transactions) },
       environment: process.env,
       connectOperators: (signal) => OperatorClient.connect({ endpoints: parts.schedulerEndpoints(), runtime, signal }),
-      warn(text) {
+      warn(text, kind) {
         runtime.logger.warn(text);
-        parts.onArchiveWarning?.(text);
+        parts.onArchiveWarning?.(text, kind);
       },
     }),
   });

@@ -69,7 +69,7 @@ export interface RunOptions {
   /** Gives up starting. */
   readonly signal: AbortSignal;
   readonly onWait?: WaitListener | undefined;
-  readonly onArchiveWarning?: ((text: string) => void) | undefined;
+  readonly onArchiveWarning?: ((text: string, kind: 'behind' | 'note') => void) | undefined;
   readonly probe: ReadinessProbe;
   readonly healing: HealingState;
   /** The metrics of the process, whose collection cannot be stopped and so is begun only once. */

@@ -25,8 +25,8 @@ export interface StartOptions {
   readonly signal?: AbortSignal | undefined;
   /** Hears whenever the start waits for other nodes, which it does without a limit. */
   readonly onWait?: WaitListener | undefined;
-  /** Hears, beside the log, when the cluster's archive has fallen behind while this node writes it. */
-  readonly onArchiveWarning?: ((text: string) => void) | undefined;
+  /** Hears, beside the log, when the cluster's archive has fallen behind while this node writes it, and what else its operator has to know. */
+  readonly onArchiveWarning?: ((text: string, kind: 'behind' | 'note') => void) | undefined;
   /** Where the node was started by a playground. */
   readonly playground?: PlaygroundLink | undefined;
 }

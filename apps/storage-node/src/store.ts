@@ -102,7 +102,7 @@ export interface StoreParts {
   /** The place of the node's member of the scheduler, whose database is on the same disk. */
   readonly host?: Pick<SchedulerHost, 'member'> | undefined;
   readonly onWait?: WaitListener | undefined;
-  readonly onArchiveWarning?: ((text: string) => void) | undefined;
+  readonly onArchiveWarning?: ((text: string, kind: 'behind' | 'note') => void) | undefined;
   /** Gives up waiting for the scheduler. */
   readonly signal: AbortSignal;
 }

@@ -10,6 +10,19 @@ import { BackupError, type BackupErrorCode } from './backup-error.ts';
 export { type ArchiveSettings, checkedSettings, defaultKeepMs, type Environment } from './archive-settings.ts';
 export { BackupError } from './backup-error.ts';
 
+/** The codes of the process's warnings, by their kind. */
+export const archiveWarningCodes = { behind: 'FLOTILLA_ARCHIVE_BEHIND', note: 'FLOTILLA_ARCHIVE_NOTE' } as const;
+
+/** How an archive is started. */
+export interface StartOptions {
+  /** Whether a program starts it as it opens its database. Only an operator's command begins a new archive where one has gone. */
+  readonly isUnattended?: boolean | undefined;
+  /** Whether the start succeeds although the target does not answer. Only a program with a fresh directory does not allow that. */
+  readonly allowsOutage?: boolean | undefined;
+  /** The timeline that a refusal has named. */
+  readonly takeOver?: string | undefined;
+}
+
 const { Archives } = flotillapb;
 /** The writer answers when it has tried the target, which may take a while. */
 const attemptTimeoutMs = 60_000;
@@ -23,14 +36,14 @@ export class ArchiveCalls implements Disposable {
     this.#routing = createRouting({ ...reach, config });
   }
 
-  /** With `allowsOutage`, the archive is started although its target does not answer. */
+  /** Resolves with `undefined` for a trial copy, if the start is unattended. */
   start(
-    { keepMs, keyFile = '', url }: ArchiveSettings,
-    options: CallOptions & { readonly allowsOutage?: boolean },
+    { answersKnocks = false, intervalMs = 0, keepMs, keyFile = '', url }: ArchiveSettings,
+    options: CallOptions & StartOptions,
   ): Promise<flotillapb.ArchiveStatus | undefined> {
-    const { allowsOutage = false, signal, timeoutMs } = options;
-    const build = (context: kvrpcpb.Context) =>
-      flotillapb.StartArchiveRequest.create({ context, url, keepMs, keyFile, allowsOutage });
+    const { allowsOutage = false, isUnattended = false, signal, takeOver = '', timeoutMs } = options;
+    const request = { url, keepMs, keyFile, intervalMs, answersKnocks, allowsOutage, isUnattended, takeOver };
+    const build = (context: kvrpcpb.Context) => ({ context, ...request });
     return this.#call('start the archive', Archives.startArchive, build, { signal, timeoutMs });
   }
 

@@ -1,6 +1,6 @@
-import { backoffMs, type Runtime } from '@flotilla/runtime';
+import { backoffMs, hasCode, type Runtime } from '@flotilla/runtime';
 import { type Environment, placeOf } from './archive-settings.ts';
-import { isBackupError } from './backup-error.ts';
+import { type BackupError, isBackupError } from './backup-error.ts';
 import { type ArchiveKey, readKeyFile } from './format/archive-key.ts';
 import { damagedFile, missingFile, seal, unseal } from './format/envelope.ts';
 import { type ChangeFile, decodeChangeFile, decodeJson, type Manifest } from './format/file-content.ts';
@@ -13,6 +13,7 @@ import {
   partsFolderOf,
   sequenceOf,
 } from './format/file-names.ts';
+import type { KeptFiles } from './kept-files.ts';
 import type { ArchiveTarget } from './target/archive-target.ts';
 import { DirectoryTarget } from './target/directory-target.ts';
 
@@ -35,25 +36,36 @@ export async function accessArchive(
   return { target: new S3Target(place, environment, runtime), key };
 }
 
-/** These attempts span five to ten seconds. */
-const patientAttempts = 8;
+/** For how long a call is repeated that finds the target unavailable. */
+export interface Patience {
+  readonly forMs: number;
+  /** A shorter time for a target that has never answered, since its address may be wrong. */
+  readonly atFirstMs?: number | undefined;
+  /** Hears of each failure after which the call is repeated, and for how long the call has been failing. */
+  readonly onFailure?: ((error: BackupError, failingMs: number) => void) | undefined;
+}
+
+/** Outlasts a few failed requests. */
+export const briefPatience: Patience = { forMs: 7_000 };
 const pauses = { backoffInitialMs: 100, backoffMaxMs: 3_000 };
 
 /** The files of an archive, by what they hold. Calls reject with a `BackupError`, or with the reason of the signal. */
 export class ArchiveFiles {
   readonly url: string;
   readonly signal: AbortSignal;
+  /** Where the files that were read are kept, if anywhere. */
+  kept: KeptFiles | undefined;
   readonly #access: ArchiveAccess;
   readonly #runtime: Runtime;
-  readonly #attempts: number;
+  readonly #patience: Patience;
+  #hasAnswered = false;
 
-  /** A call that finds the target unavailable is made `attempts` times in all. */
-  constructor(access: ArchiveAccess, runtime: Runtime, signal: AbortSignal, attempts = patientAttempts) {
+  constructor(access: ArchiveAccess, runtime: Runtime, signal: AbortSignal, patience: Patience = briefPatience) {
     this.url = access.target.url;
     this.signal = signal;
     this.#access = access;
     this.#runtime = runtime;
-    this.#attempts = attempts;
+    this.#patience = patience;
   }
 
   prepare(): Promise<void> {
@@ -84,9 +96,22 @@ export class ArchiveFiles {
   /** The content of a file that has to be there. */
   async read(name: string): Promise<Buffer> {
     const file = { name, url: this.url, key: this.#access.key };
+    const copy = await this.kept?.read(name);
+    const ofCopy = copy && (await unseal(copy, file).catch(() => undefined));
+    if (ofCopy !== undefined) return ofCopy;
     const stored = await this.#persist((target) => target.read(name, this.signal));
     if (stored === undefined) throw missingFile(file);
+    await this.kept?.keep(name, stored);
     return unseal(stored, file);
+  }
+
+  async has(name: string): Promise<boolean> {
+    return (await this.#persist((target) => target.read(name, this.signal))) !== undefined;
+  }
+
+  /** The names of the files by which writers and their successors ask each other something. */
+  signals(): Promise<string[]> {
+    return this.#namesIn(folders.signals);
   }
 
   readChanges(sequence: number): Promise<ChangeFile> {
@@ -169,15 +194,29 @@ export class ArchiveFiles {
   }
 
   async #persist<Result>(call: (target: ArchiveTarget) => Promise<Result>): Promise<Result> {
-    const { random, timers } = this.#runtime;
+    const { clock, random, timers } = this.#runtime;
+    const { forMs, atFirstMs = forMs, onFailure } = this.#patience;
+    const beganMs = clock.monotonicMs();
     for (let attempt = 1; ; attempt += 1) {
       this.signal.throwIfAborted();
       try {
-        return await call(this.#access.target);
+        const result = await call(this.#access.target);
+        this.#hasAnswered = true;
+        return result;
       } catch (error) {
-        if (attempt >= this.#attempts || !isBackupError(error, 'archiveUnavailable')) throw error;
+        if (!isBackupError(error, 'archiveUnavailable') || (!this.#hasAnswered && isMissingPlace(error))) throw error;
+        const failingMs = clock.monotonicMs() - beganMs;
+        // One request that hangs may use up a short time.
+        const isFirst = attempt === 1 && forMs > 0;
+        if (!isFirst && failingMs >= (this.#hasAnswered || error.wasAnswered ? forMs : atFirstMs)) throw error;
+        onFailure?.(error, failingMs);
       }
       await timers.sleep(backoffMs(attempt, pauses, random), this.signal);
     }
   }
+}
+
+/** Whether a call has failed because the archive's directory does not exist. */
+export function isMissingPlace(error: unknown): boolean {
+  return hasCode((error as Error | undefined)?.cause, 'ENOENT', 'ENOTDIR');
 }

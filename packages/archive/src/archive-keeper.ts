@@ -1,11 +1,12 @@
 // The store that leads the region with the record of the archive is the cluster's writer. Every node has a keeper, which starts a writer
 // when its store begins to lead there, and serves the calls that start and stop the archive. The writer's code is loaded only then.
+import { isDeepStrictEqual } from 'node:util';
 import { errorpb, flotillapb } from '@flotilla/protocol';
 import type { RaftStore } from '@flotilla/raftstore';
 import { Deadline, type Runtime, Semaphore, type TimerHandle } from '@flotilla/runtime';
 import { clusterVersionOf, firstVersionOf, type SchedulerClient } from '@flotilla/scheduler-client';
-import { answerOf, earlierReleaseError } from './archive-calls.ts';
-import { type ArchiveSettings, checkedRemoteSettings } from './archive-settings.ts';
+import { answerOf, earlierReleaseError, type StartOptions } from './archive-calls.ts';
+import { type ArchiveSettings, checkedRemoteSettings, checkedSettings } from './archive-settings.ts';
 import { BackupError } from './backup-error.ts';
 import type { ArchiveWriter, ArchiveWriterOptions, WriterSurroundings } from './write/archive-writer.ts';
 import { Ledger, type LedgerStore } from './write/ledger.ts';
@@ -82,10 +83,11 @@ export class ArchiveKeeper {
     return this.#ledger?.isHeld === true && this.#ledger.record.order === undefined;
   }
 
-  startArchive({ allowsOutage, keepMs, keyFile, url }: flotillapb.StartArchiveRequest): Answer {
-    const given = { url, keepMs, keyFile: keyFile === '' ? undefined : keyFile };
-    return this.#inTurn(JSON.stringify([given, allowsOutage]), (ledger) =>
-      this.#start(ledger, checkedRemoteSettings(given, this.#options.dataDirectory), allowsOutage),
+  startArchive({ context: _, ...request }: flotillapb.StartArchiveRequest): Answer {
+    const { answersKnocks, intervalMs, keepMs, keyFile, url } = request;
+    const given = { url, keepMs, keyFile: keyFile || undefined, intervalMs: intervalMs || undefined, answersKnocks };
+    return this.#inTurn(JSON.stringify(request), (ledger) =>
+      this.#start(ledger, checkedRemoteSettings(given, this.#options.dataDirectory), request),
     );
   }
 
@@ -147,10 +149,10 @@ export class ArchiveKeeper {
     const order = ledger?.record.order;
     if (ledger === undefined || order?.clusterId !== ledger.clusterId || this.#writer !== undefined) return;
     runtime.logger.info('this node takes over the writing of the archive', { url: order.url });
-    await this.#beginWriter({ ledger, settings: order, beginsAnew: 'never' });
+    await this.#beginWriter({ ledger, settings: order });
   }
 
-  async #start(ledger: Ledger, settings: ArchiveSettings, allowsOutage: boolean): Promise<Status> {
+  async #start(ledger: Ledger, settings: ArchiveSettings, request: StartOptions): Promise<Status> {
     const { clusterId, record } = ledger;
     if (record.order?.clusterId === clusterId && record.order.url !== settings.url) {
       throw new BackupError(
@@ -163,21 +165,36 @@ export class ArchiveKeeper {
       throw earlierReleaseError();
     }
     const running = this.#writer;
-    const isSame = running?.settings.keepMs === settings.keepMs && running.settings.keyFile === settings.keyFile;
+    const isSame = isDeepStrictEqual(running && checkedSettings(running.settings), settings);
+    if (!isSame || running?.status().problem !== '' || request.takeOver) {
+      if (!(await this.#restart(ledger, settings, request))) return undefined;
+    }
+    await ledger.save({ order: { ...settings, clusterId } });
+    return this.status();
+  }
+
+  /** Begins a writer with new settings. Resolves with false for a trial copy. */
+  async #restart(ledger: Ledger, settings: ArchiveSettings, request: StartOptions): Promise<boolean> {
+    const { allowsOutage = false, isUnattended = false, takeOver } = request;
+    const isFresh = isUnattended && !allowsOutage;
+    // A program of release 0.5 tells only that it allows an outage.
+    const claiming = { isFresh, takeOver, mayBeginAnew: !isUnattended && !allowsOutage };
+    const isOrdered = ledger.record.order?.clusterId === ledger.clusterId;
     try {
-      if (!isSame || running.status().problem !== '') {
-        await this.#endWriter();
-        const writer = await this.#beginWriter({ ledger, settings, beginsAnew: 'atFirst' });
-        await writer.whenStarted({ allowsOutage, timeoutMs: startTimeoutMs });
-      }
+      await this.#endWriter();
+      const writer = await this.#beginWriter({ ledger, settings, claiming });
+      const outcome = await writer.whenStarted({ allowsOutage, timeoutMs: startTimeoutMs }).catch((error: unknown) => {
+        // A full target takes no file until the new `keep` has made room.
+        if (!isOrdered || !writer.isClaimed) throw error;
+      });
+      if (outcome === 'trial') await this.#endWriter();
+      return outcome !== 'trial';
     } catch (error) {
       // The archive goes on as it was ordered before, if it was.
       await this.#endWriter();
       this.#lookSoon();
       throw error;
     }
-    await ledger.save({ order: { ...settings, clusterId } });
-    return this.status();
   }
 
   async #stop(ledger: Ledger): Promise<Status> {

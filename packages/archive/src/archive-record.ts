@@ -16,7 +16,7 @@ export interface Position {
 /** What a database knows of one archive. */
 export interface KnownArchive {
   readonly archiveId: string;
-  /** Where the archive was last seen; empty in a restored database. */
+  /** Where the archive was last seen; empty in a database that release 0.5 has restored. */
   readonly url: string;
   /** The last file of changes that the database knows to be there; 0 and empty for none. */
   readonly sequence: number;
@@ -25,6 +25,12 @@ export interface KnownArchive {
   readonly nextIds: readonly string[];
   /** The database that this one was restored or recovered from, until this one has written a file. */
   readonly formerClusterId?: number | undefined;
+  /** What was asked for in that restore. Absent means the latest state. */
+  readonly copyOf?: 'latest' | 'moment' | 'trial' | undefined;
+  /** The database's `keep` when it took the archive from a writer that may still exist. */
+  readonly takenWithKeepMs?: number | undefined;
+  /** The archive's `steadyMs` when the record was written. */
+  readonly steadyMs?: number | undefined;
   /** Absent if the next writer has to begin a new chain. */
   readonly position?: Position | undefined;
 }
@@ -37,6 +43,11 @@ export interface ArchiveRecord {
   readonly order?: (ArchiveSettings & { readonly clusterId: number }) | undefined;
   /** The latest first. */
   readonly archives: readonly KnownArchive[];
+}
+
+/** Whether the database has written a file of the archive. */
+export function hasWritten(known: KnownArchive | undefined): boolean {
+  return known !== undefined && known.sequence > 0 && known.formerClusterId === undefined;
 }
 
 /** The record's value. */

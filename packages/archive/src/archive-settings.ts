@@ -9,6 +9,10 @@ export interface ArchiveSettings {
   /** Every moment that is at most this old can be restored. */
   readonly keepMs: number;
   readonly keyFile?: string | undefined;
+  /** The least time between two uploads of changes; `defaultIntervalMs` unless given. */
+  readonly intervalMs?: number | undefined;
+  /** Whether the writer shows a successor that it is still there, also while the database is idle. */
+  readonly answersKnocks?: boolean | undefined;
 }
 
 /** Where an archive lies. `url` is the one way to write the place, and is shown to users. */
@@ -22,7 +26,12 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 /** Seven days. */
 export const defaultKeepMs: number = 7 * 86_400_000;
 
+/** A second. */
+export const defaultIntervalMs = 1_000;
+
 const minKeepMs = 1_000;
+/** After a crash, the changes of one interval are read again, so they have to be younger than the default lifetime of old versions. */
+const intervalRangeMs = { min: 100, max: 300_000 };
 /** S3 takes keys of 1,024 bytes, and the names of the files need some of them. */
 const maxPrefixBytes = 900;
 /** S3's rule. A bucket's name may become a part of a host's name, so nothing else may pass. */
@@ -57,14 +66,16 @@ export function placeOf(text: string): ArchivePlace {
  * @throws {BackupError} `invalidSetting`.
  */
 export function checkedSettings(given: ArchiveSettings, dataDirectory?: string): ArchiveSettings {
-  const { keepMs, keyFile } = given;
+  const { answersKnocks = false, intervalMs = defaultIntervalMs, keepMs, keyFile } = given;
   const { type, url } = placeOf(given.url);
   if (!Number.isSafeInteger(keepMs) || keepMs < minKeepMs) throw invalid('an archive is kept for at least a second');
+  if (!Number.isSafeInteger(intervalMs) || intervalMs < intervalRangeMs.min || intervalMs > intervalRangeMs.max)
+    throw invalid('the interval of an archive is from 100ms to 5m');
   if (keyFile === '' || controlCharacter.test(keyFile ?? '')) throw invalid('the key file needs a path');
   if (type === 'directory' && dataDirectory !== undefined && isWithin(url, resolve(dataDirectory))) {
     throw invalid(`the archive ${url} lies in the directory of the database, and would be lost together with it`);
   }
-  return { url, keepMs, keyFile: keyFile === undefined ? undefined : resolve(keyFile) };
+  return { url, keepMs, keyFile: keyFile === undefined ? undefined : resolve(keyFile), intervalMs, answersKnocks };
 }
 
 /** As `checkedSettings`, for settings from another process, whose working directory is not known. */

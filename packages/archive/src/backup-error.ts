@@ -7,7 +7,7 @@ import { CodedError } from '@flotilla/runtime';
  * - `wrongKey`: the archive was written with another key, or with none.
  * - `archiveUnavailable`: the directory or the S3 server fails or does not answer. The same call can succeed later.
  * - `archiveDenied`: the S3 server refuses the credentials, or does not have the bucket.
- * - `archiveInUse`: the archive belongs to another database, or the database has another archive.
+ * - `archiveInUse`: the archive belongs to another database or has later writes than this one, or the database has another archive.
  * - `backupDamaged`: a file is missing or damaged, or is of a later version. The message names the file.
  * - `noSuchTime`: the archive cannot be restored to that time. The message names the nearest times.
  * - `restoreRefused`: the directory or the cluster cannot take the backup, mostly because it holds data already.
@@ -26,6 +26,7 @@ export type BackupErrorCode =
 export interface BackupErrorOptions extends ErrorOptions {
   readonly hint?: string | undefined;
   readonly file?: string | undefined;
+  readonly wasAnswered?: boolean | undefined;
 }
 
 /** A failure of a backup, an archive or a restore. No message has a credential or a key. */
@@ -34,12 +35,15 @@ export class BackupError extends CodedError<BackupErrorCode> {
   readonly hint: string | undefined;
   /** The file of an archive that is missing or damaged, by its name within the archive. */
   readonly file: string | undefined;
+  /** Whether a server has said that it is unavailable, so that its address is known to be right. */
+  readonly wasAnswered: boolean;
 
   constructor(code: BackupErrorCode, message: string, options: BackupErrorOptions = {}) {
     super(code, message, options);
     this.name = 'BackupError';
     this.hint = options.hint;
     this.file = options.file;
+    this.wasAnswered = options.wasAnswered === true;
   }
 }
 

@@ -15,9 +15,10 @@ test.each([
   ['a relative key file', { keyFile: 'archive.key' }],
   ['a directory in that of the database', { url: resolve(dataDirectory, 'archive') }],
   ['no time to keep', { keepMs: 0 }],
+  ['an interval beyond the lifetime of old versions', { intervalMs: 3_600_000 }],
 ])('a node refuses %s', (_, change) => {
   const settings = { url: 's3://bucket/shop', keepMs: 60_000, keyFile: undefined };
-  expect(checkedRemoteSettings(settings, dataDirectory)).toEqual(settings);
+  expect(checkedRemoteSettings(settings, dataDirectory)).toMatchObject(settings);
   expect(() => checkedRemoteSettings({ ...settings, ...change }, dataDirectory)).toThrow(
     expect.objectContaining({ code: 'invalidSetting', message: expect.not.stringContaining('secret') }),
   );

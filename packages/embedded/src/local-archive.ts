@@ -1,5 +1,5 @@
-import { ArchiveWriter, Ledger } from '@flotilla/archive';
-import { type ArchiveSettings, answerOf } from '@flotilla/archive/calls';
+import { ArchiveWriter, Ledger, type Opening } from '@flotilla/archive';
+import { type ArchiveSettings, answerOf, archiveWarningCodes } from '@flotilla/archive/calls';
 import type { ClusterReach } from '@flotilla/client/routing';
 import { flotillapb } from '@flotilla/protocol';
 import { keepProcessAlive, type Runtime } from '@flotilla/runtime';
@@ -11,6 +11,8 @@ export interface LocalArchiveOptions {
   readonly settings: ArchiveSettings;
   /** How long opening and closing wait for a target that does not answer. */
   readonly timeoutMs: number;
+  /** What the preparation of the directory has found, and the timeline that the program has named. */
+  readonly claiming?: (Opening & { readonly takeOver: string | undefined }) | undefined;
 }
 
 const { Archives } = flotillapb;
@@ -60,16 +62,20 @@ export class LocalArchive {
       settings: options.settings,
       ledger,
       reach,
-      beginsAnew: 'always',
+      claiming: options.claiming,
       environment: process.env,
-      warn: (text) => warn('FLOTILLA_ARCHIVE_BEHIND', text),
+      warn: (text, kind) => warn(archiveWarningCodes[kind], text),
     });
     return new LocalArchive(writer, runtime, options.timeoutMs);
   }
 
-  /** @throws {BackupError} for a mistake in the settings, or an archive of another database. A target that is down gives a warning. */
-  whenStarted(): Promise<void> {
-    return this.#writer.whenStarted({ allowsOutage: true, timeoutMs: this.#timeoutMs });
+  /**
+   * A database that may serve without its archive gets a warning instead of an error.
+   *
+   * @throws {BackupError} for a mistake in the settings, or an archive that may hold later data than the database.
+   */
+  whenStarted(): Promise<'started' | 'trial'> {
+    return this.#writer.whenReady(this.#timeoutMs);
   }
 
   whenCaughtUp(): Promise<void> {

@@ -73,7 +73,9 @@ export async function openLocalDatabase(
     try {
       const { LocalArchive } = await import('./local-archive.ts');
       archive = await LocalArchive.begin(store, { runtime, schedulerClient, localStore }, options);
-      if (isChecked) await archive.whenStarted();
+      if (!isChecked || (await archive.whenStarted()) !== 'trial') return;
+      await archive.close({ completes: false });
+      archive = undefined;
     } catch (error) {
       await archive?.close({ completes: false });
       await closeNode();

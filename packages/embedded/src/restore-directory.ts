@@ -1,6 +1,12 @@
-// A database is restored under another name, and gets its own once it is whole. So no program ever opens half of one.
-import { readdir, rm, rmdir } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+// A database is restored in a workplace, and moves to its directory once it is whole. Until then nothing opens the directory
+// (`unfinished-restore.ts` of the engine). A restore that was killed, or that its target has failed, leaves the workplace to the next run:
+//
+//   db/      the database, whose mark tells how far the restore has come
+//   files/   the files that were fetched from a server
+//   MOVING   exists while the database is being moved, so all files of a database in the directory are the restore's own
+import { existsSync } from 'node:fs';
+import { readdir, rm, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import {
   type BackupContents,
   BackupError,
@@ -9,29 +15,55 @@ import {
   type RestoreBackupOptions,
   type RestoreSource,
   restoreBackup,
+  resumedSource,
   type SourceOptions,
 } from '@flotilla/archive';
-import { isDirectoryLocked, nodeFormats } from '@flotilla/engine';
-import { createSystemRuntime, hasCode, renameDurably, silentLogger, syncDirectory } from '@flotilla/runtime';
+import { lockDirectory, nodeFormats, restoreNames, type Unlock } from '@flotilla/engine';
+import {
+  createSystemRuntime,
+  hasCode,
+  makeDirectoryDurably,
+  renameDurably,
+  silentLogger,
+  syncDirectory,
+} from '@flotilla/runtime';
 import { openLocalDatabase } from './local-database.ts';
+import { copyNoteName, noteUnusedCopy, unusedCopyIn } from './unused-copy.ts';
 
-/** What a directory was restored from. The source is an alternative if the given one has turned out to be damaged. */
+/** What a directory was restored from. The source is another than the given one if that was damaged, or an earlier run had chosen it. */
 export interface RestoredDirectory {
   readonly source: RestoreSource;
   readonly contents: BackupContents;
 }
 
-const unfinished = '.flotilla-restoring';
-/** A file system that has just been made has this folder. */
-const ignored = [unfinished, 'lost+found'];
+/** How a directory is made. */
+export interface DirectoryOptions extends Pick<RestoreBackupOptions, 'isTrial' | 'onNote' | 'onProgress' | 'signal'> {
+  /** Whether `open` restores by itself. It replaces an unused copy, leaves files alone that are no database's, and ends no other restore. */
+  readonly isForOpen?: boolean | undefined;
+}
+
+/** The files and folders of a database that `open` has made. The marker comes last, since it says that all others exist. */
+export const databaseNames: readonly string[] = [
+  ...['kv', 'log', 'scheduler', 'snapshots', copyNoteName],
+  ...[`${nodeFormats.markerName}.copy`, nodeFormats.markerName],
+];
+/** A file system that has just been made has the second folder. */
+const ignored: readonly string[] = [restoreNames.workplace, 'lost+found'];
+
+/** Another process is restoring into the directory, or has made a database there. */
+export class DirectoryTakenError extends BackupError {
+  constructor(text: string) {
+    super('restoreRefused', text);
+  }
+}
 
 /** Opens a backup or an archive, with the variables of this process, and makes a directory from it as `restoreDirectory` does. */
 export async function restoreFrom(
   name: string,
   directory: string,
-  options: Omit<SourceOptions, 'environment'> & Pick<RestoreBackupOptions, 'onProgress'>,
+  options: Omit<SourceOptions, 'environment'> & DirectoryOptions,
 ): Promise<RestoredDirectory> {
-  await checkEmpty(resolve(directory));
+  await checkFree(resolve(directory), options);
   const source = await openSource(name, { ...options, environment: process.env });
   try {
     return await restoreDirectory(source, directory, options);
@@ -41,69 +73,150 @@ export async function restoreFrom(
 }
 
 /**
- * Makes the directory of a database from a backup. The directory must be absent or empty, and stays so after a failure.
+ * Makes the directory of a database from a backup. The directory must be absent or empty. After a failure it is as it was, except that the
+ * work stays if the archive's target has failed.
  *
  * @throws {BackupError}; {EngineError} when the directory cannot be written to; the reason of the signal.
  */
 export async function restoreDirectory(
   source: RestoreSource,
   given: string,
-  options: Pick<RestoreBackupOptions, 'onProgress' | 'signal'>,
+  options: DirectoryOptions,
 ): Promise<RestoredDirectory> {
   const path = resolve(given);
-  const exists = await checkEmpty(path);
+  await checkFree(path, options);
   // A directory that exists may be a mount, which cannot be replaced.
-  const workplace = exists ? join(path, unfinished) : path + unfinished;
-  if (await isDirectoryLocked(join(workplace, 'kv'))) throw refusal(`another restore into ${path} is under way`);
-  for (let tried = source; ; ) {
-    await rm(workplace, { recursive: true, force: true });
-    try {
-      const contents = await fill(workplace, tried, options);
-      await checkEmpty(path);
-      if (exists) await moveUp(workplace);
-      else await renameDurably(workplace, path);
-      return { source: tried, contents };
-    } catch (error) {
-      if (!hasCode(error, 'engineLocked')) await rm(workplace, { recursive: true, force: true });
-      tried = await tried.alternativeAfter(error);
-    }
+  const exists = existsSync(path);
+  const workplace = exists ? join(path, restoreNames.workplace) : path + restoreNames.workplace;
+  await makeDirectoryDurably(workplace, 0o700);
+  const unlock = await lock(workplace, `another restore into ${path} is under way`);
+  let keepsWork = false;
+  try {
+    await undoMove(workplace, path);
+    source.archive?.keepFilesIn(join(workplace, 'files'));
+    const database = join(workplace, 'db');
+    const restored = await fillAnyhow(database, source, options);
+    const { known } = restored.source.archive ?? {};
+    if (known?.copyOf === 'latest' && options.isTrial !== true) await noteUnusedCopy(database, known);
+    await checkFree(path, options);
+    if (exists) await moveUp(workplace, path, options);
+    else await renameDurably(database, path);
+    return restored;
+  } catch (error) {
+    const isOutage = hasCode(error, 'archiveUnavailable', 'archiveDenied');
+    keepsWork = isOutage || error instanceof OtherRestoreError || existsSync(join(workplace, restoreNames.moving));
+    throw error;
+  } finally {
+    if (!keepsWork) await removeAll(workplace, ['db', 'files']);
+    unlock();
+    if (!keepsWork) await rm(workplace, { recursive: true, force: true });
   }
 }
 
-/** Resolves with whether the directory exists. @throws {BackupError} unless it is absent or empty. */
-async function checkEmpty(path: string): Promise<boolean> {
-  const names = await readdir(path).catch((cause: unknown) => {
-    if (hasCode(cause, 'ENOENT')) return undefined;
-    throw refusal(`cannot restore into ${path}: ${(cause as Error).message}`);
-  });
-  if (names?.some((name) => !ignored.includes(name)) !== true) return names !== undefined;
-  throw refusal(`${path} is not empty, and a restore overwrites nothing; move it away, or name another directory`);
+/** Removes some entries of a directory, the last one first. */
+export async function removeAll(directory: string, names: readonly string[]): Promise<void> {
+  for (const name of names.toReversed()) await rm(join(directory, name), { recursive: true, force: true });
 }
 
-async function fill(directory: string, source: RestoreSource, options: RestoreBackupOptions): Promise<BackupContents> {
-  const local = await openLocalDatabase(directory);
+/** Somebody has begun to restore something other than the latest state. */
+class OtherRestoreError extends BackupError {}
+
+/** @throws {BackupError} unless the directory can take a database. */
+async function checkFree(path: string, { isForOpen = false }: DirectoryOptions): Promise<void> {
+  const names = await readdir(path).catch((cause: unknown) => {
+    if (hasCode(cause, 'ENOENT')) return [];
+    throw new BackupError('restoreRefused', `cannot restore into ${path}: ${(cause as Error).message}`);
+  });
+  const isMoving = existsSync(join(path, restoreNames.workplace, restoreNames.moving));
+  const hasDatabase = !isMoving && names.some((name) => databaseNames.includes(name));
+  const hasOthers = names.some((name) => !databaseNames.includes(name) && !ignored.includes(name));
+  if (isForOpen ? !hasDatabase || (await unusedCopyIn(path)) !== undefined : !hasDatabase && !hasOthers) return;
+  throw new DirectoryTakenError(
+    `${path} is not empty, and a restore overwrites nothing; move it away, or name another directory`,
+  );
+}
+
+function lock(directory: string, refusal: string): Promise<Unlock> {
+  return lockDirectory(directory).catch((error: unknown) => {
+    // The other process may have just removed the directory.
+    throw hasCode(error, 'engineLocked', 'ENOENT') ? new DirectoryTakenError(refusal) : error;
+  });
+}
+
+/** Clears what a run has left that was killed while it moved its database. */
+async function undoMove(workplace: string, path: string): Promise<void> {
+  if (!existsSync(join(workplace, restoreNames.moving))) return;
+  await removeAll(path, databaseNames);
+  await syncDirectory(path);
+  await removeAll(workplace, [restoreNames.moving, 'db']);
+}
+
+/** Goes on with the database of an earlier run if that can be done, and otherwise begins anew. */
+async function fillAnyhow(
+  database: string,
+  source: RestoreSource,
+  options: DirectoryOptions,
+): Promise<RestoredDirectory> {
+  for (let tried = source; ; ) {
+    const isBegun = existsSync(database);
+    try {
+      const restored = await fill(database, tried, options, isBegun);
+      if (restored !== undefined) return restored;
+    } catch (error) {
+      tried = await tried.alternativeAfter(error);
+    }
+    await rm(database, { recursive: true, force: true });
+  }
+}
+
+/** Resolves with `undefined` if the database that was begun is of no use. */
+async function fill(
+  database: string,
+  given: RestoreSource,
+  options: DirectoryOptions,
+  isBegun: boolean,
+): Promise<RestoredDirectory | undefined> {
+  const local = await openLocalDatabase(database).catch((error: unknown) => {
+    if (!isBegun) throw error;
+  });
+  if (local === undefined) return undefined;
   const runtime = createSystemRuntime({ logger: silentLogger });
   const records = new ClusterRecords({ runtime, schedulerClient: local.schedulerClient, localStore: local.localStore });
   try {
-    return await restoreBackup(source, { records, scheduler: local, clock: runtime.clock }, options);
+    const mark = isBegun ? await records.mark(options.signal) : undefined;
+    const isOfLatest = mark?.choice?.asked === 'latest' && mark.isTrial !== true;
+    if (options.isForOpen === true && mark !== undefined && !isOfLatest) {
+      const text =
+        'the restore of an earlier moment, a backup or a trial was begun in this directory; run that restore again';
+      throw new OtherRestoreError('restoreRefused', text);
+    }
+    const source = isBegun ? await resumedSource(given, mark) : given;
+    // Whoever asks for the latest state again gets what has come since. The files that were fetched still serve.
+    if (source === undefined || (isOfLatest && source !== given)) return undefined;
+    const contents = await restoreBackup(source, { records, scheduler: local, clock: runtime.clock }, options);
+    return { source, contents };
   } finally {
     await records.close();
     await local.close();
   }
 }
 
-/** The marker goes last, since it says that all databases exist. */
-async function moveUp(workplace: string): Promise<void> {
-  const path = dirname(workplace);
-  const names = await readdir(workplace);
-  const isMarker = (name: string): boolean => name.startsWith(nodeFormats.markerName);
-  for (const name of [...names.filter((one) => !isMarker(one)), ...names.filter(isMarker)]) {
-    await renameDurably(join(workplace, name), join(path, name));
+async function moveUp(workplace: string, path: string, options: DirectoryOptions): Promise<void> {
+  const kv = join(path, 'kv');
+  // Nothing may open an unused copy between the last look at it and the file that stops every opening.
+  const unlock = existsSync(kv) ? await lock(kv, `the database in ${path} has been opened`) : undefined;
+  try {
+    await checkFree(path, options);
+    await writeFile(join(workplace, restoreNames.moving), '');
+    await syncDirectory(workplace);
+  } finally {
+    unlock?.();
   }
-  await rmdir(workplace);
-  await syncDirectory(path);
-}
-
-function refusal(text: string): BackupError {
-  return new BackupError('restoreRefused', text);
+  await removeAll(path, databaseNames);
+  const database = join(workplace, 'db');
+  for (const name of databaseNames.filter((one) => existsSync(join(database, one)))) {
+    await renameDurably(join(database, name), join(path, name));
+  }
+  await rm(join(workplace, restoreNames.moving));
+  await syncDirectory(workplace);
 }

@@ -104,3 +104,4 @@ export {
   readStoreIdent,
 } from './region-record.ts';
 export { SimulatedEngine } from './simulated-engine.ts';
+export { hasMarker, restoreNames, unfinishedRestoreOf } from './unfinished-restore.ts';

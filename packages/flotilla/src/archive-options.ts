@@ -6,4 +6,16 @@ export interface ArchiveOptions {
   readonly keep?: string | undefined;
   /** A file of at least 32 random bytes, with which the archive is encrypted. No restore is possible without it. */
   readonly keyFile?: string | undefined;
+  /** The least time between two uploads, from `'100ms'` to `'5m'`. A lost machine takes the writes of this time along. Defaults to `'1s'`. */
+  readonly interval?: string | undefined;
+  /**
+   * With `'ifEmpty'`, a directory without a database first gets the archive's latest state, if there is one. `open` waits up to `timeoutMs`
+   * for an instance that still writes the archive to close, and rejects with `archiveInUse` after that.
+   */
+  readonly restore?: 'ifEmpty' | undefined;
+  /**
+   * Takes the archive from the database that has it, or begins a new archive where one has gone. The value is the name that the warning or
+   * the error gives, and is good for that one takeover.
+   */
+  readonly takeOver?: string | undefined;
 }

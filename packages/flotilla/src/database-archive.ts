@@ -1,11 +1,27 @@
-import { ArchiveCalls, type ArchiveSettings, checkedSettings, defaultKeepMs } from '@flotilla/archive/calls';
+import {
+  ArchiveCalls,
+  type ArchiveSettings,
+  archiveWarningCodes,
+  checkedSettings,
+  defaultKeepMs,
+} from '@flotilla/archive/calls';
+import { CancelledError } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
-import { optionCheck, parseDuration } from '@flotilla/runtime';
+import type { PreparedDirectory } from '@flotilla/embedded/archived';
+import { createSystemRuntime, hasCode, optionCheck, parseDuration, silentLogger } from '@flotilla/runtime';
 import type { ArchiveOptions } from './archive-options.ts';
+import { warnOfRestoreNote, warnOfRestoreWait } from './restore-warnings.ts';
 
 type Close = () => Promise<void>;
 
-const checkOptions = optionCheck<ArchiveOptions>('open.archive', { url: true, keep: true, keyFile: true });
+const checkOptions = optionCheck<ArchiveOptions>('open.archive', {
+  url: true,
+  keep: true,
+  keyFile: true,
+  interval: true,
+  restore: true,
+  takeOver: true,
+});
 /** The writer itself gives up on a target that fails. This limit is for a first full backup that goes on and on. */
 const maxCloseMs = 600_000;
 
@@ -17,32 +33,98 @@ export function archiveOf(
 ): DatabaseArchive {
   if (directory === undefined) throw new TypeError("archive needs a directory, as in open('./data', { archive })");
   const options: ArchiveOptions = typeof archive === 'string' || archive instanceof URL ? { url: archive } : archive;
-  const { keep, keyFile, url } = options ?? {};
+  const { interval, keep, keyFile, restore, takeOver, url } = options ?? {};
   if (typeof url !== 'string' && !(url instanceof URL)) {
     throw new TypeError("archive must be a directory, 's3://bucket/prefix', or { url } with one of them");
   }
   checkOptions(options);
-  const keepMs = keep === undefined ? defaultKeepMs : typeof keep === 'string' ? parseDuration(keep) : undefined;
-  if (keepMs === undefined) throw new TypeError("archive.keep must be a duration such as '12h' or '7d'");
+  const keepMs = durationOf(keep, "archive.keep must be a duration such as '12h' or '7d'") ?? defaultKeepMs;
+  const intervalMs = durationOf(interval, "archive.interval must be a duration such as '10s'");
   if (keyFile !== undefined && typeof keyFile !== 'string') throw new TypeError('archive.keyFile must be a path');
-  return new DatabaseArchive(checkedSettings({ url: String(url), keepMs, keyFile }, directory), timeoutMs);
+  if (restore !== undefined && restore !== 'ifEmpty') throw new TypeError("archive.restore must be 'ifEmpty'");
+  if (takeOver !== undefined && typeof takeOver !== 'string')
+    throw new TypeError(
+      "archive.takeOver must be the name that a warning or an error has given, such as '3f2a9c1e-57'",
+    );
+  const given = { url: String(url), keepMs, keyFile, intervalMs, answersKnocks: restore !== undefined };
+  return new DatabaseArchive(directory, checkedSettings(given, directory), timeoutMs, takeOver);
+}
+
+function durationOf(given: unknown, complaint: string): number | undefined {
+  const durationMs = typeof given === 'string' ? parseDuration(given) : undefined;
+  if (given !== undefined && durationMs === undefined) throw new TypeError(complaint);
+  return durationMs;
 }
 
 /** The archive that a program has named. Another process may be the one that writes it: the holder of a shared directory, or another node. */
 export class DatabaseArchive {
   readonly settings: ArchiveSettings;
   readonly timeoutMs: number;
+  readonly #directory: string;
+  readonly #takeOver: string | undefined;
+  #prepared: PreparedDirectory | undefined;
 
-  constructor(settings: ArchiveSettings, timeoutMs: number) {
+  constructor(directory: string, settings: ArchiveSettings, timeoutMs: number, takeOver: string | undefined) {
     this.settings = settings;
     this.timeoutMs = timeoutMs;
+    this.#directory = directory;
+    this.#takeOver = takeOver;
   }
 
-  /** Starts the archive in the cluster of a node inside the program. @throws {BackupError} or {ClientError}, after `close`. */
-  async startInCluster(reach: ClusterReach, signal: AbortSignal | undefined, close: Close): Promise<void> {
+  /** Only such a database answers knocks. */
+  get restoresIfEmpty(): boolean {
+    return this.settings.answersKnocks === true;
+  }
+
+  /** What the writer has to know of the opening. */
+  get claiming(): { isFresh: boolean; silentFileId: string | undefined; takeOver: string | undefined } {
+    const { isFresh = false, silentFileId } = this.#prepared ?? {};
+    return { isFresh, silentFileId, takeOver: this.#takeOver };
+  }
+
+  /**
+   * Prepares the directory, and opens the database on it. If the archive refuses the database, the directory is as it was.
+   *
+   * @throws {BackupError}; what `open` throws.
+   */
+  async around<Opened>(open: () => Promise<Opened>, signal: AbortSignal | undefined): Promise<Opened> {
+    const { prepareDirectory } = await import('@flotilla/embedded/archived');
+    const { restoresIfEmpty, settings, timeoutMs } = this;
+    const { clock } = createSystemRuntime({ logger: silentLogger });
+    const endMs = clock.monotonicMs() + timeoutMs;
+    const listeners = { onRestoreNote: warnOfRestoreNote, onRestoreWait: warnOfRestoreWait };
+    const options = { settings, restoresIfEmpty, takeOver: this.#takeOver, timeoutMs, signal, ...listeners };
+    while (true) {
+      const prepared = await prepareDirectory(this.#directory, options).catch((cause: unknown) => {
+        throw signal?.aborted ? new CancelledError('the caller gave up', { cause: signal.reason }) : cause;
+      });
+      this.#prepared = prepared;
+      try {
+        const opened = await open();
+        await prepared.confirm();
+        return opened;
+      } catch (error) {
+        if ((error as Error).name === 'BackupError') await prepared.undo();
+        // Another instance has been quicker, and is waited for as any former one.
+        const hasLostRace = restoresIfEmpty && prepared.isFresh && hasCode(error, 'archiveInUse');
+        if (!hasLostRace || clock.monotonicMs() >= endMs) throw error;
+      }
+    }
+  }
+
+  /**
+   * Starts the archive in the cluster of a node inside the program. Resolves with the `close` of the database.
+   *
+   * @throws {BackupError} or {ClientError}, after `close`.
+   */
+  async startInCluster(reach: ClusterReach, signal: AbortSignal | undefined, close: Close): Promise<Close> {
     try {
       using calls = new ArchiveCalls(reach);
-      await calls.start(this.settings, { allowsOutage: true, signal });
+      const { isFresh, takeOver } = this.claiming;
+      const status = await calls.start(this.settings, { isUnattended: true, allowsOutage: !isFresh, takeOver, signal });
+      if (status === undefined) return close;
+      if (isFresh && this.restoresIfEmpty) await calls.flush({ timeoutMs: maxCloseMs, signal });
+      return this.completedBefore(reach, close);
     } catch (error) {
       await close();
       throw error;
@@ -56,7 +138,7 @@ export class DatabaseArchive {
     const status = await calls.status({ timeoutMs: this.timeoutMs }).catch(() => undefined);
     if (status?.url === url) return;
     const text = `The process that holds the shared directory does not write the archive ${url}; give each process the same option`;
-    process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_ARCHIVE_BEHIND' });
+    process.emitWarning(text, { type: 'FlotillaWarning', code: archiveWarningCodes.behind });
   }
 
   /** A `close` that first waits until the archive has this process's writes, or warns that it has not. */

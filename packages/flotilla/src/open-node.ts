@@ -46,23 +46,23 @@ export async function openNode(
     withoutSchedulerPort: true,
     signal: wait.signal,
     onWait: (waitsFor) => wait.begin(waitsFor),
-    onArchiveWarning: (text) => process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_ARCHIVE_BEHIND' }),
+    onArchiveWarning: (text, kind) => {
+      const code = kind === 'behind' ? 'FLOTILLA_ARCHIVE_BEHIND' : 'FLOTILLA_ARCHIVE_NOTE';
+      process.emitWarning(text, { type: 'FlotillaWarning', code });
+    },
   });
   if (wait.signal.aborted) await node.close();
   wait.signal.throwIfAborted();
   const close = (): Promise<void> => node.close();
   await applyLifetime(options, node.clientParts.schedulerClient, close);
-  await archive?.startInCluster(node.clientParts, options.signal, close);
+  const closeDatabase = (await archive?.startInCluster(node.clientParts, options.signal, close)) ?? close;
   // A program need not have a logger, and its calls would fail without telling why.
   void node.failed.then(({ message }) => {
     const text = `The node of ${dataDir} has stopped: ${message}`;
     process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_NODE_STOPPED' });
     return node.close().catch(() => {});
   });
-  return databaseOver(node.clientParts, {
-    timeoutMs,
-    close: archive?.completedBefore(node.clientParts, close) ?? close,
-  });
+  return databaseOver(node.clientParts, { timeoutMs, close: closeDatabase });
 }
 
 /** Bundlers do not follow a name that is an argument. The node has threads, pages and native code, which no bundle can hold. */

@@ -2,6 +2,7 @@ import { CancelledError, resolveRawClientConfig } from '@flotilla/client';
 import { optionCheck } from '@flotilla/runtime';
 import type { ArchiveOptions } from './archive-options.ts';
 import type { Database } from './database.ts';
+import type { DatabaseArchive } from './database-archive.ts';
 import { directoryOf } from './directory-argument.ts';
 import { type NodeOptions, openNode } from './open-node.ts';
 import { checkLifetime, type LifetimeOption } from './version-lifetime.ts';
@@ -25,7 +26,8 @@ export interface OpenOptions extends LifetimeOption, NodeOptions {
   readonly hold?: boolean | undefined;
   /**
    * Backs the database up continuously, so that `restore` brings back any second within `keep`. A text or a URL stands for `{ url }`. A
-   * target that is down stops nothing, and gives a warning of the process.
+   * database that has written the archive serves while the target is down, with a warning of the process. A new or restored one needs the
+   * target's answer.
    */
   readonly archive?: string | URL | ArchiveOptions | undefined;
   /** Gives up opening. It has no effect on a database that is open. */
@@ -79,13 +81,28 @@ async function openDatabase(directory: string | undefined, options: OpenOptions,
   if (!hold && !shared)
     throw new TypeError("hold: false needs shared, as in open('./data', { shared: true, hold: false })");
   if (listen === undefined) refuseNodeOptions(options);
+  else if (shared) throw new TypeError('shared cannot be combined with listen; other processes connect to a node');
   const archive =
     options.archive === undefined
       ? undefined
       : (await import('./database-archive.ts')).archiveOf(options.archive, directory, timeoutMs);
-  if (shared) {
-    if (listen !== undefined)
-      throw new TypeError('shared cannot be combined with listen; other processes connect to a node');
+  const open = (): Promise<Database> => openAs(directory, options, timeoutMs, archive);
+  if (archive === undefined) return open();
+  const joins = (options.join ?? '').length > 0;
+  if (joins && archive.restoresIfEmpty)
+    throw new TypeError('archive.restore cannot be combined with join; restore a cluster with flotilla restore');
+  // The directory of a node that joins is not the database, and a process that never holds a directory never makes it.
+  return joins || !hold ? open() : archive.around(open, options.signal);
+}
+
+async function openAs(
+  directory: string | undefined,
+  options: OpenOptions,
+  timeoutMs: number,
+  archive: DatabaseArchive | undefined,
+): Promise<Database> {
+  const { listen, shared } = options;
+  if (shared === true) {
     if (directory === undefined)
       throw new TypeError("shared needs a directory, as in open('./data', { shared: true })");
     const { openShared } = await import('./open-shared.ts');

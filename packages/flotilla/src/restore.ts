@@ -1,6 +1,7 @@
 import { CancelledError } from '@flotilla/client';
-import { createSystemRuntime, optionCheck, parseTime, silentLogger } from '@flotilla/runtime';
+import { createSystemRuntime, optionCheck, parseDuration, parseTime, silentLogger } from '@flotilla/runtime';
 import { directoryOf } from './directory-argument.ts';
+import { warnOfRestoreNote, warnOfRestoreWait } from './restore-warnings.ts';
 
 /** How far a restore has come. */
 export interface RestoreProgress {
@@ -19,6 +20,8 @@ export interface RestoreOptions {
   readonly at?: Date | string | undefined;
   /** The key file of an encrypted archive. */
   readonly keyFile?: string | undefined;
+  /** Makes a copy that never writes the archive of the database that it comes from, whatever options it is opened with. */
+  readonly trial?: boolean | undefined;
   /** Gives the restore up; the directory is left as it was. */
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
@@ -26,7 +29,7 @@ export interface RestoreOptions {
 
 /** What a restore has brought back. */
 export interface RestoreResult {
-  /** The moment that the database shows. It is earlier than `at` if the archive has nothing later. */
+  /** The moment that the database shows. It is earlier than `at` if the archive has nothing later, or a note tells of a wrong clock. */
   readonly at: Date;
   /** The records of all kinds of keys. */
   readonly records: number;
@@ -37,13 +40,14 @@ export interface RestoreResult {
 const checkOptions = optionCheck<RestoreOptions>('restore', {
   at: true,
   keyFile: true,
+  trial: true,
   signal: true,
   onProgress: true,
 });
 
 /**
  * Makes the directory of a database, for `open`, from an archive or from the file of a backup. The directory must be absent or empty, and
- * the database appears there once it is whole.
+ * the database appears there once it is whole. A restore that was killed, or that its target has failed, goes on when it is called again.
  *
  * @param source `s3://bucket/prefix`, the directory of an archive, or the file of a backup.
  * @throws {FlotillaError} with a code of backups, such as `noSuchTime`, `backupDamaged` or `restoreRefused`; or `cancelled`.
@@ -55,27 +59,25 @@ export async function restore(
   options: RestoreOptions = {},
 ): Promise<RestoreResult> {
   checkOptions(options);
-  const { at, keyFile, onProgress, signal: caller } = options;
+  const { at, keyFile, onProgress, signal: caller, trial: isTrial = false } = options;
   if (typeof source !== 'string' && !(source instanceof URL)) {
     throw new TypeError("the source must be a path or a URL, as in restore('s3://bucket/shop', './data')");
   }
   const path = directoryOf(directory);
   if (path === undefined) throw new TypeError("restore needs a directory, as in restore('s3://bucket/shop', './data')");
   if (keyFile !== undefined && typeof keyFile !== 'string') throw new TypeError('keyFile must be a path');
+  if (typeof isTrial !== 'boolean') throw new TypeError(`trial must be true or false; got ${typeof isTrial}`);
   const runtime = createSystemRuntime({ logger: silentLogger });
   const atMs = at === undefined ? undefined : timeOf(at, runtime.clock.wallMs());
   const signal = caller ?? new AbortController().signal;
   // A program that only connects does not load the engine.
   const { restoreFrom } = await import('@flotilla/embedded/restore');
   try {
-    const restored = await restoreFrom(String(source), path, { atMs, keyFile, onProgress, runtime, signal });
+    const agoMs = typeof at === 'string' ? parseDuration(at) : undefined;
+    const reading = { atMs, agoMs, keyFile, onWait: warnOfRestoreWait, runtime, signal };
+    const restored = await restoreFrom(String(source), path, { ...reading, isTrial, onProgress });
     const { header, notes } = restored.source;
-    for (const note of notes) {
-      process.emitWarning(`In the restored database, ${note}`, {
-        type: 'FlotillaWarning',
-        code: 'FLOTILLA_RESTORE_NOTE',
-      });
-    }
+    for (const note of notes) warnOfRestoreNote(note);
     return { at: new Date(header.timeMs), records: restored.contents.pairs, notes };
   } catch (error) {
     throw signal.aborted

@@ -89,7 +89,8 @@ test('an encrypted archive brings back every kind of data, as of a moment and as
   expect(notes).toEqual([expect.stringMatching(/^raw keys have no versions/)]);
   await restore(archive.url, at('successor'), { keyFile });
   expect(await ordersOf(await openAt(at('successor')))).toEqual({ 1: first, 3: { customer: 'c' } });
-  expect(warnings.filter((code) => code !== 'FLOTILLA_RESTORE_NOTE' && code !== 'FLOTILLA_ARCHIVE_BEHIND')).toEqual([]);
+  const others = warnings.filter((code) => code !== 'FLOTILLA_RESTORE_NOTE' && code !== 'FLOTILLA_ARCHIVE_BEHIND');
+  expect(others).toEqual(['FLOTILLA_ARCHIVE_NOTE']);
 });
 
 test('nothing is missing after close, raw keys included, and another database is refused', async () => {
@@ -133,8 +134,12 @@ test('a file in the place of the archive is a mistake, and no outage', async () 
   }
 });
 
-test('a server that ignores If-None-Match is refused', async () => {
+test.each([
+  ['ignores If-None-Match', 200, /ignores conditional writes/],
+  ['does not implement If-None-Match', 501, /conditional writes/],
+])('a server that %s is refused, and the directory stays empty', async (_, status, message) => {
   const server = createServer((request, response) => {
+    response.statusCode = request.method === 'PUT' ? status : 200;
     request.resume().on('end', () => response.end('<ListBucketResult></ListBucketResult>'));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -143,8 +148,9 @@ test('a server that ignores If-None-Match is refused', async () => {
   vi.stubEnv('AWS_ENDPOINT_URL_S3', `http://127.0.0.1:${(server.address() as AddressInfo).port}`);
   vi.stubEnv('AWS_ACCESS_KEY_ID', 'id');
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'secret');
-  const opening = openAt(await temporaryDirectory(), { archive: 's3://bucket/shop' });
-  await expect(opening).rejects.toThrow(/ignores conditional writes/);
+  const root = await temporaryDirectory();
+  await expect(openAt(join(root, 'var', 'data'), { archive: 's3://bucket/shop' })).rejects.toThrow(message);
+  expect(await readdir(root)).toEqual([]);
 });
 
 test.each([

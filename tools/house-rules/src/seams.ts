@@ -21,6 +21,7 @@ const edges = [
   'packages/runtime/src/simulated-world.ts',
   'packages/engine/src/shared-databases.ts',
   'packages/embedded/src/shared/shared-directory.ts',
+  'packages/embedded/src/archived-directory.ts',
   'packages/embedded/src/local-archive.ts',
   'packages/embedded/src/restore-directory.ts',
 ];

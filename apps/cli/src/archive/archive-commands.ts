@@ -10,6 +10,8 @@ export interface StartArguments {
   readonly archive: string;
   readonly keep?: number | undefined;
   readonly keyFile?: string | undefined;
+  readonly interval?: number | undefined;
+  readonly takeOver?: string | undefined;
 }
 
 /** The nodes try the target before they answer. */
@@ -18,15 +20,20 @@ const leastStartMs = 30_000;
 const leastStopMs = 600_000;
 
 /** `archive start ARCHIVE`: ends once a node has reached the target, so that a mistake shows at once. */
-export const startArchive: Command<StartArguments> = async (context, { archive, keep, keyFile }) => {
-  const { interrupt: signal, options } = context;
-  const settings = checkedSettings({ url: archive, keepMs: keep ?? defaultKeepMs, keyFile });
+export const startArchive: Command<StartArguments> = async (context, args) => {
+  const { archive, interval, keep, keyFile, takeOver } = args;
+  const { interrupt: signal, options, terminal } = context;
+  const settings = checkedSettings({ url: archive, keepMs: keep ?? defaultKeepMs, keyFile, intervalMs: interval });
   const timeoutMs = Math.max(options.timeoutMs, leastStartMs);
   const status = await withCalls(context, async (calls) => {
     // The default would remove the older files of an archive that keeps more.
-    const running = keep === undefined ? await calls.status({ signal, timeoutMs }) : undefined;
-    return calls.start({ ...settings, keepMs: running?.keepMs ?? settings.keepMs }, { signal, timeoutMs });
+    const running = await calls.status({ signal, timeoutMs });
+    const keepMs = keep ?? running?.keepMs ?? settings.keepMs;
+    const intervalMs = interval ?? running?.intervalMs;
+    return calls.start({ ...settings, keepMs, intervalMs }, { signal, takeOver, timeoutMs });
   });
+  if (status?.note && !options.json) terminal.writeError(`note: ${status.note}\n`);
+  if (status?.problem && !options.json) terminal.writeError(`warning: ${status.problem}\n`);
   return printResult(context, status && archiveJson(status), status === undefined ? '' : archiveLine(status));
 };
 

@@ -27,6 +27,12 @@ export function addArchiveCommands(program: Command, run: Run): void {
       durationMs,
     )
     .option('--key-file <path>', 'encrypt with this file of random bytes, which every node has under this path')
+    .option(
+      '--interval <duration>',
+      'the least time between two uploads, from 100ms to 5m; default: that of the running archive, or 1s',
+      durationMs,
+    )
+    .option('--take-over <timeline>', 'take the archive from the database that has it; a refusal names the timeline')
     .addHelpText('after', startHelp)
     .action(runs(run, async () => (await writing()).startArchive, 'archive'));
   archive

@@ -38,13 +38,18 @@ async function readAll(context: CommandContext, { archive, keyFile }: ListingArg
 }
 
 function jsonOf({ fullBackups, pendingMs, problems, spans }: ArchiveListing): object {
-  const gaps = spans
-    .slice(1)
-    .map(({ fromMs }, at) => ({ from: formatTime(spans[at]?.toMs ?? 0), to: formatTime(fromMs) }));
+  const between = (isStep: boolean) =>
+    spans.flatMap(({ follows, fromMs }, at) =>
+      at > 0 && (follows === 'clockStep') === isStep
+        ? { from: formatTime(spans[at - 1]?.toMs ?? 0), to: formatTime(fromMs) }
+        : [],
+    );
+  const gaps = between(false);
   const end = spans.at(-1)?.toMs;
   return {
     restorable: spans.map(({ fromMs, toMs }) => ({ from: formatTime(fromMs), to: formatTime(toMs) })),
     gaps: pendingMs === undefined || end === undefined ? gaps : [...gaps, { from: formatTime(end), to: null }],
+    clockSteps: between(true),
     fullBackups: fullBackups.map(({ timeMs, ...rest }) => ({ takenAt: formatTime(timeMs), ...rest })),
     problems,
   };
@@ -53,9 +58,11 @@ function jsonOf({ fullBackups, pendingMs, problems, spans }: ArchiveListing): ob
 function textOf({ terminal }: CommandContext, { fullBackups, pendingMs, problems, spans }: ArchiveListing): string {
   const gap = terminal.style('output', 'yellow', 'gap       ');
   const lines: string[] = [];
-  for (const [at, { fromMs, toMs }] of spans.entries()) {
+  for (const [at, { follows, fromMs, toMs }] of spans.entries()) {
     const before = spans[at - 1];
-    if (before !== undefined) lines.push(`${gap}  ${formatTime(before.toMs)} to ${formatTime(fromMs)}`);
+    const label = follows === 'clockStep' ? terminal.style('output', 'yellow', 'clock step') : gap;
+    const remark = follows === 'anotherDatabase' ? ', after which another database has the archive' : '';
+    if (before !== undefined) lines.push(`${label}  ${formatTime(before.toMs)} to ${formatTime(fromMs)}${remark}`);
     lines.push(`restorable  ${formatTime(fromMs)} to ${formatTime(toMs)}`);
   }
   const end = spans.at(-1)?.toMs;

@@ -1,6 +1,7 @@
 import { openSource, type ReadOptions, type RestoreSource, type SourceOptions } from '@flotilla/archive';
 import { type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import type { TimeAgo } from '../option-time.ts';
 
 /** The arguments by which a command names a backup, or an archive at some moment. */
 export interface SourceArguments {
@@ -20,7 +21,9 @@ export function openRestoreSource(
   const isInput = file === '-' || file === '/dev/stdin';
   if (isInput && terminal.isInputTty) throw new CommandError('a backup is not read from a terminal', exitCode.usage);
   const source = isInput ? { name: 'standard input', chunks: terminal.input } : file;
-  return openSource(source, { ...readOptionsOf(context, keyFile), atMs: at?.getTime(), readsVersions });
+  const moment = { atMs: at?.getTime(), agoMs: (at as Partial<TimeAgo> | undefined)?.agoMs };
+  const onWait = (text: string): void => terminal.writeError(`${text}\n`);
+  return openSource(source, { ...readOptionsOf(context, keyFile), ...moment, onWait, readsVersions });
 }
 
 /** A command reads an archive with the credentials of its own environment. */

@@ -5,7 +5,9 @@ import {
   type RestoreProgress,
   type RestoreSource,
   restoreBackup,
+  resumedSource,
 } from '@flotilla/archive';
+import { formatTime } from '@flotilla/runtime';
 import { openRestoreSource, type SourceArguments } from '../backup/open-source.ts';
 import type { CollectionArguments } from '../collection/restore/restore-collection.ts';
 import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
@@ -17,6 +19,7 @@ import { ProgressDisplay } from '../load/progress-display.ts';
 export interface RestoreArguments extends SourceArguments, Partial<CollectionArguments> {
   /** Reads the source and connects to nothing. */
   readonly check?: boolean | undefined;
+  readonly trial?: boolean | undefined;
 }
 
 /** The source that was read to its end, and what it holds. */
@@ -46,16 +49,16 @@ export const restore: Command<RestoreArguments> = async (context, args) => {
   const opened = await openRestoreSource(context, args);
   try {
     let read: Read;
+    const isTrial = args.trial === true;
     if (args.check === true) read = await withProgress(context, (pass) => checkSource(opened, pass));
-    else if (directory === undefined) read = await intoCluster(context, opened);
-    else read = await intoDirectory(context, opened, directory);
+    else if (directory === undefined) read = await intoCluster(context, opened, isTrial);
+    else read = await intoDirectory(context, opened, directory, isTrial);
     const done = args.check === true ? 'the backup is whole' : 'restored';
     await report(context, read, done, (runtime.clock.monotonicMs() - beganMs) / 1_000);
     return exitCode.ok;
   } catch (error) {
     if (!interrupt.aborted) throw error;
-    const again = opened.isArchive ? ` with --at ${new Date(opened.header.timeMs).toISOString()}` : '';
-    const advice = `run the same command again${again} to go on, and do not use the cluster before`;
+    const advice = 'run the same command again to go on, and do not use the cluster before';
     const message = `stopped; ${directory === undefined ? advice : 'nothing was restored'}`;
     throw new CommandError(message, exitCode.interrupted, { cause: error });
   } finally {
@@ -63,26 +66,42 @@ export const restore: Command<RestoreArguments> = async (context, args) => {
   }
 };
 
-async function intoCluster(context: CommandContext, opened: RestoreSource): Promise<Read> {
+async function intoCluster(context: CommandContext, opened: RestoreSource, isTrial: boolean): Promise<Read> {
   const { interrupt, runtime, terminal } = context;
-  const isPipe = opened.bytes === undefined;
-  const checked = isPipe ? undefined : await withProgress(context, (pass) => checkSource(opened, pass));
-  const source = checked?.source ?? opened;
+  const onNote = (note: string): void => terminal.writeError(`${note}\n`);
+  // A file is checked before anything connects. Which records of an archive are meant, a restore that was begun has decided.
+  const check = () => withProgress(context, (pass) => checkSource(opened, pass));
+  const ofFile = opened.bytes === undefined || opened.isArchive ? undefined : await check();
   return withConnection(context, async (connection) => {
     const records = await connection.records();
+    const resumed = opened.isArchive ? await resumedSource(opened, await records.mark(interrupt)) : undefined;
+    const checked = opened.isArchive && resumed === undefined ? await check() : ofFile;
+    const source = resumed ?? checked?.source ?? opened;
     const operators = await connection.operators(interrupt);
     const destination = { records, scheduler: operators, settings: operators, clock: runtime.clock };
-    const onNote = (note: string): void => terminal.writeError(`${note}\n`);
     const contents = await withProgress(context, (pass) =>
-      restoreBackup(source, destination, { ...pass, contents: checked?.contents, onNote }),
+      restoreBackup(source, destination, { ...pass, contents: checked?.contents, isTrial, onNote }),
     );
-    return { source, contents };
+    return { source: { ...source, notes: [...source.notes, ...clusterNotesOf(source, isTrial)] }, contents };
   });
 }
 
-async function intoDirectory(context: CommandContext, source: RestoreSource, directory: string): Promise<Read> {
+function clusterNotesOf({ archive }: RestoreSource, isTrial: boolean): string[] {
+  if (archive === undefined) return [];
+  const settings = `the scheduler's settings are those of the full backup of ${formatTime(archive.fullBackupMs)}`;
+  const start = `the cluster writes no archive yet; flotilla archive start goes on with ${archive.known.url}`;
+  return isTrial ? [settings] : [settings, start];
+}
+
+async function intoDirectory(
+  context: CommandContext,
+  source: RestoreSource,
+  directory: string,
+  isTrial: boolean,
+): Promise<Read> {
   const { restoreDirectory } = await import('@flotilla/embedded/restore');
-  return withProgress(context, (pass) => restoreDirectory(source, directory, pass));
+  const onNote = (note: string): void => context.terminal.writeError(`${note}\n`);
+  return withProgress(context, (pass) => restoreDirectory(source, directory, { ...pass, isTrial, onNote }));
 }
 
 /** Shows how much of one pass over the source is done. */

@@ -4,7 +4,7 @@ import { flotillapb, type raft_serverpb } from '@flotilla/protocol';
 /** A moment up to which the archive is complete: everything that the database had committed by then stands before the mark. */
 export interface Mark {
   readonly timestamp: bigint;
-  /** The Unix time in milliseconds at which `timestamp` was given out. Timestamps themselves run ahead of the clock after a restore. */
+  /** The Unix time in milliseconds at which `timestamp` was given out, by the writer's clock. Timestamps themselves may run ahead of it. */
   readonly timeMs: number;
   /** Of coordination's keys, and of its accounts. */
   readonly revision: number;
@@ -36,6 +36,17 @@ export interface ChangeFileHeader {
   readonly hasRawKeys: boolean;
   /** Whether the writer stopped in order after this file. */
   readonly isClosed: boolean;
+
+  // Release 0.5 neither writes nor reads the further fields, here and in a manifest.
+
+  /** The first file since the writer's clock last made a step, and the time of that file's first mark. Absent if there was no step. */
+  readonly era?: { readonly sequence: number; readonly fromMs: number } | undefined;
+  /** For how long the archive's writers had been running in all, by their monotonic clocks. */
+  readonly steadyMs?: number | undefined;
+  /** Whether the writer looks for knocks: at all times, or only while it holds changes back for its interval. */
+  readonly answersKnocks?: 'always' | 'whileBusy' | undefined;
+  /** Whether the chain began before its database had served a call. */
+  readonly isFresh?: boolean | undefined;
 }
 
 /** What follows the header of a file of changes. */
@@ -75,6 +86,9 @@ export interface Manifest {
   readonly accountsRevision: number;
   /** Changes with the raw keys and their values; empty if there are none. */
   readonly rawDigest: string;
+  /** The `steadyMs` of the file with `from`, and the `keep` of the backup's writer. */
+  readonly steadyMs?: number | undefined;
+  readonly keepMs?: number | undefined;
 }
 
 const kinds = ['header', 'commits', 'mark', 'records', 'accounts', 'dumpStart', 'dumpEnd'] as const;

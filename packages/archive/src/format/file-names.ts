@@ -1,7 +1,7 @@
 // The names of an archive's files; README.md of this package describes the format. Names sort as their numbers do.
 
 /** The folders of an archive. */
-export const folders = { changes: 'changes/', manifests: 'full/', parts: 'parts/' } as const;
+export const folders = { changes: 'changes/', manifests: 'full/', parts: 'parts/', signals: 'signals/' } as const;
 
 const sequenceDigits = 12;
 const changeFileName = /^changes\/(\d{8})\/(\d{4})$/;
@@ -48,4 +48,9 @@ export function partFileOf(fullBackup: string, part: number): string {
 /** The full backup that a manifest or a part belongs to; `undefined` for any other name. */
 export function fullBackupOf(name: string): string | undefined {
   return (manifestFileName.exec(name) ?? partFileName.exec(name))?.[1];
+}
+
+/** The name of the file that asks the writer of a file of changes for a sign of life. Without a number, what all those names begin with. */
+export function knockFileOf(sequence?: number): string {
+  return `${folders.signals}knock-${sequence === undefined ? '' : String(sequence).padStart(sequenceDigits, '0')}`;
 }

@@ -2,7 +2,7 @@ import { firstWhere } from '@flotilla/runtime';
 import type { ArchiveFiles } from '../archive-files.ts';
 import { BackupError } from '../backup-error.ts';
 import { damagedFile, missingFile } from '../format/envelope.ts';
-import type { ChangeFileHeader, Manifest } from '../format/file-content.ts';
+import type { ChangeFileHeader, Manifest, Mark } from '../format/file-content.ts';
 import { baseSequenceOf, changeFileOf, manifestFileOf } from '../format/file-names.ts';
 import { lastReadable, unlessDamaged } from './last-file.ts';
 import { readAhead } from './read-ahead.ts';
@@ -13,6 +13,17 @@ export interface Reach {
   readonly last: ChangeFileHeader | undefined;
   /** What follows that file: one that can be read, of any chain; the error about one that cannot; or nothing. */
   readonly next: ChangeFileHeader | BackupError | undefined;
+}
+
+/** A Unix time within the files of one era. */
+export interface Moment {
+  readonly era: { readonly first: number; readonly last: number };
+  readonly atMs: number;
+}
+
+/** Whether a mark of a file is no later than a moment. The order of the files decides between eras, and the clock within one. */
+export function isUpTo({ atMs, era }: Moment, sequence: number, mark: Mark): boolean {
+  return sequence < era.first || (sequence <= era.last && mark.timeMs <= atMs);
 }
 
 const manifestsAtOnce = 16;
@@ -63,6 +74,14 @@ export class ArchiveCatalog {
     return sequences.slice(firstWhere(0, sequences.length, (at) => (sequences[at] as number) >= first));
   }
 
+  /** Forgets the files that came after a file of changes and a full backup. */
+  async endAt(lastSequence: number, fullBackup: string): Promise<void> {
+    await this.sequencesFrom(baseSequenceOf(fullBackup));
+    this.#sequences = this.#sequences.filter((sequence) => sequence <= lastSequence);
+    this.manifests = this.manifests.filter(({ name }) => name <= fullBackup);
+    this.head = await lastReadable(this.files, this.#sequences);
+  }
+
   /** The result of a read; `undefined` if its file is missing or damaged, which is noted. */
   noting<Result>(read: Promise<Result>): Promise<Result | undefined> {
     return unlessDamaged(read, (error) => this.damage.set(error.file, error));
@@ -83,19 +102,19 @@ export class ArchiveCatalog {
     return end <= manifest.fromSequence ? this.noteMissing(changeFileOf(end)) : undefined;
   }
 
-  /** Searches the files that follow a full backup without a `flawOf` for a time. */
-  async reachOf(manifest: Manifest, atMs: number): Promise<Reach> {
+  /** Searches the files that follow a full backup without a `flawOf` for a time of an era. */
+  async reachOf(manifest: Manifest, moment: Moment): Promise<Reach> {
     let last: ChangeFileHeader | undefined;
     let next: ChangeFileHeader | undefined;
     let low = manifest.fromSequence;
     // Invariant: the files before `low` are up to the time, and the one at `high` is not.
     for (let high = await this.#endOfRun(low); low < high; ) {
       const middle =
-        atMs === Number.POSITIVE_INFINITY && last === undefined && next === undefined
+        moment.atMs === Number.POSITIVE_INFINITY && last === undefined && next === undefined
           ? high - 1
           : Math.floor((low + high) / 2);
       const header = await this.#headerOf(middle, manifest);
-      if (header?.chain === manifest.chain && header.mark.timeMs <= atMs) {
+      if (header?.chain === manifest.chain && isUpTo(moment, middle, header.mark)) {
         last = header;
         low = middle + 1;
       } else {

@@ -2,17 +2,20 @@ import { damagedFile } from '../format/envelope.ts';
 import type { ChangeFileHeader, Manifest } from '../format/file-content.ts';
 import { baseSequenceOf, changeFileOf, manifestFileOf, partFileOf } from '../format/file-names.ts';
 import type { ArchiveCatalog } from './archive-catalog.ts';
+import { erasOf, wholeArchive } from './clock-eras.ts';
 import { readAhead } from './read-ahead.ts';
 
 /** Every moment from one Unix time to another can be restored. */
 export interface RestorableSpan {
   readonly fromMs: number;
   readonly toMs: number;
+  /** What lies between the span before and this one. */
+  readonly follows?: 'gap' | 'anotherDatabase' | 'clockStep' | undefined;
 }
 
 /** What can be restored from an archive. */
 export interface ArchiveListing {
-  /** In the order of time. Between two spans lies a gap. */
+  /** In the order in which they were written, which is that of time unless a clock was set back. */
   readonly spans: readonly RestorableSpan[];
   readonly fullBackups: readonly { readonly timeMs: number; readonly bytes: number; readonly hasRawKeys: boolean }[];
   /** The time of the latest changes, if those follow no complete full backup yet. */
@@ -36,15 +39,21 @@ export async function listArchive(catalog: ArchiveCatalog): Promise<ArchiveListi
   const spans: RestorableSpan[] = [];
   const whole: Manifest[] = [];
   const problems = await findHoles(catalog);
+  const eras = await erasOf(catalog);
   let covered: ChangeFileHeader | undefined;
   for (const manifest of catalog.manifests) {
     if ((await catalog.flawOf(manifest)) !== undefined) continue;
     whole.push(manifest);
     if (covered?.chain === manifest.chain && covered.sequence >= manifest.fromSequence) continue;
-    const { last } = await catalog.reachOf(manifest, Number.POSITIVE_INFINITY);
+    const { last } = await catalog.reachOf(manifest, { era: wholeArchive, atMs: Number.POSITIVE_INFINITY });
     if (last === undefined) continue;
+    const follows = covered && (covered.clusterId === last.clusterId ? 'gap' : 'anotherDatabase');
     covered = last;
-    spans.push({ fromMs: manifest.from.timeMs, toMs: last.mark.timeMs });
+    for (const era of eras.filter((one) => one.last >= manifest.fromSequence && one.first <= last.sequence)) {
+      const toMs = era.last < last.sequence ? era.toMs : last.mark.timeMs;
+      if (era.first > manifest.fromSequence) spans.push({ fromMs: era.fromMs, toMs, follows: 'clockStep' });
+      else spans.push({ fromMs: manifest.from.timeMs, toMs, follows });
+    }
   }
   const { head } = catalog;
   const isPending = head !== undefined && head.chain !== covered?.chain && head.fullBackup === undefined;

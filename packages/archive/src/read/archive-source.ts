@@ -1,16 +1,19 @@
 import { createHash } from 'node:crypto';
+import { join } from 'node:path';
 import type { flotillapb } from '@flotilla/protocol';
-import { formatTime } from '@flotilla/runtime';
+import { formatDuration, formatTime } from '@flotilla/runtime';
 import { lastTimestampAt, leadOf, tickOf } from '@flotilla/txn-format';
 import type { ArchiveFiles } from '../archive-files.ts';
-import { archiveRecordKey, encodeRecord } from '../archive-record.ts';
+import { archiveRecordKey, encodeRecord, type KnownArchive } from '../archive-record.ts';
+import { isUrl } from '../archive-settings.ts';
 import { BackupError } from '../backup-error.ts';
 import { damagedFile } from '../format/envelope.ts';
 import type { ChangeFile, Manifest } from '../format/file-content.ts';
 import { baseSequenceOf, changeFileOf, partFileOf } from '../format/file-names.ts';
+import { KeptFiles } from '../kept-files.ts';
 import { type BackupFile, streamBackup } from '../restore/backup-file.ts';
 import type { RestoreSource } from '../restore/restore-source.ts';
-import type { ArchiveCatalog } from './archive-catalog.ts';
+import { ArchiveCatalog } from './archive-catalog.ts';
 import { isDamage } from './last-file.ts';
 import { MomentRecords } from './moment-records.ts';
 import { readAhead } from './read-ahead.ts';
@@ -21,12 +24,23 @@ const partsAtOnce = 3;
 const smallFileBytes = 256 * 1024;
 const filesAtOnce = { small: 32, large: 4 };
 
-/** An archive at a Unix time, or with `Infinity` at its latest, as the records of a backup. @throws {BackupError} */
-export async function openArchiveAt(catalog: ArchiveCatalog, atMs: number): Promise<RestoreSource> {
+/** Which moment of an archive is wanted. */
+export interface ArchiveQuery {
+  /** A Unix time, or `Infinity` for the latest. */
+  readonly atMs: number;
+  /** The duration that the time was given as, if it was. */
+  readonly agoMs?: number | undefined;
+  /** The reader's own time, which shows that a later one is wrong. */
+  readonly nowMs?: number | undefined;
+}
+
+/** An archive at some moment, as the records of a backup. A number stands for `{ atMs }`. @throws {BackupError} */
+export async function openArchiveAt(catalog: ArchiveCatalog, wanted: number | ArchiveQuery): Promise<RestoreSource> {
+  const query: ArchiveQuery = typeof wanted === 'number' ? { atMs: wanted } : wanted;
   while (true) {
-    const plan = await planRestore(catalog, atMs);
+    const plan = await planRestore(catalog, query.atMs, query.nowMs ?? Number.POSITIVE_INFINITY);
     const full = await catalog.noting(openFullBackup(catalog.files, plan.manifest, 1));
-    if (full !== undefined) return sourceOf(catalog, atMs, plan, full.header);
+    if (full !== undefined) return sourceOf(catalog, query, plan, full.header);
   }
 }
 
@@ -42,12 +56,21 @@ export function openFullBackup(
 
 function sourceOf(
   catalog: ArchiveCatalog,
-  atMs: number,
+  query: ArchiveQuery,
   plan: RestorePlan,
   ofFull: flotillapb.BackupHeader,
 ): RestoreSource {
   const { last, manifest, timeMs, upTo } = plan;
   const leadMs = Math.max(leadOf({ timestamp: upTo, timeMs }), leadOf((catalog.head ?? last).mark));
+  const isLatest = query.atMs === Number.POSITIVE_INFINITY;
+  const asked = isLatest ? 'latest' : query.agoMs === undefined ? formatTime(query.atMs) : formatDuration(query.agoMs);
+  const choice = {
+    asked,
+    atMs: isLatest ? undefined : query.atMs,
+    lastSequence: catalog.lastSequence,
+    fullBackup: manifest.name,
+  };
+  const known = successorOf(catalog, plan, isLatest);
   return {
     header: {
       ...ofFull,
@@ -59,18 +82,31 @@ function sourceOf(
     bytes: manifest.bytes + last.changeBytes - manifest.base.changeBytes,
     isArchive: true,
     notes: notesOf(plan),
-    pages: () => pagesOf(catalog, plan),
+    archive: {
+      choice,
+      known,
+      fullBackupMs: manifest.from.timeMs,
+      keepFilesIn(directory) {
+        if (isUrl(catalog.files.url)) catalog.files.kept = new KeptFiles(join(directory, known.archiveId));
+      },
+      async chosenBefore({ atMs = Number.POSITIVE_INFINITY, fullBackup, lastSequence }) {
+        const earlier = await ArchiveCatalog.read(catalog.files);
+        await earlier.endAt(lastSequence, fullBackup);
+        return openArchiveAt(earlier, { ...query, atMs });
+      },
+    },
+    pages: () => pagesOf(catalog, plan, known),
     async alternativeAfter(error) {
       if (!isDamage(error) || catalog.damage.has(error.file)) throw error;
       catalog.damage.set(error.file, error);
-      return openArchiveAt(catalog, atMs);
+      return openArchiveAt(catalog, query);
     },
     close: async () => {},
   };
 }
 
-function notesOf({ last, leavesChangesOut, manifest, timeMs }: RestorePlan): string[] {
-  const notes: string[] = [];
+function notesOf({ doubt, last, leavesChangesOut, manifest, timeMs }: RestorePlan): string[] {
+  const notes = doubt === undefined ? [] : [doubt];
   if (manifest.rawDigest !== '' || last.hasRawKeys) {
     notes.push(`raw keys have no versions, so they are as of the full backup of ${formatTime(manifest.from.timeMs)}`);
   }
@@ -82,7 +118,11 @@ function notesOf({ last, leavesChangesOut, manifest, timeMs }: RestorePlan): str
   return notes;
 }
 
-async function* pagesOf(catalog: ArchiveCatalog, plan: RestorePlan): ReturnType<BackupFile['pages']> {
+async function* pagesOf(
+  catalog: ArchiveCatalog,
+  plan: RestorePlan,
+  known: KnownArchive,
+): ReturnType<BackupFile['pages']> {
   const { last, manifest } = plan;
   const records = new MomentRecords(plan);
   let offset = 0;
@@ -91,7 +131,7 @@ async function* pagesOf(catalog: ArchiveCatalog, plan: RestorePlan): ReturnType<
     offset = Math.min(last.changeBytes - header.changeBytes, last.changeBytes - manifest.base.changeBytes);
     for (const page of records.takePages(false)) yield { page, offset };
   }
-  records.add('default', archiveRecordKey, successorRecord(catalog, plan));
+  records.add('default', archiveRecordKey, encodeRecord({ clusterId: known.formerClusterId ?? 0, archives: [known] }));
   offset = last.changeBytes - manifest.base.changeBytes;
   for (const page of records.takePages(true)) yield { page, offset };
   const full = await openFullBackup(catalog.files, manifest);
@@ -118,13 +158,23 @@ async function* changesBackwards(files: ArchiveFiles, { last, manifest }: Restor
   }
 }
 
-/** Lets the restored database go on with the archive, unless the former one does. */
-function successorRecord({ head, lastSequence }: ArchiveCatalog, { last }: RestorePlan): Uint8Array {
+/** What the restored database knows of the archive. */
+function successorOf(
+  { files, head, lastSequence }: ArchiveCatalog,
+  { last }: RestorePlan,
+  isLatest: boolean,
+): KnownArchive {
   const { archiveId, clusterId, id } = head ?? last;
-  if (archiveId !== last.archiveId)
+  if (archiveId !== last.archiveId || !/^[0-9a-f]+$/.test(archiveId))
     throw new BackupError('backupDamaged', 'the files of two archives lie in one place');
-  return encodeRecord({
-    clusterId,
-    archives: [{ archiveId, url: '', sequence: lastSequence, fileId: id, nextIds: [] }],
-  });
+  const copyOf = isLatest ? 'latest' : 'moment';
+  return {
+    archiveId,
+    url: files.url,
+    sequence: lastSequence,
+    fileId: id,
+    nextIds: [],
+    formerClusterId: clusterId,
+    copyOf,
+  };
 }

@@ -32,10 +32,10 @@ export class MomentRecords {
   }
 
   takeBlock(block: Block): void {
-    const { manifest, timeMs } = this.#plan;
+    const { lastMark, manifest } = this.#plan;
     if (block.type === 'commits') this.#takeCommits(block.packed);
     else if (this.#coordination === 'tooLate') {
-      if (block.type === 'mark' && block.mark.timeMs <= timeMs) this.#coordination = 'changes';
+      if (block.type === 'mark' && block.mark.timestamp <= lastMark) this.#coordination = 'changes';
     } else if (block.type === 'records') this.#takeMachineRecords(block.records);
     else if (block.type === 'accounts' && !this.#hasAccounts && block.revision > manifest.accountsRevision) {
       this.#hasAccounts = true;

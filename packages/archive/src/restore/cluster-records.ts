@@ -19,6 +19,7 @@ import {
 import { archiveRecordKey } from '../archive-record.ts';
 import { BackupError } from '../backup-error.ts';
 import { isMachineRecord } from '../machine-records.ts';
+import { decodeMark, encodeMark, type RestoreMark } from './restore-mark.ts';
 
 /** A state machine's answer to records that a restore sent it; `absent` in a cluster without coordination. */
 export type MachineOutcome = 'taken' | 'complete' | 'absent' | 'notNew';
@@ -54,13 +55,14 @@ export class ClusterRecords {
     await timestampCallsOf(this.#scheduler).updateGcSafePoint(await this.timestampMs(signal), signal);
   }
 
-  /** The id of the backup whose restore is under way. */
-  async mark(signal: AbortSignal): Promise<Uint8Array | undefined> {
-    return this.#client.get(restoreMarkKey, { signal });
+  /** That of the restore which is under way. */
+  async mark(signal: AbortSignal): Promise<RestoreMark | undefined> {
+    const value = await this.#client.get(restoreMarkKey, { signal });
+    return value && decodeMark(value);
   }
 
-  async setMark(backupId: Uint8Array, signal: AbortSignal): Promise<void> {
-    await this.#client.put(restoreMarkKey, backupId, { signal });
+  async setMark(mark: RestoreMark, signal: AbortSignal): Promise<void> {
+    await this.#client.put(restoreMarkKey, encodeMark(mark), { signal });
   }
 
   async removeMark(signal?: AbortSignal): Promise<void> {

@@ -190,7 +190,7 @@ export class S3Target implements ArchiveTarget {
     const text = `cannot ${doing} the archive ${this.url}: the server answers ${summaryOf(response)}`;
     if (status === 501) return new BackupError('invalidSetting', `${text}; it lacks a call that an archive needs`);
     const awaitsRenewal = refusesCredentials(response) && this.#credentials.expectsRenewal;
-    if (isPassing(response) || awaitsRenewal) return new BackupError('archiveUnavailable', text);
+    if (isPassing(response) || awaitsRenewal) return new BackupError('archiveUnavailable', text, { wasAnswered: true });
     const region = /^[\w-]{1,64}$/.exec(headers.get('x-amz-bucket-region') ?? '')?.[0];
     const isElsewhere = region !== undefined && region !== this.#address.region;
     if (isElsewhere) return new BackupError('archiveDenied', `${text}; set AWS_REGION to ${region}`);

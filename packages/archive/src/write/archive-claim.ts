@@ -1,16 +1,11 @@
-// Whether a database may write to an archive. Files of changes are numbered and written only if their name is free, so two writers can
-// never both go on from the same file. What is left to decide is who may go on from the last one:
-//
-// - The database that wrote it. It has noted the file's id before sending the file, so a copy of its directory does not qualify.
-// - A database that was restored from the archive, if that file was the last one then too, or if its writer has stopped in order since.
-import type { Random } from '@flotilla/runtime';
-import type { ArchiveFiles } from '../archive-files.ts';
+import { formatTime, type Random } from '@flotilla/runtime';
 import type { KnownArchive } from '../archive-record.ts';
-import { BackupError } from '../backup-error.ts';
+import { type ArchiveView, viewArchive } from '../claim/archive-view.ts';
+import { knock, staysSilent } from '../claim/former-writer.ts';
+import type { Opening } from '../claim/opening.ts';
+import { endsVisibly, type Standing, StandingError, standingOf } from '../claim/standing.ts';
 import type { ChangeFileHeader } from '../format/file-content.ts';
-import { baseSequenceOf } from '../format/file-names.ts';
-import { lastReadable, tailLength } from '../read/last-file.ts';
-import type { Ledger } from './ledger.ts';
+import type { SessionParts } from './session-parts.ts';
 
 /** The right to write the next file. */
 export interface Claim {
@@ -18,6 +13,20 @@ export interface Claim {
   readonly known: KnownArchive;
   /** The last file that can be read. */
   readonly head: ChangeFileHeader | undefined;
+  /** What the operator is told once the database has written that file. */
+  readonly note: string | undefined;
+}
+
+/** What the caller of a writer has found out, or has been told by the operator. */
+export interface ClaimOptions extends Partial<Opening> {
+  readonly takeOver?: string | undefined;
+  /** Whether an empty target gets a new archive although the database has written one there. */
+  readonly mayBeginAnew?: boolean | undefined;
+}
+
+/** For how long the archive's writers had been running in all, before the claim. */
+export function steadyMsOf({ head, known }: Pick<Claim, 'head' | 'known'>): number {
+  return Math.max(head?.steadyMs ?? 0, known.steadyMs ?? 0);
 }
 
 /** 16 hexadecimal digits. */
@@ -31,96 +40,74 @@ export function drawId(random: Random): string {
 }
 
 /**
- * Looks at the archive, and notes in the ledger from where this database goes on. Without `mayBeginAnew`, an empty target is an error if the
- * database has written there before.
+ * Finds out the database's standing, and notes in the ledger from where the database goes on. `makeRoom` is called when the target takes
+ * no knock, as a full one does.
  *
- * @throws {BackupError} `archiveInUse`, or what the target fails with; {UnavailableError} of the ledger.
+ * @throws {StandingError}; {BackupError} that the target fails with; {UnavailableError} of the ledger.
  */
 export async function claimArchive(
-  files: ArchiveFiles,
-  ledger: Ledger,
-  { mayBeginAnew, random }: { readonly mayBeginAnew: boolean; readonly random: Random },
+  parts: SessionParts,
+  options: ClaimOptions,
+  makeRoom: (claim: Claim) => Promise<void>,
 ): Promise<Claim> {
-  const { url } = files;
-  const { fullBackups, sequences } = await tailOf(files, ledger.archiveAt(url));
-  const last = sequences.at(-1);
-  const head = await lastReadable(files, sequences);
+  const { files, ledger, runtime } = parts;
+  if (ledger.archiveAt(files.url)?.copyOf === 'trial')
+    throw new StandingError('trial', { url: files.url, head: undefined });
+  for (let hasSeenLife = false; ; hasSeenLife = true) {
+    const view = await viewArchive(files, ledger.record.archives);
+    const claim = claimOf(view, parts, options);
+    if (claim.isSuccession && view.head?.id !== options.silentFileId) {
+      // The sign of life may have been the former writer's close.
+      if (hasSeenLife && view.head?.isClosed !== true) throw new StandingError('stillWritten', view);
+      await knock(files, view).catch((error: unknown) => makeRoom(claim).then(() => Promise.reject(error)));
+      if (!(await staysSilent(files, view, runtime))) continue;
+    }
+    await ledger.saveArchive(claim.known);
+    return claim;
+  }
+}
+
+function claimOf(
+  view: ArchiveView,
+  { keepMs, ledger, runtime }: SessionParts,
+  { isFresh = false, mayBeginAnew = false, takeOver }: ClaimOptions,
+): Claim & { readonly isSuccession: boolean } {
+  const { head, url } = view;
   const expected = ledger.archiveAt(url);
-  let known: KnownArchive;
-  if (head !== undefined) known = judge(ledger.archiveOf(head.archiveId), head, last as number, ledger.clusterId, url);
-  else if (last !== undefined || fullBackups.length > 0) known = withoutHead(expected, last ?? 0, url);
-  else if (expected?.sequence === 0) known = expected;
-  else if (expected === undefined || mayBeginAnew) known = newArchive(url, random);
-  else
-    throw new BackupError(
-      'archiveUnavailable',
-      `${url} is empty, but the cluster has written its archive there; ${emptyAdvice}`,
-    );
-  await ledger.saveArchive(known);
-  return { known, head };
-}
-
-const emptyAdvice = 'mount it on every node, or begin a new archive with flotilla archive start';
-
-/** The last files of changes. The ledger or the latest full backup tells where to look, which saves listing them all. */
-async function tailOf(files: ArchiveFiles, expected: KnownArchive | undefined) {
-  if (expected !== undefined && expected.sequence > 0) {
-    const sequences = await files.sequences(expected.sequence - tailLength);
-    if (sequences.length > 0) return { sequences, fullBackups: [] };
+  const own = head && ledger.archiveOf(head.archiveId);
+  const found = standingOf(view, { clusterId: ledger.clusterId, expected, known: own, isFresh, takeOver });
+  const standing: Standing = found.type === 'vanished' && mayBeginAnew ? { type: 'begins' } : found;
+  if (standing.type === 'begins') {
+    const known = { archiveId: drawId(runtime.random), url, sequence: 0, fileId: '', nextIds: [] };
+    return { known, head, note: beginningNote(url, ledger.record.archives), isSuccession: false };
   }
-  const fullBackups = await files.fullBackups();
-  const latest = fullBackups.at(-1);
-  const sequences = latest === undefined ? [] : await files.sequences(baseSequenceOf(latest));
-  return { sequences: sequences.length > 0 ? sequences : await files.sequences(), fullBackups };
-}
-
-function judge(
-  known: KnownArchive | undefined,
-  head: ChangeFileHeader,
-  last: number,
-  clusterId: number,
-  url: string,
-): KnownArchive {
-  const isOwn = head.clusterId === clusterId;
-  if (known === undefined || (!isOwn && head.clusterId !== known.formerClusterId)) {
-    throw inUse(isOwn ? copyText(url) : `the archive ${url} belongs to another database`);
+  if (!('known' in standing)) throw new StandingError(standing.type, view, expected);
+  if (standing.type === 'writes' || head === undefined) {
+    const note = view.isEmpty ? beginningNote(url, ledger.record.archives) : undefined;
+    return { known: standing.known, head, note, isSuccession: false };
   }
-  const atHead = { ...known, url, sequence: head.sequence, fileId: head.id, nextIds: [] };
-  if (head.sequence === last) {
-    if (head.id === known.fileId) return { ...known, url };
-    if (known.nextIds.includes(head.id) || (!isOwn && head.isClosed && last > known.sequence)) return atHead;
-  }
-  // The last files were lost or damaged. Their numbers are not used again, so that readers see the loss.
-  const mayBeLost = head.sequence < known.sequence || head.id === known.fileId;
-  if (mayBeLost && last <= known.sequence + 1) return afterLoss(known, last, url);
-  throw inUse(
-    isOwn
-      ? copyText(url)
-      : `the archive ${url} is still written by the database that this one was restored from; close that one or stop its archive first`,
-  );
+  const isInDoubt = standing.type === 'takesOver' || !endsVisibly(head);
+  return {
+    known: { ...standing.known, takenWithKeepMs: isInDoubt ? keepMs : undefined },
+    head,
+    note: own && takeoverNote(view, head, standing.type === 'takesOver' || own.copyOf === 'moment'),
+    isSuccession: standing.type === 'succeeds',
+  };
 }
 
-function withoutHead(expected: KnownArchive | undefined, last: number, url: string): KnownArchive {
-  if (expected !== undefined && last <= expected.sequence + 1) return afterLoss(expected, last, url);
-  throw inUse(`${url} holds the remains of another database's archive`);
+function beginningNote(url: string, archives: readonly KnownArchive[]): string | undefined {
+  const former = archives.find(({ sequence }) => sequence > 0);
+  const where = former?.url === url ? 'is no longer there' : `was ${former?.url || 'elsewhere'}`;
+  return former && `The database has begun a new archive at ${url}; its former archive ${where}`;
 }
 
-function afterLoss(known: KnownArchive, last: number, url: string): KnownArchive {
-  const nextIds = last > known.sequence ? [] : known.nextIds;
-  return { ...known, url, sequence: Math.max(known.sequence, last), nextIds, position: undefined };
-}
-
-function newArchive(url: string, random: Random): KnownArchive {
-  return { archiveId: drawId(random), url, sequence: 0, fileId: '', nextIds: [] };
-}
-
-function copyText(url: string): string {
-  return `the archive ${url} was written by another copy of this database, or is newer than this copy`;
-}
-
-function inUse(text: string): BackupError {
-  return new BackupError(
-    'archiveInUse',
-    `${text}. Two databases never share an archive: choose another place, or restore from it`,
-  );
+function takeoverNote({ url }: ArchiveView, head: ChangeFileHeader, leavesWrites: boolean): string {
+  const former = head.isClosed
+    ? 'had closed it'
+    : endsVisibly(head)
+      ? 'no longer answers'
+      : 'had not closed it, and has no archive any more if it is still running';
+  const time = formatTime(head.mark.timeMs);
+  const history = leavesWrites ? `. That database's last state can still be restored, as of ${time}` : '';
+  return `This database has taken over the archive ${url} from another database, which ${former}${history}`;
 }

@@ -1,50 +1,65 @@
 import { whenAborted } from '@flotilla/runtime';
 import { type ArchiveAccess, ArchiveFiles } from '../archive-files.ts';
 import { isBackupError } from '../backup-error.ts';
-import { type Claim, claimArchive } from './archive-claim.ts';
+import { knockLookMs } from '../claim/former-writer.ts';
+import { knockFileOf } from '../format/file-names.ts';
+import { type Claim, type ClaimOptions, claimArchive, steadyMsOf } from './archive-claim.ts';
 import type { ArchivedDatabase } from './archived-database.ts';
 import { BackupSchedule } from './backup-schedule.ts';
+import { BackupShelf } from './backup-shelf.ts';
 import { ChangeLog } from './change-log.ts';
 import { ChangeRounds } from './change-rounds.ts';
 import { persist } from './persist.ts';
+import { removeOldFiles } from './retention.ts';
 import type { SessionParts } from './session-parts.ts';
 
 /** The dependencies of a session, and who hears of its steps. */
 export interface SessionOptions extends Omit<SessionParts, 'files' | 'patientFiles'> {
   readonly access: ArchiveAccess;
   readonly database: ArchivedDatabase;
-  /** Whether the target's place is made if it is missing, and whether an empty one gets a new archive although there was one. */
+  /** Whether the target's place is made if it is missing. */
   readonly makesPlace: boolean;
-  readonly mayBeginAnew: boolean;
-  readonly onClaimed: () => void;
+  readonly claiming: ClaimOptions;
+  readonly onClaimed: (claim: Claim) => void;
+  /** Hears that the archive's last file is this database's, so that no other database goes on from an earlier one. */
+  readonly onSeated: () => void;
   readonly onRound: () => void;
   readonly onBackupBegun: () => void;
 }
+
+/** A full backup is costly to begin again, but holds old values in the stores while it waits. */
+const backupPatienceMs = 300_000;
 
 /** The work of a writer from one claim of the archive on: rounds of changes, their upload, full backups and the removal of old files. */
 export class ArchiveSession {
   readonly log: ChangeLog;
   readonly schedule: BackupSchedule;
+  readonly shelf: BackupShelf;
   readonly #options: SessionOptions;
   readonly #parts: SessionParts;
   readonly #rounds: ChangeRounds;
   readonly #ending = new AbortController();
 
   constructor(options: SessionOptions) {
-    const { access, database, ledger, onBackupBegun, runtime } = options;
+    const { access, database, ledger, onBackupBegun, progress, runtime } = options;
     const { signal } = this.#ending;
-    const files = new ArchiveFiles(access, runtime, signal, 1);
+    const files = new ArchiveFiles(access, runtime, signal, { forMs: 0 });
+    const patience = { forMs: backupPatienceMs, onFailure: (error: Error) => progress.fail('backup', error) };
     this.#options = options;
-    this.#parts = { ...options, signal, files, patientFiles: new ArchiveFiles(access, runtime, signal) };
+    this.#parts = { ...options, signal, files, patientFiles: new ArchiveFiles(access, runtime, signal, patience) };
+    this.shelf = new BackupShelf(files);
     this.log = new ChangeLog(this.#parts, ledger.archiveAt(files.url));
     this.#rounds = new ChangeRounds(this.#parts, database, this.log);
-    this.schedule = new BackupSchedule({
-      ...this.#parts,
-      database,
-      log: this.log,
-      rounds: this.#rounds,
-      onBackupBegun,
-    });
+    this.schedule = new BackupSchedule(
+      {
+        ...this.#parts,
+        database,
+        log: this.log,
+        rounds: this.#rounds,
+        onBackupBegun,
+      },
+      this.shelf,
+    );
   }
 
   /** Resolves if the archive is not where the ledger had it, so that another session has to begin. Otherwise it rejects with what has ended the session. */
@@ -63,12 +78,13 @@ export class ArchiveSession {
       if (assumed?.position !== undefined) start(this.#rounds.run(assumed.position, onRound));
       const claim = await this.#claim();
       const { archiveId, position } = claim.known;
+      onClaimed(claim);
       if (assumed?.position === undefined) start(this.#rounds.run(position, onRound));
       else if (archiveId !== assumed.archiveId || position === undefined) return;
-      onClaimed();
       start(this.log.run(claim));
       start(this.schedule.runBackups());
-      start(this.schedule.runRetention());
+      start(this.schedule.runRetention(claim));
+      start(this.#showPresence());
       await Promise.race(tasks);
     } finally {
       this.#ending.abort(new Error('the session of the archive has ended'));
@@ -92,14 +108,36 @@ export class ArchiveSession {
 
   /** Waits for a target that is down. */
   #claim(): Promise<Claim> {
-    const { makesPlace, mayBeginAnew } = this.#options;
-    const { files, ledger, runtime } = this.#parts;
+    const { claiming, makesPlace } = this.#options;
+    const { files, runtime } = this.#parts;
+    const beganMs = runtime.clock.monotonicMs();
+    const makeRoom = (claim: Claim): Promise<void> => {
+      const steadyMs = steadyMsOf(claim) + runtime.clock.monotonicMs() - beganMs;
+      return removeOldFiles(this.#parts, this.shelf, { known: claim.known, steadyMs }).catch(() => {});
+    };
     const claim = async (): Promise<Claim> => {
+      const claimed = await claimArchive(this.#parts, claiming, makeRoom);
       if (makesPlace) await files.prepare();
-      return claimArchive(files, ledger, { mayBeginAnew, random: runtime.random });
+      return claimed;
     };
     return persist(this.#parts, 'upload', claim, {
       isFatal: (error) => isBackupError(error, 'archiveInUse', 'wrongKey', 'invalidSetting', 'backupDamaged'),
     });
+  }
+
+  /** Shows a database that wants to succeed this one that this one is still there. */
+  async #showPresence(): Promise<never> {
+    const { answersKnocks, files, runtime, signal } = this.#parts;
+    const first = await this.log.whenOnChain();
+    // A successor would neither knock nor wait behind such a file.
+    if (answersKnocks && (first.isClosed || first.answersKnocks !== 'always')) await this.#rounds.complete('wanted');
+    this.#options.onSeated();
+    while (true) {
+      await runtime.timers.sleep(knockLookMs, signal);
+      const { hasChanges, head } = this.log;
+      const isListening = answersKnocks || (hasChanges && head?.answersKnocks !== undefined);
+      if (head === undefined || head.isClosed || !isListening) continue;
+      if (await files.has(knockFileOf(head.sequence)).catch(() => false)) await this.#rounds.complete('wanted');
+    }
   }
 }

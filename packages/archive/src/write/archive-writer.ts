@@ -1,11 +1,23 @@
 import type { ClusterReach } from '@flotilla/client/routing';
 import { flotillapb } from '@flotilla/protocol';
-import { backoffMs, Deadline, formatDuration, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
+import {
+  backoffMs,
+  Deadline,
+  formatDuration,
+  formatTime,
+  type Runtime,
+  type TimerHandle,
+  untilAborted,
+} from '@flotilla/runtime';
 import { type ArchiveAccess, accessArchive } from '../archive-files.ts';
 import { type ArchiveLimits, defaultArchiveLimits } from '../archive-limits.ts';
-import type { ArchiveSettings, Environment } from '../archive-settings.ts';
+import { hasWritten } from '../archive-record.ts';
+import { type ArchiveSettings, defaultIntervalMs, type Environment } from '../archive-settings.ts';
 import { BackupError, isBackupError } from '../backup-error.ts';
+import { StandingError } from '../claim/standing.ts';
+import type { ClaimOptions } from './archive-claim.ts';
 import { ArchiveSession } from './archive-session.ts';
+import { ArchiveWarnings, troubleOf, type Warn } from './archive-warnings.ts';
 import { ArchivedDatabase, type ConnectOperators } from './archived-database.ts';
 import { OvertakenError } from './change-log.ts';
 import type { Ledger } from './ledger.ts';
@@ -18,8 +30,7 @@ export interface WriterSurroundings {
   readonly reach: ClusterReach;
   readonly environment: Environment;
   readonly connectOperators?: ConnectOperators | undefined;
-  /** Hears once when the archive has fallen behind, and again only after it has caught up. */
-  readonly warn: (text: string) => void;
+  readonly warn: Warn;
   readonly limits?: Partial<ArchiveLimits> | undefined;
   /** Stands for the target and the key that the settings name. */
   readonly access?: ArchiveAccess | undefined;
@@ -29,11 +40,8 @@ export interface WriterSurroundings {
 export interface ArchiveWriterOptions extends WriterSurroundings {
   readonly settings: ArchiveSettings;
   readonly ledger: Ledger;
-  /**
-   * When an empty target gets a new archive although the database has written one there. A node of a cluster may merely lack the mount that
-   * the other nodes have.
-   */
-  readonly beginsAnew: 'always' | 'atFirst' | 'never';
+  /** Holds until the writer has the archive. Without it the writer only goes on where the database has left off. */
+  readonly claiming?: ClaimOptions | undefined;
 }
 
 /** How long a caller waits. */
@@ -43,12 +51,12 @@ export interface Patience {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A warning comes when a task has failed for so long, or when the lag is so large without a failure. */
-const warnOfFailureMs = 3_000;
+/** A warning comes when the lag exceeds the interval by so much without a failure. */
 const warnOfLagMs = 30_000;
 const caughtUpMs = 5_000;
-/** A database whose archive has worked before waits no longer than this for its target when it opens. */
+/** A database that may serve without its archive waits no longer than this for the target when it opens. */
 const knownTargetWaitMs = 2_000;
+const successionMs = 8_000;
 /** What has ended a session does not pass by itself, but somebody may mend it. */
 const sessionPauses = { backoffInitialMs: 1_000, backoffMaxMs: 60_000 };
 
@@ -64,17 +72,25 @@ export class ArchiveWriter {
   readonly #running: Promise<void>;
   readonly #watch: TimerHandle;
   readonly #startedMs: number;
+  readonly #warnings: ArchiveWarnings;
+  /** Whether the database must not serve before it has the archive, since another database may hold later data. */
+  readonly #needsSeat: boolean;
   /** Whether the database had written to the target before this writer began. */
   readonly #isEstablished: boolean;
   #session: ArchiveSession | undefined;
-  #stage: 'starting' | 'claimed' | 'restorable' = 'starting';
+  #isClaimed = false;
+  #isSeated = false;
+  #isRestorable = false;
+  /** Whether a caller is waiting in `whenStarted`, before which the database serves nothing. */
+  #isStarting = false;
   #hasHadRound = false;
+  /** What the operator is told once the writer is seated. */
+  #note: string | undefined;
   /** The latest failure of a claim or an upload, and whether it has ended its session. */
   #targetFailure: Error | undefined;
   #isHalted = false;
-  /** The Unix time up to which a restore is known to bring everything back, or at which this writer began. */
-  #safeMs: number;
-  #hasWarned = false;
+  /** The monotonic time up to which a restore is known to bring everything back, or at which this writer began. */
+  #safeAtMs: number;
 
   constructor(options: ArchiveWriterOptions) {
     const { runtime } = options.reach;
@@ -90,16 +106,26 @@ export class ArchiveWriter {
       runtime.logger.debug('a step of the archive has failed, and will be tried again', { task, error });
       this.#changed.wake();
     };
-    this.#isEstablished = known !== undefined && known.sequence > 0;
+    this.#warnings = new ArchiveWarnings(options.settings.url, options.warn, this.#progress, runtime);
+    this.#isEstablished = hasWritten(known);
+    const isCopy = (options.ledger.record.archives[0]?.formerClusterId ?? 0) > 0;
+    this.#needsSeat =
+      !this.#isEstablished && (isCopy || options.claiming?.isFresh === true || options.settings.answersKnocks === true);
     this.#startedMs = runtime.clock.monotonicMs();
-    this.#safeMs = known?.position?.mark.timeMs ?? runtime.clock.wallMs();
-    this.#watch = runtime.timers.every(1_000, () => this.#warnOfLag());
+    const pastMs = runtime.clock.wallMs() - (known?.position?.mark.timeMs ?? Number.POSITIVE_INFINITY);
+    this.#safeAtMs = this.#startedMs - Math.max(0, pastMs);
+    this.#watch = runtime.timers.every(1_000, () => this.#review(this.#isHalted));
     this.#running = this.#run();
   }
 
+  /** Whether the archive has accepted the database, though it may take no file. */
+  get isClaimed(): boolean {
+    return this.#isClaimed && !this.#isHalted;
+  }
+
   /**
-   * Resolves when the archive has accepted the database, and the times from now on will be restorable. It also resolves after `timeoutMs`,
-   * and with `allowsOutage` if the target is down; the writer goes on trying then.
+   * Resolves when the database has the archive, and the times from now on will be restorable. With `allowsOutage` it also resolves, after a
+   * warning, if the database may serve without the archive; the writer goes on trying then. A trial copy gives `trial`, and needs no writer.
    *
    * @throws {BackupError} that tells why the archive cannot be written. The caller closes the writer.
    */
@@ -109,19 +135,40 @@ export class ArchiveWriter {
   }: {
     readonly allowsOutage: boolean;
     readonly timeoutMs: number;
-  }): Promise<void> {
-    const hasFailed = (): boolean => this.#targetFailure !== undefined;
-    const claimMs = allowsOutage && this.#isEstablished ? Math.min(timeoutMs, knownTargetWaitMs) : timeoutMs;
-    await this.#within(claimMs, () => this.#stage !== 'starting' || hasFailed());
-    if (this.#stage === 'claimed') await this.#within(timeoutMs, () => this.#stage === 'restorable' || hasFailed());
-    const silence = `the archive ${this.settings.url} has not answered within ${formatDuration(claimMs)}`;
-    const failure =
-      this.#targetFailure ?? (this.#stage === 'starting' ? new BackupError('archiveUnavailable', silence) : undefined);
-    if (failure === undefined) return;
-    // Credentials that have worked may have expired, which must not keep a database from opening.
-    const isMistake = this.#isHalted || (isBackupError(failure, 'archiveDenied') && !this.#isEstablished);
-    if (isMistake || !allowsOutage) throw failure;
-    if (this.#targetFailure !== undefined) this.#warn(failure);
+  }): Promise<'started' | 'trial'> {
+    this.#isStarting = true;
+    const isFinal = (): boolean => this.#isHalted || isBackupError(this.#targetFailure, 'archiveDenied');
+    const isOver = (): boolean => this.#isSeated || (isFinal() && !this.#mayBeFull) || this.#refusal === 'vanished';
+    await this.#within(Math.min(timeoutMs, knownTargetWaitMs), isOver);
+    const mayHurry = (): boolean =>
+      allowsOutage && !this.#needsSeat && (this.#isEstablished || this.#targetFailure !== undefined);
+    // A successor spends some seconds on making sure that the former writer has gone.
+    const seatMs = timeoutMs + (this.#needsSeat ? successionMs : 0) - knownTargetWaitMs;
+    await this.#within(Math.max(0, seatMs), () => isOver() || mayHurry());
+    if (this.#isSeated) await this.#within(timeoutMs, () => this.#isRestorable || this.#targetFailure !== undefined);
+    this.#isStarting = false;
+    if (this.#isSeated && !this.#isHalted) return 'started';
+    const silence = `the archive ${this.settings.url} has not answered within ${formatDuration(timeoutMs)}`;
+    const failure = this.#targetFailure ?? new BackupError('archiveUnavailable', silence);
+    if (!allowsOutage || !this.#mayServeAfter(failure)) throw failure;
+    if (this.#refusal !== 'trial') {
+      this.#review(true);
+      return 'started';
+    }
+    this.#options.warn(`${failure.message.charAt(0).toUpperCase()}${failure.message.slice(1)}`, 'note');
+    return 'trial';
+  }
+
+  /** Resolves when a program's database may serve, as `whenStarted` does with `allowsOutage`. @throws {BackupError} */
+  async whenReady(timeoutMs: number): Promise<'started' | 'trial'> {
+    const outcome = await this.whenStarted({ allowsOutage: true, timeoutMs });
+    // On a disk that does not last, a write is safe only once the new chain has its full backup.
+    if (this.settings.answersKnocks === true && this.#isSeated && this.status().fullBackupMs === 0) {
+      await this.complete('restorable', { patienceMs: timeoutMs }).catch((error: unknown) => {
+        if (!this.#isEstablished) throw error;
+      });
+    }
+    return outcome;
   }
 
   /** Resolves once the changes from before this writer have been read, or could not be. Old versions should not be collected earlier. */
@@ -132,18 +179,24 @@ export class ArchiveWriter {
   }
 
   status(): flotillapb.ArchiveStatus {
-    const { keepMs, keyFile, url } = this.settings;
+    const { intervalMs = defaultIntervalMs, keepMs, keyFile, url } = this.settings;
+    const { clock } = this.#runtime;
+    const { failure } = this.#progress;
     const session = this.#session;
     const current = session?.schedule.current;
-    if (current !== undefined) this.#safeMs = session?.log.coveredMs ?? this.#safeMs;
+    if (current !== undefined) this.#safeAtMs = session?.log.coveredAtMs ?? this.#safeAtMs;
     return flotillapb.ArchiveStatus.create({
       url,
       keepMs,
+      intervalMs,
       isEncrypted: keyFile !== undefined,
-      lagMs: Math.max(0, Math.round(this.#runtime.clock.wallMs() - this.#safeMs)),
+      lagMs: Math.max(0, Math.round(clock.monotonicMs() - this.#safeAtMs)),
       fullBackupMs: typeof current === 'object' ? current.from.timeMs : 0,
       isBackingUp: session?.schedule.isBackingUp === true,
-      problem: this.#progress.failure?.error.message ?? '',
+      problem: failure?.error.message ?? '',
+      trouble: troubleOf(failure),
+      note: (this.#isSeated && this.#note) || '',
+      restorable: session?.shelf.spans(session.log.head?.chain, this.#safeMs) ?? [],
     });
   }
 
@@ -209,24 +262,34 @@ export class ArchiveWriter {
   }
 
   async #runSession(): Promise<void> {
-    const { beginsAnew, environment, ledger, limits } = this.#options;
-    const isFirst = this.#stage === 'starting';
-    const mayBeginAnew = beginsAnew === 'always' || (beginsAnew === 'atFirst' && isFirst);
+    const { claiming, environment, ledger, limits, warn } = this.#options;
+    const { answersKnocks = false, intervalMs = defaultIntervalMs, keepMs } = this.settings;
     const session = new ArchiveSession({
       access: this.#options.access ?? (await accessArchive(this.settings, environment, this.#runtime)),
       database: this.#database,
       ledger,
-      keepMs: this.settings.keepMs,
+      keepMs,
+      intervalMs,
+      answersKnocks,
+      isFresh: () => claiming?.isFresh === true && this.#isStarting,
+      note: (text) => warn(text, 'note'),
       limits: { ...defaultArchiveLimits, ...limits },
       progress: this.#progress,
       runtime: this.#runtime,
       signal: this.#closing.signal,
-      makesPlace: isFirst && (mayBeginAnew || !this.#isEstablished),
-      mayBeginAnew,
-      onClaimed: () => {
+      makesPlace: !this.#isSeated,
+      claiming: this.#isSeated ? {} : (claiming ?? {}),
+      onClaimed: ({ note }) => {
+        this.#isClaimed = true;
         this.#isHalted = false;
         this.#targetFailure = undefined;
-        if (this.#stage === 'starting') this.#stage = 'claimed';
+        this.#note = note ?? this.#note;
+        this.#changed.wake();
+      },
+      onSeated: () => {
+        if (this.#note !== undefined && !this.#isSeated) warn(this.#note, 'note');
+        this.#isSeated = true;
+        this.#targetFailure = undefined;
         this.#changed.wake();
       },
       onRound: () => {
@@ -234,7 +297,7 @@ export class ArchiveWriter {
         this.#changed.wake();
       },
       onBackupBegun: () => {
-        this.#stage = 'restorable';
+        this.#isRestorable = true;
         this.#changed.wake();
       },
     });
@@ -255,29 +318,44 @@ export class ArchiveWriter {
 
   #incomplete(): BackupError {
     const cause = this.#progress.failure?.error;
-    const text = `the archive ${this.settings.url} lacks the writes since ${new Date(this.#safeMs).toISOString()}: ${cause?.message ?? 'it has fallen behind'}`;
+    const text = `the archive ${this.settings.url} lacks the writes since ${formatTime(this.#safeMs)}: ${cause?.message ?? 'it has fallen behind'}`;
     return new BackupError(cause instanceof BackupError ? cause.code : 'archiveUnavailable', text, { cause });
   }
 
-  #warnOfLag(): void {
-    const { fullBackupMs, isBackingUp, lagMs } = this.status();
-    const { failure } = this.#progress;
-    const nowMs = this.#runtime.clock.monotonicMs();
-    const isFailing = failure !== undefined && (this.#isHalted || nowMs - failure.sinceMs >= warnOfFailureMs);
-    // The first full backup of a large database takes its time.
-    const isBehind = Math.min(lagMs, nowMs - this.#startedMs) >= warnOfLagMs && !(isBackingUp && fullBackupMs === 0);
-    if (isFailing || isBehind) this.#warn(failure?.error);
-    else if (this.#hasWarned && failure === undefined && lagMs < caughtUpMs) {
-      this.#hasWarned = false;
-      this.#runtime.logger.info('the archive has caught up', { url: this.settings.url });
-    }
+  /** The Unix time up to which a restore is known to bring everything back. */
+  get #safeMs(): number {
+    const { clock } = this.#runtime;
+    return clock.wallMs() - (clock.monotonicMs() - this.#safeAtMs);
   }
 
-  #warn(cause: Error | undefined): void {
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
-    const reason = cause?.message ?? 'its target is slower than the writes';
-    const since = new Date(this.#safeMs).toISOString();
-    this.#options.warn(`The archive ${this.settings.url} is behind, and may lack the writes since ${since}: ${reason}`);
+  get #refusal(): StandingError['refusal'] | undefined {
+    return this.#targetFailure instanceof StandingError ? this.#targetFailure.refusal : undefined;
+  }
+
+  /** Whether the target refuses a file although it has a database's history. It may take the file once old ones have gone. */
+  get #mayBeFull(): boolean {
+    const hasHistory = this.#options.ledger.record.archives.some(({ sequence }) => sequence > 0);
+    return !this.#isHalted && hasHistory && (this.#isClaimed || this.#needsSeat);
+  }
+
+  /** A database that has written the archive serves whatever has become of the archive, unless the settings have a mistake. */
+  #mayServeAfter(failure: Error): boolean {
+    const refusal = this.#refusal;
+    if (refusal === 'trial' || refusal === 'deposed' || refusal === 'vanished') return true;
+    if (refusal !== undefined) return this.#isEstablished;
+    // Credentials that have worked may have expired, which must not keep a database from opening.
+    const isMistake = this.#isHalted || (isBackupError(failure, 'archiveDenied') && !this.#isEstablished);
+    return !isMistake && !this.#needsSeat;
+  }
+
+  #review(atOnce: boolean): void {
+    // A failure of the start is the caller's to report.
+    if (this.#isStarting) return;
+    const { fullBackupMs, intervalMs, isBackingUp, lagMs } = this.status();
+    const runningMs = this.#runtime.clock.monotonicMs() - this.#startedMs;
+    // The first full backup of a large database takes its time.
+    const isLagging = Math.min(lagMs, runningMs) >= intervalMs + warnOfLagMs && !(isBackingUp && fullBackupMs === 0);
+    const hasCaughtUp = lagMs < intervalMs + caughtUpMs;
+    this.#warnings.review({ safeMs: this.#safeMs, isLagging, hasCaughtUp, hasFullBackup: fullBackupMs > 0 }, atOnce);
   }
 }

@@ -1,13 +1,14 @@
 import { Semaphore } from '@flotilla/runtime';
 import type { ChangeFileHeader, Manifest } from '../format/file-content.ts';
-import { baseSequenceOf, changeFileOf, fullBackupName } from '../format/file-names.ts';
+import { baseSequenceOf, changeFileOf, fullBackupName, manifestFileOf } from '../format/file-names.ts';
 import { unlessDamaged } from '../read/last-file.ts';
-import { drawId } from './archive-claim.ts';
+import { type Claim, drawId } from './archive-claim.ts';
+import type { BackupShelf } from './backup-shelf.ts';
 import { isOvertaken } from './change-log.ts';
 import { type BackupParts, writeFullBackup } from './full-backup.ts';
 import { persist } from './persist.ts';
 import { readRawDigest } from './raw-digest.ts';
-import { removeOldFiles, removeParts } from './retention.ts';
+import { removeLeftovers, removeOldFiles, removeParts } from './retention.ts';
 import { Wakeup } from './wakeup.ts';
 
 /** `urgent` holds a closing database up, since one that is never open for long would otherwise never get a full backup. */
@@ -24,9 +25,7 @@ export class BackupSchedule {
   readonly #parts: BackupParts;
   readonly #backups = new Semaphore(1);
   readonly #changed: Wakeup;
-  readonly #manifests = new Map<string, Manifest>();
-  /** The backups that this session has begun, and not given up. */
-  readonly #own = new Set<string>();
+  readonly #shelf: BackupShelf;
   /** The latest full backup that is whole; `unknown` until the archive was looked at. */
   #latest: Manifest | undefined | 'unknown' = 'unknown';
   /** The name of a backup that does not lead to the present, because a file of changes after it has gone. */
@@ -36,8 +35,9 @@ export class BackupSchedule {
   #restUntilMs = Number.NEGATIVE_INFINITY;
   #rawLookAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: BackupParts) {
+  constructor(parts: BackupParts, shelf: BackupShelf) {
     this.#parts = parts;
+    this.#shelf = shelf;
     this.#changed = new Wakeup(parts.runtime.timers);
   }
 
@@ -61,22 +61,26 @@ export class BackupSchedule {
     }
   }
 
-  /** Removes old files until the session ends, and notices if a file has gone that the present needs. @throws {OvertakenError} */
-  async runRetention(): Promise<never> {
-    const { keepMs, limits, log, runtime, signal } = this.#parts;
+  /**
+   * Removes old files until the session ends, and notices if a file has gone that the present needs. It waits for no upload, since a full
+   * target takes none before old files have gone.
+   *
+   * @throws {OvertakenError}
+   */
+  async runRetention({ known }: Claim): Promise<never> {
+    const { files, keepMs, limits, log, runtime, signal } = this.#parts;
     const everyMs = Math.min(limits.retentionEveryMs, keepMs / 4);
     while (true) {
-      await this.#changed.until(signal, () => this.#latest !== 'unknown');
       await this.#persist('retention', everyMs, async () => {
         await log.confirm();
-        const names = await this.#look();
-        await this.#checkChanges();
-        await removeOldFiles(this.#parts, {
-          names,
-          isOwn: (name) => this.#own.has(name),
-          whole: (name) => this.#whole(name),
-          manifestOf: (name) => this.#manifestOf(name),
-        });
+        const { head } = log;
+        if (head !== undefined) {
+          await this.#look();
+          await this.#checkChanges();
+        }
+        await removeOldFiles(this.#parts, this.#shelf, { known, steadyMs: log.steadyMs ?? 0 });
+        await this.#shelf.findChainEnds(head?.chain ?? known.sequence + 1);
+        if (head !== undefined) await removeLeftovers(files, this.#shelf, head.sequence);
       });
       await runtime.timers.sleep(everyMs, signal);
     }
@@ -98,11 +102,13 @@ export class BackupSchedule {
 
   #backUpIfNeeded(isClosing: boolean): Promise<void> {
     return this.#backups.run(undefined, async () => {
-      // A target that does not take the changes would only make the stores keep their snapshots.
-      await this.#parts.log.drained();
+      await this.#parts.log.whenOnChain();
       if (this.#latest === 'unknown') await this.#look();
       if (this.current !== undefined) this.#parts.onBackupBegun();
-      if (this.#need() !== 'none' || (await this.#haveRawKeysChanged(isClosing))) await this.#backUp();
+      if (this.#need() === 'none' && !(await this.#haveRawKeysChanged(isClosing))) return;
+      // A target that does not take the changes would only make the stores keep their snapshots.
+      await this.#parts.log.drained();
+      await this.#backUp();
     });
   }
 
@@ -113,13 +119,14 @@ export class BackupSchedule {
     const base = log.head as ChangeFileHeader;
     const name = fullBackupName(base.markSequence, drawId(runtime.random));
     const beganMs = runtime.clock.monotonicMs();
-    this.#own.add(name);
+    this.#shelf.own.add(name);
     this.#isBackingUp = true;
     try {
       this.#latest = await writeFullBackup(this.#parts, name, base);
+      this.#shelf.add(this.#latest);
     } catch (error) {
       // The manifest may be there although its upload seemed to fail. Otherwise the parts go now, or with the next old files.
-      this.#own.delete(name);
+      this.#shelf.own.delete(name);
       await files
         .fullBackups()
         .then((names) => (names.includes(name) ? undefined : removeParts(files, name)))
@@ -181,32 +188,37 @@ export class BackupSchedule {
     return Math.min(this.#parts.limits.fullBackupEveryMs, this.#parts.keepMs);
   }
 
-  #periodsSince({ from }: Manifest): number {
-    return (this.#parts.runtime.clock.wallMs() - from.timeMs) / this.#periodMs;
+  /** A clock that is wrong in either direction brings a backup forward, and never puts one off. */
+  #periodsSince({ from, steadyMs }: Manifest): number {
+    const { log, runtime } = this.#parts;
+    const runningMs = steadyMs === undefined ? 0 : (log.steadyMs ?? 0) - steadyMs;
+    return Math.max(runningMs, Math.abs(runtime.clock.wallMs() - from.timeMs)) / this.#periodMs;
   }
 
-  /** Finds the latest full backup that is whole. Resolves with the names of all. */
-  async #look(): Promise<string[]> {
-    const { files, log } = this.#parts;
+  /** Finds the latest full backup that is whole. */
+  async #look(): Promise<void> {
+    const { log } = this.#parts;
     const before = this.#latest;
-    const names = await files.fullBackups();
-    for (const name of this.#manifests.keys()) if (!names.includes(name)) this.#manifests.delete(name);
+    const names = await this.#shelf.names();
     let latest: Manifest | undefined;
     for (const name of names.toReversed()) {
-      const manifest = await this.#manifestOf(name);
+      const manifest = await this.#shelf.manifestOf(name);
       if (manifest !== undefined && manifest.chain !== log.head?.chain) break;
-      latest = await this.#whole(name);
+      latest = await this.#shelf.whole(name);
       if (latest !== undefined) break;
     }
     // A backup that was completed meanwhile is later than all that were listed.
-    if (this.#latest === before) this.#latest = latest;
+    if (this.#latest === before) {
+      if (typeof before === 'object' && before.chain === log.head?.chain && latest === undefined)
+        this.#noteLoss(manifestFileOf(before.name));
+      this.#latest = latest;
+    }
     this.#changed.wake();
-    return names;
   }
 
   /** Looks for the files of changes between the current backup and the present. Without one of them, no later write could be restored. */
   async #checkChanges(): Promise<void> {
-    const { files, log, runtime } = this.#parts;
+    const { files, log } = this.#parts;
     const { current } = this;
     if (typeof current !== 'object') return;
     const last = (log.head as ChangeFileHeader).sequence;
@@ -214,21 +226,12 @@ export class BackupSchedule {
     for (const sequence of await files.sequences(expected)) if (sequence === expected) expected += 1;
     // Some servers list a new file late.
     if (expected > last || (await unlessDamaged(files.readChanges(expected))) !== undefined) return;
-    runtime.logger.warn('a file of the archive has gone, so a new full backup begins', {
-      file: changeFileOf(expected),
-    });
+    this.#noteLoss(changeFileOf(expected));
     this.#cutOff = current.name;
   }
 
-  /** The manifest, if it can be read and all its parts are there. */
-  async #whole(name: string): Promise<Manifest | undefined> {
-    const manifest = await this.#manifestOf(name);
-    return manifest && (await this.#parts.files.missingPartsOf(manifest)).length === 0 ? manifest : undefined;
-  }
-
-  async #manifestOf(name: string): Promise<Manifest | undefined> {
-    const manifest = this.#manifests.get(name) ?? (await unlessDamaged(this.#parts.files.readManifest(name)));
-    if (manifest !== undefined) this.#manifests.set(name, manifest);
-    return manifest;
+  #noteLoss(name: string): void {
+    const { files, note } = this.#parts;
+    note(`The archive ${files.url} has lost files, such as ${name}, so a new full backup begins`);
   }
 }

@@ -2,14 +2,16 @@
 //
 // Invariants:
 // - Everything that was committed up to a mark stands before the mark, within the mark's chain or in a full backup of that chain.
-// - The marks of a chain rise, and the times of all marks of an archive never fall.
+// - The timestamps of a chain's marks rise. Their times are what the clock showed, and never fall within an era: where the clock has made a
+//   step, a new file begins, and with it a new era.
 // - The ledger's position is never ahead of what the archive has. A new writer may repeat changes, and readers expect that.
 import { assert } from '@flotilla/runtime';
-import type { KnownArchive, Position } from '../archive-record.ts';
-import { BackupError } from '../backup-error.ts';
+import { hasWritten, type KnownArchive, type Position } from '../archive-record.ts';
+import { defaultIntervalMs } from '../archive-settings.ts';
+import { BackupError, isBackupError } from '../backup-error.ts';
 import { type Block, type ChangeFileHeader, encodeChangeFile, type Mark, sizeOf } from '../format/file-content.ts';
 import { changeFileOf } from '../format/file-names.ts';
-import { type Claim, drawId } from './archive-claim.ts';
+import { type Claim, drawId, steadyMsOf } from './archive-claim.ts';
 import { persist } from './persist.ts';
 import type { SessionParts } from './session-parts.ts';
 import { Wakeup } from './wakeup.ts';
@@ -27,6 +29,10 @@ interface MarkItem {
   readonly position: Position;
   /** An `idle` mark tells until when nothing had changed, and is not worth a file by itself. */
   readonly reason: MarkReason | 'changes' | 'idle';
+  /** The monotonic time of the mark, and whether the wall clock has made a step since the mark before. */
+  readonly takenMs: number;
+  followsStep?: boolean;
+  isAwaited?: boolean;
   stored?: StoredMark;
 }
 
@@ -45,6 +51,9 @@ const trustMs = 60_000;
 /** Writers that were deposed or killed may each have one file on its way. */
 const maxNextIds = 8;
 const markBytes = 512;
+/** The wall clock has made a step if it differs from the monotonic clock by more than this, and this share of the time that has passed. */
+const stepMs = 200;
+const driftShare = 0.001;
 
 /** The stream of one session. */
 export class ChangeLog {
@@ -55,7 +64,8 @@ export class ChangeLog {
   #queuedBytes = 0;
   #hasUnmarkedBlocks = false;
   /** The latest position, if nothing has changed between the last mark and it. */
-  #idle: Position | undefined;
+  #idle: MarkItem | undefined;
+  #lastMark: MarkItem | undefined;
   #known: KnownArchive | undefined;
   #head: ChangeFileHeader | undefined;
   #isOnChain = false;
@@ -63,14 +73,18 @@ export class ChangeLog {
   #fullBackup: { readonly name: string; readonly chain: number } | undefined;
   #intendedSequence = 0;
   #contactMs = Number.NEGATIVE_INFINITY;
-  #coveredMs: number | undefined;
+  /** The monotonic time up to which the archive is known to have all changes. */
+  #coveredAtMs: number | undefined;
+  /** The archive's `steadyMs` less the monotonic time. */
+  #steadyOffsetMs: number | undefined;
+  /** The monotonic time until which changes wait for further ones, unless somebody waits for them. */
+  #holdUntilMs = Number.NEGATIVE_INFINITY;
 
   /** `assumed` is what the ledger says of the archive. Changes can gather before `run` has the claim that confirms it. */
   constructor(parts: SessionParts, assumed: KnownArchive | undefined) {
     this.#parts = parts;
     this.#changed = new Wakeup(parts.runtime.timers);
     this.#known = assumed;
-    this.#coveredMs = assumed?.position?.mark.timeMs;
   }
 
   /** The last file, once the changes of this session follow it. */
@@ -78,9 +92,26 @@ export class ChangeLog {
     return this.#isOnChain ? this.#head : undefined;
   }
 
-  /** The Unix time up to which the archive is known to have all changes. */
-  get coveredMs(): number | undefined {
-    return this.#coveredMs;
+  /** The monotonic time up to which the archive is known to have all changes; `undefined` until a round has shown that. */
+  get coveredAtMs(): number | undefined {
+    return this.#coveredAtMs;
+  }
+
+  /** For how long the archive's writers have been running in all. */
+  get steadyMs(): number | undefined {
+    const offsetMs = this.#steadyOffsetMs;
+    return offsetMs === undefined ? undefined : Math.floor(offsetMs + this.#parts.runtime.clock.monotonicMs());
+  }
+
+  /** Whether changes are waiting for their upload. */
+  get hasChanges(): boolean {
+    return this.#queue.length > 0;
+  }
+
+  /** Resolves once there is a `head`. */
+  async whenOnChain(): Promise<ChangeFileHeader> {
+    await this.#changed.until(this.#parts.signal, () => this.head !== undefined);
+    return this.head as ChangeFileHeader;
   }
 
   /** Whether the archive is known to lack the note that the database has raw keys. */
@@ -96,22 +127,25 @@ export class ChangeLog {
     await this.#changed.until(signal, () => this.#queuedBytes < Math.max(limits.queueBytes, limits.fileBytes));
   }
 
-  /** Ends a round. The returned function waits until the archive has the round, and tells where its mark is if it has one. */
-  endRound(position: Position, reason?: MarkReason): () => Promise<StoredMark | undefined> {
+  /**
+   * Ends a round, whose mark was taken at a monotonic time. The returned function waits until the archive has the round, and tells where its
+   * mark is if it has one.
+   */
+  endRound(position: Position, takenMs: number, reason?: MarkReason): () => Promise<StoredMark | undefined> {
     if (reason === undefined && !this.#hasUnmarkedBlocks) {
-      this.#idle = position;
-      this.noteQuiet(position.mark.timeMs);
+      this.#idle = { position, takenMs, reason: 'idle' };
+      this.noteQuiet(takenMs);
       return () => this.drained().then(() => undefined);
     }
-    const item: MarkItem = { position, reason: reason ?? 'changes' };
+    const item: MarkItem = { position, takenMs, reason: reason ?? 'changes' };
     this.#enqueue(item);
     this.#hasUnmarkedBlocks = false;
-    return () => this.#changed.until(this.#parts.signal, () => item.stored !== undefined).then(() => item.stored);
+    return () => this.#whenStored(item).then(() => item.stored);
   }
 
-  /** Notes that nothing has changed since the last round, up to a Unix time. */
-  noteQuiet(timeMs: number): void {
-    if (this.#queue.length === 0) this.#coveredMs = timeMs;
+  /** Notes that nothing has changed since the last round, up to a monotonic time. */
+  noteQuiet(atMs: number): void {
+    if (this.#queue.length === 0) this.#coveredAtMs = atMs;
   }
 
   /** The next file tells that the database has raw keys. */
@@ -127,16 +161,15 @@ export class ChangeLog {
   /** Resolves once the rounds that have ended are in the archive, and there is a `head`. */
   async drained(): Promise<void> {
     const last = this.#queue.findLast(endsFile);
-    await this.#changed.until(
-      this.#parts.signal,
-      () => this.#isOnChain && (last === undefined || last.stored !== undefined),
-    );
+    if (last !== undefined) await this.#whenStored(last);
+    await this.whenOnChain();
   }
 
   /** Notes in the ledger how far the archive is complete, so that the next writer needs no history from before. */
   async savePosition(): Promise<void> {
     if (this.#known === undefined) return;
-    if (this.#queue.length === 0 && this.#idle !== undefined) this.#known = { ...this.#known, position: this.#idle };
+    const position = (this.#queue.length === 0 && this.#idle?.position) || this.#known.position;
+    this.#known = { ...this.#known, position, steadyMs: this.steadyMs ?? this.#known.steadyMs };
     await this.#parts.ledger.saveArchive(this.#known);
   }
 
@@ -154,37 +187,59 @@ export class ChangeLog {
     this.#isOnChain = known.position !== undefined && head !== undefined;
     this.#intendedSequence = known.sequence;
     this.#contactMs = runtime.clock.monotonicMs();
+    this.#steadyOffsetMs = steadyMsOf({ head, known }) - this.#contactMs;
     this.#changed.wake();
     while (true) {
-      await this.#changed.until(signal, () => this.#itemsOfNextFile() > 0);
-      await this.#store(this.#queue.slice(0, this.#itemsOfNextFile()));
+      await this.#changed.until(signal, () => this.#nextFile().count > 0);
+      const { count, isDue } = this.#nextFile();
+      const holdMs = isDue ? 0 : this.#holdUntilMs - runtime.clock.monotonicMs();
+      if (holdMs > 0) await this.#changed.wait(signal, holdMs);
+      else await this.#store(this.#queue.slice(0, count));
     }
+  }
+
+  #whenStored(item: MarkItem): Promise<void> {
+    item.isAwaited = true;
+    this.#changed.wake();
+    return this.#changed.until(this.#parts.signal, () => item.stored !== undefined);
   }
 
   #enqueue(item: Item): void {
     const idle = this.#idle;
     this.#idle = undefined;
-    if (idle !== undefined) this.#enqueue({ position: idle, reason: 'idle' });
+    if (idle !== undefined) this.#enqueue(idle);
+    if ('reason' in item) {
+      item.followsStep = this.#lastMark !== undefined && isStepBetween(this.#lastMark, item);
+      this.#lastMark = item;
+    }
     this.#queue.push(item);
     this.#queuedBytes += bytesOf(item);
     this.#changed.wake();
   }
 
-  /** A file ends with a round, unless it is full or a new chain follows. */
-  #itemsOfNextFile(): number {
+  /** A file ends with a round, unless it is full, or a new chain or era follows. It is due if it need not wait for the interval. */
+  #nextFile(): { readonly count: number; readonly isDue: boolean } {
     let count = 0;
+    let marked = 0;
     let bytes = 0;
+    let isDue = false;
     for (const [at, item] of this.#queue.entries()) {
-      if (at > 0 && startsChain(item)) return at;
+      if (at > 0 && startsChain(item)) return { count: at, isDue: true };
+      if (marked > 0 && followsStep(item)) return { count: marked, isDue: true };
       bytes += bytesOf(item);
-      if (bytes >= this.#parts.limits.fileBytes) return at + 1;
-      if (endsFile(item)) count = at + 1;
+      if (bytes >= this.#parts.limits.fileBytes) return { count: at + 1, isDue: true };
+      if ('reason' in item) marked = at + 1;
+      if (!endsFile(item)) continue;
+      count = at + 1;
+      isDue ||= item.isAwaited === true || item.reason !== 'changes';
     }
-    return count;
+    return { count, isDue };
   }
 
   async #store(items: readonly Item[]): Promise<void> {
-    const { files, ledger, progress } = this.#parts;
+    const { files, intervalMs, ledger, limits, progress, runtime } = this.#parts;
+    // Rounds come no more often than their own pause allows.
+    if (intervalMs > limits.roundMs) this.#holdUntilMs = runtime.clock.monotonicMs() + intervalMs;
     const { blocks, header, marks } = this.#compose(items);
     const name = changeFileOf(header.sequence);
     const sealed = await files.seal(name, encodeChangeFile({ header, blocks }));
@@ -200,21 +255,38 @@ export class ChangeLog {
       const text = `the server of ${files.url} ignores conditional writes (If-None-Match), so it cannot keep a second database out`;
       throw new BackupError('invalidSetting', text);
     }
-    this.#contactMs = this.#parts.runtime.clock.monotonicMs();
+    this.#contactMs = runtime.clock.monotonicMs();
     progress.advance();
+    this.#known = this.#knownAfter(header, marks);
+    // From here on a new or restored database counts as the archive's writer, also after a crash.
+    if (!hasWritten(before)) await this.#persist(() => ledger.saveArchive(this.#known as KnownArchive));
     this.#noteStored(items, header, marks);
   }
 
-  #noteStored(items: readonly Item[], header: ChangeFileHeader, marks: ReadonlyMap<MarkItem, Mark>): void {
-    const { archiveId, position: earlier, url } = this.#known as KnownArchive;
+  #knownAfter({ id, sequence, steadyMs }: ChangeFileHeader, marks: ReadonlyMap<MarkItem, Mark>): KnownArchive {
+    const { archiveId, position: earlier, takenWithKeepMs, url } = this.#known as KnownArchive;
     const position = [...marks.keys()].at(-1)?.position ?? earlier;
-    this.#known = { archiveId, url, sequence: header.sequence, fileId: header.id, nextIds: [], position };
+    const isSameKeep = takenWithKeepMs === this.#parts.keepMs;
+    return {
+      archiveId,
+      url,
+      sequence,
+      fileId: id,
+      nextIds: [],
+      position,
+      steadyMs,
+      ...(isSameKeep && { takenWithKeepMs }),
+    };
+  }
+
+  #noteStored(items: readonly Item[], header: ChangeFileHeader, marks: ReadonlyMap<MarkItem, Mark>): void {
     this.#head = header;
     this.#isOnChain = true;
     this.#queue.splice(0, items.length);
     for (const item of items) this.#queuedBytes -= bytesOf(item);
     for (const [item, mark] of marks) item.stored = { mark, header };
-    this.#coveredMs = ((this.#queue.length === 0 && this.#idle) || position)?.mark.timeMs;
+    const covered = (this.#queue.length === 0 && this.#idle) || [...marks.keys()].at(-1);
+    this.#coveredAtMs = covered?.takenMs ?? this.#coveredAtMs;
     this.#changed.wake();
   }
 
@@ -227,6 +299,7 @@ export class ChangeLog {
     const blocks: Block[] = [];
     const marks = new Map<MarkItem, Mark>();
     let mark = before?.mark;
+    let era = this.#head?.era;
     let changeBytes = 0;
     for (const item of items) {
       if ('block' in item) {
@@ -234,10 +307,14 @@ export class ChangeLog {
         changeBytes += item.bytes;
         continue;
       }
-      // An earlier writer may have come further than the ledger says, and another machine's clock may have been ahead.
+      // An earlier writer may have come further than the ledger says.
       if (mark === undefined || item.position.mark.timestamp > mark.timestamp) {
+        const { timeMs } = item.position.mark;
         const earliestMs = (mark ?? this.#head?.mark)?.timeMs ?? 0;
-        mark = { ...item.position.mark, timeMs: Math.max(item.position.mark.timeMs, earliestMs) };
+        const isFirst = blocks.every(({ type }) => type !== 'mark');
+        const isStep = isFirst && earliestMs > 0 && (item.followsStep === true || timeMs < earliestMs - stepMs);
+        if (isStep) era = { sequence, fromMs: timeMs };
+        mark = { ...item.position.mark, timeMs: isStep ? timeMs : Math.max(timeMs, earliestMs) };
         blocks.push({ type: 'mark', mark });
       }
       marks.set(item, mark);
@@ -245,6 +322,7 @@ export class ChangeLog {
     assert(mark !== undefined, 'a chain begins with a mark');
     const chain = before?.chain ?? sequence;
     const last = items.at(-1) as Item;
+    const { answersKnocks, intervalMs, isFresh } = this.#parts;
     const header: ChangeFileHeader = {
       archiveId: known.archiveId,
       id: drawId(this.#parts.runtime.random),
@@ -261,6 +339,10 @@ export class ChangeLog {
       fullBackup: this.#fullBackup?.chain === chain ? this.#fullBackup.name : before?.fullBackup,
       hasRawKeys: this.#hasRawKeys || before?.hasRawKeys === true,
       isClosed: 'reason' in last && last.reason === 'closing',
+      era,
+      steadyMs: this.steadyMs,
+      answersKnocks: answersKnocks ? 'always' : intervalMs > defaultIntervalMs ? 'whileBusy' : undefined,
+      isFresh: (isChainStart ? isFresh() : before?.isFresh) || undefined,
     };
     return { header, blocks, marks };
   }
@@ -279,7 +361,9 @@ export class ChangeLog {
 
   /** Repeats a step until it succeeds. The queue waits meanwhile. */
   #persist<Result>(step: () => Promise<Result>): Promise<Result> {
-    return persist(this.#parts, 'upload', step, { isFatal: isOvertaken });
+    return persist(this.#parts, 'upload', step, {
+      isFatal: (error) => isOvertaken(error) || isBackupError(error, 'invalidSetting'),
+    });
   }
 }
 
@@ -293,4 +377,14 @@ function endsFile(item: Item): item is MarkItem {
 
 function startsChain(item: Item): boolean {
   return 'reason' in item && item.reason === 'chainStart';
+}
+
+function followsStep(item: Item): boolean {
+  return 'reason' in item && item.followsStep === true;
+}
+
+function isStepBetween(earlier: MarkItem, later: MarkItem): boolean {
+  const passedMs = later.takenMs - earlier.takenMs;
+  const shownMs = later.position.mark.timeMs - earlier.position.mark.timeMs;
+  return Math.abs(shownMs - passedMs) > stepMs + passedMs * driftShare;
 }

@@ -5,7 +5,7 @@ import { machineRange } from '@flotilla/coordination/machine';
 import type { KeyRange } from '@flotilla/region';
 import { untilAborted } from '@flotilla/runtime';
 import { timestampCallsOf } from '@flotilla/scheduler-client';
-import { maxTimestamp, tickOf, timeOf, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
+import { leadOf, maxTimestamp, tickOf, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
 import type { Position } from '../archive-record.ts';
 import type { Mark } from '../format/file-content.ts';
 import type { ArchivedDatabase } from './archived-database.ts';
@@ -23,6 +23,12 @@ import { Wakeup } from './wakeup.ts';
 interface Wish {
   readonly reason: MarkReason | undefined;
   whenStored?: () => Promise<StoredMark | undefined>;
+}
+
+/** A mark, and the monotonic time at which it was taken. */
+interface TakenMark {
+  readonly mark: Mark;
+  readonly takenMs: number;
 }
 
 type Ending = NonNullable<Wish['whenStored']>;
@@ -73,7 +79,7 @@ export class ChangeRounds {
 
   /** Goes on from a position, or begins a new chain, until the session ends. `onRound` hears the end of each round, whatever its outcome. */
   async run(from: Position | undefined, onRound: () => void): Promise<never> {
-    const { limits, runtime, signal } = this.#parts;
+    const { intervalMs, limits, runtime, signal } = this.#parts;
     this.#mark = from?.mark;
     this.#positions = LogPositions.fromIndexes(from?.logIndexes ?? {});
     while (true) {
@@ -84,7 +90,7 @@ export class ChangeRounds {
         } finally {
           if (!signal.aborted) onRound();
         }
-        return beganMs + limits.roundMs;
+        return beganMs + Math.min(limits.roundMs, intervalMs);
       });
       const restMs = nextMs - runtime.clock.monotonicMs();
       if (this.#wishes.length === 0 && restMs > 0) await this.#changed.wait(signal, restMs);
@@ -105,8 +111,9 @@ export class ChangeRounds {
       if (this.#mark !== undefined) return await this.#round(this.#mark, wishes);
     } catch (error) {
       if (!(error instanceof HistoryGoneError)) throw error;
-      this.#parts.runtime.logger.warn(
-        'the archive has fallen behind the versions that are kept, and begins with a new full backup',
+      const { files, note } = this.#parts;
+      note(
+        `The archive ${files.url} has fallen behind the versions that are kept, so it has a gap, and goes on with a new full backup`,
       );
       this.#mark = undefined;
     }
@@ -117,7 +124,7 @@ export class ChangeRounds {
   async #round(before: Mark, wishes: readonly Wish[]): Promise<Ending | undefined> {
     const { runtime, signal } = this.#parts;
     const after = before.timestamp;
-    const lookedMs = runtime.clock.wallMs();
+    const lookedMs = runtime.clock.monotonicMs();
     // This survey promises nothing, and so needs no timestamp, which would cost an idle scheduler a write to its disk.
     const led = await this.#survey.take({ after, upTo: 0n }, signal);
     const hasNewRawKeys = await this.#findsRawKeys(led);
@@ -133,14 +140,14 @@ export class ChangeRounds {
     }
     // Coordination comes first, so that a mark stands behind no change that was made after its time.
     const revisions = isMachineQuiet ? before : await this.#machine.read(before, (block) => this.#log.add(block));
-    const mark = await this.#takeMark(revisions);
+    const { mark, takenMs } = await this.#takeMark(revisions);
     const upTo = mark.timestamp;
     const ranges = changedRanges(await this.#survey.take({ after, upTo }, signal));
     const take = (packed: Uint8Array) => this.#log.add({ type: 'commits', packed });
     await this.#commits.read(ranges, { after, upTo, positions: this.#positions, signal, take });
     this.#machineState = machineState;
     if (hasNewRawKeys) this.#log.noteRawKeys();
-    const ending = this.#end(mark, led, reason);
+    const ending = this.#end({ mark, takenMs }, led, reason);
     if (isNoteDue) await this.#noteIdle(mark);
     return ending;
   }
@@ -156,26 +163,28 @@ export class ChangeRounds {
     // This makes the leaders remember their commits, so that the first round needs no pass over their regions.
     await settle(await untilAborted(this.#database.timestamps.next(), signal));
     const led = await this.#survey.take({ after: maxTimestamp, upTo: 0n }, signal);
-    const mark = await this.#takeMark(await this.#machine.revisions());
-    await settle(mark.timestamp);
-    return this.#end(mark, led, 'chainStart');
+    const taken = await this.#takeMark(await this.#machine.revisions());
+    await settle(taken.mark.timestamp);
+    return this.#end(taken, led, 'chainStart');
   }
 
   /** `led` was surveyed before the mark was taken. */
-  #end(mark: Mark, led: readonly LedRegion[], reason: MarkReason | undefined): Ending {
+  #end({ mark, takenMs }: TakenMark, led: readonly LedRegion[], reason: MarkReason | undefined): Ending {
     this.#mark = mark;
     this.#positions = this.#positions.advancedBy(led, rangesOutside(transactionRange, led).length === 0);
     const logIndexes = this.#positions.toIndexes(this.#parts.limits.savedLogPositions);
-    return this.#log.endRound({ mark, logIndexes }, reason);
+    return this.#log.endRound({ mark, logIndexes }, takenMs, reason);
   }
 
-  async #takeMark({ accountsRevision, revision }: Revisions): Promise<Mark> {
+  async #takeMark({ accountsRevision, revision }: Revisions): Promise<TakenMark> {
     const { runtime, signal } = this.#parts;
-    const askedMs = Math.floor(runtime.clock.wallMs());
+    const askedMs = runtime.clock.monotonicMs();
     const timestamp = await untilAborted(this.#database.timestamps.next(), signal);
+    const answeredMs = runtime.clock.monotonicMs();
+    const wallMs = Math.floor(runtime.clock.wallMs());
     // Mostly the timestamp has the time of the clock, and tells best when it was given out.
-    const timeMs = Math.max(askedMs, Math.min(timeOf(timestamp, 0), Math.floor(runtime.clock.wallMs())));
-    return { timestamp, timeMs, revision, accountsRevision };
+    const agoMs = Math.max(0, Math.min(-leadOf({ timestamp, timeMs: wallMs }), Math.ceil(answeredMs - askedMs)));
+    return { mark: { timestamp, timeMs: wallMs - agoMs, revision, accountsRevision }, takenMs: answeredMs - agoMs };
   }
 
   /** Saves the position, and plans the next time, which has to come well within the lifetime of old versions. */

@@ -57,6 +57,8 @@ export async function writeFullBackup(parts: BackupParts, name: string, base: Ch
     revision: summary.revision,
     accountsRevision: summary.accountsRevision,
     rawDigest: summary.raw.text,
+    steadyMs: from.header.steadyMs,
+    keepMs: parts.keepMs,
   };
   // The next writer removes the parts of a backup that it finds unfinished.
   await log.confirm();
@@ -67,6 +69,7 @@ export async function writeFullBackup(parts: BackupParts, name: string, base: Ch
 async function store({ patientFiles, progress }: SessionParts, name: string, content: Uint8Array): Promise<void> {
   const isStored = await patientFiles.create(name, await patientFiles.seal(name, content));
   if (!isStored) throw new UnavailableError(`the archive has another file named ${name}`);
+  progress.succeed('backup');
   progress.advance();
 }
 

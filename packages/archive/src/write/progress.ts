@@ -6,6 +6,13 @@ const tasks = ['upload', 'round', 'backup', 'retention'] as const;
 /** One of the tasks of a writer. `upload` includes claiming the archive. */
 export type Task = (typeof tasks)[number];
 
+/** The latest failure of a task, and the monotonic time since which the task has been failing. */
+export interface Failure {
+  readonly task: Task;
+  readonly error: Error;
+  readonly sinceMs: number;
+}
+
 /** Whether the tasks of a writer get on, and why they do not. */
 export class Progress {
   /** The monotonic times at which work was last done, and at which a task last failed. */
@@ -14,16 +21,20 @@ export class Progress {
   /** Hears of each failure. */
   onFailure: (task: Task, error: Error) => void = () => {};
   readonly #clock: Clock;
-  readonly #failures = new Map<Task, { readonly error: Error; readonly sinceMs: number }>();
+  readonly #failures = new Map<Task, Failure>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
     this.advancedMs = clock.monotonicMs();
   }
 
-  /** The failure that matters most, and the monotonic time since which its task has been failing. */
-  get failure(): { readonly error: Error; readonly sinceMs: number } | undefined {
-    return tasks.map((task) => this.#failures.get(task)).find((failure) => failure !== undefined);
+  /** Those of all tasks that are failing; the one that matters most comes first. */
+  get failures(): Failure[] {
+    return tasks.flatMap((task) => this.#failures.get(task) ?? []);
+  }
+
+  get failure(): Failure | undefined {
+    return this.failures[0];
   }
 
   /** Notes that the target has taken a file. */
@@ -39,7 +50,7 @@ export class Progress {
     const error = cause instanceof Error ? cause : new Error(String(cause));
     const nowMs = this.#clock.monotonicMs();
     if (task !== 'retention') this.failedMs = nowMs;
-    this.#failures.set(task, { error, sinceMs: this.#failures.get(task)?.sinceMs ?? nowMs });
+    this.#failures.set(task, { task, error, sinceMs: this.#failures.get(task)?.sinceMs ?? nowMs });
     this.onFailure(task, error);
   }
 }

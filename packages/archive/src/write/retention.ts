@@ -1,36 +1,37 @@
 // A time is restored from the latest full backup before it, and the changes since. So the latest backup that is older than `keep` stays,
 // with all that follows it, and everything before it goes. Only files with the names of an archive are ever removed.
+//
+// No single reading of a clock makes a backup old. Its age is the greater of two lower bounds:
+// - the time that writers have been running since, by their monotonic clocks;
+// - the time by the wall clock, less the longest step from one backup to the next or to the present, since that step may be a wrong reading.
 import { runBounded } from '@flotilla/runtime';
 import type { ArchiveFiles } from '../archive-files.ts';
+import type { KnownArchive } from '../archive-record.ts';
 import type { Manifest } from '../format/file-content.ts';
-import { baseSequenceOf, changeFileOf, manifestFileOf } from '../format/file-names.ts';
+import { baseSequenceOf, changeFileOf, knockFileOf, manifestFileOf } from '../format/file-names.ts';
+import type { BackupShelf } from './backup-shelf.ts';
 import type { SessionParts } from './session-parts.ts';
 
-/** The full backups of an archive, as a writer has found them. */
-export interface FoundBackups {
-  /** Those with a manifest, in the order of their bases. */
-  readonly names: readonly string[];
-  /** `undefined` for a manifest that cannot be read. */
-  manifestOf(name: string): Promise<Manifest | undefined>;
-  /** `undefined` also for a backup that lacks a part. */
-  whole(name: string): Promise<Manifest | undefined>;
-  /** Whether the writer is making the backup, or may have completed it after `names` were listed. */
-  isOwn(name: string): boolean;
+/** Where the archive stands for its writer. */
+export interface RetentionBasis {
+  readonly known: Pick<KnownArchive, 'takenWithKeepMs'>;
+  /** The archive's `steadyMs` at present. */
+  readonly steadyMs: number;
 }
 
 const removalsAtOnce = 8;
 
-/** Removes what no time within `keep` needs, and the parts of backups that were never completed. */
-export async function removeOldFiles({ files, keepMs, runtime }: SessionParts, found: FoundBackups): Promise<void> {
-  for (const name of await files.begunBackups()) {
-    if (!found.names.includes(name) && !found.isOwn(name)) await removeParts(files, name);
-  }
-  const oldest = await oldestNeeded(found, runtime.clock.wallMs() - keepMs);
+/** Removes what no time within `keep` needs. */
+export async function removeOldFiles(parts: SessionParts, shelf: BackupShelf, basis: RetentionBasis): Promise<void> {
+  const { files } = parts;
+  const names = await shelf.names();
+  const oldest = await oldestNeeded(parts, shelf, names, basis);
   if (oldest === undefined) return;
   const firstNeeded = baseSequenceOf(oldest.name);
-  for (const name of found.names.filter((one) => baseSequenceOf(one) < firstNeeded)) {
+  for (const name of names.filter((one) => baseSequenceOf(one) < firstNeeded)) {
     // The manifest goes first, so that no reader is promised a backup that lacks something.
     await files.remove(manifestFileOf(name));
+    shelf.forget(name);
     await removeParts(files, name);
   }
   for await (const sequences of files.sequencePages()) {
@@ -40,22 +41,43 @@ export async function removeOldFiles({ files, keepMs, runtime }: SessionParts, f
   }
 }
 
+/** Removes the parts of backups that were never completed, and the signals from before `head`. Only the archive's writer may. */
+export async function removeLeftovers(files: ArchiveFiles, shelf: BackupShelf, head: number): Promise<void> {
+  const begun = await files.begunBackups();
+  const names = await shelf.names();
+  for (const name of begun) if (!names.includes(name) && !shelf.own.has(name)) await removeParts(files, name);
+  for (const name of await files.signals()) {
+    if (!name.startsWith(knockFileOf()) || name < knockFileOf(head)) await files.remove(name);
+  }
+}
+
 /** Removes the parts of a full backup. */
 export async function removeParts(files: ArchiveFiles, name: string): Promise<void> {
   await runBounded(await files.partsOf(name), removalsAtOnce, (part) => files.remove(part));
 }
 
 /** The latest whole backup that serves the earliest time that is kept. */
-async function oldestNeeded(found: FoundBackups, earliestMs: number): Promise<Manifest | undefined> {
-  const old: string[] = [];
-  for (const name of found.names) {
-    const manifest = await found.manifestOf(name);
-    if (manifest !== undefined && manifest.from.timeMs > earliestMs) break;
-    old.push(name);
-  }
-  for (const name of old.reverse()) {
-    const manifest = await found.whole(name);
-    if (manifest !== undefined) return manifest;
+async function oldestNeeded(
+  { keepMs, runtime }: SessionParts,
+  shelf: BackupShelf,
+  names: readonly string[],
+  { known, steadyMs }: RetentionBasis,
+): Promise<Manifest | undefined> {
+  const manifests: Manifest[] = [];
+  for (const name of names) manifests.push(...[(await shelf.manifestOf(name)) ?? []].flat());
+  // A database that may have taken the archive by mistake keeps what the former writers would have kept.
+  const sparesFormer = known.takenWithKeepMs === keepMs;
+  const nowMs = runtime.clock.wallMs();
+  let laterMs = nowMs;
+  let longestStepMs = 0;
+  for (const [at, manifest] of [...manifests.entries()].reverse()) {
+    const { timeMs } = manifest.from;
+    longestStepMs = Math.max(longestStepMs, laterMs - timeMs);
+    laterMs = timeMs;
+    const ageMs = Math.max(steadyMs - (manifest.steadyMs ?? 0), nowMs - timeMs - longestStepMs);
+    const formerKeepsMs = sparesFormer ? manifests.slice(0, at).map((earlier) => earlier.keepMs ?? 0) : [];
+    if (ageMs >= Math.max(keepMs, ...formerKeepsMs) && (await shelf.whole(manifest.name)) !== undefined)
+      return manifest;
   }
   return undefined;
 }

@@ -8,10 +8,16 @@ import type { Progress } from './progress.ts';
 export interface SessionParts {
   /** Makes each call once. The tasks repeat what has failed. */
   readonly files: ArchiveFiles;
-  /** Outlasts a short outage, for work that is costly to begin again. */
+  /** Outlasts an outage of minutes, for work that is costly to begin again. */
   readonly patientFiles: ArchiveFiles;
   readonly ledger: Ledger;
   readonly keepMs: number;
+  readonly intervalMs: number;
+  readonly answersKnocks: boolean;
+  /** Whether the database has not served a call yet. */
+  readonly isFresh: () => boolean;
+  /** Tells the operator something. */
+  readonly note: (text: string) => void;
   readonly limits: ArchiveLimits;
   readonly progress: Progress;
   readonly runtime: Runtime;

@@ -259,7 +259,9 @@ export class SharedDirectory implements LocalStore {
 
   /** A takeover neither waits for the archive's target nor fails for its sake, since the other processes wait for the takeover. */
   readonly #startArchive = async (local: LocalDatabase): Promise<void> => {
-    if (this.#archive !== undefined) await local.startArchive(this.#archive, this.storeId === 0);
+    if (this.#archive === undefined) return;
+    const isOpening = this.storeId === 0;
+    await local.startArchive(isOpening ? this.#archive : { ...this.#archive, claiming: undefined }, isOpening);
   };
 
   /** A stand-in makes room for a peer. */

@@ -94,5 +94,6 @@ export const clusterFields = {
     intervalMs: boundedByHandler,
     takeOver: text,
     isUnattended: flag,
+    answersKnocks: flag,
   },
 };

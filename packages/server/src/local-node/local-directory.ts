@@ -24,6 +24,7 @@ import {
   openClassicLevelEngine,
   readDirectoryMarker,
   takeOverDirectory,
+  unfinishedRestoreOf,
   writeDirectoryMarker,
 } from '@flotilla/engine';
 import type { DirectoryFormat } from '@flotilla/raftstore';
@@ -47,13 +48,15 @@ export interface LocalDirectory {
  * Opens the databases of a directory, which is made if need be, and brings an earlier format up to date. `onOpen` receives each database
  * as soon as it is open, so that the caller can close it after a failure too.
  *
- * @throws {EngineError} when the directory is in use, damaged, of a later format, or that of a storage node which cannot serve alone.
+ * @throws {EngineError} when the directory is in use, damaged, half restored, of a later format, or that of a storage node which cannot serve alone.
  */
 export async function openLocalDirectory(
   directory: string,
   { clock, logger }: Pick<Runtime, 'clock' | 'logger'>,
   onOpen: (engine: Engine) => void,
 ): Promise<LocalDirectory> {
+  const unfinished = unfinishedRestoreOf(directory);
+  if (unfinished !== undefined) throw new EngineError('engineNotFound', unfinished, directory);
   await makeDirectory(directory);
   // A symbolic link may be pointed elsewhere while the databases are open.
   const path = await realpath(directory);

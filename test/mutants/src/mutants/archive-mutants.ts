@@ -2,7 +2,7 @@ import type { Mutant } from '../mutant.ts';
 
 const profile = 'archive';
 
-/** Bugs in archives: which changes a writer reads and stores, which files it keeps, and which changes a restore takes. */
+/** Bugs in archives: which changes a writer reads and stores, who may write, which files it keeps, and which changes a restore takes. */
 export const archiveMutants: readonly Mutant[] = [
   {
     id: 'archive-passes-lock',
@@ -55,6 +55,96 @@ export const archiveMutants: readonly Mutant[] = [
         module: 'archive/read/moment-records',
         find: '!this.#decided.add(clusterKey) || one.value === undefined',
         replace: 'one.value === undefined || !this.#decided.add(clusterKey)',
+      },
+    ],
+  },
+  {
+    id: 'overtaken-copy-takes-archive',
+    description: 'a copy of the latest state takes the archive although it lacks later writes',
+    profile,
+    edits: [{ module: 'archive/claim/standing', find: "known.copyOf !== 'moment'", replace: 'false' }],
+  },
+  {
+    id: 'idle-writer-taken-for-lost',
+    description: 'an idle instance answers no knock, so that its successor serves beside it',
+    profile,
+    edits: [
+      {
+        module: 'archive/write/archive-session',
+        find: 'files.has(knockFileOf(head.sequence))',
+        replace: 'Promise.resolve(false)',
+      },
+    ],
+  },
+  {
+    id: 'empty-disk-serves-unasked',
+    description: 'a database on an empty disk serves without having heard that the archive is empty',
+    profile,
+    edits: [
+      {
+        module: 'archive/claim/opening',
+        find: "content.type === 'database'",
+        replace: "content.type === 'database' || (content.type === 'nothing' && !restoresIfEmpty)",
+      },
+    ],
+  },
+  {
+    id: 'trial-takes-archive',
+    description: 'a restore forgets that it is a trial',
+    profile,
+    edits: [
+      {
+        module: 'archive/restore/restore-backup',
+        find: 'recordOfCopy(pair.value, isTrial)',
+        replace: 'recordOfCopy(pair.value, false)',
+      },
+    ],
+  },
+  {
+    id: 'vanished-archive-begun-anew',
+    description: 'a database begins a new archive where its mount is missing',
+    profile,
+    edits: [{ module: 'archive/write/archive-claim', find: 'mayBeginAnew = false', replace: 'mayBeginAnew = true' }],
+  },
+  {
+    id: 'clock-step-overlooked',
+    description: 'the times of marks never fall, so they stay in the future after a clock was ahead',
+    profile,
+    edits: [{ module: 'archive/write/change-log', find: 'isFirst && earliestMs > 0', replace: 'false' }],
+  },
+  {
+    id: 'one-clock-reading-removes-files',
+    description: 'retention believes the wall clock',
+    profile,
+    edits: [{ module: 'archive/write/retention', find: 'nowMs - timeMs - longestStepMs', replace: 'nowMs - timeMs' }],
+  },
+  {
+    id: 'retention-waits-for-upload',
+    description: 'old files stay until a full target has taken the waiting changes',
+    profile,
+    edits: [
+      {
+        module: 'archive/write/backup-schedule',
+        find: 'await log.confirm();',
+        replace: 'await log.drained(); await log.confirm();',
+      },
+    ],
+  },
+  {
+    id: 'restore-forgets-its-moment',
+    description: 'a restore that is run again with the same duration ago does not find the moment that it began with',
+    profile,
+    edits: [{ module: 'archive/restore/restore-backup', find: 'mark.choice === undefined ||', replace: 'true ||' }],
+  },
+  {
+    id: 'warning-hides-later-one',
+    description: 'the writer of an archive warns of no further cause while one is unresolved',
+    profile,
+    edits: [
+      {
+        module: 'archive/write/archive-warnings',
+        find: 'const causes = this.#told.get(task)',
+        replace: 'if (this.#told.size > 0) return false; const causes = this.#told.get(task)',
       },
     ],
   },

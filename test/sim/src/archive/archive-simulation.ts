@@ -12,9 +12,10 @@ import { type SimulationExtension, type SimulationOutcome, simulate } from '../s
 import { TxnAnswers } from '../txn-answers.ts';
 import { Life } from '../txn-life.ts';
 import { ViolationError } from '../violation-error.ts';
-import { readState, restoredState } from './restored-state.ts';
+import { simulateDays } from './days/days-simulation.ts';
+import { readState, restoredState, transactOf } from './restored-state.ts';
 import { SimulatedArchive, type TargetState } from './simulated-archive.ts';
-import { accountCount, accountKeyOf, type LedgerState, type Transact, TransferLedger } from './transfer-ledger.ts';
+import { accountCount, accountKeyOf, type LedgerState, TransferLedger } from './transfer-ledger.ts';
 
 type Client = WholeTransactionClient<Uint8Array>;
 
@@ -29,11 +30,14 @@ export function drawArchivePlan(seed: number): SimulationPlan {
   return { ...drawCollectionsPlan(seed, drawPlan(seed, 'archive', [], 1)), meanPauseMs: 150 };
 }
 
-/** Plays one seed of the profile `archive`. */
+/** Plays one seed of the profile `archive`: a cluster under faults, and then the days of an operator. */
 export async function simulateArchive(seed: number): Promise<SimulationOutcome> {
   const bank = new ArchivedBank(seed);
   const outcome = await simulate(drawArchivePlan(seed), { extension: bank });
-  return { ...outcome, counts: bank.counts };
+  if (outcome.failure !== undefined) return { ...outcome, counts: bank.counts };
+  const { days, failure, restores } = await simulateDays(seed);
+  const counts = { ...bank.counts, restores: bank.counts.restores + restores, 'days of an operator': days.length };
+  return { ...outcome, counts, failure: failure === undefined ? undefined : { message: failure, tail: [] } };
 }
 
 /** Two tellers that live on and two that keep dying, over an archive whose target comes and goes. In the end the archive alone is judged. */
@@ -186,18 +190,4 @@ class ArchivedBank implements SimulationExtension {
     const calls = timestampCallsOf(this.#cluster.scheduler.createClient());
     await calls.updateGcSafePoint(Math.floor(this.#nowMs) - this.#versionLifetimeMs).catch(() => undefined);
   }
-}
-
-function transactOf(client: Client): Transact {
-  return (body) =>
-    client.transaction((transaction) =>
-      body({
-        get: async (key) => {
-          const value = await transaction.get(key);
-          return value && Buffer.from(value).toString();
-        },
-        put: (key, value) => transaction.put(key, Buffer.from(value)),
-        delete: (key) => transaction.delete(key),
-      }),
-    );
 }

@@ -1,7 +1,7 @@
 import { type BackupFile, ClusterRecords, restoreBackup } from '@flotilla/archive';
 import { TestCluster } from '@flotilla/test-harness';
 import type { WholeTransactionClient } from '@flotilla/transaction';
-import type { LedgerState } from './transfer-ledger.ts';
+import type { LedgerState, Transact } from './transfer-ledger.ts';
 
 /** Reads all transactional keys that belong to the ledger. */
 export function readState(client: WholeTransactionClient<Uint8Array>): Promise<LedgerState> {
@@ -16,6 +16,21 @@ export function readState(client: WholeTransactionClient<Uint8Array>): Promise<L
     },
     { timeoutMs: 60_000 },
   );
+}
+
+/** The transactions of a client, as the ledger needs them. */
+export function transactOf(client: WholeTransactionClient<Uint8Array>): Transact {
+  return (body) =>
+    client.transaction((transaction) =>
+      body({
+        get: async (key) => {
+          const value = await transaction.get(key);
+          return value && Buffer.from(value).toString();
+        },
+        put: (key, value) => transaction.put(key, Buffer.from(value)),
+        delete: (key) => transaction.delete(key),
+      }),
+    );
 }
 
 /** Restores into an empty cluster. */

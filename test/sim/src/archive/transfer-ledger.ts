@@ -21,7 +21,7 @@ interface Transfer {
   readonly to: number;
   readonly amount: number;
   readonly beganMs: number;
-  acknowledgedMs?: number;
+  acknowledgedMs?: number | undefined;
 }
 
 interface Account {
@@ -90,6 +90,14 @@ export class TransferLedger {
       return `${key} is ${state.get(key)?.slice(0, 40)}, and by the journal it is ${expected.get(key)?.slice(0, 40)}`;
     }
     return undefined;
+  }
+
+  /** What is wrong with the state of a database that goes on in the place of another. The transfers that it may lack, from `sinceMs` on, are given up. */
+  judgeSuccessor(state: LedgerState, sinceMs: number): string | undefined {
+    for (const transfer of this.#transfers) {
+      if (!state.has(transfer.id) && (transfer.acknowledgedMs ?? 0) >= sinceMs) transfer.acknowledgedMs = undefined;
+    }
+    return this.judge(state, { atMs: this.#nowMs() + 1, last: state, slackMs: 0 });
   }
 }
 

@@ -1,0 +1,43 @@
+// An idle writer uploads nothing, and so looks like one that is lost. Whoever wants to succeed it therefore knocks: it leaves an empty file
+// that is named after the head. A writer that answers knocks looks for that file every two seconds, and answers with a new head.
+//
+// Silence is only evidence. A writer that was merely slow finds its next number taken, and is deposed.
+import type { Runtime } from '@flotilla/runtime';
+import type { ArchiveFiles } from '../archive-files.ts';
+import { knockFileOf } from '../format/file-names.ts';
+import type { ArchiveView } from './archive-view.ts';
+
+/** How often a writer looks for a knock. Writers and their successors rely on each other's values, so these are no options. */
+export const knockLookMs = 2_000;
+/** How long a successor waits for a file: from a writer that answers knocks, and from one that uploads each second while it is busy. */
+const silenceMs = { afterKnock: 7_000, withoutKnock: 3_000 };
+const lookEveryMs = 500;
+
+/** Leaves a knock, if the head's writer would look for one. @throws {BackupError} what the target fails with. */
+export async function knock(files: ArchiveFiles, { head, last }: ArchiveView): Promise<void> {
+  if (head?.answersKnocks !== undefined && !head.isClosed) await files.create(knockFileOf(last), new Uint8Array(0));
+}
+
+/**
+ * Whether the head stays the last file for as long as its writer would need for another. The caller has knocked. A knock that was not
+ * answered stays, for a writer that wakes up later.
+ *
+ * @throws {BackupError} what the target fails with.
+ */
+export async function staysSilent(
+  files: ArchiveFiles,
+  { head, last }: ArchiveView,
+  { clock, timers }: Runtime,
+): Promise<boolean> {
+  if (head === undefined || head.isClosed) return true;
+  const hasKnocked = head.answersKnocks !== undefined;
+  const endMs = clock.monotonicMs() + (hasKnocked ? silenceMs.afterKnock : silenceMs.withoutKnock);
+  for (let isOver = false; !isOver; ) {
+    await timers.sleep(lookEveryMs, files.signal);
+    isOver = clock.monotonicMs() >= endMs;
+    if ((await files.sequences(last + 1)).length === 0) continue;
+    if (hasKnocked) await files.remove(knockFileOf(last)).catch(() => {});
+    return false;
+  }
+  return true;
+}

@@ -1,0 +1,155 @@
+// Who may write an archive. This file decides it, from what a database knows and from the archive's last file, the head.
+//
+// Files of changes are numbered, and are written only if their name is free. So of two databases that go on from one head, one succeeds,
+// and the other finds a new head and is judged again. A chain of files is a timeline: a database that takes an archive begins a new chain
+// with a full backup, and changes no earlier file.
+//
+//   the database       the archive                                                  standing
+//   never had it       is empty                                                     begins
+//                      was begun by a database that never served a call             succeeds, if this one is as new
+//                      has other files                                              foreign
+//   has written it     has this database's file as its head                         writes
+//                      has another database's file as its head                      deposed
+//                      is empty                                                     vanished
+//   is a copy          has no change that the copy lacks                            succeeds
+//                      has later changes, and their writer may be running           stillWritten
+//                      has later changes, and the copy is of the latest state       overtaken
+//                      has later changes, and the copy is of an earlier moment      succeeds
+//   is a trial copy    whatever it has                                              trial
+//
+// A database that `succeeds` first makes sure that the former writer has gone (`former-writer.ts`), and says that it has taken the archive.
+// The operator overrules `deposed`, `overtaken`, `stillWritten` and `vanished` by naming the timeline. The name is good for one takeover, so
+// an option that was left in a program does nothing.
+//
+// Invariants:
+// - A write leaves the archive's latest state only if somebody has asked for an earlier moment, or has named the timeline.
+// - A database knows its own head: it notes the id of each file before it sends the file. A copy of its directory does not.
+// - No standing depends on the time of day.
+import type { KnownArchive } from '../archive-record.ts';
+import { BackupError } from '../backup-error.ts';
+import type { ChangeFileHeader } from '../format/file-content.ts';
+import type { ArchiveView } from './archive-view.ts';
+
+/** Why a database does not write an archive. */
+export type Refusal = 'foreign' | 'deposed' | 'vanished' | 'stillWritten' | 'overtaken' | 'trial';
+
+/** What a database may do with an archive. `known` is what the database has to note before it writes. */
+export type Standing =
+  | { readonly type: 'begins' }
+  | { readonly type: 'writes' | 'succeeds' | 'takesOver'; readonly known: KnownArchive }
+  | { readonly type: Refusal };
+
+/** A database that wants to write an archive. */
+export interface Claimant {
+  readonly clusterId: number;
+  /** What it knows of the archive at this place, and of the archive that the head belongs to. Mostly both are the same. */
+  readonly expected: KnownArchive | undefined;
+  readonly known: KnownArchive | undefined;
+  /** Whether its directory has just been made. */
+  readonly isFresh: boolean;
+  /** The timeline that the operator has named. */
+  readonly takeOver: string | undefined;
+}
+
+/** A refusal as an error. */
+export class StandingError extends BackupError {
+  readonly refusal: Refusal;
+
+  constructor(refusal: Refusal, view: Pick<ArchiveView, 'url' | 'head'>, expected?: KnownArchive) {
+    const timeline = refusal === 'vanished' ? emptyTimelineOf(expected) : view.head && timelineOf(view.head);
+    super(refusal === 'vanished' ? 'archiveUnavailable' : 'archiveInUse', textOf(refusal, view.url, timeline));
+    this.refusal = refusal;
+  }
+}
+
+/** Applies the table above. */
+export function standingOf(view: ArchiveView, claimant: Claimant): Standing {
+  const { expected, known, takeOver } = claimant;
+  const { head, last, url } = view;
+  if (expected?.copyOf === 'trial' || known?.copyOf === 'trial') return { type: 'trial' };
+  if (view.isEmpty) {
+    if (expected === undefined || takeOver === emptyTimelineOf(expected)) return { type: 'begins' };
+    return expected.sequence === 0 ? { type: 'writes', known: expected } : { type: 'vanished' };
+  }
+  if (head === undefined) {
+    const isOwn = expected !== undefined && last <= expected.sequence + 1;
+    return isOwn ? { type: 'writes', known: afterLoss(expected, view) } : { type: 'foreign' };
+  }
+  if (known === undefined) {
+    if (!claimant.isFresh || !isUnused(view)) return { type: 'foreign' };
+    return { type: 'succeeds', known: { ...atHead(view, head), formerClusterId: head.clusterId } };
+  }
+  const standing = standingAt(view, head, known, claimant.clusterId);
+  if ('known' in standing || takeOver !== timelineOf(head)) return standing;
+  return { type: 'takesOver', known: { ...known, ...atHead(view, head), url } };
+}
+
+/** Whether the archive holds no data: its database was new, and got no further than the first file. */
+export function isUnused({ hasFullBackups, head }: ArchiveView): boolean {
+  const isBare = head?.changeFiles === 0 && !head.hasRawKeys && head.fullBackup === undefined;
+  return isBare && head.isFresh === true && !hasFullBackups;
+}
+
+/** Whether a writer that stays silent is known to have gone. Otherwise it may merely be idle. */
+export function endsVisibly(head: ChangeFileHeader): boolean {
+  return head.answersKnocks === 'always';
+}
+
+function standingAt(view: ArchiveView, head: ChangeFileHeader, known: KnownArchive, clusterId: number): Standing {
+  const { last, url } = view;
+  const isOwn = head.clusterId === clusterId;
+  const isCopy = !isOwn && known.formerClusterId !== undefined;
+  const goesOn = (from: KnownArchive): Standing =>
+    isCopy ? { type: 'succeeds', known: from } : { type: 'writes', known: withoutOrigin(from) };
+  if (!isOwn && !isCopy) return { type: 'deposed' };
+  if (head.sequence === last && head.id === known.fileId) return goesOn({ ...known, url });
+  const followed = { ...known, ...atHead(view, head) };
+  if (head.sequence === last && known.nextIds.includes(head.id))
+    return goesOn({ ...followed, position: known.position });
+  const isBehindKnown = head.sequence < known.sequence || head.id === known.fileId;
+  if (isBehindKnown && last <= known.sequence + 1) return goesOn(afterLoss(known, view));
+  if (!isCopy) return { type: 'deposed' };
+  if (!head.isClosed && !endsVisibly(head) && view.hasChangedSinceCopy) return { type: 'stillWritten' };
+  return view.hasChangedSinceCopy && known.copyOf !== 'moment' ? { type: 'overtaken' } : goesOn(followed);
+}
+
+function atHead({ last, url }: ArchiveView, { archiveId, id }: ChangeFileHeader): KnownArchive {
+  return { archiveId, url, sequence: last, fileId: id, nextIds: [], position: undefined };
+}
+
+/** The last files were lost or damaged. Their numbers are not used again, so that readers see the loss. */
+function afterLoss(known: KnownArchive, { last, url }: ArchiveView): KnownArchive {
+  const nextIds = last > known.sequence ? [] : known.nextIds;
+  return { ...known, url, sequence: Math.max(known.sequence, last), nextIds, position: undefined };
+}
+
+function withoutOrigin(known: KnownArchive): KnownArchive {
+  return { ...known, formerClusterId: undefined, copyOf: undefined };
+}
+
+function timelineOf({ archiveId, chain }: Pick<ChangeFileHeader, 'archiveId' | 'chain'>): string {
+  return `${archiveId.slice(0, 8)}-${chain}`;
+}
+
+/** The name by which the operator confirms that an archive has gone for good. */
+function emptyTimelineOf(expected: KnownArchive | undefined): string | undefined {
+  return expected && timelineOf({ archiveId: expected.archiveId, chain: 0 });
+}
+
+function textOf(refusal: Refusal, url: string, timeline: string | undefined): string {
+  const option = `give the archive the option takeOver: '${timeline}', or run flotilla archive start with --take-over ${timeline}`;
+  switch (refusal) {
+    case 'foreign':
+      return `the archive ${url} belongs to another database. Two databases never share an archive: choose another place, or restore from it`;
+    case 'deposed':
+      return `another database, or another copy of this one, has taken the archive ${url}. To take the archive back, which keeps both histories, ${option}`;
+    case 'vanished':
+      return `${url} is missing or empty, but this database has had its archive there. Mount it, or check the endpoint. To begin a new archive there, ${option}`;
+    case 'stillWritten':
+      return `the archive ${url} is still written by another database; close that one or stop its archive first. If that database is gone, restore again. To leave its later writes behind, ${option}`;
+    case 'overtaken':
+      return `the archive ${url} has writes that this restored copy lacks; restore again, into an empty directory. To leave those writes behind, ${option}`;
+    case 'trial':
+      return `this database was restored for a trial, and never writes the archive ${url}`;
+  }
+}

@@ -1,0 +1,183 @@
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ProcessUnderTest } from '@flotilla/test-harness';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { type Database, type OpenOptions, open, restore } from '../src/index.ts';
+import { closedAfterTest, temporaryDirectory } from './databases.ts';
+
+// The simulation plays an operator's days in virtual time. These are the parts of them that need real directories and processes.
+
+const entry = new URL('../dist/main/index.js', import.meta.url).href;
+const openAt = async (path: string, options: OpenOptions = {}) =>
+  closedAfterTest(await open(path, { timeoutMs: 60_000, ...options }));
+const countOf = (db: Database) => db.collection('orders').count();
+
+/** A directory for a test, with the path of an archive in it. */
+async function place() {
+  const root = await temporaryDirectory();
+  return { root, at: (name: string) => join(root, name), archive: join(root, 'archive') };
+}
+
+/** The texts of the process's warnings from now on. */
+function warningTexts(): string[] {
+  const texts: string[] = [];
+  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((text) => void texts.push(String(text)));
+  onTestFinished(() => spy.mockRestore());
+  return texts;
+}
+
+/** Opens a database, adds an order, and closes it. Resolves with the number of its orders. */
+async function addOrder(path: string, options: OpenOptions): Promise<number> {
+  const db = await openAt(path, options);
+  const count = (await countOf(db)) + 1;
+  await db.collection('orders').put(String(count), count);
+  await db.close();
+  return count;
+}
+
+function startProgram(text: string): ProcessUnderTest {
+  const child = new ProcessUnderTest('program', [
+    '--input-type=module',
+    '--eval',
+    text.replace("'flotilla'", `'${entry}'`),
+  ]);
+  onTestFinished(async () => void (await child.stop('SIGKILL')));
+  return child;
+}
+
+/** The program under a heading of the manual, for a machine whose disk is the directory `disk`. */
+async function recipe(heading: string, disk: string, archive: string): Promise<string> {
+  const page = await readFile(new URL('../docs/backup.md', import.meta.url), 'utf8');
+  const [, program] = /```ts\n(.*?)```/s.exec(page.slice(page.indexOf(`## ${heading}`))) ?? [];
+  return (program as string).replaceAll("'./", `'${disk}/`).replaceAll('s3://bucket/shop', archive);
+}
+
+test("the manual's recipes: a first deploy, one that overlaps, one after a kill, and a drill", async () => {
+  const { archive, at } = await place();
+  const serve = `setInterval(() => {}, 1e6); const orders = db.collection('orders');
+    const add = async () => { const count = await orders.count(); await orders.put(String(count), 1); console.log('orders: ' + (count + 1)); };
+    process.on('SIGUSR2', add); await add();`;
+  const deploy = async (disk: string) => startProgram((await recipe('A deploy', at(disk), archive)) + serve);
+  const first = await deploy('first');
+  await first.heard(/orders: 1/);
+
+  const refused = await (await deploy('second')).ended;
+  expect(refused.errors).toMatch(/archiveInUse/);
+  expect(existsSync(at('second'))).toBe(false);
+  const second = await deploy('second');
+  first.signal('SIGUSR2');
+  await first.heard(/orders: 2/);
+  await first.stop('SIGTERM');
+  await second.heard(/orders: 3/);
+
+  const drill = async (disk: string) =>
+    (await startProgram(await recipe('A drill', at(disk), archive)).ended).output.toString();
+  let drills = 0;
+  await expect.poll(() => drill(`drill ${drills++}`), { timeout: 60_000 }).toMatch(/^3 orders as of 2/);
+  await second.stop('SIGKILL');
+  await (await deploy('third')).heard(/orders: 4/);
+});
+
+test.each([{}, { shared: true }, { listen: '127.0.0.1:0' }])(
+  'with %j an empty disk is restored, or refused without a trace',
+  async (options) => {
+    const { archive, at } = await place();
+    warningTexts();
+    await addOrder(at('old'), { archive });
+    await mkdir(at('new'));
+    await writeFile(join(at('new'), '.gitkeep'), '');
+    await expect(openAt(at('new'), { ...options, archive })).rejects.toMatchObject({ code: 'archiveInUse' });
+    expect(await readdir(at('new'))).toEqual(['.gitkeep']);
+    const opening = () => openAt(at('new'), { ...options, archive: { url: archive, restore: 'ifEmpty' } });
+    const all = await Promise.all('shared' in options ? [opening(), opening(), opening()] : [opening()]);
+    for (const db of all) expect(await countOf(db)).toBe(1);
+  },
+);
+
+test('an overtaken copy catches up if it was never opened, and is refused otherwise', async () => {
+  const { archive, at } = await place();
+  warningTexts();
+  await addOrder(at('old'), { archive });
+  await Promise.all(['unused', 'used'].map((name) => restore(archive, at(name))));
+  await (await openAt(at('used'))).close();
+  await addOrder(at('old'), { archive });
+  await expect(openAt(at('used'), { archive })).rejects.toThrow(/has writes that this restored copy lacks/);
+  expect(await countOf(await openAt(at('used')))).toBe(1);
+  expect(await addOrder(at('unused'), { archive })).toBe(3);
+  expect((await readdir(at('unused'))).filter((name) => /restor/i.test(name))).toEqual([]);
+});
+
+test.each([{}, { listen: '127.0.0.1:0' }])(
+  'with %j a database that has lost its archive serves, and takes it back; a trial takes none',
+  async (options) => {
+    const { archive, at } = await place();
+    const warnings = warningTexts();
+    await addOrder(at('production'), { archive });
+    await restore(archive, at('trial'), { trial: true });
+    await addOrder(at('trial'), { ...options, archive });
+    expect(warnings.splice(0)).toEqual([expect.stringMatching(/restored for a trial/)]);
+    await restore(archive, at('staging'));
+    expect(await addOrder(at('staging'), { archive })).toBe(2);
+    expect(warnings.splice(0)).toEqual([expect.stringMatching(/has taken over/)]);
+
+    await addOrder(at('production'), { ...options, archive });
+    const [, takeOver] = /takeOver: '(.+?)'/.exec(warnings.join()) ?? [];
+    expect(await addOrder(at('production'), { ...options, archive: { url: archive, takeOver } })).toBe(3);
+    await restore(archive, at('latest'));
+    expect(await countOf(await openAt(at('latest')))).toBe(3);
+  },
+);
+
+test('no archive is begun in the place of a missing mount, until the operator asks for one', async () => {
+  const { at } = await place();
+  const archive = join(at('mnt'), 'shop');
+  const warnings = warningTexts();
+  await addOrder(at('data'), { archive });
+  await rm(archive, { recursive: true });
+  await addOrder(at('data'), { archive, timeoutMs: 3_000 });
+  expect(await readdir(at('mnt'))).toEqual([]);
+  const [, takeOver] = /missing or empty.*takeOver: '(.+?)'/.exec(warnings.splice(0).join()) ?? [];
+  await addOrder(at('data'), { archive: { url: archive, takeOver } });
+  expect(warnings).toEqual([expect.stringMatching(/has begun a new archive/)]);
+  await restore(archive, at('latest'));
+  expect(await countOf(await openAt(at('latest')))).toBe(3);
+});
+
+test.each(['exists', 'is absent'])(
+  'half a restore into a directory that %s is never opened, and goes on with its moment',
+  async (state) => {
+    const { archive, at, root } = await place();
+    const directory = at('restored');
+    await addOrder(at('data'), { archive });
+    if (state === 'exists') await mkdir(directory);
+    const onProgress = "onProgress: () => process.kill(process.pid, 'SIGKILL')";
+    await startProgram(
+      `import { restore } from 'flotilla'; await restore('${archive}', '${directory}', { at: '0s', ${onProgress} });`,
+    ).ended;
+    await addOrder(at('data'), { archive });
+    for (const options of [
+      {},
+      { listen: '127.0.0.1:0' },
+      { archive },
+      { archive: { url: archive, restore: 'ifEmpty' } } as const,
+    ]) {
+      await expect(openAt(directory, options)).rejects.toThrow(/run (the|that) restore again/);
+    }
+    await restore(archive, directory, { at: '0s' });
+    expect(await countOf(await openAt(directory))).toBe(1);
+    expect((await readdir(root)).sort()).toEqual(['archive', 'data', 'restored']);
+  },
+);
+
+test('a restore that was killed while it moved its database is not opened, and is repeated', async () => {
+  const { archive, at } = await place();
+  warningTexts();
+  await addOrder(at('data'), { archive });
+  const workplace = join(at('half'), '.flotilla-restoring');
+  await restore(archive, join(workplace, 'db'));
+  await writeFile(join(workplace, 'MOVING'), '');
+  await rename(join(workplace, 'db', 'kv'), join(at('half'), 'kv'));
+  await expect(openAt(at('half'))).rejects.toThrow(/run the restore again/);
+  expect(await countOf(await openAt(at('half'), { archive: { url: archive, restore: 'ifEmpty' } }))).toBe(1);
+});
