@@ -5,7 +5,7 @@ import { type CollectionCalls, WholeSnapshot, WholeTransaction } from '@flotilla
 import type { Queue, TransactionQueue } from '@flotilla/queue';
 import { optionCheck, TransientMap } from '@flotilla/runtime';
 import { ClusterVersionTracker, type SchedulerClient } from '@flotilla/scheduler-client';
-import type { ClientDependencies, FirstScan, IndexUpkeep, Transaction } from '@flotilla/txn-client';
+import type { Beginning, ClientDependencies, FirstScan, IndexUpkeep, Transaction } from '@flotilla/txn-client';
 import {
   admit,
   type BeginOptions,
@@ -93,6 +93,11 @@ export const transactionWeight = 2;
 
 /** The program goes on with a snapshot, or a transaction that it ends by hand, after the call that has begun it. */
 const opening: CallKind = { line: 'others', isRequestsOnly: true };
+
+/** What a transaction knows of the call that runs it. Only the runs of a closure have a `reservation`. */
+type Run = Pick<Beginning, 'attempt' | 'isRepeatable' | 'mayPresume' | 'reservation'>;
+
+const byHand: Run = { attempt: 1, isRepeatable: false };
 
 const begin = { isolation: true, timeoutMs: true, signal: true } as const;
 const checkOptionsOf = {
@@ -224,14 +229,20 @@ export class TransactionRunner<Data> {
     const firstReads = plan.isOfProgram === true ? this.#firstReads : undefined;
     const reservation = new Reservation(this.#contention, this.deps);
     let retries: Retries | undefined;
+    let hadSnapshot = false;
     try {
       for (let attempt = 1; ; attempt += 1) {
         const call = attempt === 1 ? time : time.renewed();
         // Only a run with a snapshot reserves its keys.
         const isNamed = attempt === 1 && plan.beginsWithoutSnapshot === true && !reservation.isWanted;
-        const tx =
-          (isNamed ? this.#beginWithoutSnapshot(options, call) : undefined) ??
-          (await this.#begin(options, attempt, attempt < attempts, call, reservation, firstReads));
+        let tx = isNamed ? this.#beginWithoutSnapshot(options, call) : undefined;
+        if (tx === undefined) {
+          const isRepeatable = attempt < attempts;
+          // A wrong presumption costs a run, and that happens once in a call.
+          const mayPresume = isRepeatable && !hadSnapshot;
+          hadSnapshot = true;
+          tx = await this.#begin(options, { attempt, isRepeatable, mayPresume, reservation }, call, firstReads);
+        }
         try {
           if (retries !== undefined && retries.keysAhead.length > 0) await tx.lockAhead(retries.keysAhead);
           const result = await body(tx);
@@ -268,7 +279,7 @@ export class TransactionRunner<Data> {
     checkOptionsOf.begin(options);
     this.#checkOpen();
     checkBeginOptions(options);
-    return admit(this.deps, options, transactionWeight, (time) => this.#begin(options, 1, false, time), opening);
+    return admit(this.deps, options, transactionWeight, (time) => this.#begin(options, byHand, time), opening);
   }
 
   /** A snapshot for the program, which waits for admission. */
@@ -346,13 +357,11 @@ export class TransactionRunner<Data> {
     return transaction as WholeTransaction<Data> & WholeCollectionCalls;
   }
 
-  /** `reservation` is given for the runs of a closure, whose steps all share `time`. */
+  /** All steps of a closure's run share `time`. */
   async #begin(
     options: BeginOptions,
-    attempt: number,
-    isRepeatable: boolean,
+    { attempt, isRepeatable, mayPresume, reservation }: Run,
     time: CallTime,
-    reservation?: Reservation,
     firstReads?: FirstReads,
   ): Promise<WholeTransaction<Data> & WholeCollectionCalls> {
     const deps = this.deps;
@@ -364,6 +373,7 @@ export class TransactionRunner<Data> {
         attempt,
         call: reservation === undefined ? undefined : time,
         isRepeatable,
+        mayPresume,
         reservation,
       };
       const transaction = new WholeTransaction(this.home, beginning, options, this.#codec, deps);

@@ -35,7 +35,9 @@ export interface CommitBasis {
   readonly reader: { getPair(key: Uint8Array, time: CallTime): Promise<BytePair | undefined> };
   /** Takes what is presumed in the place of a read; `undefined` where everything has to be read. */
   readonly presumptions: PresumedStates | undefined;
-  /** Whether the writes have rows already that rest on presumptions, each of which has to be decided again. */
+  /** Whether the transaction may have read a key and found it. */
+  readonly mayHaveFound?: ((key: Uint8Array) => boolean) | undefined;
+  /** @deprecated Always false. */
   readonly hasPresumedRows: boolean;
 }
 

@@ -49,7 +49,7 @@ export { SecondaryCommits } from './secondary-commits.ts';
 export { SnapshotHold } from './snapshot-hold.ts';
 export { type ByteRange, type FirstScan, SnapshotReader } from './snapshot-reader.ts';
 export { TimestampSource } from './timestamp-source.ts';
-export { ClientTransaction } from './transaction.ts';
+export { type Beginning, ClientTransaction } from './transaction.ts';
 export type { EntryAccess, PairReader, Transaction, TransactionBody } from './transaction-calls.ts';
 export {
   IndexMismatchError,

@@ -1,5 +1,6 @@
 // A transaction need not read a key that it writes, if it can guess the key's state. The guess travels with the key's mutation, and the
-// store refuses the prewrite unless the key is in that state. From then on the lock keeps it so. A wrong guess costs a refused prewrite.
+// store refuses the prewrite unless the key is in that state. From then on the lock keeps it so. A wrong guess is a conflict.
+// So the upkeep of indexes guesses only in a run that can be repeated, and the next run reads.
 //
 // A transaction that guesses all that it would read needs no snapshot. Its start timestamp only names it, and it takes effect at its commit,
 // whose timestamp the leaders fetch.

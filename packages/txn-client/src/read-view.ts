@@ -4,6 +4,7 @@ import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
+import type { FoundKeys } from './found-keys.ts';
 import { MergedScan } from './merged-scan.ts';
 import type { ReadSet } from './read-set.ts';
 import type { ByteRange, SnapshotReader } from './snapshot-reader.ts';
@@ -49,6 +50,8 @@ export interface ViewOptions {
   readonly writes?: WriteBuffer | undefined;
   /** Takes note of what is read. */
   readonly reads?: ReadSet | undefined;
+  /** Takes note of the keys that reads have found. */
+  readonly found?: FoundKeys | undefined;
   /** Runs what may fail. */
   readonly guard: <T>(work: () => Promise<T>) => Promise<T>;
 }
@@ -118,7 +121,8 @@ export class ViewReader<Data> implements ReadView<Data> {
    */
   async *scanRuns(range: ByteRange, limit: number): AsyncGenerator<Iterable<BytePair>> {
     if (limit === 0) return;
-    const { guard, reads, time, writes } = this.#options;
+    const { found, guard, reads, time, writes } = this.#options;
+    found?.addAll();
     const scan = new MergedScan(range, limit, writes);
     reads?.addScan(scan.progress);
     const firstPairs = Number.isFinite(limit) ? limit + Math.min(limit, writes?.size ?? 0) : firstPagePairs;
@@ -155,7 +159,7 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   /** Reads keys as they are stored. */
   async readPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
-    const { reads, time: timeOfCall, writes } = this.#options;
+    const { found, reads, time: timeOfCall, writes } = this.#options;
     const pairs = new Array<BytePair | undefined>(keys.length);
     const lookups: (Lookup & { readonly position: number })[] = [];
     for (let position = 0; position < keys.length; position += 1) {
@@ -165,13 +169,16 @@ export class ViewReader<Data> implements ReadView<Data> {
       if (pair === undefined) lookups.push({ key, own, position });
       else {
         reads?.addKey(key);
+        found?.add(key);
         pairs[position] = pair;
       }
     }
     const time = timeOfCall();
     if (lookups.length === 0) return pairs;
     await runBounded(lookups, maxReadsUnderWay, async (lookup) => {
-      pairs[lookup.position] = await this.#readPair(lookup, time.renewed());
+      const pair = await this.#readPair(lookup, time.renewed());
+      if (pair !== undefined) found?.add(lookup.key);
+      pairs[lookup.position] = pair;
     });
     return pairs;
   }

@@ -8,6 +8,7 @@ import type { ClientDependencies, CommitBasis, KeptSchemaVersions } from './clie
 import { Committer } from './committer.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
+import { FoundKeys } from './found-keys.ts';
 import { HeldLocks } from './held-locks.ts';
 import { lockAhead } from './lock-ahead.ts';
 import { yieldTo } from './lock-wait.ts';
@@ -36,6 +37,8 @@ export interface Beginning {
   readonly call: CallTime | undefined;
   /** Whether the transaction is run again after a conflict. */
   readonly isRepeatable: boolean;
+  /** Whether the upkeep of indexes may presume what it would have to read. A further run has to follow a conflict then. */
+  readonly mayPresume?: boolean | undefined;
   /** That of the one call. */
   readonly reservation?: Reservation | undefined;
   /** @deprecated Ignored. */
@@ -48,8 +51,8 @@ const checkOptionsOf = {
   getForUpdate: optionCheck<LockOptions>('tx.getForUpdate', { waitMs: true }),
 };
 
-/** A commit learns of the indexes of one collection in each round. */
-const maxLateRounds = 1_024;
+/** A commit learns of the indexes of one collection from each refusal. */
+const maxIndexRefusals = 1_024;
 
 /**
  * A transaction of one client: reads one snapshot, keeps its writes to itself, and commits them at once.
@@ -57,6 +60,7 @@ const maxLateRounds = 1_024;
  * Invariants, besides those of `TransactionState` and `HeldLocks`:
  * - All reads see one snapshot. Its timestamp moves only before the first read.
  * - The caller's writes change only while the transaction is active and nothing is prewritten.
+ * - A wrong presumption is a conflict. Nothing is presumed after the first prewrite.
  * - A transaction that is committed, or may be, is never rolled back.
  */
 export class ClientTransaction<Data> implements Transaction<Data> {
@@ -75,19 +79,14 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #usesCollections = false;
   /** Set once the rows of indexes are among the writes. */
   #schemaVersions: KeptSchemaVersions | undefined;
-  /** How often rows were added after a prewrite. The primary lock may lack them in its list of keys, so then only its commit decides. */
-  #lateRounds = 0;
-  /** Whether a prewrite has shown the rows to be wrong, and the right ones are not known yet. No prewrite may be sent until they are. */
-  #hasWrongRows = false;
+  /** How often a store has refused the commit for indexes that the client did not know. The primary lock may lack their rows in its list of keys. */
+  #indexRefusals = 0;
+  /** Whether the rows of such indexes are still to be added. No prewrite may be sent until they are. */
+  #lacksRows = false;
   /** Made when they are first needed. */
   #presumptions: Presumptions | undefined;
-  /**
-   * - `forRows`: only the upkeep of indexes may presume. After a wrong presumption it reads, and the commit goes on.
-   * - `byCaller`: the writes themselves rest on presumptions, so that a wrong one is a conflict.
-   * - `never`: everything is read.
-   * - `noLonger`: the same, after rows were added by presumptions.
-   */
-  #presumes: 'forRows' | 'byCaller' | 'never' | 'noLonger' = 'forRows';
+  /** Kept only while the upkeep of indexes may presume, as `Beginning.mayPresume` says. */
+  #found: FoundKeys | undefined;
   readonly #hasSnapshot: boolean;
   /** Steps that read and write just before the commit. */
   #lastSteps: Set<() => Promise<void>> | undefined;
@@ -111,7 +110,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#reservation = begin.reservation;
     this.#version = begin.start;
     this.#hasSnapshot = begin.hasNoSnapshot !== true;
-    if (!this.#hasSnapshot) this.#presumes = 'byCaller';
+    this.#found = begin.mayPresume === true ? new FoundKeys() : undefined;
     this.#options = options;
     this.#codec = codec;
     this.#deps = deps;
@@ -192,13 +191,12 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   presume(key: Uint8Array, pair: BytePair | undefined, name?: string): void {
     this.#use();
     this.#refuseFixed();
-    this.#presumes = 'byCaller';
     this.#presumed.add(key, pair, name);
   }
 
   /** Has the upkeep of indexes read everything, because presumptions have just failed. */
   forgoPresumptions(): void {
-    if (this.#presumes === 'forRows') this.#presumes = 'never';
+    this.#found = undefined;
   }
 
   fence(holder: FenceHolder): void {
@@ -263,7 +261,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     if (this.#locking !== undefined) await this.#locking.catch(() => {});
     this.#use();
     const time = this.#time();
-    if (this.#usesCollections || this.#fences.length > 0) {
+    if (this.#usesCollections || this.#lacksRows || this.#fences.length > 0) {
       await this.#prepareCollections(time);
       // No wait may lie between this check and the change of the state, or a rollback could get in between.
       this.#checkActive();
@@ -283,7 +281,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     // A transaction without writes needs no validation: it is serialized at its snapshot.
     const reads = this.#writes.size > 0 ? this.#checked : undefined;
     const validate =
-      reads === undefined && this.#lateRounds === 0
+      reads === undefined && this.#indexRefusals === 0
         ? undefined
         : async (commit: bigint, round: number, step: CallTime) =>
             reads?.validate(start, { commit, round }, this.#deps, step);
@@ -293,7 +291,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       mutations,
       commitsAtStart,
       hasSnapshot: this.#hasSnapshot,
-      isPresuming: (this.#presumptions?.size ?? 0) > 0,
+      isPresuming: this.#isPresuming,
       isRepeatable: this.#isRepeatable,
       isSecondTry,
       mayHaveLocks,
@@ -305,7 +303,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     try {
       await committer.run(time);
     } catch (cause) {
-      const error = await this.#failureOfCommit(cause, committer.leftByConflict === 'nothing', time);
+      const error = await this.#failureOfCommit(cause, time);
       if (error === undefined) {
         this.#enter({ type: 'active' });
         return this.commit();
@@ -368,6 +366,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       time: () => this.#time(),
       writes: this.#writes,
       reads: this.#reads,
+      found: this.#found,
       guard: (work) => this.#guard(work),
     });
     return this.#reader;
@@ -376,6 +375,10 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   get #presumed(): Presumptions {
     this.#presumptions ??= new Presumptions();
     return this.#presumptions;
+  }
+
+  get #isPresuming(): boolean {
+    return (this.#presumptions?.size ?? 0) > 0;
   }
 
   #newReader(): SnapshotReader {
@@ -429,7 +432,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       await this.#pendingWrites;
       await requireFeature(this.#deps.clusterVersion, 'collections', time);
       // A key that is not written has no mutation that could carry its presumption, and a fence is read in a snapshot.
-      const isUnchecked = this.#presumes === 'byCaller' && !this.#presumed.areAmong(this.#writes.byKey);
+      const isUnchecked = this.#presumptions?.areAmong(this.#writes.byKey) === false;
       if (isUnchecked || (!this.#hasSnapshot && this.#fences.length > 0)) throw new PresumptionError();
       for (const fence of this.#locks.isOpen ? this.#fences : []) {
         // Without writes nothing is checked at the commit, so the fence is read as it is now.
@@ -440,15 +443,14 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         else this.#checked = (this.#checked ?? new ReadSet()).addKey(fence.key);
       }
       this.#checkActive();
-      const adding = this.#locks.isOpen || this.#hasWrongRows ? this.#addRowsAlone(time) : undefined;
+      const adding = this.#locks.isOpen || this.#lacksRows ? this.#addRowsAlone(time) : undefined;
       if (adding !== undefined) await adding;
-      this.#hasWrongRows = false;
+      this.#lacksRows = false;
     } catch (cause) {
-      const error = toTransactionError(cause);
+      const error = time.explain(cause);
       if (error.code === 'lockTimeout') throw error;
       // As after any commit that has failed, others need not wait for the locks of the earlier try.
-      if (this.#hasWrongRows && this.#state.type === 'active')
-        this.#deps.inBackground(() => this.#locks.rollBack(false));
+      if (this.#lacksRows && this.#state.type === 'active') this.#deps.inBackground(() => this.#locks.rollBack(false));
       throw this.#fail(error);
     }
   }
@@ -470,41 +472,46 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   #basis(): CommitBasis {
-    const isAllowed = this.#presumes === 'forRows' || this.#presumes === 'byCaller';
+    const locks = this.#locks;
     // A store checks no presumption of a key that is locked already.
-    const mayPresume = isAllowed && !this.#locks.hasKeysForUpdate && this.#deps.leaderTimestamps.areOffered;
+    const isChecked = locks.isOpen && !locks.hasKeysForUpdate && this.#deps.leaderTimestamps.areOffered;
+    const mayPresume =
+      isChecked && (this.#restsOnPresumptions || (this.#found !== undefined && this.#hasTimeToRunAgain));
     return {
       reader: this.#newReader(),
       presumptions: mayPresume ? this.#presumed : undefined,
-      hasPresumedRows: this.#presumes === 'noLonger',
+      mayHaveFound: (key) => this.#found?.mayHave(key) === true,
+      hasPresumedRows: false,
     };
   }
 
+  get #restsOnPresumptions(): boolean {
+    return this.#isPresuming || !this.#hasSnapshot;
+  }
+
+  /** Whether the call has used at most a quarter of its time, so that a wrong presumption does not make the call fail. */
+  get #hasTimeToRunAgain(): boolean {
+    return this.#call !== undefined && this.#call.waitLeftMs > 3 * this.#call.spentMs;
+  }
+
   /**
-   * The error with which a commit ends; `undefined` if it now has the right rows, after it has met indexes that it did not know or has
-   * presumed wrongly. A row that was locked by the failed try has passed its check, and so is one of the right rows.
+   * The error with which a commit ends; `undefined` if the commit has met indexes that the client did not know, and goes on with their
+   * rows. A transaction that is ended by hand could not be run again, and a program's first write should not need two runs.
    */
-  async #failureOfCommit(cause: unknown, hasNoLocks: boolean, time: CallTime): Promise<TransactionError | undefined> {
+  async #failureOfCommit(cause: unknown, time: CallTime): Promise<TransactionError | undefined> {
     try {
-      const hasNewIndexes = await this.#deps.indexes.learnFrom(cause, time);
-      if (!hasNewIndexes && !(cause instanceof PresumptionError && this.#presumes === 'forRows'))
-        return toTransactionError(cause);
-      // A new run leaves no rows of a dropped index behind.
-      const runsAgain = this.#presumes === 'byCaller' || (this.#schemaVersions !== undefined && this.#isRepeatable);
-      if ((hasNewIndexes && runsAgain) || this.#lateRounds === maxLateRounds) {
-        return new TransactionError('conflict', 'the indexes of a collection have changed');
-      }
-      if (hasNewIndexes || !hasNoLocks) this.#lateRounds += 1;
-      if (this.#presumes === 'forRows') this.#presumes = this.#presumed.size > 0 ? 'noLonger' : 'never';
-      this.#presumed.clear();
-      this.#schemaVersions = undefined;
-      this.#hasWrongRows = true;
-      await this.#addRows(time);
-      this.#hasWrongRows = false;
-      return undefined;
+      if (!(await this.#deps.indexes.learnFrom(cause, time))) return toTransactionError(cause);
     } catch (error) {
       return time.explain(error);
     }
+    // A new run leaves no rows of a dropped index behind.
+    const runsAgain = this.#restsOnPresumptions || (this.#schemaVersions !== undefined && this.#isRepeatable);
+    if (runsAgain || this.#indexRefusals === maxIndexRefusals)
+      return new TransactionError('conflict', 'the indexes of a collection have changed');
+    this.#indexRefusals += 1;
+    this.#schemaVersions = undefined;
+    this.#lacksRows = true;
+    return undefined;
   }
 
   #refuseFixed(): void {

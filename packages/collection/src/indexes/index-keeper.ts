@@ -33,10 +33,10 @@ interface Kept {
   readonly first: Uint8Array;
   readonly last: Uint8Array;
   /** How many more writes have to find their entries new before the client presumes that again. */
-  doubt: number;
+  newPutsNeeded: number;
 }
 
-const doubtAfterOverwrite = 3;
+const newPutsAfterOverwrite = 3;
 /** A leader is not asked for the rows of a value whose bytes, once for each index, are more than this. It might refuse the work. */
 const maxLeaderBytes = 256 * 1024;
 
@@ -72,13 +72,13 @@ export class IndexKeeper implements IndexUpkeep {
 
   /** Whether the client's latest puts to the collection of a stored key have all made new entries. */
   expectsNewEntry(key: Uint8Array): boolean {
-    return this.#keptFor(key)?.doubt === 0;
+    return this.#keptFor(key)?.newPutsNeeded === 0;
   }
 
   /** Takes in whether a put has found its entry new. */
   noteFormer(key: Uint8Array, isNew: boolean): void {
     const kept = this.#keptFor(key);
-    if (kept !== undefined) kept.doubt = isNew ? Math.max(0, kept.doubt - 1) : doubtAfterOverwrite;
+    if (kept !== undefined) kept.newPutsNeeded = isNew ? Math.max(0, kept.newPutsNeeded - 1) : newPutsAfterOverwrite;
   }
 
   /** Takes in a catalog that was just read. */
@@ -88,7 +88,7 @@ export class IndexKeeper implements IndexUpkeep {
       const rows = indexes.map((index) => new IndexRows(collection, index));
       const first = clusterKeyOf(indexCatalogKey(collection));
       const last = clusterKeyOf(prefixEnd(indexRowsPrefix(collection)));
-      this.#kept.set(collection, { schemaVersion: BigInt(generation), indexes: rows, first, last, doubt: 0 });
+      this.#kept.set(collection, { schemaVersion: BigInt(generation), indexes: rows, first, last, newPutsNeeded: 0 });
     }
   }
 
@@ -162,8 +162,8 @@ export class IndexKeeper implements IndexUpkeep {
         changes[place]?.push({ before: formerRows[at]?.[place] ?? [], after: rows.rowsOf(entry) });
       }
     }
-    const { hasPresumedRows: writesKeptRows, presumptions, reader } = basis;
-    const source = { read: readerOver(entries, reader, time), presumptions, writesKeptRows };
+    const { presumptions, reader } = basis;
+    const source = { read: readerOver(entries, reader, time), presumptions };
     const rows = await Promise.all(indexes.map((index, place) => rowWrites(index, changes[place] ?? [], source)));
     return { entries, rows: rows.flat() };
   }
@@ -172,7 +172,7 @@ export class IndexKeeper implements IndexUpkeep {
   async #formerRows(
     indexes: readonly IndexRows[],
     own: readonly BufferedWrite[],
-    { presumptions, reader }: CommitBasis,
+    { mayHaveFound, presumptions, reader }: CommitBasis,
     time: CallTime,
   ): Promise<(RowChange['before'][] | undefined)[]> {
     const [{ key: firstKey }] = own as readonly [BufferedWrite];
@@ -186,7 +186,8 @@ export class IndexKeeper implements IndexUpkeep {
       const presumed = presumptions?.get(key);
       if (presumed !== undefined) return rowsOf(presumed.pair);
       expectsNew ??= this.expectsNewEntry(firstKey);
-      if (presumptions !== undefined && value !== undefined && expectsNew) presumptions.add(key, undefined);
+      const seemsNew = value !== undefined && expectsNew && mayHaveFound?.(key) !== true;
+      if (presumptions !== undefined && seemsNew) presumptions.add(key, undefined);
       else unknown.push(at);
       return undefined;
     });

@@ -19,25 +19,64 @@ import { outcomeOf, rulingOn, timeFor, writeByPresumption } from './presumed-wri
 
 const clearedPerTransaction = 256;
 
+/** How a single write is decided. `schemaVersion` has the leader write the rows of that version too. */
+type Way =
+  | { readonly type: 'leader'; readonly schemaVersion: bigint | undefined }
+  | { readonly type: 'presumption' | 'transaction' };
+
+/**
+ * Why an earlier way has written nothing.
+ *
+ * - `indexes`: the leader has told of indexes that the client did not know.
+ * - `obstacle`: a lock, a taken unique field or a changed entry was in the way, or the rows were too much work for the leader.
+ */
+type Setback = 'indexes' | 'obstacle';
+
+/**
+ * Chooses the way of a single write. The first row that fits counts. No way is tried twice.
+ *
+ * | case                                                         | way                               | in                  |
+ * | ------------------------------------------------------------ | --------------------------------- | ------------------- |
+ * | behind a write fence, or after an obstacle                   | an ordinary transaction           | this file           |
+ * | no setback, and no index is known                            | the leader decides                | `entry-calls.ts`    |
+ * | no setback, and one region holds the entries and their rows  | the leader decides, with the rows | `entry-calls.ts`    |
+ * | the client has a spare timestamp to identify the write       | a transaction without a snapshot  | `presumed-write.ts` |
+ * | otherwise                                                    | an ordinary transaction           | this file           |
+ */
+function wayOf(deps: IndexDependencies, { key, value }: EntryWrite, setback: Setback | undefined): Way {
+  if (setback === 'obstacle' || writeFencesOf(deps).length > 0) return { type: 'transaction' };
+  if (setback === undefined) {
+    const schemaVersion = deps.indexes.versionForLeader(key, value?.length ?? 0);
+    if (schemaVersion !== undefined || !deps.indexes.covers(key)) return { type: 'leader', schemaVersion };
+  }
+  return { type: deps.leaderTimestamps.hasName ? 'presumption' : 'transaction' };
+}
+
 /** As `writeEntry`, for a collection with or without indexes. `seen` is the entry as the caller has just read it. */
 export function writeAnyEntry(
   deps: IndexDependencies,
   write: EntryWrite,
   time: CallTime,
   seen?: LeftEntry,
+  setback?: Setback,
 ): Promise<WrittenEntry> {
-  const { indexes } = deps;
-  const schemaVersion = indexes.versionForLeader(write.key, write.value?.length ?? 0);
-  if ((schemaVersion === undefined && indexes.covers(write.key)) || writeFencesOf(deps).length > 0)
-    return writeInTransaction(deps, write, time, seen);
-  return writeEntry(deps, write, time, schemaVersion).then(
-    // What the leader has found in the way would refute a presumption too.
-    (written) => (written.answer.needsTransaction ? writeInTransaction(deps, write, time, seen, true) : written),
-    async (error: unknown) => {
-      if (!(await indexes.learnFrom(error, time))) throw error;
-      return writeInTransaction(deps, write, time, seen);
-    },
-  );
+  const way = wayOf(deps, write, setback);
+  switch (way.type) {
+    case 'leader':
+      return writeEntry(deps, write, time, way.schemaVersion).then(
+        (written) => (written.answer.needsTransaction ? writeAnyEntry(deps, write, time, seen, 'obstacle') : written),
+        async (error: unknown) => {
+          if (!(await deps.indexes.learnFrom(error, time))) throw error;
+          return writeAnyEntry(deps, write, time, seen, 'indexes');
+        },
+      );
+    case 'presumption':
+      return writeByPresumption(deps, kvrpcpb.WriteEntryRequest.create(write), time, seen).then(
+        (written) => written ?? writeAnyEntry(deps, write, time, seen, 'obstacle'),
+      );
+    case 'transaction':
+      return writeInTransaction(deps, kvrpcpb.WriteEntryRequest.create(write), time, setback === 'obstacle');
+  }
 }
 
 /** Deletes the entries of a range of a collection with or without indexes, and resolves with their number. */
@@ -76,21 +115,17 @@ export async function clearAnyEntries(
 /** Applies the rule that a leader has for the write. */
 async function writeInTransaction(
   deps: IndexDependencies,
-  write: EntryWrite,
+  request: kvrpcpb.WriteEntryRequest,
   time: CallTime,
-  seen: LeftEntry | undefined,
-  hasObstacle = false,
+  hasObstacle: boolean,
 ): Promise<WrittenEntry> {
-  const request = kvrpcpb.WriteEntryRequest.create(write);
-  const mayPresume = deps.leaderTimestamps.hasName && writeFencesOf(deps).length === 0;
-  const written = mayPresume && !hasObstacle ? await writeByPresumption(deps, request, time, seen) : undefined;
-  if (written !== undefined) return written;
   const { hasCondition, key, op, value } = request;
   const isBlind = op === kvrpcpb.EntryOp.PutEntry && !hasCondition;
   const running = deps.transactAside(
     async (tx) => {
       const entries = tx.entries();
-      if (mayPresume) tx.forgoPresumptions();
+      // The obstacle would refute a presumption too.
+      if (hasObstacle) tx.forgoPresumptions();
       let ruling: Ruling = { write: value };
       if (!isBlind) {
         const reading = (await entries.reader()).readPairs([key]);

@@ -16,8 +16,6 @@ export interface RowSource {
   readonly read: ReadPairs;
   /** With these, the places of a unique index are presumed to hold the former rows of the changed entries, and no others. */
   readonly presumptions?: Pick<PresumedStates, 'add'> | undefined;
-  /** Whether a row that stays as it is counts as added. */
-  readonly writesKeptRows?: boolean | undefined;
 }
 
 /**
@@ -34,7 +32,7 @@ export async function rowWrites(
   const added: Row[] = [];
   for (const change of changes) {
     const addedBefore = added.length;
-    addChangedRows({ removed, added }, rows, change, source.writesKeptRows);
+    addChangedRows({ removed, added }, rows, change);
     if (added.length > addedBefore) checkRows(rows, change.after);
   }
   if (!rows.index.unique) return [...removed.map(({ key }) => ({ key, value: undefined })), ...added];

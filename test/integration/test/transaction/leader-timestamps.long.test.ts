@@ -6,7 +6,7 @@ import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import { ProtocolClient, TestCluster, userOf, userWith } from '@flotilla/test-harness';
 import { clusterKeyOf, createTransactionClient, type IndexingClient } from '@flotilla/transaction';
 import { leaderTimestamp } from '@flotilla/transaction/store';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { intercepting, lostAnswer } from './faulty-channels.ts';
 
 const { kvGet, kvPrewrite, kvScan } = tinykvpb.TinyKv;
@@ -41,19 +41,71 @@ async function useEverything(db: IndexingClient<Uint8Array>): Promise<void> {
   await users.delete('cy');
   const keysOf = async (team: string) =>
     (await users.by('team').page({ prefix: [team] })).entries.map(({ key }) => key);
-  expect([runs, await keysOf('red'), await keysOf('blue')]).toEqual([1, ['bob', 'eve'], ['ada', 'dan']]);
+  expect(runs).toBeOneOf([1, 2]);
+  expect([await keysOf('red'), await keysOf('blue')]).toEqual([
+    ['bob', 'eve'],
+    ['ada', 'dan'],
+  ]);
   for (const [email, key] of [['bob', 'eve'], ['ada', 'ada'], ['cy']])
     expect((await users.by('email').getEntry(email!))?.key).toBe(key);
   for (const name of ['email', 'team']) expect((await users.checkIndex(name)).faults).toEqual([]);
 }
 
-test.each([1, 2])(
-  'wrong presumptions leave whole indexes and run no closure twice, in %i region(s)',
-  async (regions) => {
-    await using cluster = await indexedCluster(regions);
-    await cluster.run(useEverything(cluster.createTransactionClient('client')));
-  },
-);
+test.each([1, 2])('wrong presumptions leave whole indexes, in %i region(s)', async (regions) => {
+  await using cluster = await indexedCluster(regions);
+  await cluster.run(useEverything(cluster.createTransactionClient('client')));
+});
+
+describe.each([1, 2])('after puts of new entries, in %i region(s)', (regions) => {
+  const value = { email: 'new', team: 'blue' };
+
+  async function createScene() {
+    const cluster = await indexedCluster(regions);
+    const db = cluster.createTransactionClient('client');
+    const users = db.collection('users');
+    for (const key of ['ada', 'bob', 'cy']) await cluster.run(users.put(key, { email: key, team: 'red' }));
+    const expectOverwritten = async () => {
+      expect(await cluster.run(users.by('email').get('new'))).toEqual(value);
+      for (const name of ['email', 'team']) expect((await cluster.run(users.checkIndex(name))).faults).toEqual([]);
+    };
+    return { cluster, db, users, expectOverwritten, [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose]() };
+  }
+
+  test.each([
+    { name: 'runs twice', runs: 2 },
+    { name: 'runs once if it has read the entry', runs: 1, reads: 'get' },
+    { name: 'runs once if it has scanned', runs: 1, reads: 'page' },
+    { name: 'runs once at its last attempt', runs: 1, options: { attempts: 1 } },
+    { name: 'runs once if it may not wait', runs: 1, options: { timeoutMs: 0 } },
+    { name: 'runs once if it has no time for two runs', runs: 1, options: { timeoutMs: 1_000 }, takesMs: 600 },
+  ])('a closure that overwrites $name', async ({ options, reads, runs, takesMs }) => {
+    await using scene = await createScene();
+    const { cluster, db, users } = scene;
+    const running = db.transaction(async (tx) => {
+      if (reads === 'get') await tx.in(users).get('ada');
+      if (reads === 'page') await tx.in(users).page({ limit: 1 });
+      if (takesMs !== undefined) await cluster.clock.timers.sleep(takesMs);
+      tx.in(users).put('ada', value);
+      return tx.attempt;
+    }, options);
+    expect(await cluster.run(running)).toBe(runs);
+    await scene.expectOverwritten();
+  });
+
+  test('a transaction that is ended by hand overwrites without a conflict', async () => {
+    await using scene = await createScene();
+    const tx = await scene.cluster.run(scene.db.begin());
+    tx.in(scene.users).put('ada', value);
+    await scene.cluster.run(tx.commit());
+    await scene.expectOverwritten();
+  });
+
+  test.each([1, 2])('a taken unique field is a duplicate, and no conflict, with %i attempt(s)', async (attempts) => {
+    await using scene = await createScene();
+    const running = scene.db.transaction(async (tx) => tx.in(scene.users).put('dan', { email: 'ada' }), { attempts });
+    await expect(scene.cluster.run(running)).rejects.toMatchObject({ code: 'duplicate' });
+  });
+});
 
 test('a client brings its own timestamps to a leader that gets none', async () => {
   await using cluster = await indexedCluster(2);
@@ -239,7 +291,7 @@ test('a scan with an open end follows no rows, since a user of plain keys may ma
 });
 
 test.each([1, 2])(
-  'a commit that is tried again after a wrong presumption and a lockTimeout finds the duplicate, in %i region(s)',
+  'a commit that is tried again after a lockTimeout finds the duplicate, in %i region(s)',
   async (regions) => {
     await using cluster = await indexedCluster(regions);
     const db = cluster.createTransactionClient('client');
