@@ -6,13 +6,14 @@ import type { RaftStore } from '@flotilla/raftstore';
 import { Deadline, type Runtime, Semaphore, type TimerHandle } from '@flotilla/runtime';
 import { clusterVersionOf, firstVersionOf, type SchedulerClient } from '@flotilla/scheduler-client';
 import { answerOf, earlierReleaseError, type StartOptions } from './archive-calls.ts';
+import { ArchiveHandover, type HandoverOptions } from './archive-handover.ts';
 import { type ArchiveSettings, checkedRemoteSettings, checkedSettings } from './archive-settings.ts';
 import { BackupError } from './backup-error.ts';
 import type { ArchiveWriter, ArchiveWriterOptions, WriterSurroundings } from './write/archive-writer.ts';
 import { Ledger, type LedgerStore } from './write/ledger.ts';
 
 /** The dependencies of a keeper. */
-export interface ArchiveKeeperOptions {
+export interface ArchiveKeeperOptions extends Pick<HandoverOptions, 'askToProbe'> {
   readonly store: LedgerStore & Pick<RaftStore, 'storeId' | 'leadershipChanges' | 'regionChanges'>;
   readonly runtime: Runtime;
   readonly schedulerClient: Pick<SchedulerClient, 'getAllStores'>;
@@ -43,6 +44,7 @@ export class ArchiveKeeper {
   readonly #calls = new Map<string, Answer>();
   readonly #closing = new AbortController();
   readonly #subscriptions: readonly { unsubscribe(): void }[];
+  readonly #handover: ArchiveHandover;
   #ledger: Ledger | undefined;
   #writer: ArchiveWriter | undefined;
   #timer: TimerHandle | undefined;
@@ -50,6 +52,7 @@ export class ArchiveKeeper {
   constructor(options: ArchiveKeeperOptions) {
     const { leadershipChanges, regionChanges } = options.store;
     this.#options = options;
+    this.#handover = new ArchiveHandover(options);
     this.#subscriptions = [leadershipChanges.subscribe(this.#lookSoon), regionChanges.subscribe(this.#lookSoon)];
     this.#lookSoon();
   }
@@ -104,6 +107,11 @@ export class ArchiveKeeper {
 
   getArchive(): Answer {
     return this.#asLeader(async () => this.status());
+  }
+
+  /** Tells the writer on another node whether this node could write the archive. */
+  probeArchive(request: flotillapb.ProbeArchiveRequest): Answer {
+    return answerOf(() => this.#handover.probe(request, this.#closing.signal).then(() => undefined));
   }
 
   /** Gives the writer up to `timeoutMs` for the changes that are left, because the node is about to stop. Never rejects. */
@@ -213,10 +221,12 @@ export class ArchiveKeeper {
     const Writer = await (this.#options.loadWriter ?? importWriter)();
     this.#closing.signal.throwIfAborted();
     this.#writer = new Writer({ ...this.#options.surroundings(), ...options });
+    this.#handover.watch(options.ledger, () => this.status());
     return this.#writer;
   }
 
   async #endWriter(): Promise<void> {
+    this.#handover.stop();
     await this.#writer?.close();
     this.#writer = undefined;
   }

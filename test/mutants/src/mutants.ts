@@ -7,6 +7,7 @@ import { collectionMutants } from './mutants/collection-mutants.ts';
 import { diskMutants } from './mutants/disk-mutants.ts';
 import { electionMutants } from './mutants/election-mutants.ts';
 import { fileMutants } from './mutants/file-mutants.ts';
+import { handoverMutants } from './mutants/handover-mutants.ts';
 import { healingMutants } from './mutants/healing-mutants.ts';
 import { hostileMutants } from './mutants/hostile-mutants.ts';
 import { indexMutants } from './mutants/index-mutants.ts';
@@ -48,6 +49,7 @@ export const mutants: readonly Mutant[] = [
   ...orderMutants,
   ...sessionMutants,
   ...archiveMutants,
+  ...handoverMutants,
   ...queueMutants,
   ...applicationMutants,
   ...shortcutMutants,

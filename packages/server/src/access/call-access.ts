@@ -115,6 +115,7 @@ const tables = [
     stopArchive: call(order, cluster.ofArchive),
     flushArchive: call(admin, cluster.ofArchive),
     getArchive: call(monitor, cluster.ofArchive),
+    probeArchive: 'node',
   }),
   rulesOf(flotillapb.Feeds, { readFeed: storeCall(transaction.readFeed) }),
   rulesOf(flotillapb.RawBatch, { rawBatchWrite: storeCall(store.rawBatchWrite) }),

@@ -13,6 +13,7 @@ import { TxnAnswers } from '../txn-answers.ts';
 import { Life } from '../txn-life.ts';
 import { ViolationError } from '../violation-error.ts';
 import { simulateDays } from './days/days-simulation.ts';
+import { checkHandover, cutWriterOff } from './handover-check.ts';
 import { readState, restoredState, transactOf } from './restored-state.ts';
 import { SimulatedArchive, type TargetState } from './simulated-archive.ts';
 import { accountCount, accountKeyOf, type LedgerState, TransferLedger } from './transfer-ledger.ts';
@@ -46,6 +47,8 @@ class ArchivedBank implements SimulationExtension {
   /** Some seeds keep their files for seconds only, and some their old versions. */
   readonly #keepMs: number;
   readonly #versionLifetimeMs: number | undefined;
+  /** In some seeds single nodes lose their way to the target. */
+  readonly #cutsNodes: boolean;
   readonly #answers = new TxnAnswers();
   #cluster!: TestCluster;
   #archive!: SimulatedArchive;
@@ -57,6 +60,7 @@ class ArchivedBank implements SimulationExtension {
   constructor(seed: number) {
     this.#keepMs = seed % 3 === 0 ? 12_000 : 86_400_000;
     this.#versionLifetimeMs = seed % 4 === 0 ? 2_000 : undefined;
+    this.#cutsNodes = seed % 6 === 5;
   }
 
   async prepare({ cluster }: FaultContext): Promise<void> {
@@ -92,6 +96,7 @@ class ArchivedBank implements SimulationExtension {
       ),
       ...[1, 2].map((at) => repeat(`mortal teller ${at}`, 1_000, (random) => this.#liveAndDie(random))),
       repeat('target', 2_000, (random) => this.#troubleTarget(random)),
+      this.#cutsNodes && repeat('gateway', 1_000, (random) => cutWriterOff(cluster, this.#archive, random)),
       repeat('operator', 3_000, (random) => this.#split(random)),
       repeat('collector', 500, () => this.#moveSafePoint()),
     ]);
@@ -99,6 +104,12 @@ class ArchivedBank implements SimulationExtension {
 
   async settle({ cluster, plan }: FaultContext): Promise<void> {
     cancelOrders(cluster);
+    if (this.#cutsNodes) {
+      const transact = transactOf(this.#clients[0] as Client);
+      const random = cluster.world.random.fork('last transfer');
+      await this.#flush();
+      await checkHandover(cluster, this.#archive, () => cluster.run(this.#ledger.transfer(transact, random), limitMs));
+    }
     const last = await cluster.run(readState(this.#clients[0] as Client), limitMs);
     await this.#flush();
     const endMs = this.#nowMs;

@@ -2,6 +2,7 @@ import { type ArchiveAccess, ArchiveKey, type ArchiveLimits, ArchiveWriter, Memo
 import { ArchiveKeeper } from '@flotilla/archive/keeper';
 import type { flotillapb } from '@flotilla/protocol';
 import type { RaftStore } from '@flotilla/raftstore';
+import { mayLead } from '@flotilla/region';
 import { type Random, type TimerHandle, untilAborted } from '@flotilla/runtime';
 import type { TestCluster, TestNode } from '@flotilla/test-harness';
 import { ViolationError } from '../violation-error.ts';
@@ -9,7 +10,11 @@ import { ViolationError } from '../violation-error.ts';
 /** How the target behaves. A `late` call fails at once and takes effect seconds later; an `unanswered` one takes effect and fails. */
 export type TargetState = 'well' | 'down' | 'slow' | 'late' | 'unanswered';
 
+/** How one node alone misses the target. An `empty` one sees an empty place that takes no changes, as without its mount. */
+export type Cut = 'refused' | 'hanging' | 'empty';
+
 const orderLimitMs = 60_000;
+const requestTimeoutMs = 10_000;
 
 /** A target in memory, and on each node of a cluster the keeper that a storage node has. */
 export class SimulatedArchive {
@@ -18,6 +23,10 @@ export class SimulatedArchive {
   state: TargetState = 'well';
   /** The calls that have reached for the target. */
   calls = 0;
+  /** By store id. */
+  readonly cuts = new Map<number, Cut>();
+  /** The stores to which keepers have tried to hand the archive. */
+  readonly handovers: number[] = [];
   readonly #cluster: TestCluster;
   readonly #random: Random;
   readonly #limits: Partial<ArchiveLimits>;
@@ -53,6 +62,12 @@ export class SimulatedArchive {
     return [...this.#keepers.values()].map(({ keeper }) => keeper.status()).find((status) => status !== undefined);
   }
 
+  /** The stores that could lead the region with the archive's record. */
+  get voterIds(): number[] {
+    const peers = this.#cluster.scheduler.getRegion(Buffer.from('b archive'))?.region.peers ?? [];
+    return peers.filter(mayLead).map(({ storeId }) => storeId);
+  }
+
   /** Asks one keeper after the other, until the one whose turn it is has done it. */
   async order(what: string, call: (keeper: ArchiveKeeper) => Promise<flotillapb.ArchiveResponse>): Promise<void> {
     const { clock, world } = this.#cluster;
@@ -71,6 +86,7 @@ export class SimulatedArchive {
   /** Ends the writers. From then on the target answers at once, outside the world. */
   async close(): Promise<void> {
     this.#look.cancel();
+    this.cuts.clear();
     await Promise.all([...this.#keepers.values()].map(({ keeper }) => keeper.close()));
     this.target.around = async (_, effect) => effect();
   }
@@ -104,12 +120,64 @@ export class SimulatedArchive {
 
   #keeperOf({ name, runtime }: TestNode, store: RaftStore): ArchiveKeeper {
     const reach = () => this.#cluster.transactionClientOptions(name, { runtime });
+    const [access, limits] = [{ ...this.access, target: this.#targetOf(store.storeId) }, this.#limits];
     return new ArchiveKeeper({
-      store,
+      store: this.#watched(store),
       runtime,
       schedulerClient: reach().schedulerClient,
       loadWriter: async () => ArchiveWriter,
-      surroundings: () => ({ reach: reach(), environment: {}, warn() {}, limits: this.#limits, access: this.access }),
+      surroundings: () => ({
+        // A probe makes no clients.
+        get reach() {
+          return reach();
+        },
+        ...{ environment: {}, warn() {}, limits, access },
+      }),
+      askToProbe: async (storeId, request, signal) => {
+        const asked = [...this.#keepers.values()].find((other) => other.store.storeId === storeId);
+        const answering = asked?.keeper.probeArchive(request);
+        const answer = answering && (await untilAborted(answering, signal).catch(() => undefined));
+        return answer?.errorCode === '';
+      },
     });
+  }
+
+  /** The store, with its keeper's transfers of leadership noted. */
+  #watched(store: RaftStore): RaftStore {
+    const execute: RaftStore['execute'] = (request) => {
+      const heir = request.adminRequest?.transferLeader?.peer;
+      if (heir !== undefined) this.handovers.push(heir.storeId);
+      return store.execute(request);
+    };
+    return new Proxy(store, {
+      get(_, name) {
+        const value: unknown = name === 'execute' ? execute : Reflect.get(store, name);
+        return typeof value === 'function' ? value.bind(store) : value;
+      },
+    });
+  }
+
+  /** The target as one store's node sees it. */
+  #targetOf(storeId: number): ArchiveAccess['target'] {
+    const { target } = this;
+    const empty = new MemoryTarget(target.url);
+    const broken = new MemoryTarget(target.url);
+    broken.around = async ({ signal }) => {
+      await this.#cluster.clock.timers.sleep(this.cuts.get(storeId) === 'hanging' ? requestTimeoutMs : 10, signal);
+      throw target.outage();
+    };
+    const seen = (takesIt = true): MemoryTarget => {
+      const cut = this.cuts.get(storeId);
+      if (cut === undefined) return target;
+      return cut === 'empty' && takesIt ? empty : broken;
+    };
+    return {
+      url: target.url,
+      prepare: () => target.prepare(),
+      create: (name, bytes, signal) => seen(name.startsWith('signals/')).create(name, bytes, signal),
+      read: (name, signal) => seen().read(name, signal),
+      list: (folder, after, signal) => seen().list(folder, after, signal),
+      remove: (name, signal) => seen().remove(name, signal),
+    };
   }
 }
