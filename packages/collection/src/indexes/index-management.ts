@@ -6,6 +6,7 @@ import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown }
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { visitEntries } from '../entries/entry-ranges.ts';
 import { withinTime } from '../entries/timed-call.ts';
+import { leasePollMs } from '../lease-watch.ts';
 import { bytesOfText } from '../values/value-codec.ts';
 import { ConfinedCollection, type SchemaState } from './confined-collection.ts';
 import { DuplicateError } from './duplicate-error.ts';
@@ -22,7 +23,6 @@ export const workOptions: object = { ...callOptions, onProgress: true };
 
 const maxNameLength = catalogLimits.nameLength;
 /** The pause between looks at a schema change that another client runs. */
-const pollMs = 100;
 
 /** See `IndexCalls.createIndex`. */
 export async function createIndex(
@@ -152,7 +152,7 @@ class CallersChange {
       if (isEnough(state) || state.change === undefined) return state.catalog;
       if (await this.runner.advance(state)) continue;
       // The next read tells of an abort.
-      await this.#deps.runtime.timers.sleep(pollMs, this.#signal).catch(() => {});
+      await this.#deps.runtime.timers.sleep(leasePollMs, this.#signal).catch(() => {});
     }
   }
 }

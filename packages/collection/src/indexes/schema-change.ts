@@ -14,6 +14,7 @@ import {
   type SchemaChange,
   type StoredIndex,
 } from '@flotilla/txn-format';
+import { LeaseWatch } from '../lease-watch.ts';
 import { backfillStep } from './backfill.ts';
 import {
   type ConfinedCollection,
@@ -29,8 +30,8 @@ interface Outcome {
   readonly rows?: readonly BufferedWrite[];
 }
 
-/** A runner that has finished no step for this long is taken to have gone. If it has not, some work is done twice. */
-const abandonedAfterMs = 2_000;
+/** Each step renews its runner's lease. If a runner that has lost the lease is only slow, some work is done twice. */
+const leaseMs = 2_000;
 
 /** The catalog without an index. */
 export function without(catalog: IndexCatalog, { id }: StoredIndex, schemaVersion: string): IndexCatalog {
@@ -41,18 +42,19 @@ export function without(catalog: IndexCatalog, { id }: StoredIndex, schemaVersio
 /** One client's or node's share of the schema changes of one collection. */
 export class SchemaChangeRunner {
   readonly #collection: ConfinedCollection;
-  readonly #clock: Runtime['clock'];
+  readonly #watch: LeaseWatch;
   readonly #id: number;
   readonly #maxStepEntries: number;
   /** Falls when large values have exceeded the read budget of a step, and then rises again. */
   #stepEntries: number;
-  /** The last step that this runner has seen, and since when. */
-  #seen: { readonly changedAt: bigint | undefined; readonly sinceMs: number } | undefined;
 
-  /** A step of a backfill reads up to `scanPagePairs` entries, less room for the two records that it may write with their rows. */
-  constructor(collection: ConfinedCollection, { clock, random }: Runtime, scanPagePairs: number) {
+  /**
+   * A step of a backfill reads up to `scanPagePairs` entries, less room for the two records that it may write with their rows. `pollMs` is
+   * the pause between calls of `advance` while another runner is at work.
+   */
+  constructor(collection: ConfinedCollection, { clock, random }: Runtime, scanPagePairs: number, pollMs?: number) {
     this.#collection = collection;
-    this.#clock = clock;
+    this.#watch = new LeaseWatch(clock, pollMs);
     this.#id = random.integer(1, 2 ** 31);
     this.#maxStepEntries = Math.max(1, scanPagePairs - 2);
     this.#stepEntries = this.#maxStepEntries;
@@ -76,10 +78,8 @@ export class SchemaChangeRunner {
   /** Takes the step that follows a state which was just read. Resolves with false if there is none, or another runner is at work. */
   async advance({ catalog, change, changedAt }: SchemaState): Promise<boolean> {
     if (change === undefined) return false;
-    const nowMs = this.#clock.monotonicMs();
-    if (this.#seen === undefined || this.#seen.changedAt !== changedAt) this.#seen = { changedAt, sinceMs: nowMs };
-    const isFree = change.runner === 0 || nowMs - this.#seen.sinceMs >= abandonedAfterMs;
-    if (!isFree && change.runner !== this.#id) return false;
+    const hasRunOut = this.#watch.look(String(changedAt), leaseMs);
+    if (!hasRunOut && change.runner !== 0 && change.runner !== this.#id) return false;
     const [droppedId] = catalog.dropped;
     if (change.enforcedVersion !== catalog.generation) await this.#enforce(catalog.generation);
     else if (droppedId !== undefined) await this.#deleteRows(droppedId);

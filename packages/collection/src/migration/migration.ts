@@ -3,7 +3,7 @@
 //   state       the steps that are done, and the lease of the one that runs. Every write has the condition that the key is unchanged.
 //   heartbeat   written now and then by the process that runs a step
 //
-// A waiter takes a step over when it has seen both keys unchanged for the time of the lease, by its own monotonic clock. That only decides when.
+// A waiter takes a step over when it has seen both keys unchanged for the time of the lease (`../lease-watch.ts`).
 // Safety comes from the state: it fences all writes of the step, so a process that was paused can neither write nor record anything afterwards.
 import { joinAbort, nextUuid, uuidText } from '@flotilla/runtime';
 import { type Fence, TransactionError } from '@flotilla/txn-client';
@@ -12,6 +12,7 @@ import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown }
 import type { CollectionDependencies } from '../collection-dependencies.ts';
 import { CollectionShape } from '../entries/collection-shape.ts';
 import { withWriteFence, writeFencesOf } from '../entries/write-fence.ts';
+import { LeaseWatch, leasePollMs, renewalsPerLease } from '../lease-watch.ts';
 import { RoutedCollection } from '../routed-collection.ts';
 import type { MigrateOptions, MigrationResult, MigrationSteps } from './migration-calls.ts';
 import { isStepNumber, type Lease, type MigrationState, nextStep, stateOf } from './migration-state.ts';
@@ -25,8 +26,6 @@ interface Stored {
 const collectionPrefix = 'migrations:';
 const maxNameLength = maxCollectionNameLength - collectionPrefix.length;
 const leaseLimitsMs = { least: 100, usual: 10_000, most: 86_400_000 };
-const beatsPerLease = 4;
-const pollMs = 100;
 /** Once under way, a call outlasts so many failures of a request. A step would run again if its end were not recorded. */
 const maxAttempts = 6;
 const passingCodes = new Set(['unavailable', 'outcomeUnknown', 'lockTimeout', 'conflict']);
@@ -71,9 +70,10 @@ class Migration {
   readonly #steps: ReadonlyMap<number, MigrationSteps[number]>;
   readonly #options: MigrateOptions;
   readonly #ran: number[] = [];
+  readonly #watch: LeaseWatch;
   #leaseMs: number;
-  /** What the last look at another process's step has found, and for how long that has been so. */
-  #silence = { step: 0, versions: '', ms: 0, lookedAtMs: 0 };
+  /** The last step of another process that this call has waited for. */
+  #awaitedStep = 0;
 
   constructor(
     deps: CollectionDependencies,
@@ -87,6 +87,7 @@ class Migration {
     this.#stateKey = this.#shape.storedKey('state');
     this.#records = new RoutedCollection(this.#shape, deps);
     this.#steps = steps;
+    this.#watch = new LeaseWatch(deps.runtime.clock);
     this.#leaseMs = leaseMs;
     this.#options = options;
   }
@@ -103,22 +104,17 @@ class Migration {
       const lease = stored.state.begun?.lease;
       if (lease === undefined || (await this.#hasRunOut(lease, step, stored))) await this.#take(step, stored);
       // The next read tells of an abort.
-      else await this.#deps.runtime.timers.sleep(pollMs, signal).catch(() => {});
+      else await this.#deps.runtime.timers.sleep(leasePollMs, signal).catch(() => {});
     }
   }
 
   /** Takes one look at another process's lease. */
   async #hasRunOut(lease: Lease, step: number, { version }: Stored): Promise<boolean> {
     const { onProgress, signal, timeoutMs } = this.#options;
-    const last = this.#silence;
-    if (last.step !== step) onProgress?.({ step, state: 'waiting' });
+    if (this.#awaitedStep !== step) onProgress?.({ step, state: 'waiting' });
+    this.#awaitedStep = step;
     const heartbeat = await this.#persist(() => this.#records.getEntry('heartbeat', { signal, timeoutMs }));
-    const versions = `${version} ${heartbeat?.version}`;
-    const lookedAtMs = this.#deps.runtime.clock.monotonicMs();
-    // A long gap between two looks may be an outage, in which the other process could not write either.
-    const gapMs = Math.min(lookedAtMs - last.lookedAtMs, Math.max(pollMs, lease.ms / beatsPerLease));
-    this.#silence = { step, versions, ms: versions === last.versions ? last.ms + gapMs : 0, lookedAtMs };
-    return this.#silence.ms >= lease.ms;
+    return this.#watch.look(`${version} ${heartbeat?.version}`, lease.ms);
   }
 
   /** Runs a step and records its end, unless another process is quicker or takes it over. */
@@ -173,7 +169,7 @@ class Migration {
     const limits = { timeoutMs: this.#options.timeoutMs };
     while (!ended.aborted && !isClosed()) {
       try {
-        await runtime.timers.sleep(lease.ms / beatsPerLease, ended);
+        await runtime.timers.sleep(lease.ms / renewalsPerLease, ended);
         // Unlike a call of the collection, this does not wait for admission behind a burst of the step's own calls.
         const isHeld = await this.#deps.transact(async (tx) => {
           const entries = tx.entries();

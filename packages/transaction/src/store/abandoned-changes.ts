@@ -10,6 +10,9 @@ interface Watched {
   setbacks: number;
 }
 
+/** The pause before a store looks for schema changes, and between its looks while there are any. */
+export const lookAfterMs = 1_000;
+
 /** Together with `readsAtOnce` and the sizes of a step, this bounds the memory that users' schema changes take of a node. */
 const stepsAtOnce = 8;
 const readsAtOnce = 16;
@@ -45,7 +48,7 @@ export class AbandonedChanges {
     for (const name of names) {
       if (this.#watched.has(name)) continue;
       const collection = new ConfinedCollection(this.#deps, name, { signal: this.#signal }, readsAtOnce);
-      const runner = new SchemaChangeRunner(collection, runtime, config.scanPagePairs);
+      const runner = new SchemaChangeRunner(collection, runtime, config.scanPagePairs, lookAfterMs);
       this.#watched.set(name, { collection, runner, looksToWait: 0, setbacks: 0 });
     }
     this.#beginSteps();

@@ -8,7 +8,7 @@ import type { TimerHandle } from '@flotilla/runtime';
 import { CallTime, codecOf, type IndexUpkeep, isRestoring } from '@flotilla/txn-client';
 import { clusterKeyOf, collectionOfSchemaChange, maxTimestamp } from '@flotilla/txn-format';
 import { TransactionRunner } from '../transaction-runner.ts';
-import { AbandonedChanges } from './abandoned-changes.ts';
+import { AbandonedChanges, lookAfterMs } from './abandoned-changes.ts';
 
 type AgentOptions = Pick<ClusterReach, 'channels' | 'runtime' | 'schedulerClient'> & {
   readonly localStore?: (() => LocalStore) | undefined;
@@ -26,8 +26,6 @@ interface Opened {
 const changesEnd = prefixEnd(indexJobsPrefix);
 const changesRange = { startKey: clusterKeyOf(indexJobsPrefix), endKey: clusterKeyOf(changesEnd) };
 const keysPerScan = 256;
-/** The pause before the agent looks for schema changes, and between its looks while there are any. */
-const lookAfterMs = 1_000;
 /** A write waits for the catalog with its keys latched. */
 const readTimeoutMs = 1_000;
 
