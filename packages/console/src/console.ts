@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { ClusterAccess, type ConsoleCluster } from './cluster/cluster-access.ts';
 import { type Allows, readsAllCollections } from './data/key-permission.ts';
 import { failureOf } from './http/failure.ts';
-import { LiveFeed, type Topic } from './http/live-feed.ts';
+import { LiveFeed } from './http/live-feed.ts';
 import { streamLive } from './http/live-stream.ts';
 import { servePageFiles } from './http/page-files.ts';
 import { addPlaygroundRoute, type PlaygroundAccess } from './http/playground-route.ts';
@@ -12,6 +12,7 @@ import { demandsOf, regionTopics } from './http/request-demand.ts';
 import { guardHeader, refusalOf } from './http/request-guard.ts';
 import { addRequestRoutes } from './http/request-routes.ts';
 import { withoutCollectionBounds } from './region/hidden-bounds.ts';
+import type { Topic } from './topic.ts';
 import { createTopics, type FindTopic } from './topics.ts';
 
 /** The options of {@link createConsole}. */

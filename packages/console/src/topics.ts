@@ -9,9 +9,9 @@ import { readDecisions, readSettings } from './decision/decision-reader.ts';
 import { GlanceReader } from './glance/glance-reader.ts';
 import { HeatMap, type HeatPicture, heatNews } from './heat/heat-map.ts';
 import { HeatMemory } from './heat/heat-memory.ts';
-import type { Topic } from './http/live-feed.ts';
 import { readRegionDetail } from './region/region-detail.ts';
 import { type RegionMatrix, RegionMatrixMaker, regionNews } from './region/region-matrix.ts';
+import type { Topic } from './topic.ts';
 
 /** Finds a topic by its name: `glance`, `region:12`. */
 export type FindTopic = (name: string) => Topic | undefined;

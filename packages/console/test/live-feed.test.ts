@@ -1,6 +1,7 @@
 import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { LiveFeed, type Topic } from '../src/http/live-feed.ts';
+import { LiveFeed } from '../src/http/live-feed.ts';
+import type { Topic } from '../src/topic.ts';
 
 function setUp(topic: Partial<Topic> = {}) {
   const world = new SimulatedWorld(1);

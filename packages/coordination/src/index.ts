@@ -142,7 +142,7 @@ export {
   type ServiceRegistryOptions,
 } from './registry/backend-service-registry.ts';
 export { LoadBalanceStrategy } from './registry/balancer/balancing-strategy.ts';
-export { defaultOutlierRules, type OutlierRules } from './registry/balancer/outlier-detector.ts';
+export { defaultOutlierRules } from './registry/balancer/outlier-detector.ts';
 export type { ServiceChannel } from './registry/balancer/service-channel.ts';
 export {
   defaultServiceRegistryConfig,
@@ -166,6 +166,7 @@ export { NotRegisteredError, RegisteredElsewhereError } from './registry/registr
 export type {
   ConnectionOptions,
   DiscoverOptions,
+  OutlierRules,
   RegistryCallOptions,
   ServiceWatchOptions,
 } from './registry/registry-options.ts';

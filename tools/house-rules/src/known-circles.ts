@@ -28,15 +28,10 @@ export const knownCircles: Readonly<Record<string, readonly (readonly string[])[
       'volunteer.ts',
     ],
   ],
-  'packages/console/src': [
-    ['cluster', 'data'],
-    ['decision', 'http', 'region'],
-  ],
+  'packages/console/src': [['cluster', 'data']],
   'packages/coordination/src': [
     ['backend', 'call-scope.ts', 'cancellation.ts', 'coordination-error.ts', 'embedded', 'etcd', 'session'],
   ],
-  'packages/coordination/src/registry': [['balancer', 'registry-options.ts']],
-  'packages/discovery/src': [['registry', 'wire']],
   'packages/engine/src': [
     [
       'byte-map.ts',
@@ -77,7 +72,5 @@ export const knownCircles: Readonly<Record<string, readonly (readonly string[])[
   ],
   'packages/rpc/src': [['frame', 'grpc', 'request-error.ts', 'unary-method.ts']],
   'packages/scheduler/src': [['balance', 'checker', 'operator', 'settings', 'view']],
-  'packages/server/src': [['access', 'store']],
-  'test/chaos/src': [['fault', 'world']],
   'tools/bench/src': [['cluster', 'large']],
 };

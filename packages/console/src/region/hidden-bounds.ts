@@ -2,7 +2,7 @@
 // and in hexadecimal digits, also within the scheduler's descriptions of splits.
 import { reservedStart, transactionalKeyPrefix } from '@flotilla/region';
 import { labelWithoutCollections } from '../cluster/key-label.ts';
-import type { Topic } from '../http/live-feed.ts';
+import type { Topic } from '../topic.ts';
 
 const reservedHex = Buffer.concat([Buffer.from(transactionalKeyPrefix), reservedStart]).toString('hex');
 const hexBound = new RegExp(`(?:0x)?${reservedHex}[0-9a-f]*`, 'g');

@@ -1,5 +1,4 @@
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
-import type { OutlierRules } from './balancer/outlier-detector.ts';
 import type { ServiceQuery } from './service-info.ts';
 
 /** The options of every call. */
@@ -16,6 +15,17 @@ export interface DiscoverOptions extends ServiceQuery, RegistryCallOptions {
 
 /** The target of a watch. */
 export interface ServiceWatchOptions extends ServiceQuery, RegistryCallOptions {}
+
+/** When an instance is left out for a while because its calls fail. Times are in milliseconds. */
+export interface OutlierRules {
+  /** Calls in a row that have to fail. */
+  readonly consecutiveFailures: number;
+  /** The first ejection lasts so long; each further one of the same instance that much longer, up to the longest. */
+  readonly baseEjectionMs: number;
+  readonly maxEjectionMs: number;
+  /** The largest share of the instances that may be ejected at once. */
+  readonly maxEjectedShare: number;
+}
 
 /** How a service is connected to. */
 export interface ConnectionOptions {

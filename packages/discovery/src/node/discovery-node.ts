@@ -1,12 +1,12 @@
 import { type Actor, createMailbox, type Mailbox, startActor } from '@flotilla/actor';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import type { App } from '../app.ts';
 import type { AppSchedule } from '../app-schedule.ts';
 import { type Durations, scaledDurations } from '../durations.ts';
 import { discoveryAppid, type Instance, type InstanceId, instanceStatus } from '../instance.ts';
 import { registerForm } from '../peer/delivery.ts';
 import type { PeerNetwork } from '../peer/peer-network.ts';
 import { farMarks, nearMarks, type PeerStatus, Peers, type Stranger } from '../peer/peers.ts';
-import type { App } from '../registry/app.ts';
 import { PollBoard } from '../registry/poll-board.ts';
 import { type EvictionRound, Registry } from '../registry/registry.ts';
 import type { GuardVerdict } from '../registry/renewal-guard.ts';

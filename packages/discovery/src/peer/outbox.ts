@@ -1,6 +1,6 @@
 import { backoffMs, type Clock, type Timers } from '@flotilla/runtime';
+import type { InstanceRecord } from '../app.ts';
 import { type Instance, type InstanceId, instanceKey } from '../instance.ts';
-import type { InstanceRecord } from '../registry/app.ts';
 import { instanceOf, isObject, readAnswer, timestampOf } from '../wire/read-answer.ts';
 import { resultCode } from '../wire/result-code.ts';
 import {

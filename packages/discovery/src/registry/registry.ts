@@ -1,4 +1,5 @@
 import type { Clock, Random } from '@flotilla/runtime';
+import { App, AppZone, type InstanceRecord, type Versioned } from '../app.ts';
 import type { AppSchedule } from '../app-schedule.ts';
 import type { Durations } from '../durations.ts';
 import {
@@ -16,7 +17,6 @@ import type {
   RenewRequest,
   SetRequest,
 } from '../wire/discovery-request.ts';
-import { App, AppZone, type InstanceRecord, type Versioned } from './app.ts';
 import { evictionLimit, type GuardVerdict, RenewalGuard } from './renewal-guard.ts';
 import { nanosOf, StampClock, stampAfter } from './stamp-clock.ts';
 

@@ -1,6 +1,6 @@
+import type { App } from '../app.ts';
 import { type Instance, instanceStatus } from '../instance.ts';
 import type { DiscoveryNode, DiscoveryNodeStatus } from '../node/discovery-node.ts';
-import type { App } from '../registry/app.ts';
 
 /** An app as the page lists it. */
 export interface AppSummary {

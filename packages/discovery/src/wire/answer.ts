@@ -1,5 +1,5 @@
+import type { App, InstanceRecord } from '../app.ts';
 import { type Instance, instanceStatus } from '../instance.ts';
-import type { App, InstanceRecord } from '../registry/app.ts';
 import { type ResultCode, resultCode } from './result-code.ts';
 
 /** An answer as it goes over the wire. A long one comes in pieces, so that nothing has to hold all of it. */

@@ -3,7 +3,7 @@ import { flotillapb, type kvrpcpb, type metapb } from '@flotilla/protocol';
 import { isSnapshotHold } from '@flotilla/region';
 import type { Demand } from '@flotilla/security';
 import type { ServerConfig } from '../config.ts';
-import { columnFamilyRefusal, isForRawCalls, resolveColumnFamily } from '../store/column-family.ts';
+import { columnFamilyRefusal, isForRawCalls, resolveColumnFamily } from './column-family.ts';
 import {
   also,
   bound,

@@ -9,9 +9,9 @@ import {
 } from '@flotilla/raftstore';
 import { isKeyInRegion, successorOf } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
+import { isForRawCalls, resolveColumnFamily } from '../access/column-family.ts';
 import { checkedHeader, type RequiredContext, rawDelete, rawGet, rawPut, rawScan } from '../access/store-fields.ts';
 import type { ServerConfig } from '../config.ts';
-import { isForRawCalls, resolveColumnFamily } from './column-family.ts';
 
 /** The raw calls of a store: one key, or one range of one region, without transactions. */
 export interface RawService {

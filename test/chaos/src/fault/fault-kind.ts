@@ -1,5 +1,4 @@
-/** A capability of the machine that a fault needs. */
-export type FaultNeed = 'processes' | 'network' | 'disk' | 'syncs';
+import type { FaultNeed } from '../world/fault-need.ts';
 
 /** The properties of a kind of fault. */
 export interface FaultKindFacts {

@@ -1,15 +1,5 @@
 import type { Clock } from '@flotilla/runtime';
-
-/** When an instance is left out for a while because its calls fail. Times are in milliseconds. */
-export interface OutlierRules {
-  /** Calls in a row that have to fail. */
-  readonly consecutiveFailures: number;
-  /** The first ejection lasts so long; each further one of the same instance that much longer, up to the longest. */
-  readonly baseEjectionMs: number;
-  readonly maxEjectionMs: number;
-  /** The largest share of the instances that may be ejected at once. */
-  readonly maxEjectedShare: number;
-}
+import type { OutlierRules } from '../registry-options.ts';
 
 /** Source: the defaults of Envoy's outlier detection, but for the share. */
 export const defaultOutlierRules: OutlierRules = Object.freeze({

@@ -1,4 +1,4 @@
-import { type Instance, instanceStatus } from '../instance.ts';
+import { type Instance, instanceStatus } from './instance.ts';
 
 /** An instance as a node holds it. */
 export interface InstanceRecord extends Instance {
