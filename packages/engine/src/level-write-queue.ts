@@ -71,7 +71,7 @@ export class LevelWriteQueue {
       this.#queued.push({ batch, sync, due, resolve, reject });
       this.#queuedBytes += batch.byteLength;
       if (due === undefined) this.#awaited += 1;
-      if (this.#isUrgent()) this.#hurry?.();
+      if (this.#mustWriteNow()) this.#hurry?.();
       this.#running ??= this.#run();
     });
   }
@@ -88,7 +88,7 @@ export class LevelWriteQueue {
     // Writes of one turn make one group; and the caller has to hold the promise before the loop can end.
     await Promise.resolve();
     while (this.#queued.length > 0) {
-      if (!this.#isUrgent()) await this.#gather();
+      if (!this.#mustWriteNow()) await this.#gather();
       const group = this.#takeGroup();
       const diskWork = this.#surroundings?.diskWork;
       const operation = diskWork?.begin() ?? 0;
@@ -107,16 +107,16 @@ export class LevelWriteQueue {
   }
 
   /** Whether somebody waits for a write that is queued, or enough is queued to be written at once. */
-  #isUrgent(): boolean {
+  #mustWriteNow(): boolean {
     return this.#isDraining || this.#queuedBytes >= gatheredBytes || this.#awaited > 0;
   }
 
-  /** Waits until the oldest write is due, or another one is urgent. */
+  /** Waits until the oldest write is due, or another one must be written now. */
   async #gather(): Promise<void> {
-    const urgent = new Promise<void>((resolve) => {
+    const hurried = new Promise<void>((resolve) => {
       this.#hurry = resolve;
     });
-    await Promise.race([this.#queued[0]?.due, urgent]);
+    await Promise.race([this.#queued[0]?.due, hurried]);
     this.#hurry = undefined;
   }
 

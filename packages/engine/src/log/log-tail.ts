@@ -69,8 +69,8 @@ export class LogTail {
       this.spares.prepare(segmentBytes + extentBytes);
     }
     // A file that is prepared too late serves the segment after the next.
-    const isUrgent = last.end > segmentBytes - 2 * extentBytes;
-    if (isFilling && this.#next === undefined && (isUrgent || !this.spares.isPreparing)) {
+    const isNearlyFull = last.end > segmentBytes - 2 * extentBytes;
+    if (isFilling && this.#next === undefined && (isNearlyFull || !this.spares.isPreparing)) {
       const next = this.#makeSegment(this.spares.take());
       this.#next = next;
       next.catch(() => {

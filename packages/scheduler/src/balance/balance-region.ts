@@ -86,8 +86,8 @@ function moveFrom(
     const motive = { source: 'balance-region', reason, kind: 'balance' } as const;
     const plan = planMoves(region, [{ from: source.id, to: target.id }], motive, view);
     // A disk that fills up is worse than an uneven load, and balance by load moves nothing back to it.
-    const isUrgent = view.load !== undefined && isShortOfSpace(source, view) && !sharesDisk(source, target);
-    if (plan === undefined || isUrgent || !upsetsLoad(plan)) return plan;
+    const needsRoom = view.load !== undefined && isShortOfSpace(source, view) && !sharesDisk(source, target);
+    if (plan === undefined || needsRoom || !upsetsLoad(plan)) return plan;
   }
   return undefined;
 }

@@ -57,7 +57,7 @@ export class TransportStream {
   #isUnknownStore = false;
   #isFlushDue = false;
   /** Whether anything waits that must not wait for company. */
-  #isUrgent = false;
+  #mustFlush = false;
   /** Whether another message has been queued since the store's last sign of life. */
   #hasTraffic = false;
   #lateFlush: TimerHandle | undefined;
@@ -173,7 +173,7 @@ export class TransportStream {
 
   /** Messages of one turn of the event loop leave together. */
   #flushSoon(): void {
-    this.#isUrgent = true;
+    this.#mustFlush = true;
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     this.#options.runtime.timers.defer(() => {
@@ -200,13 +200,13 @@ export class TransportStream {
 
   /** Sends what waits, unless all of it waits for company. */
   flush(): void {
-    if (this.#state === 'open' && this.#isUrgent) this.#flush();
+    if (this.#state === 'open' && this.#mustFlush) this.#flush();
   }
 
   #flush(): void {
     const link = this.#link;
     if (link === undefined) return;
-    this.#isUrgent = false;
+    this.#mustFlush = false;
     this.#lateFlush?.cancel();
     this.#lateFlush = undefined;
     let sent = 0;
