@@ -4,7 +4,7 @@ import { TransactionError } from '@flotilla/txn-client';
 import { HandlerContext } from './handler-context.ts';
 import { JobAttempt } from './job-attempt.ts';
 import { isPermanent, jobErrorOf } from './job-errors.ts';
-import { JobPace } from './job-pace.ts';
+import { JobPrefetch } from './job-prefetch.ts';
 import type { RunningJob } from './queue-calls.ts';
 import type { QueueClock } from './queue-clock.ts';
 import { limits } from './queue-limits.ts';
@@ -48,12 +48,12 @@ export class JobRunner<Value> {
   #lastBegun = -1;
   readonly #deps: RunnerDependencies<Value>;
   readonly #context = new HandlerContext();
-  readonly #pace: JobPace;
+  readonly #prefetcher: JobPrefetch;
   #staleTimer: TimerHandle | undefined;
 
   constructor(deps: RunnerDependencies<Value>) {
     this.#deps = deps;
-    this.#pace = new JobPace(deps.settings.concurrency);
+    this.#prefetcher = new JobPrefetch(deps.settings.concurrency);
   }
 
   get held(): ReadonlyMap<number, HeldJob> {
@@ -92,7 +92,7 @@ export class JobRunner<Value> {
 
   /** How many jobs the worker keeps beyond its slots. Under a rate, jobs have to begin when they are taken. */
   get prefetch(): number {
-    return this.#deps.settings.rate !== undefined || this.#onceLost.size > 0 ? 0 : this.#pace.prefetch;
+    return this.#deps.settings.rate !== undefined || this.#onceLost.size > 0 ? 0 : this.#prefetcher.prefetch;
   }
 
   /** How many jobs to take beyond the free slots. */
@@ -102,7 +102,7 @@ export class JobRunner<Value> {
 
   /** Whether the next round can wait. The prefetched jobs begin or go back soon, and either calls `onChange`. */
   outlastsRound(roundMs: number): boolean {
-    return this.#pace.outlastsRound(this.#waiting.length, roundMs);
+    return this.#prefetcher.outlastsRound(this.#waiting.length, roundMs);
   }
 
   /** Whether this is an attempt of this runner, and its handler still runs. */
@@ -123,7 +123,7 @@ export class JobRunner<Value> {
 
   /** Gives back the jobs that wait for a slot, and those that a round has just taken. */
   giveBack(taken: readonly TakenJob[] = []): void {
-    if (this.#waiting.length > 0) this.#pace.reset();
+    if (this.#waiting.length > 0) this.#prefetcher.reset();
     this.#hold(taken, 0);
     for (const { job } of this.#waiting) this.#outcomes.set(job.held.claim, givenBack);
     this.#waiting = [];
@@ -256,7 +256,7 @@ export class JobRunner<Value> {
     attempt.timer?.cancel();
     this.#context.leave();
     if (this.#running.delete(claim)) this.#outcomes.set(claim, outcome);
-    this.#pace.noteJob(this.#deps.clock.localMs() - attempt.startMs);
+    this.#prefetcher.noteJob(this.#deps.clock.localMs() - attempt.startMs);
     this.#fillSlots();
     this.#deps.onChange();
   }

@@ -14,8 +14,8 @@ import type { ClusterView, HeatView, StoreFigures } from './view/cluster-view.ts
 import { HotRegions } from './view/hot-regions.ts';
 import { bytesPerMiB } from './view/region-size.ts';
 import type { RegionTable } from './view/region-table.ts';
+import { SlowStores } from './view/slow-stores.ts';
 import { StoreLocations } from './view/store-locations.ts';
-import { StorePace } from './view/store-pace.ts';
 import { isDown, may, type StandingContext } from './view/store-standing.ts';
 
 /** How long splits are remembered at least. */
@@ -60,7 +60,7 @@ export class Placement {
   readonly regions: RegionTable;
   readonly heat: HotRegions;
   readonly load: ClusterLoad;
-  readonly pace: StorePace;
+  readonly pace: SlowStores;
   readonly #options: PlacementOptions;
   readonly #startedAtMs: number;
   /** When regions were split last, monotonic. */
@@ -76,7 +76,7 @@ export class Placement {
     this.regions = regions;
     this.heat = new HotRegions(runtime.clock, () => settings().hotHits);
     this.load = new ClusterLoad(runtime.clock, settings);
-    this.pace = new StorePace(runtime.clock);
+    this.pace = new SlowStores(runtime.clock);
     this.operators = new OperatorController({
       runtime,
       settings,

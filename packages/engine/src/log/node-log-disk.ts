@@ -24,7 +24,7 @@ import { EngineError } from '../engine-error.ts';
 import { toEngineError } from '../level-failure.ts';
 import { witnessName } from './log-witness.ts';
 import type { LogDisk, SegmentFile, SegmentFiles } from './segment-files.ts';
-import { WritePace } from './write-pace.ts';
+import { WriteLatency } from './write-latency.ts';
 
 /** Directories that this thread has open. Other processes are kept out by the lock of the database beside the log. */
 const ownedPaths = new Set<string>();
@@ -45,12 +45,12 @@ const maxDirectBytes = 192 * 1024;
 
 class NodeSegmentFile implements SegmentFile {
   readonly #fd: number;
-  readonly #pace: WritePace;
+  readonly #latency: WriteLatency;
   readonly #clock: Clock;
 
-  constructor(fd: number, pace: WritePace, clock: Clock) {
+  constructor(fd: number, latency: WriteLatency, clock: Clock) {
     this.#fd = fd;
-    this.#pace = pace;
+    this.#latency = latency;
     this.#clock = clock;
   }
 
@@ -72,8 +72,8 @@ class NodeSegmentFile implements SegmentFile {
   write(bytes: Uint8Array, position: number, isBusy = false): Promise<void> | undefined {
     if (isBusy || bytes.length > maxDirectBytes) return this.#writeInPool(bytes, position);
     const beganMs = this.#clock.monotonicMs();
-    const notePace = (): void => this.#pace.note(this.#clock.monotonicMs() - beganMs, bytes.length);
-    if (this.#pace.isSlow) return this.#writeInPool(bytes, position).then(notePace);
+    const notePace = (): void => this.#latency.note(this.#clock.monotonicMs() - beganMs, bytes.length);
+    if (this.#latency.isSlow) return this.#writeInPool(bytes, position).then(notePace);
     for (let done = 0; done < bytes.length; ) {
       done += writeSync(this.#fd, bytes, done, bytes.length - done, position + done);
     }
@@ -119,7 +119,7 @@ class NodeSegmentFiles implements SegmentFiles {
   readonly #clock: Clock;
   readonly #release: () => void;
   readonly #descriptors = new Map<string, number>();
-  readonly #pace = new WritePace();
+  readonly #latency = new WriteLatency();
   #closingRemoved: Promise<unknown> = Promise.resolve();
   #isDirectoryDurable = false;
   #witnessDescriptor: number | undefined;
@@ -215,6 +215,6 @@ class NodeSegmentFiles implements SegmentFiles {
   #open(name: string, flags: number): SegmentFile {
     const descriptor = openSync(join(this.#path, name), flags | syncFlag, 0o644);
     this.#descriptors.set(name, descriptor);
-    return new NodeSegmentFile(descriptor, this.#pace, this.#clock);
+    return new NodeSegmentFile(descriptor, this.#latency, this.#clock);
   }
 }

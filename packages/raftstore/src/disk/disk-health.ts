@@ -2,7 +2,7 @@ import { type DiskWork, type Engine, raftStateKey, storeIdentKey } from '@flotil
 import { type flotillapb, metapb, raft_serverpb } from '@flotilla/protocol';
 import type { Logger, Runtime } from '@flotilla/runtime';
 import type { RaftStoreConfig } from '../config.ts';
-import { DiskPace } from './disk-pace.ts';
+import { DiskLatency } from './disk-latency.ts';
 import { DiskVerdict, sickRoundMs } from './disk-verdict.ts';
 
 /** The dependencies of a disk's health. */
@@ -35,7 +35,7 @@ const sickNoteLifeMs = 3 * sickRoundMs;
 
 interface Part {
   readonly part: raft_serverpb.DiskPart;
-  readonly pace: DiskPace;
+  readonly latency: DiskLatency;
   readonly verdict: DiskVerdict;
 }
 
@@ -69,7 +69,7 @@ export class DiskHealth {
 
   /** Whether the disk is sick, and whoever waits for it now has waited for too long. */
   get isStalled(): boolean {
-    return this.#isSick && this.#parts.some(({ pace }) => pace.waitMs >= this.#stallMs);
+    return this.#isSick && this.#parts.some(({ latency }) => latency.waitMs >= this.#stallMs);
   }
 
   /** Whether the raft log is sick, so that this store's votes and acknowledgements come late or never. */
@@ -81,8 +81,8 @@ export class DiskHealth {
   get trouble(): flotillapb.DiskTrouble | undefined {
     const found =
       this.#parts.find(({ verdict }) => verdict.isSick) ??
-      this.#parts.find(({ pace }) => pace.waitMs > hangPatience * this.#stallMs);
-    return found && { part: found.part, waitMs: found.pace.leastMs, hasQuickerPeers: this.#isSick };
+      this.#parts.find(({ latency }) => latency.waitMs > hangPatience * this.#stallMs);
+    return found && { part: found.part, waitMs: found.latency.leastMs, hasQuickerPeers: this.#isSick };
   }
 
   /** Whether another store has lately said that its disk is sick. */
@@ -96,8 +96,8 @@ export class DiskHealth {
       else this.#sickStores.delete(storeId);
     }
     if (this.#stallMs === 0) return;
-    for (const { pace, verdict } of this.#parts) {
-      pace.tick();
+    for (const { latency, verdict } of this.#parts) {
+      latency.tick();
       verdict.tick();
     }
     if (this.#parts.some(({ verdict }) => verdict.isSick) !== this.#isSick) this.#change();
@@ -111,9 +111,9 @@ export class DiskHealth {
     if (own === undefined || this.#stallMs === 0) return;
     if (paceMs !== undefined) own.verdict.hear(storeId, paceMs);
     if (!isQuestion) return;
-    const { mostMs } = own.pace;
+    const { mostMs } = own.latency;
     if (mostMs !== undefined) this.#tell(storeId, { part, paceMs: mostMs });
-    void own.pace.probe();
+    void own.latency.probe();
   }
 
   #change(): void {
@@ -159,10 +159,10 @@ export class DiskHealth {
         return false;
       }
     };
-    const pace = new DiskPace({ runtime, tickMs, databases, probe });
+    const latency = new DiskLatency({ runtime, tickMs, databases, probe });
     const ask = (storeId: number): void => this.#tell(storeId, { part, isQuestion: true });
-    const verdict = new DiskVerdict({ pace, tickMs, limitMs: patience * this.#stallMs, neighbours, ask });
-    return { part, pace, verdict };
+    const verdict = new DiskVerdict({ latency, tickMs, limitMs: patience * this.#stallMs, neighbours, ask });
+    return { part, latency, verdict };
   }
 }
 

@@ -1,14 +1,14 @@
-import type { DiskPace } from './disk-pace.ts';
+import type { DiskLatency } from './disk-latency.ts';
 
 /** The dependencies of a verdict. */
 export interface DiskVerdictOptions {
-  readonly pace: DiskPace;
+  readonly latency: DiskLatency;
   readonly tickMs: number;
   /** A disk is sick when it has been in trouble for this long. An operation is slow from a fifth of this time. */
   readonly limitMs: number;
   /** The stores that share a region with this one. */
   readonly neighbours: () => ReadonlySet<number>;
-  /** Asks a store for the pace of its disk. */
+  /** Asks a store for the latency of its disk. */
   readonly ask: (storeId: number) => void;
 }
 
@@ -48,13 +48,13 @@ export class DiskVerdict {
   readonly #options: DiskVerdictOptions;
   readonly #slowMs: number;
   /** The latest answer of each neighbour since the suspicion began. */
-  readonly #answers = new Map<number, { readonly paceMs: number; readonly atMs: number }>();
+  readonly #answers = new Map<number, { readonly latencyMs: number; readonly atMs: number }>();
   #state: State = { name: 'well' };
   #nowMs = 0;
   #neighbours = 0;
   #nextRoundMs = 0;
-  /** The pace at which the last suspicion was given up, and until when that pace counts as usual. */
-  #usual = { paceMs: 0, untilMs: 0 };
+  /** The latency at which the last suspicion was given up, and until when that latency counts as usual. */
+  #usual = { latencyMs: 0, untilMs: 0 };
   #calmMs = leastCalmMs;
   #recoveredAtMs = Number.NEGATIVE_INFINITY;
 
@@ -68,11 +68,11 @@ export class DiskVerdict {
   }
 
   /** Takes in a neighbour's answer. */
-  hear(storeId: number, paceMs: number): void {
-    if (this.#state.name !== 'well') this.#answers.set(storeId, { paceMs, atMs: this.#nowMs });
+  hear(storeId: number, latencyMs: number): void {
+    if (this.#state.name !== 'well') this.#answers.set(storeId, { latencyMs, atMs: this.#nowMs });
   }
 
-  /** To be called after the tick of the pace. */
+  /** To be called after the tick of the latency. */
   tick(): void {
     this.#nowMs += this.#options.tickMs;
     const state = this.#state;
@@ -82,20 +82,20 @@ export class DiskVerdict {
   }
 
   #watch(): void {
-    const { neighbours, pace } = this.#options;
-    const usualMs = this.#nowMs < this.#usual.untilMs ? this.#usual.paceMs : 0;
-    if (pace.waitMs < Math.max(this.#slowMs, restRatio * usualMs) || neighbours().size === 0) return;
-    this.#state = { name: 'suspect', sinceMs: this.#nowMs - pace.waitMs };
+    const { neighbours, latency } = this.#options;
+    const usualMs = this.#nowMs < this.#usual.untilMs ? this.#usual.latencyMs : 0;
+    if (latency.waitMs < Math.max(this.#slowMs, restRatio * usualMs) || neighbours().size === 0) return;
+    this.#state = { name: 'suspect', sinceMs: this.#nowMs - latency.waitMs };
     this.#answers.clear();
     this.#nextRoundMs = 0;
-    pace.forgetProbes();
-    void pace.probe();
+    latency.forgetProbes();
+    void latency.probe();
   }
 
   #examine(troubleMs: number): void {
-    const { limitMs, pace } = this.#options;
-    const isSlow = pace.leastMs >= this.#slowMs;
-    const hasProbed = pace.probedWaitMs !== undefined;
+    const { limitMs, latency } = this.#options;
+    const isSlow = latency.leastMs >= this.#slowMs;
+    const hasProbed = latency.probedWaitMs !== undefined;
     if (hasProbed && !isSlow) {
       this.#state = { name: 'well' };
     } else if (troubleMs >= limitMs && isSlow && this.#areOthersQuick()) {
@@ -103,22 +103,22 @@ export class DiskVerdict {
       this.#calmMs = isRelapse ? Math.min(2 * this.#calmMs, mostCalmMs) : leastCalmMs;
       this.#state = { name: 'sick', troubleAtMs: this.#nowMs };
     } else if (troubleMs >= suspectLimits * limitMs && hasProbed && this.#areOthersSlow()) {
-      this.#usual = { paceMs: pace.leastMs, untilMs: this.#nowMs + restMs };
+      this.#usual = { latencyMs: latency.leastMs, untilMs: this.#nowMs + restMs };
       this.#state = { name: 'well' };
     } else {
-      void pace.probe();
+      void latency.probe();
       if (troubleMs >= limitMs - askAheadMs) this.#askWhenDue(suspectRoundMs);
     }
   }
 
   #nurse(state: Extract<State, { name: 'sick' }>): void {
-    const { pace } = this.#options;
-    if (pace.leastMs >= this.#slowMs && !this.#areOthersSlow()) state.troubleAtMs = this.#nowMs;
+    const { latency } = this.#options;
+    if (latency.leastMs >= this.#slowMs && !this.#areOthersSlow()) state.troubleAtMs = this.#nowMs;
     if (this.#nowMs - state.troubleAtMs >= this.#calmMs) {
       this.#recoveredAtMs = this.#nowMs;
       this.#state = { name: 'well' };
     } else if (this.#askWhenDue(sickRoundMs)) {
-      void pace.probe();
+      void latency.probe();
     }
   }
 
@@ -133,17 +133,17 @@ export class DiskVerdict {
   }
 
   #areOthersQuick(): boolean {
-    const ownMs = this.#options.pace.leastMs;
+    const ownMs = this.#options.latency.leastMs;
     const quick = [...this.#answers.values()].filter(
-      ({ atMs, paceMs }) => this.#nowMs - atMs <= answerLifeMs && paceMs * sickRatio <= ownMs,
+      ({ atMs, latencyMs }) => this.#nowMs - atMs <= answerLifeMs && latencyMs * sickRatio <= ownMs,
     );
     return quick.length > 0 && 2 * quick.length >= this.#neighbours;
   }
 
   /** Whether fewer than half of the neighbours were clearly quicker when they last answered. */
   #areOthersSlow(): boolean {
-    const ownMs = this.#options.pace.leastMs;
-    const quicker = [...this.#answers.values()].filter(({ paceMs }) => paceMs * wellRatio < ownMs);
+    const ownMs = this.#options.latency.leastMs;
+    const quicker = [...this.#answers.values()].filter(({ latencyMs }) => latencyMs * wellRatio < ownMs);
     return quicker.length === 0 || 2 * quicker.length < this.#neighbours;
   }
 }

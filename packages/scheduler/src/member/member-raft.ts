@@ -16,8 +16,8 @@ import {
 } from '@flotilla/raft';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
+import { MemberLags } from './member-lags.ts';
 import type { MemberLog } from './member-log.ts';
-import { MemberPace } from './member-pace.ts';
 import type { MemberTable } from './member-table.ts';
 import { encodeState, replayChanges } from './state-changes.ts';
 
@@ -76,7 +76,7 @@ export class MemberRaft {
   readonly #node: RawNode;
   readonly #lease = new ReadLease(leaseMsOf(memberTiming));
   readonly #ticks: TimerHandle;
-  readonly #pace: MemberPace;
+  readonly #lags: MemberLags;
   readonly #proposals = new Map<number, Proposal>();
   /** The members after each change that the log still has, the oldest first. */
   readonly #confStates: { readonly index: number; readonly confState: ConfState }[];
@@ -124,7 +124,7 @@ export class MemberRaft {
       { random: runtime.random.fork('raft'), logger: runtime.logger },
     );
     this.#lastHeir = log.memberId;
-    this.#pace = new MemberPace({
+    this.#lags = new MemberLags({
       diskWork: options.engine.diskWork,
       timers: runtime.timers,
       tickMs: memberTiming.tickIntervalMs,
@@ -159,7 +159,7 @@ export class MemberRaft {
 
   /** For how long a follower of this leader has lacked a committed change. */
   behindMsOf(memberId: number): number {
-    return memberId === this.#node.id ? 0 : this.#pace.behindMsOf(memberId);
+    return memberId === this.#node.id ? 0 : this.#lags.behindMsOf(memberId);
   }
 
   /** Whether no other member can be leader at this moment. */
@@ -243,13 +243,13 @@ export class MemberRaft {
   #watchDisk(): void {
     const isSick = this.#options.isDiskSick();
     const leading = this.#node.isLeader && !this.#isSoleVoter ? this.#node.status() : undefined;
-    this.#pace.tick(leading);
-    this.#node.setReluctant(isSick || this.#pace.isStalled);
-    // The followers' last acknowledgements may be from before their disks slowed down too. An empty entry has them show their pace.
-    if (leading !== undefined && this.#pace.hasJustSlowed) this.#step((node) => node.propose(new Uint8Array(0)));
+    this.#lags.tick(leading);
+    this.#node.setReluctant(isSick || this.#lags.isStalled);
+    // The followers' last acknowledgements may be from before their disks slowed down too. An empty entry has them show their lags.
+    if (leading !== undefined && this.#lags.hasJustSlowed) this.#step((node) => node.propose(new Uint8Array(0)));
     this.#ticksUntilHandOver = leading === undefined ? 0 : Math.max(0, this.#ticksUntilHandOver - 1);
     if (leading === undefined || this.#ticksUntilHandOver > 0) return;
-    const heirs = this.#pace.heirs(leading, isSick).sort((left, right) => left - right);
+    const heirs = this.#lags.heirs(leading, isSick).sort((left, right) => left - right);
     const heir = heirs.find((id) => id > this.#lastHeir) ?? heirs[0];
     if (heir === undefined) return;
     this.#lastHeir = heir;

@@ -2,8 +2,8 @@ import { DiskWait, type DiskWork } from '@flotilla/engine';
 import type { ProgressStatus, Status } from '@flotilla/raft';
 import type { Timers } from '@flotilla/runtime';
 
-/** The dependencies of a member's pace. */
-export interface MemberPaceOptions {
+/** The dependencies of a member's lags. */
+export interface MemberLagsOptions {
   readonly diskWork: DiskWork | undefined;
   readonly timers: Pick<Timers, 'defer'>;
   readonly tickMs: number;
@@ -49,15 +49,15 @@ interface Follower {
  * Compares the disk of a member with those of its followers. A follower acknowledges an entry only when the entry is on its disk, so the
  * comparison needs no messages of its own. All times are counted in ticks.
  */
-export class MemberPace {
-  readonly #options: MemberPaceOptions;
+export class MemberLags {
+  readonly #options: MemberLagsOptions;
   readonly #wait: DiskWait;
   readonly #followers = new Map<number, Follower>();
   #nowMs = 0;
   /** The present row of slow operations: the time that they have taken beyond the usual, the longest of them, and the last look at one. */
   #slow = { totalMs: 0, longestMs: 0, atMs: 0 };
 
-  constructor(options: MemberPaceOptions) {
+  constructor(options: MemberLagsOptions) {
     this.#options = options;
     this.#wait = new DiskWait(options.timers, options.tickMs);
   }

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { JobPace } from '../src/job-pace.ts';
+import { JobPrefetch } from '../src/job-prefetch.ts';
 
-function paceAfter(jobs: number, ms: number): JobPace {
-  const pace = new JobPace(8);
-  for (let job = 0; job < jobs; job += 1) pace.noteJob(ms);
-  return pace;
+function paceAfter(jobs: number, ms: number): JobPrefetch {
+  const prefetcher = new JobPrefetch(8);
+  for (let job = 0; job < jobs; job += 1) prefetcher.noteJob(ms);
+  return prefetcher;
 }
 
 test('the prefetch grows with quick jobs up to a tenth of a second of work, and slow jobs get none', () => {
@@ -13,6 +13,6 @@ test('the prefetch grows with quick jobs up to a tenth of a second of work, and 
 });
 
 test('a round waits while the prefetch outlasts it', () => {
-  const pace = paceAfter(100, 20);
-  expect([pace.outlastsRound(5, 5), pace.outlastsRound(4, 5)]).toEqual([true, false]);
+  const prefetcher = paceAfter(100, 20);
+  expect([prefetcher.outlastsRound(5, 5), prefetcher.outlastsRound(4, 5)]).toEqual([true, false]);
 });

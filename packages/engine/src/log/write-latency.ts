@@ -12,7 +12,7 @@ const slowAverageMs = 5;
  * The time of a write includes the wait for a core, and in the pool the wait for the event loop. So the quickest recent write tells most about
  * the disk. By the average alone, a busy store would take its disk for slow and become busier still.
  */
-export class WritePace {
+export class WriteLatency {
   #averageMs = 0;
   #sinceQuick = 0;
 

@@ -7,7 +7,7 @@ const weight = 1 / 8;
  * Judges by a worker's latest jobs how many to prefetch beyond its slots. A round costs about the same for one job as for thirty, and
  * each round may conflict with those of other workers.
  */
-export class JobPace {
+export class JobPrefetch {
   readonly #concurrency: number;
   #meanMs = 0;
   /** The jobs that have ended since the mean became quick. The prefetch grows with them. */

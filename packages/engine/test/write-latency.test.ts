@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { WritePace } from '../src/log/write-pace.ts';
+import { WriteLatency } from '../src/log/write-latency.ts';
 
 function isSlowAfter(...times: number[]): boolean {
-  const pace = new WritePace();
-  for (const ms of times) pace.note(ms, 300);
-  return pace.isSlow;
+  const latency = new WriteLatency();
+  for (const ms of times) latency.note(ms, 300);
+  return latency.isSlow;
 }
 
 const repeated = (count: number, ...times: number[]): number[] => Array.from({ length: count }, () => times).flat();
@@ -23,7 +23,7 @@ test('a disk that has recovered is quick again', () => {
 });
 
 test('long writes may take longer on a quick disk', () => {
-  const pace = new WritePace();
-  for (const ms of repeated(20, 1.5)) pace.note(ms, 128 * 1024);
-  expect(pace.isSlow).toBe(false);
+  const latency = new WriteLatency();
+  for (const ms of repeated(20, 1.5)) latency.note(ms, 128 * 1024);
+  expect(latency.isSlow).toBe(false);
 });

@@ -22,7 +22,7 @@ const briefReports = 15;
 const waryMs = 600_000;
 const warySlowReports = 10;
 
-interface Pace {
+interface Latencies {
   /** Microseconds by stage, smoothed. */
   readonly means: Map<string, number>;
   reportedAtMs: number;
@@ -34,9 +34,9 @@ interface Pace {
 }
 
 /** Which stores are clearly slower than the others, by what they report of themselves. */
-export class StorePace {
+export class SlowStores {
   readonly #clock: Clock;
-  readonly #stores = new Map<number, Pace>();
+  readonly #stores = new Map<number, Latencies>();
   #waryUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
@@ -46,29 +46,30 @@ export class StorePace {
   /** Takes in the latencies of a store's heartbeat. While `isLoadBalanced`, a busy store is relieved by its load, and is judged warily here. */
   observe({ storeId, opLatencies }: schedulerpb.StoreStats, isLoadBalanced = false): void {
     if (opLatencies.length === 0) return;
-    const pace = this.#stores.get(storeId) ?? {
+    const latencies = this.#stores.get(storeId) ?? {
       means: new Map(),
       reportedAtMs: 0,
       isSlow: false,
       contrary: 0,
       reports: 0,
     };
-    this.#stores.set(storeId, pace);
-    pace.reportedAtMs = this.#clock.monotonicMs();
-    for (const { key, value } of opLatencies) pace.means.set(key, ((pace.means.get(key) ?? value) + value) / 2);
+    this.#stores.set(storeId, latencies);
+    latencies.reportedAtMs = this.#clock.monotonicMs();
+    for (const { key, value } of opLatencies)
+      latencies.means.set(key, ((latencies.means.get(key) ?? value) + value) / 2);
     // A store without commands reports no time in the mailbox, and its last figure says nothing about the present.
-    if (!opLatencies.some(({ key }) => key === 'propose')) pace.means.delete('propose');
-    pace.reports += 1;
-    const isWary = isLoadBalanced || pace.reportedAtMs < this.#waryUntilMs;
+    if (!opLatencies.some(({ key }) => key === 'propose')) latencies.means.delete('propose');
+    latencies.reports += 1;
+    const isWary = isLoadBalanced || latencies.reportedAtMs < this.#waryUntilMs;
     const judged = isWary ? ['sync'] : stages;
-    const ratio = Math.max(...judged.map((stage) => this.#ratioOf(storeId, pace, stage)));
-    const speaksAgainst = pace.isSlow ? ratio <= fastRatio : ratio >= slowRatio;
-    pace.contrary = speaksAgainst ? pace.contrary + 1 : 0;
-    if (pace.contrary < (pace.isSlow ? fastReports : isWary ? warySlowReports : slowReports)) return;
-    if (pace.isSlow && pace.reports <= briefReports) this.#waryUntilMs = pace.reportedAtMs + waryMs;
-    pace.isSlow = !pace.isSlow;
-    pace.contrary = 0;
-    pace.reports = 0;
+    const ratio = Math.max(...judged.map((stage) => this.#ratioOf(storeId, latencies, stage)));
+    const speaksAgainst = latencies.isSlow ? ratio <= fastRatio : ratio >= slowRatio;
+    latencies.contrary = speaksAgainst ? latencies.contrary + 1 : 0;
+    if (latencies.contrary < (latencies.isSlow ? fastReports : isWary ? warySlowReports : slowReports)) return;
+    if (latencies.isSlow && latencies.reports <= briefReports) this.#waryUntilMs = latencies.reportedAtMs + waryMs;
+    latencies.isSlow = !latencies.isSlow;
+    latencies.contrary = 0;
+    latencies.reports = 0;
   }
 
   isSlow(storeId: number): boolean {
@@ -76,8 +77,8 @@ export class StorePace {
   }
 
   /** How many times as long as the others a store takes; 1 where too few others are known to compare it with. */
-  #ratioOf(storeId: number, pace: Pace, stage: string): number {
-    const mine = pace.means.get(stage) ?? 0;
+  #ratioOf(storeId: number, latencies: Latencies, stage: string): number {
+    const mine = latencies.means.get(stage) ?? 0;
     if (mine < noticeableUs) return 1;
     const others: number[] = [];
     for (const [otherId, other] of this.#stores) {

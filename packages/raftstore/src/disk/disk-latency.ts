@@ -1,8 +1,8 @@
 import { DiskWait, type DiskWork } from '@flotilla/engine';
 import type { Runtime } from '@flotilla/runtime';
 
-/** The dependencies of a disk's pace. */
-export interface DiskPaceOptions {
+/** The dependencies of a disk's latency. */
+export interface DiskLatencyOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly tickMs: number;
   /** The operations of each database in this part of the disk. */
@@ -25,8 +25,8 @@ interface Sample {
 }
 
 /** How quick one part of this store's disk is: by the operations that are under way anyway, and by probes when somebody has to know. */
-export class DiskPace {
-  readonly #options: DiskPaceOptions;
+export class DiskLatency {
+  readonly #options: DiskLatencyOptions;
   readonly #waits: readonly DiskWait[];
   #samples: Sample[] = [];
   #waitMs = 0;
@@ -34,7 +34,7 @@ export class DiskPace {
   #probe: { readonly beganMs: number; waitMs: number } | undefined;
   #probedWaitMs: number | undefined;
 
-  constructor(options: DiskPaceOptions) {
+  constructor(options: DiskLatencyOptions) {
     this.#options = options;
     this.#waits = options.databases.map(() => new DiskWait(options.runtime.timers, options.tickMs));
   }
