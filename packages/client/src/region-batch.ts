@@ -32,7 +32,7 @@ interface TrackedWrite {
   readonly write: flotillapb.RawWrite;
   result: 'open' | 'written' | ClientError;
   /** Whether the write was sent with an unknown outcome, and left out when the rest was sent again. */
-  isInDoubt: boolean;
+  mayBeApplied: boolean;
 }
 
 /**
@@ -60,7 +60,7 @@ export class RegionBatcher {
         key,
         ...(value && { value }),
       });
-      return { write, result: 'open', isInDoubt: false };
+      return { write, result: 'open', mayBeApplied: false };
     });
     await Promise.all(this.#groupByRegion(tracked).map((group) => this.#writeGroup(group, options)));
     return tracked.map(({ result }) => (result instanceof ClientError ? result : undefined));
@@ -129,17 +129,17 @@ export class RegionBatcher {
       return { sent, error };
     } finally {
       for (const one of sent) attempted.delete(one);
-      for (const one of attempted) one.isInDoubt = true;
+      for (const one of attempted) one.mayBeApplied = true;
     }
   }
 }
 
 /**
- * The error to report for a write. If an earlier attempt left the write in doubt, its outcome stays unknown, whatever
+ * The error to report for a write. If an earlier attempt may have applied the write, its outcome stays unknown, whatever
  * the later error promises.
  */
-function failureOf({ isInDoubt }: TrackedWrite, error: ClientError): ClientError {
-  if (!isInDoubt || error instanceof OutcomeUnknownError) return error;
+function failureOf({ mayBeApplied }: TrackedWrite, error: ClientError): ClientError {
+  if (!mayBeApplied || error instanceof OutcomeUnknownError) return error;
   const text = 'batch: sent before its region was split, and no answer came; it may or may not have been applied';
   return new OutcomeUnknownError(text, { cause: error });
 }

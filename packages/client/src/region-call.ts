@@ -211,7 +211,7 @@ export class RegionCaller {
   ): Promise<RegionAnswer<Response>> {
     const { config } = this.#options;
     /** The first attempt whose effect is unknown; from then on the call can only succeed or end as unknown. */
-    let doubt: OutcomeUnknownError | undefined;
+    let unknownOutcome: OutcomeUnknownError | undefined;
     let last: ClientError | undefined;
     let pauses = 0;
     for (let attempt = 0; attempt < config.maxAttempts; attempt += 1) {
@@ -220,12 +220,12 @@ export class RegionCaller {
       if (round === undefined && deadline.ended !== undefined) break;
       round ??= await this.#round(request, attempt, deadline, counted);
       if (round.type === 'done') return round.answer;
-      if (round.type === 'failed') throw doubt ?? round.error;
+      if (round.type === 'failed') throw unknownOutcome ?? round.error;
       // Earlier failures tell more than that the time has passed.
       if (round.error !== deadline.ended) last = round.error;
       if (round.error instanceof OutcomeUnknownError) {
-        doubt ??= round.error;
-        if (!config.retryUnknownWrites) throw doubt;
+        unknownOutcome ??= round.error;
+        if (!config.retryUnknownWrites) throw unknownOutcome;
       }
       // Learning better twice in a row is normal, as after a split; a longer row is stores that disagree.
       if (round.isAtOnce && attempt - pauses < 3) continue;
@@ -233,7 +233,7 @@ export class RegionCaller {
       await (counted.destination?.retries.take(deadline, pause) ?? pause());
       pauses += 1;
     }
-    throw doubt ?? ended(request.name, deadline, last);
+    throw unknownOutcome ?? ended(request.name, deadline, last);
   }
 
   /** Ends an attempt of the fast path; `undefined` when the store does not take the request that way. */

@@ -51,7 +51,7 @@ export class LeasingWorker<Value> implements QueueWorker {
    * Set while a round may have committed without the worker's knowledge, or may yet, and has the claims whose outcomes it would have
    * recorded. Writing the lease settles that.
    */
-  #inDoubt: Set<number> | undefined;
+  #unknownOutcomes: Set<number> | undefined;
   #mayFindJobs = true;
   #claims = 0;
   #shards = soleShard;
@@ -125,7 +125,7 @@ export class LeasingWorker<Value> implements QueueWorker {
   }
 
   get #renews(): boolean {
-    return this.#inDoubt !== undefined || (this.#mustRenew && this.#runner.holdsJobs);
+    return this.#unknownOutcomes !== undefined || (this.#mustRenew && this.#runner.holdsJobs);
   }
 
   async #work(): Promise<void> {
@@ -180,7 +180,7 @@ export class LeasingWorker<Value> implements QueueWorker {
         : this.#store.editForOffer(offered.offer, (edit) => this.#lease.mainKey(edit), play));
     } catch (error) {
       const isUnknown = error instanceof TransactionError && error.code === 'outcomeUnknown';
-      if (isUnknown) this.#inDoubt = new Set([...(this.#inDoubt ?? []), ...plan.outcomes.keys()]);
+      if (isUnknown) this.#unknownOutcomes = new Set([...(this.#unknownOutcomes ?? []), ...plan.outcomes.keys()]);
       throw error;
     } finally {
       permit?.release();
@@ -197,7 +197,7 @@ export class LeasingWorker<Value> implements QueueWorker {
   /** The job that an idle worker can take without a read, and the local time from which its lease would count. */
   #offered(nowMs: number): { readonly offer: JobOffer; readonly sinceMs: number } | undefined {
     const { leaseMs, rate } = this.#settings;
-    const isIdle = this.#lease.size === 0 && this.#inDoubt === undefined && this.#runner.freeSlots > 0;
+    const isIdle = this.#lease.size === 0 && this.#unknownOutcomes === undefined && this.#runner.freeSlots > 0;
     const offer = isIdle && rate === undefined ? this.#poller.offer : undefined;
     if (offer === undefined || this.#clockReading === undefined || !this.#store.takesOffers) return undefined;
     const sinceMs = localMsBefore(offer, this.#clockReading, nowMs, leaseMs);
@@ -221,7 +221,7 @@ export class LeasingWorker<Value> implements QueueWorker {
       outcomes: new Map(runner.outcomes),
       begun: runner.firstWaitingClaim ?? this.#claims,
       renews: this.#renews,
-      isUncertain: this.#inDoubt !== undefined,
+      isUncertain: this.#unknownOutcomes !== undefined,
       looksAtLeases,
       offer,
       from,
@@ -246,8 +246,8 @@ export class LeasingWorker<Value> implements QueueWorker {
     this.#shards = result.shards ?? this.#shards;
     const expected = this.#lease.remember(records, isRenewed ? this.#claims : undefined);
     // After a round of unknown outcome, an outcome that is missing from the lease may have been recorded.
-    const lost = expected.filter((claim) => !found.has(claim) && this.#inDoubt?.has(claim) !== true);
-    this.#inDoubt = undefined;
+    const lost = expected.filter((claim) => !found.has(claim) && this.#unknownOutcomes?.has(claim) !== true);
+    this.#unknownOutcomes = undefined;
     this.#reportFailures(plan, new Set([...result.replaced, ...lost]));
     runner.forget(plan.outcomes.keys());
     if (lost.length > 0) this.#lose(lost);
