@@ -11,13 +11,16 @@ export interface StoredEntry {
 }
 
 /** A write's effect, and its answer apart from the commit timestamp. */
-export interface Ruling {
+export interface Decision {
   readonly write?: Uint8Array | 'delete' | 'expire' | undefined;
   readonly answer?: Partial<kvrpcpb.WriteEntryResponse> | undefined;
 }
 
+/** @deprecated The same as `Decision`. */
+export type Ruling = Decision;
+
 /** Decides a write. `stored` reads the entry, which may have expired. */
-export type Rule = (stored: () => StoredEntry | undefined, nowMs: number) => Ruling;
+export type Rule = (stored: () => StoredEntry | undefined, nowMs: number) => Decision;
 
 const { EntryOp } = kvrpcpb;
 
@@ -56,7 +59,7 @@ export function clearingRule(upTo: bigint): Rule {
   };
 }
 
-function increment(live: StoredEntry | undefined, by: number, expiresAtMs: number | undefined): Ruling {
+function increment(live: StoredEntry | undefined, by: number, expiresAtMs: number | undefined): Decision {
   const before = live === undefined ? 0 : numberIn(live.value);
   if (Number.isNaN(before)) return refusal("the key's value is not a number");
   const number = before + by;
@@ -66,7 +69,7 @@ function increment(live: StoredEntry | undefined, by: number, expiresAtMs: numbe
   return { write: storedValue(String(number), expiresAtMs), answer: { number } };
 }
 
-function refusal(abort: string): Ruling {
+function refusal(abort: string): Decision {
   return { answer: { error: kvrpcpb.KeyError.create({ abort }) } };
 }
 

@@ -11,7 +11,15 @@ export {
   timestampIn,
   timestampOf,
 } from '@flotilla/protocol';
-export { clearingRule, expiryRule, type Rule, type Ruling, ruleOf, type StoredEntry } from './entry-rules.ts';
+export {
+  clearingRule,
+  type Decision,
+  expiryRule,
+  type Rule,
+  type Ruling,
+  ruleOf,
+  type StoredEntry,
+} from './entry-rules.ts';
 export { contentOf, entryValue, expiryOf, numberIn, stamped, storedValue, withContent } from './entry-value.ts';
 export { conditionOf, fieldOfCondition } from './indexes/field-condition.ts';
 export {

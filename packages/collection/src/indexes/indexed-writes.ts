@@ -5,7 +5,7 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import type { BytePair, CallTime } from '@flotilla/txn-client';
 import { TransactionError, toTransactionError } from '@flotilla/txn-client';
-import type { Ruling } from '@flotilla/txn-format';
+import type { Decision } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import type { StoredRange } from '../entries/collection-shape.ts';
 import { type EntryWrite, type WrittenEntry, writeEntry } from '../entries/entry-calls.ts';
@@ -15,7 +15,7 @@ import { withinTime } from '../entries/timed-call.ts';
 import type { LeftEntry } from '../entries/update-lines.ts';
 import { writeFencesOf } from '../entries/write-fence.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
-import { outcomeOf, rulingOn, timeFor, writeByPresumption } from './presumed-write.ts';
+import { decisionOn, outcomeOf, timeFor, writeByPresumption } from './presumed-write.ts';
 
 const clearedPerTransaction = 256;
 
@@ -126,20 +126,20 @@ async function writeInTransaction(
       const entries = tx.entries();
       // The obstacle would refute a presumption too.
       if (hasObstacle) tx.forgoPresumptions();
-      let ruling: Ruling = { write: value };
+      let decision: Decision = { write: value };
       if (!isBlind) {
         const reading = (await entries.reader()).readPairs([key]);
         const [[pair], nowMs] = await Promise.all([reading, timeFor(deps, request, time)]);
-        ruling = rulingOn(request, pair, nowMs);
+        decision = decisionOn(request, pair, nowMs);
       }
-      const { write: effect } = ruling;
+      const { write: effect } = decision;
       if (effect !== undefined) entries.write(key, typeof effect === 'string' ? undefined : effect);
-      return { tx, ruling };
+      return { tx, decision };
     },
     time,
     { attempts: Number.MAX_SAFE_INTEGER },
   );
-  const { ruling, tx } = await running.catch((error: unknown) => {
+  const { decision, tx } = await running.catch((error: unknown) => {
     // For a single write, `conflict` means a condition that has failed.
     if (!(error instanceof TransactionError && error.isRetryable)) throw error;
     // A commit that got no answer counts as a conflict only so that it is run again.
@@ -147,5 +147,5 @@ async function writeInTransaction(
       throw new TransactionError('unavailable', error.message, { cause: error });
     throw new TransactionError('lockTimeout', `others kept changing the key: ${error.message}`, { cause: error });
   });
-  return outcomeOf(ruling, ruling.write === undefined ? undefined : tx.committed);
+  return outcomeOf(decision, decision.write === undefined ? undefined : tx.committed);
 }

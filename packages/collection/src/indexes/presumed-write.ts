@@ -2,7 +2,7 @@
 // of a new entry is one request. Any other write first looks at the entry, without a quorum, since the prewrite checks what it has seen.
 import { kvrpcpb } from '@flotilla/protocol';
 import { type BytePair, type CallTime, noteBasisOfWrite, TransactionError } from '@flotilla/txn-client';
-import { type Ruling, ruleOf, stamped } from '@flotilla/txn-format';
+import { type Decision, ruleOf, stamped } from '@flotilla/txn-format';
 import { invalid } from '../call-options.ts';
 import { readEntry, type WrittenEntry } from '../entries/entry-calls.ts';
 import type { LeftEntry } from '../entries/update-lines.ts';
@@ -12,12 +12,12 @@ import type { IndexDependencies } from './index-dependencies.ts';
 const maxTries = 2;
 
 /** The effect and the answer that a leader would give. A read gives no expired entry, so `nowMs` is needed only for a time to live. */
-export function rulingOn(request: kvrpcpb.WriteEntryRequest, pair: BytePair | undefined, nowMs: number): Ruling {
+export function decisionOn(request: kvrpcpb.WriteEntryRequest, pair: BytePair | undefined, nowMs: number): Decision {
   const stored = pair && { value: pair.value, commit: pair.commitTs ?? 0n, start: pair.startTs ?? 0n };
   return ruleOf(request)(() => stored, nowMs);
 }
 
-/** The time that `rulingOn` needs for a request. */
+/** The time that `decisionOn` needs for a request. */
 export function timeFor(
   { indexes }: IndexDependencies,
   { key, value }: kvrpcpb.WriteEntryRequest,
@@ -27,12 +27,12 @@ export function timeFor(
 }
 
 /**
- * The outcome of a write. `committed` is that of its transaction, if the ruling has an effect.
+ * The outcome of a write. `committed` is that of its transaction, if the decision has an effect.
  *
  * @throws {TransactionError} with code `invalidArgument` for an increment that is refused.
  */
 export function outcomeOf(
-  { answer }: Ruling,
+  { answer }: Decision,
   committed?: { readonly commit: bigint; readonly start: bigint },
 ): WrittenEntry {
   if (answer?.error !== undefined) throw invalid(`increment: ${answer.error.abort}`);
@@ -58,18 +58,18 @@ export async function writeByPresumption(
   const first = seen === undefined && !mayBeNew ? look() : seen?.pair;
   let [pair, nowMs] = await Promise.all([first, timeFor(deps, request, time)]);
   for (let tries = 1; ; tries += 1) {
-    let ruling = rulingOn(request, pair, nowMs);
-    if (ruling.write === undefined) {
+    let decision = decisionOn(request, pair, nowMs);
+    if (decision.write === undefined) {
       // No write will check this answer.
       pair = await readEntry(deps, key, time);
-      ruling = rulingOn(request, pair, nowMs);
+      decision = decisionOn(request, pair, nowMs);
     }
-    if (ruling.write === undefined) return outcomeOf(ruling);
-    const committed = await commitOver(deps, key, pair, ruling.write, time);
+    if (decision.write === undefined) return outcomeOf(decision);
+    const committed = await commitOver(deps, key, pair, decision.write, time);
     if (committed !== undefined) {
       // The transaction has noted a presumed version, but only the request tells whether its caller learns of an absence.
       if (pair === undefined) noteBasisOfWrite(deps.nearby.session.floor, request, committed.commit);
-      return outcomeOf(ruling, committed);
+      return outcomeOf(decision, committed);
     }
     if (tries === maxTries) return undefined;
     const presumed = pair;
@@ -84,7 +84,7 @@ async function commitOver(
   deps: IndexDependencies,
   key: Uint8Array,
   pair: BytePair | undefined,
-  effect: NonNullable<Ruling['write']>,
+  effect: NonNullable<Decision['write']>,
   time: CallTime,
 ) {
   try {

@@ -1,12 +1,12 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import {
+  type Decision,
   expiryOf,
   expiryRule,
   laterOf,
   maxTimestamp,
   numberIn,
   type Rule,
-  type Ruling,
   type StoredEntry,
 } from '@flotilla/txn-format';
 import { commitTimestampOf } from '../commit-timestamp.ts';
@@ -53,7 +53,7 @@ const maxPresentBytes = 8 * 1024 * 1024;
 
 const { create } = kvrpcpb.WriteEntryResponse;
 const noRows: readonly RowWrite[] = [];
-const leftToTransaction: Ruling = { answer: { needsTransaction: true } };
+const leftToTransaction: Decision = { answer: { needsTransaction: true } };
 const tooManyValues = errorpb.Error.create({
   message: 'the conditions of many writes have failed on large values',
   serverIsBusy: { reason: 'large answers' },
@@ -98,10 +98,10 @@ export class EntryStep {
     // The rows of an index expire by themselves. Any other write to an indexed collection has to keep them.
     const regionError =
       write.rule === expiryRule ? undefined : this.#scope.indexRefusal(write.name, write.schemaVersion ?? 0n);
-    const ruling: Ruling = regionError ? { answer: { regionError } } : write.rule(read, this.#facts.nowMs);
-    const rows = this.#rowsFor(write, stamp, records, read, ruling.write);
+    const decision: Decision = regionError ? { answer: { regionError } } : write.rule(read, this.#facts.nowMs);
+    const rows = this.#rowsFor(write, stamp, records, read, decision.write);
     if (rows === 'later') return undefined;
-    const { answer, write: effect } = rows === 'transaction' ? leftToTransaction : ruling;
+    const { answer, write: effect } = rows === 'transaction' ? leftToTransaction : decision;
     if (effect === undefined || rows === 'transaction') {
       if (write.isRepeated && earlier !== undefined) return undefined;
       if (answer?.present !== undefined && this.#presentBytes > maxPresentBytes)
@@ -135,7 +135,7 @@ export class EntryStep {
     stamp: bigint | undefined,
     records: KeyRecords,
     read: () => StoredEntry | undefined,
-    effect: Ruling['write'],
+    effect: Decision['write'],
   ): RowPlan {
     if (!schemaVersion || effect === undefined || effect === 'expire') return noRows;
     if (stamp !== undefined && !this.#facts.mayCompute(stamp)) return 'transaction';
