@@ -4,7 +4,7 @@ import { successorOf } from '@flotilla/region';
 import { retryPauseMs, runBounded } from '@flotilla/runtime';
 import type { BytePair } from '@flotilla/txn-client';
 import { admit, CallTime, goesNearby, maxReadsUnderWay, NearbyReader, TransactionError } from '@flotilla/txn-client';
-import { clusterKeyOf, entryValue, expiryOf, stamped } from '@flotilla/txn-format';
+import { clusterKeyOf, entryValue, expiryOf, withFixedExpiry } from '@flotilla/txn-format';
 import {
   callOptions,
   checkedTtl,
@@ -409,7 +409,8 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       const { answer, startTs } = await withinTime(deps, time, () => writeAnyEntry(deps, write, time, { pair }));
       if (!answer.isConditionFailed) {
         // Only the leader knows when a new expiry comes, and whether it has come already.
-        const isKnown = !value || (stamped(value, 0) === value && expiryOf(value) === (pair && expiryOf(pair.value)));
+        const isKnown =
+          !value || (withFixedExpiry(value, 0) === value && expiryOf(value) === (pair && expiryOf(pair.value)));
         if (isKnown) passOn({ pair: value && { key, value, commitTs: answer.commitTs, startTs } });
         return { answer, startTs, value };
       }

@@ -2,7 +2,7 @@ import { DamageError } from '@flotilla/engine';
 import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
-import { clusterKeyOf, laterOf, leaderTimestamp, stamped } from '@flotilla/txn-format';
+import { clusterKeyOf, laterOf, leaderTimestamp, withFixedExpiry } from '@flotilla/txn-format';
 import { BackgroundScans } from './background-scans.ts';
 import { type ClusterFeatures, featuresOf, type HistoryFamilySource } from './cluster-features.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
@@ -447,7 +447,7 @@ function hasOnlyConflicts({ errors }: kvrpcpb.PrewriteResponse): boolean {
 function withExpiries(request: kvrpcpb.WholePrewriteRequest, nowMs: number): kvrpcpb.WholePrewriteRequest {
   if (!request.mutations.some(({ key }) => isEntryKey(key))) return request;
   const mutations = request.mutations.map((one) => {
-    const value = isEntryKey(one.key) ? stamped(one.value, nowMs) : one.value;
+    const value = isEntryKey(one.key) ? withFixedExpiry(one.value, nowMs) : one.value;
     return value === one.value ? one : { ...one, value };
   });
   return { ...request, mutations };

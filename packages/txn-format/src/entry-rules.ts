@@ -1,7 +1,7 @@
 // What each write to an entry of a collection does, given the entry as it is. A leader decides by these rules, and so does
 // a client where the collection has indexes.
 import { kvrpcpb } from '@flotilla/protocol';
-import { contentOf, expiryOf, numberIn, stamped, storedValue } from './entry-value.ts';
+import { contentOf, expiryOf, numberIn, storedValue, withFixedExpiry } from './entry-value.ts';
 
 /** An entry as it is stored, with the timestamps of the write that made it. */
 export interface StoredEntry {
@@ -28,7 +28,7 @@ const { EntryOp } = kvrpcpb;
 export function ruleOf(request: kvrpcpb.WriteEntryRequest): Rule {
   const { hasCondition, ifCommitTs, ifStartTs, key, op, value } = request;
   return (read, nowMs) => {
-    if (op === EntryOp.PutEntry && !hasCondition) return { write: stamped(value, nowMs) };
+    if (op === EntryOp.PutEntry && !hasCondition) return { write: withFixedExpiry(value, nowMs) };
     const stored = read();
     const live = stored !== undefined && hasExpired(stored, nowMs) ? undefined : stored;
     const expiry = live === stored ? undefined : 'expire';
@@ -37,9 +37,9 @@ export function ruleOf(request: kvrpcpb.WriteEntryRequest): Rule {
         live && kvrpcpb.KvPair.create({ key, value: live.value, commitTs: live.commit, startTs: live.start });
       return { answer: { isConditionFailed: true, present } };
     }
-    if (op === EntryOp.PutEntry) return { write: stamped(value, nowMs) };
+    if (op === EntryOp.PutEntry) return { write: withFixedExpiry(value, nowMs) };
     if (op === EntryOp.DeleteEntry) return { write: live === undefined ? expiry : 'delete' };
-    const wanted = expiryOf(stamped(value, nowMs));
+    const wanted = expiryOf(withFixedExpiry(value, nowMs));
     if (op === EntryOp.TouchEntry) return { write: live && storedValue(contentOf(live.value), wanted) };
     return increment(live, request.increment, live === undefined ? wanted : expiryOf(live.value));
   };

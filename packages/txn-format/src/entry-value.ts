@@ -67,10 +67,13 @@ export function expiryOf(value: Uint8Array): number | undefined {
 }
 
 /** Turns a value's time to live into an expiry. */
-export function stamped(value: Uint8Array, nowMs: number): Uint8Array {
+export function withFixedExpiry(value: Uint8Array, nowMs: number): Uint8Array {
   const ttlMs = timeOf(value, forTime);
   return ttlMs === undefined ? value : storedValue(contentOf(value), nowMs + ttlMs);
 }
+
+/** @deprecated The same as `withFixedExpiry`. */
+export const stamped = withFixedExpiry;
 
 function timeOf(value: Uint8Array, form: number): number | undefined {
   if (value[0] !== form || value.length < longHeadBytes) return undefined;

@@ -20,7 +20,16 @@ export {
   ruleOf,
   type StoredEntry,
 } from './entry-rules.ts';
-export { contentOf, entryValue, expiryOf, numberIn, stamped, storedValue, withContent } from './entry-value.ts';
+export {
+  contentOf,
+  entryValue,
+  expiryOf,
+  numberIn,
+  stamped,
+  storedValue,
+  withContent,
+  withFixedExpiry,
+} from './entry-value.ts';
 export { conditionOf, fieldOfCondition } from './indexes/field-condition.ts';
 export {
   type Backfill,

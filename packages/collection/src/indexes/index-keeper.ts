@@ -18,7 +18,7 @@ import {
   IndexRows,
   indexedEntry,
   type RowChange,
-  stamped,
+  withFixedExpiry,
 } from '@flotilla/txn-format';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { freshReader } from '../entries/timed-call.ts';
@@ -206,10 +206,10 @@ export class IndexKeeper implements IndexUpkeep {
 
   /** Turns times to live into expiries here, by a leader's clock, because an entry's rows have to know its expiry. */
   async #withExpiries(own: readonly BufferedWrite[], time: CallTime): Promise<readonly BufferedWrite[]> {
-    const mortal = own.find(({ value }) => value !== undefined && stamped(value, 0) !== value);
+    const mortal = own.find(({ value }) => value !== undefined && withFixedExpiry(value, 0) !== value);
     if (mortal === undefined) return own;
     const nowMs = await this.leaderTimeMs(mortal.key, time);
-    return own.map(({ key, value }) => ({ key, value: value && stamped(value, nowMs) }));
+    return own.map(({ key, value }) => ({ key, value: value && withFixedExpiry(value, nowMs) }));
   }
 }
 

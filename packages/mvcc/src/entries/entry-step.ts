@@ -78,16 +78,16 @@ export class EntryStep {
   }
 
   /**
-   * `stamp` is a timestamp that was fetched while the key was latched. Without one the commit is computed from `calledAt`;
+   * `fetchedTs` is a timestamp that was fetched while the key was latched. Without one the commit is computed from `calledAt`;
    * the result is `undefined` if the key has a commit that late already, or if the write has to wait for a later step.
    */
-  decide(write: EntryWrite, stamp: bigint | undefined): kvrpcpb.WriteEntryResponse | undefined {
-    const response = this.#closed.has(write.name) ? undefined : this.#decide(write, stamp);
+  decide(write: EntryWrite, fetchedTs: bigint | undefined): kvrpcpb.WriteEntryResponse | undefined {
+    const response = this.#closed.has(write.name) ? undefined : this.#decide(write, fetchedTs);
     if (response === undefined) this.#closed.add(write.name);
     return response;
   }
 
-  #decide(write: EntryWrite, stamp: bigint | undefined): kvrpcpb.WriteEntryResponse | undefined {
+  #decide(write: EntryWrite, fetchedTs: bigint | undefined): kvrpcpb.WriteEntryResponse | undefined {
     const { changes } = this.#scope;
     const earlier = this.#written.get(write.name);
     const records = earlier?.records ?? this.#scope.records(write.key, write.name);
@@ -99,7 +99,7 @@ export class EntryStep {
     const regionError =
       write.rule === expiryRule ? undefined : this.#scope.indexRefusal(write.name, write.schemaVersion ?? 0n);
     const decision: Decision = regionError ? { answer: { regionError } } : write.rule(read, this.#facts.nowMs);
-    const rows = this.#rowsFor(write, stamp, records, read, decision.write);
+    const rows = this.#rowsFor(write, fetchedTs, records, read, decision.write);
     if (rows === 'later') return undefined;
     const { answer, write: effect } = rows === 'transaction' ? leftToTransaction : decision;
     if (effect === undefined || rows === 'transaction') {
@@ -113,11 +113,11 @@ export class EntryStep {
       else if (write.start === 0n && earlier === undefined) this.#dropStaleMark(records);
       return create(answer);
     }
-    const commit = this.#commitOf(write, stamp, records, rows);
-    // A later step has a later stamp. Where even a stamp is too early for a commit of another step, the caller pauses and the store does not spin.
+    const commit = this.#commitOf(write, fetchedTs, records, rows);
+    // A later step fetches a later timestamp. Where even that is too early for a commit of another step, the caller pauses and the store does not spin.
     if (commit === undefined)
-      return stamp === undefined || earlier !== undefined ? undefined : create({ regionError: commitAhead });
-    const start = write.start === 0n ? (stamp as bigint) : write.start;
+      return fetchedTs === undefined || earlier !== undefined ? undefined : create({ regionError: commitAhead });
+    const start = write.start === 0n ? (fetchedTs as bigint) : write.start;
     records.commitEntry(changes, start, commit, effect);
     for (const { records: row, value } of rows) {
       row.commitAtOnce(changes, { kind: value === undefined ? 'delete' : 'put', start, value }, commit);
@@ -132,25 +132,26 @@ export class EntryStep {
 
   #rowsFor(
     { schemaVersion }: EntryWrite,
-    stamp: bigint | undefined,
+    fetchedTs: bigint | undefined,
     records: KeyRecords,
     read: () => StoredEntry | undefined,
     effect: Decision['write'],
   ): RowPlan {
     if (!schemaVersion || effect === undefined || effect === 'expire') return noRows;
-    if (stamp !== undefined && !this.#facts.mayCompute(stamp)) return 'transaction';
+    if (fetchedTs !== undefined && !this.#facts.mayCompute(fetchedTs)) return 'transaction';
     return this.#facts.rows().plan(records, read()?.value, effect === 'delete' ? undefined : effect);
   }
 
   /** The commit timestamp of a write; `undefined` if one of its keys has a commit that late already. */
-  #commitOf(write: EntryWrite, stamp: bigint | undefined, records: KeyRecords, rows: readonly RowWrite[]) {
+  #commitOf(write: EntryWrite, fetchedTs: bigint | undefined, records: KeyRecords, rows: readonly RowWrite[]) {
     const { isAlone, maxReadTs } = this.#facts;
     let newestCommit = records.newest.commit;
     for (const row of rows) newestCommit = laterOf(newestCommit, row.records.newest.commit);
-    if (stamp === undefined) return commitTimestampOf({ givenOut: write.calledAt, readUpTo: maxReadTs, newestCommit });
-    const givenOut = laterOf(laterOf(stamp, write.calledAt), isAlone ? newestCommit : 0n);
-    // Readers of the entry have waited since before the stamp was fetched. The rows were not latched then, and may have been read later.
-    return commitTimestampOf({ givenOut, readUpTo: rows.length > 0 ? maxReadTs : stamp, newestCommit });
+    if (fetchedTs === undefined)
+      return commitTimestampOf({ givenOut: write.calledAt, readUpTo: maxReadTs, newestCommit });
+    const givenOut = laterOf(laterOf(fetchedTs, write.calledAt), isAlone ? newestCommit : 0n);
+    // Readers of the entry have waited since before the timestamp was fetched. The rows were not latched then, and may have been read later.
+    return commitTimestampOf({ givenOut, readUpTo: rows.length > 0 ? maxReadTs : fetchedTs, newestCommit });
   }
 
   /** The answer to a write that was decided before. */

@@ -196,24 +196,24 @@ export class EntryWriter {
   }
 
   /** Runs a group's step and answers its writes. Never rejects. */
-  async #run(group: Group, needsStamps: boolean): Promise<void> {
+  async #run(group: Group, needsTimestamps: boolean): Promise<void> {
     const { addsData, writes } = group;
-    let stamps: readonly bigint[] = [];
+    let timestamps: readonly bigint[] = [];
     let responses: (Response | Error | undefined)[] = [];
     let latched: HeldKeys;
     const whenLatched = (held: HeldKeys) => {
       latched = held;
       group.isClosed = true;
-      if (!needsStamps) return undefined;
+      if (!needsTimestamps) return undefined;
       // Readers wait from now on, since one that comes later may have a later timestamp than those that are fetched here.
       held.visibleFrom = 1n;
-      return this.#fetchStamps(writes.length).then((fetched) => {
-        stamps = fetched ?? [];
+      return this.#fetchTimestamps(writes.length).then((fetched) => {
+        timestamps = fetched ?? [];
         return fetched === undefined ? noTimestamps : undefined;
       });
     };
     const decide = (scope: RequestScope, view: RegionView) => {
-      responses = this.#decide(writes, stamps, latched, scope, view);
+      responses = this.#decide(writes, timestamps, latched, scope, view);
       return create();
     };
     try {
@@ -221,14 +221,14 @@ export class EntryWriter {
       const step = { keys, addsData, decide, whenLatched, computed: () => 1n, needsSafePoint: true, isGroup: true };
       const { regionError } = await this.#steps.change(group, create, step);
       group.isClosed = true;
-      const unstamped: Pending[] = [];
+      const undecided: Pending[] = [];
       for (const [at, write] of writes.entries()) {
         const response = regionError === undefined ? responses[at] : create({ regionError });
-        if (response === undefined) unstamped.push(write);
+        if (response === undefined) undecided.push(write);
         else if (response instanceof Error) write.reject(response);
         else write.resolve(response);
       }
-      this.#enqueue(group, unstamped, true);
+      this.#enqueue(group, undecided, true);
     } catch (error) {
       group.isClosed = true;
       for (const { reject } of writes) reject(error);
@@ -238,7 +238,7 @@ export class EntryWriter {
   /** `undefined` stands for a write that needs a timestamp of the scheduler, or a later step. */
   #decide(
     writes: readonly Pending[],
-    stamps: readonly bigint[],
+    timestamps: readonly bigint[],
     held: HeldKeys,
     scope: RequestScope,
     view: RegionView,
@@ -259,10 +259,10 @@ export class EntryWriter {
     const step = new EntryStep(scope, { nowMs, maxReadTs, isAlone, mayBeAppliedUpTo, mayCompute, rows, hits });
     return writes.map((write, at) => {
       if (write.isRepeated) memory.repeatedUpTo = laterOf(memory.repeatedUpTo, write.start);
-      if (stamps.length === 0 && !mayCompute(write.calledAt)) return undefined;
+      if (timestamps.length === 0 && !mayCompute(write.calledAt)) return undefined;
       const before = scope.changes.list.length;
       try {
-        return step.decide(write, stamps[at]);
+        return step.decide(write, timestamps[at]);
       } catch (error) {
         // A damaged key fails its own write, and not its neighbours'.
         if (scope.changes.list.length > before || !(error instanceof Error)) throw error;
@@ -271,14 +271,14 @@ export class EntryWriter {
     });
   }
 
-  async #fetchStamps(count: number): Promise<readonly bigint[] | undefined> {
+  async #fetchTimestamps(count: number): Promise<readonly bigint[] | undefined> {
     const { maxReadTs, schedulerTime } = this.#steps;
     if (schedulerTime !== undefined) {
       // The wait has to end even if the scheduler hangs, since reads of the latched keys wait with it.
-      const stamps = await Promise.all(
+      const timestamps = await Promise.all(
         Array.from({ length: count }, () => schedulerTime.next(schedulerTime.patienceMs)),
       );
-      return stamps.every((stamp) => stamp !== undefined) ? stamps : undefined;
+      return timestamps.every((timestamp) => timestamp !== undefined) ? timestamps : undefined;
     }
     // A store that is alone knows of every timestamp that was read.
     const first = maxReadTs.value + 1n;
