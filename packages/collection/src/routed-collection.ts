@@ -71,7 +71,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   readonly name: string;
   readonly #shape: CollectionShape<Value, Key>;
   readonly #deps: CollectionDependencies;
-  readonly #lacksName = (): boolean => !this.#deps.leaderTimestamps.hasName;
+  readonly #lacksWriteId = (): boolean => !this.#deps.leaderTimestamps.hasWriteId;
   #lastIndex: { readonly name: string; readonly view: Index<Value, Key> } | undefined;
 
   constructor(shape: CollectionShape<Value, Key>, deps: CollectionDependencies) {
@@ -338,7 +338,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       options,
       weightOf(1, write.value?.length),
       (time) => withinTime(deps, time, () => writeAnyEntry(deps, write, time)),
-      { line: 'writes', key: () => clusterKeyOf(write.key), needsScheduler: this.#lacksName },
+      { line: 'writes', key: () => clusterKeyOf(write.key), needsScheduler: this.#lacksWriteId },
     );
   }
 

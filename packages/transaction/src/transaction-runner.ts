@@ -234,8 +234,8 @@ export class TransactionRunner<Data> {
       for (let attempt = 1; ; attempt += 1) {
         const call = attempt === 1 ? time : time.renewed();
         // Only a run with a snapshot reserves its keys.
-        const isNamed = attempt === 1 && plan.beginsWithoutSnapshot === true && !reservation.isWanted;
-        let tx = isNamed ? this.#beginWithoutSnapshot(options, call) : undefined;
+        const skipsSnapshot = attempt === 1 && plan.beginsWithoutSnapshot === true && !reservation.isWanted;
+        let tx = skipsSnapshot ? this.#beginWithoutSnapshot(options, call) : undefined;
         if (tx === undefined) {
           const isRepeatable = attempt < attempts;
           // A wrong presumption costs a run, and that happens once in a call.
@@ -349,9 +349,9 @@ export class TransactionRunner<Data> {
     options: BeginOptions,
     call: CallTime,
   ): (WholeTransaction<Data> & WholeCollectionCalls) | undefined {
-    const name = this.deps.leaderTimestamps.takeName();
-    if (name === undefined) return undefined;
-    const { start, startMs } = name;
+    const id = this.deps.leaderTimestamps.takeWriteId();
+    if (id === undefined) return undefined;
+    const { start, startMs } = id;
     const beginning = { start, startMs, hasNoSnapshot: true, attempt: 1, call, isRepeatable: false };
     const transaction = new WholeTransaction(this.home, beginning, options, this.#codec, this.deps);
     return transaction as WholeTransaction<Data> & WholeCollectionCalls;

@@ -31,7 +31,7 @@ export type { Fence, FenceHolder } from './fences.ts';
 export { FirstReads } from './first-reads.ts';
 export { HeartBeats } from './heart-beats.ts';
 export { historyStart } from './history-start.ts';
-export { LeaderTimestamps, type WriteName } from './leader-timestamps.ts';
+export { LeaderTimestamps, type WriteId, type WriteName } from './leader-timestamps.ts';
 export { byTransaction, isBadLock, LockResolver, type Locks } from './lock-resolver.ts';
 export { yieldTo } from './lock-wait.ts';
 export { NearbyReplicas } from './nearby/nearby-replicas.ts';

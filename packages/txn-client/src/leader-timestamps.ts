@@ -1,8 +1,8 @@
 // A timestamp orders a call behind everything that has ended before the call began. For that it only has to be given out between the call
 // and its effect, so the region's leader can fetch it in the client's place. That saves a round trip where the scheduler is near the leader.
 //
-// A write also needs a name by which its repetitions are recognised, before its first request leaves. A name has to be unique but not
-// fresh, so the client keeps some timestamps in stock.
+// A write also needs an id by which its repetitions are recognised, before its first request leaves. This write id has to be unique but not
+// fresh, so the client fetches a range of timestamps ahead.
 import { InvalidArgumentError, RegionRefusalError } from '@flotilla/client';
 import { keyText } from '@flotilla/region';
 import { assert, type Runtime } from '@flotilla/runtime';
@@ -10,34 +10,37 @@ import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
 import type { CallTime } from './call-time.ts';
 import type { TimestampSource } from './timestamp-source.ts';
 
-/** A timestamp that names one write, and that may be older than the write's call. */
-export interface WriteName {
+/** A timestamp that identifies one write, and that may be older than the write's call. */
+export interface WriteId {
   readonly start: bigint;
   /** The monotonic time at which the timestamp was asked for. */
   readonly startMs: number;
 }
 
-interface Stock {
+/** @deprecated The same as `WriteId`. */
+export type WriteName = WriteId;
+
+interface IdRange {
   next: bigint;
   left: number;
   readonly askedAtMs: number;
 }
 
-const namesPerStock = 256;
+const idsPerRange = 256;
 /**
- * No guarantee rests on this age, and the lifetime of old versions may be shorter. A store refuses a name from before the safe point, and
+ * No guarantee rests on this age, and the lifetime of old versions may be shorter. A store refuses an id from before the safe point, and
  * the write then takes a fresh timestamp. If it refuses a repetition so, the outcome of the write may stay unknown.
  */
-const maxNameAgeMs = 60_000;
+const maxIdAgeMs = 60_000;
 const renewAfterMs = 20_000;
 
-/** Tells whether a client leaves timestamps to the leaders, and names the writes for which it does. */
+/** Tells whether a client leaves timestamps to the leaders, and gives ids to the writes for which it does. */
 export class LeaderTimestamps {
   readonly #timestamps: TimestampSource;
   readonly #clusterVersion: ClusterVersionTracker;
   readonly #runtime: Pick<Runtime, 'clock' | 'logger'>;
   readonly #isWanted: boolean;
-  #stock: Stock | undefined;
+  #range: IdRange | undefined;
   #isRenewing = false;
   /** How many single writes to each key wait for a timestamp of their own. */
   readonly #fetching = new Map<string, number>();
@@ -84,51 +87,76 @@ export class LeaderTimestamps {
     return true;
   }
 
-  /** A name for a write whose timestamp the leader fetches; `undefined` if the write has to bring its own. */
-  takeName(): WriteName | undefined {
-    const stock = this.hasName ? this.#stock : undefined;
-    if (stock === undefined) return undefined;
-    assert(stock.left > 0, 'a name lies in the range that the scheduler has given to this client');
-    stock.left -= 1;
-    return { start: stock.next++, startMs: stock.askedAtMs };
+  /** An id for a write whose timestamp the leader fetches; `undefined` if the write has to bring its own. */
+  takeWriteId(): WriteId | undefined {
+    const range = this.hasWriteId ? this.#range : undefined;
+    if (range === undefined) return undefined;
+    assert(range.left > 0, 'an id lies in the range that the scheduler has given to this client');
+    range.left -= 1;
+    return { start: range.next++, startMs: range.askedAtMs };
   }
 
-  /** As `takeName`, for a single write. The write gets no name while an earlier one to its key waits in `fetchFor`, which it would overtake. */
-  takeNameFor(key: Uint8Array): WriteName | undefined {
-    return this.#fetching.size > 0 && this.#fetching.has(keyText(key)) ? undefined : this.takeName();
+  /** As `takeWriteId`, for a single write. The write gets no id while an earlier one to its key waits in `fetchFor`, which it would overtake. */
+  takeWriteIdFor(key: Uint8Array): WriteId | undefined {
+    return this.#fetching.size > 0 && this.#fetching.has(keyText(key)) ? undefined : this.takeWriteId();
   }
 
-  /** Whether earlier writes may be under way with names, so that they still wait for their leaders' timestamps. */
-  get areNamesInUse(): boolean {
-    return this.#stock !== undefined && this.#nowMs - this.#stock.askedAtMs <= maxNameAgeMs && this.areOffered;
+  /** Whether earlier writes may be under way with ids, so that they still wait for their leaders' timestamps. */
+  get areWriteIdsInUse(): boolean {
+    return this.#range !== undefined && this.#nowMs - this.#range.askedAtMs <= maxIdAgeMs && this.areOffered;
   }
 
-  /** The timestamp of a single write that has no name. */
+  /** The timestamp of a single write that has no id. */
   fetchFor(key: Uint8Array, time: CallTime): Promise<bigint> {
-    const name = keyText(key);
+    const text = keyText(key);
     const timestamp = time.timestamp(this.#timestamps);
     const leave = (): void => {
-      const others = (this.#fetching.get(name) ?? 0) - 1;
-      if (others > 0) this.#fetching.set(name, others);
-      else this.#fetching.delete(name);
+      const others = (this.#fetching.get(text) ?? 0) - 1;
+      if (others > 0) this.#fetching.set(text, others);
+      else this.#fetching.delete(text);
     };
-    this.#fetching.set(name, (this.#fetching.get(name) ?? 0) + 1);
+    this.#fetching.set(text, (this.#fetching.get(text) ?? 0) + 1);
     timestamp.then(leave, leave);
     return timestamp;
   }
 
-  /** Whether `takeName` would give a name. If not, names are fetched for later calls. */
-  get hasName(): boolean {
+  /** Whether `takeWriteId` would give an id. If not, ids are fetched for later calls. */
+  get hasWriteId(): boolean {
     if (!this.areOffered) return false;
-    const stock = this.#stock;
-    const ageMs = this.#nowMs - (stock?.askedAtMs ?? Number.NEGATIVE_INFINITY);
-    if (stock === undefined || stock.left <= namesPerStock / 2 || ageMs > renewAfterMs) void this.#renew();
-    return stock !== undefined && stock.left > 0 && ageMs <= maxNameAgeMs;
+    const range = this.#range;
+    const ageMs = this.#nowMs - (range?.askedAtMs ?? Number.NEGATIVE_INFINITY);
+    if (range === undefined || range.left <= idsPerRange / 2 || ageMs > renewAfterMs) void this.#renew();
+    return range !== undefined && range.left > 0 && ageMs <= maxIdAgeMs;
   }
 
-  /** Gives up the stock, because a store has found one of its names too old. */
+  /** Gives up the range, because a store has found one of its ids too old. */
+  dropWriteIds(): void {
+    this.#range = undefined;
+  }
+
+  /** @deprecated The same as `takeWriteId`. */
+  takeName(): WriteId | undefined {
+    return this.takeWriteId();
+  }
+
+  /** @deprecated The same as `takeWriteIdFor`. */
+  takeNameFor(key: Uint8Array): WriteId | undefined {
+    return this.takeWriteIdFor(key);
+  }
+
+  /** @deprecated The same as `hasWriteId`. */
+  get hasName(): boolean {
+    return this.hasWriteId;
+  }
+
+  /** @deprecated The same as `areWriteIdsInUse`. */
+  get areNamesInUse(): boolean {
+    return this.areWriteIdsInUse;
+  }
+
+  /** @deprecated The same as `dropWriteIds`. */
   dropNames(): void {
-    this.#stock = undefined;
+    this.dropWriteIds();
   }
 
   get #nowMs(): number {
@@ -140,9 +168,9 @@ export class LeaderTimestamps {
     this.#isRenewing = true;
     const askedAtMs = this.#nowMs;
     try {
-      this.#stock = { next: await this.#timestamps.range(namesPerStock), left: namesPerStock, askedAtMs };
+      this.#range = { next: await this.#timestamps.range(idsPerRange), left: idsPerRange, askedAtMs };
     } catch (error) {
-      this.#runtime.logger.debug('no names for writes were fetched', { error });
+      this.#runtime.logger.debug('no ids for writes were fetched', { error });
     }
     this.#isRenewing = false;
   }

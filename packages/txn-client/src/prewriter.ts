@@ -228,7 +228,7 @@ export class Prewriter {
     const [{ indexedCollection }] = errors as readonly [kvrpcpb.KeyError];
     // Without a snapshot the transaction waits for nobody. Its caller goes on with one that has.
     if (!this.#plan.hasSnapshot && !indexedCollection) {
-      if (errors.some(({ abort }) => abort !== '')) this.#deps.leaderTimestamps.dropNames();
+      if (errors.some(({ abort }) => abort !== '')) this.#deps.leaderTimestamps.dropWriteIds();
       throw this.#giveUp(new PresumptionError(misfit?.key), mayHaveLocks);
     }
     const lost = errors.find(({ conflict, isNotAsPresumed }) => conflict !== undefined && isNotAsPresumed !== true);

@@ -12,7 +12,7 @@ import { freshReader } from './timed-call.ts';
 /** A write as its caller describes it. */
 export type EntryWrite = Partial<kvrpcpb.WriteEntryRequest> & { readonly key: Uint8Array };
 
-/** The leader's answer to a write, and the timestamp that names the write. */
+/** The leader's answer to a write, and the timestamp that identifies the write. */
 export interface WrittenEntry {
   readonly answer: kvrpcpb.WriteEntryResponse;
   readonly startTs: bigint;
@@ -50,10 +50,10 @@ export async function writeEntry(
   const knownLock = deps.resolver.waits.lockOf(write.key);
   if (knownLock !== undefined && time.waitLeftMs > 0)
     await yieldTo([knownLock], { start: 0n, primary: undefined }, deps, time);
-  let nameTs = deps.leaderTimestamps.takeNameFor(write.key)?.start;
-  let startTs = nameTs ?? 0n;
-  // With a timestamp of its own, the write would overtake the named writes before it. So that timestamp serves as its name.
-  let needsName = nameTs === undefined && deps.leaderTimestamps.areNamesInUse;
+  let writeId = deps.leaderTimestamps.takeWriteIdFor(write.key)?.start;
+  let startTs = writeId ?? 0n;
+  // With a timestamp of its own, the write would overtake the writes with ids before it. So that timestamp serves as its id.
+  let needsWriteId = writeId === undefined && deps.leaderTimestamps.areWriteIdsInUse;
   let isRepeated = false;
   const onUnknownOutcome = (): void => {
     isRepeated = true;
@@ -62,12 +62,12 @@ export async function writeEntry(
   // Spelled out, because spreading `write` would take a fifth of the client's time.
   const build = (context: kvrpcpb.Context): kvrpcpb.WriteEntryRequest => {
     // A store of any release fetches a timestamp for a repetition.
-    const isNamed = nameTs !== undefined && !isRepeated;
+    const hasWriteId = writeId !== undefined && !isRepeated;
     return {
       context,
       key,
-      startTs: isNamed ? leaderTimestamp : startTs,
-      nameTs: isNamed ? nameTs : undefined,
+      startTs: hasWriteId ? leaderTimestamp : startTs,
+      nameTs: hasWriteId ? writeId : undefined,
       isRepeated,
       op,
       value,
@@ -81,9 +81,9 @@ export async function writeEntry(
   const clusterKey = clusterKeyOf(key);
   try {
     while (true) {
-      if (!isRepeated && nameTs === undefined) startTs = await deps.leaderTimestamps.fetchFor(key, time);
-      if (needsName) nameTs = startTs;
-      needsName = false;
+      if (!isRepeated && writeId === undefined) startTs = await deps.leaderTimestamps.fetchFor(key, time);
+      if (needsWriteId) writeId = startTs;
+      needsWriteId = false;
       const { kvWriteEntry } = flotillapb.Transactions;
       const asked = deps.requests.byClusterKey(
         'write',
@@ -94,15 +94,15 @@ export async function writeEntry(
         onUnknownOutcome,
         weightOf(1, value.length),
       );
-      const wasNamed = nameTs !== undefined;
+      const hadWriteId = writeId !== undefined;
       let answer: kvrpcpb.WriteEntryResponse;
       try {
         answer = (await asked).response;
       } catch (cause) {
-        if (wasNamed && deps.leaderTimestamps.noteRefusal(cause)) continue;
+        if (hadWriteId && deps.leaderTimestamps.noteRefusal(cause)) continue;
         throw cause;
       } finally {
-        nameTs = undefined;
+        writeId = undefined;
       }
       const { error } = answer;
       if (error === undefined) return { answer, startTs };
@@ -111,8 +111,8 @@ export async function writeEntry(
         continue;
       }
       if (error.abort.startsWith(snapshotTooOld)) {
-        deps.leaderTimestamps.dropNames();
-        if (wasNamed && !isRepeated) continue;
+        deps.leaderTimestamps.dropWriteIds();
+        if (hadWriteId && !isRepeated) continue;
         throw new TransactionError('snapshotExpired', error.abort);
       }
       isRepeated = false;

@@ -16,7 +16,7 @@ export interface IndexDependencies extends ClientDependencies {
     time: CallTime,
     plan: { readonly attempts: number; readonly beginsWithoutSnapshot?: boolean },
   ) => Promise<Result>;
-  /** As `transact`, but the first run has no snapshot if the client has a name for it. That run has a conflict if it reads. */
+  /** As `transact`, but the first run has no snapshot if the client has a write id for it. That run has a conflict if it reads. */
   readonly transactWithoutSnapshot: IndexDependencies['transact'];
   /** A reader of a new snapshot, whose versions are kept while it is used. */
   readonly snapshotReader: (options: Options, first?: FirstScan) => Promise<PairReader>;

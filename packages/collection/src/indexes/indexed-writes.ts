@@ -40,7 +40,7 @@ type Setback = 'indexes' | 'obstacle';
  * | behind a write fence, or after an obstacle                   | an ordinary transaction           | this file           |
  * | no setback, and no index is known                            | the leader decides                | `entry-calls.ts`    |
  * | no setback, and one region holds the entries and their rows  | the leader decides, with the rows | `entry-calls.ts`    |
- * | the client has a spare timestamp to identify the write       | a transaction without a snapshot  | `presumed-write.ts` |
+ * | the client has a write id                                    | a transaction without a snapshot  | `presumed-write.ts` |
  * | otherwise                                                    | an ordinary transaction           | this file           |
  */
 function wayOf(deps: IndexDependencies, { key, value }: EntryWrite, setback: Setback | undefined): Way {
@@ -49,7 +49,7 @@ function wayOf(deps: IndexDependencies, { key, value }: EntryWrite, setback: Set
     const schemaVersion = deps.indexes.versionForLeader(key, value?.length ?? 0);
     if (schemaVersion !== undefined || !deps.indexes.covers(key)) return { type: 'leader', schemaVersion };
   }
-  return { type: deps.leaderTimestamps.hasName ? 'presumption' : 'transaction' };
+  return { type: deps.leaderTimestamps.hasWriteId ? 'presumption' : 'transaction' };
 }
 
 /** As `writeEntry`, for a collection with or without indexes. `seen` is the entry as the caller has just read it. */
