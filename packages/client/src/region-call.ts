@@ -90,7 +90,7 @@ export const answerOf = <Response>(response: Response, _request: unknown, region
  * Invariant: a write is repeated only when every earlier attempt certainly took no effect, unless `retryUnknownWrites`.
  */
 export class RegionCaller {
-  /** Admits the calls of the program. A request counts there, but does not wait there by itself, since it may be a later step of a call. */
+  /** Admits the calls of the program. A request counts there, but does not wait there by itself, since it may be a later part of a call. */
   readonly admission: Admission;
   readonly #options: RegionCallerOptions;
   readonly #replicas: ReplicaChoice;

@@ -76,7 +76,7 @@ export type WholeCollectionCalls = CollectionCalls & {
 
 /** How a closure is run, apart from its caller's options. */
 export interface RunPlan {
-  /** The weight with which the call waits for admission. Without one it is the client's own work, or a step of a call, and does not wait. */
+  /** The weight with which the call waits for admission. Without one it is the client's own work, or a part of a call, and does not wait. */
   readonly weight?: number | undefined;
   /** Whether the closure is the program's. */
   readonly isOfProgram?: boolean;
@@ -84,7 +84,7 @@ export interface RunPlan {
   readonly retryQueue?: RetryQueue;
   /** Whether the first run goes without a snapshot, where it can. */
   readonly beginsWithoutSnapshot?: boolean;
-  /** For a step of a call: when the call's time began to run, by the monotonic clock. */
+  /** For a part of a call: when the call's time began to run, by the monotonic clock. */
   readonly sinceMs?: number | undefined;
 }
 

@@ -28,7 +28,7 @@ const errors: DeadlineErrors<TransactionError> = {
 
 /** The deadline of a call, which all its requests and waits share. It needs no disposal, because nothing reads its `signal`. */
 export class CallTime extends Deadline<TransactionError> {
-  /** Whether the caller has chosen the time. Only the default time begins anew with the steps of a long call. */
+  /** Whether the caller has chosen the time. Only the default time begins anew with the parts of a long call. */
   readonly isGiven: boolean;
   /** The options of the call's requests. */
   readonly options: RegionCallOptions;
@@ -65,7 +65,7 @@ export class CallTime extends Deadline<TransactionError> {
     return this.remainingMs <= Math.min(lastRequestMs, this.limitMs / 10);
   }
 
-  /** The time for the next step of a call that may be long: the rest of a given time, or the whole default time. */
+  /** The time for the next part of a call that may be long: the rest of a given time, or the whole default time. */
   renewed(): CallTime {
     return this.isGiven ? this : new CallTime(this.#deps, this.#limits);
   }

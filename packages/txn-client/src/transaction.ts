@@ -88,8 +88,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** Kept only while the upkeep of indexes may presume, as `Beginning.mayPresume` says. */
   #found: FoundKeys | undefined;
   readonly #hasSnapshot: boolean;
-  /** Steps that read and write just before the commit. */
-  #lastSteps: Set<() => Promise<void>> | undefined;
+  /** Work that reads and writes just before the commit. */
+  #beforeCommit: Set<() => Promise<void>> | undefined;
   /** Made at the first read of a snapshot. */
   #reader: ViewReader<Data> | undefined;
   /** The timestamp of the snapshot: the start timestamp, unless keys were locked ahead. */
@@ -176,12 +176,12 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     };
   }
 
-  /** Runs a step of a collection's layer before the commit, once however often it is given. Its failure is that of the commit. */
+  /** Runs work of a collection's layer before the commit, once however often it is given. Its failure is that of the commit. */
   beforeCommit(step: () => Promise<void>): void {
     this.#checkActive();
     this.#refuseFixed();
-    this.#lastSteps ??= new Set();
-    this.#lastSteps.add(step);
+    this.#beforeCommit ??= new Set();
+    this.#beforeCommit.add(step);
   }
 
   /**
@@ -425,9 +425,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** Ends the transaction if a value is refused, the cluster has older nodes, or a fence is higher. */
   async #prepareCollections(time: CallTime): Promise<void> {
     try {
-      for (const step of this.#lastSteps ?? []) {
+      for (const step of this.#beforeCommit ?? []) {
         await step();
-        this.#lastSteps?.delete(step);
+        this.#beforeCommit?.delete(step);
       }
       await this.#pendingWrites;
       await requireFeature(this.#deps.clusterVersion, 'collections', time);

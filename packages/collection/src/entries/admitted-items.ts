@@ -1,4 +1,4 @@
-/** Runs the first step of a call once the client has room for the call. */
+/** Runs the first part of a call once the client has room for the call. */
 export type Admit = <Result>(work: () => Promise<Result>) => Promise<Result>;
 
 /**

@@ -3,7 +3,7 @@ import { CallTime, requireFeature, SnapshotReader, TransactionError } from '@flo
 import type { CollectionCallOptions } from '../call-options.ts';
 
 /**
- * Runs a call of a collection within its time, on a cluster that has collections. A step of a call passes the call's time.
+ * Runs a call of a collection within its time, on a cluster that has collections. A part of a call passes the call's time.
  *
  * @throws {TransactionError}
  */

@@ -56,7 +56,7 @@ export class PushedRange implements Subscriber {
   /** Empty while the range is not followed. */
   #spans: FollowedSpan[] = [];
   /** The next batch begins after this timestamp. */
-  #floor = 0n;
+  #batchStart = 0n;
   #pending: kvrpcpb.EntryChange[] = [];
   #bytes = 0;
   #isReadDue = false;
@@ -82,13 +82,13 @@ export class PushedRange implements Subscriber {
    */
   advance(position: bigint, watcher: AbortSignal): 'read' | Promise<void> {
     this.#follow(position);
-    if (position < this.#floor) return 'read';
+    if (position < this.#batchStart) return 'read';
     const upTo = this.#upTo;
     const hasChanges = this.#pending.some(({ commitTs }) => commitTs <= upTo);
     if (!hasChanges && this.#pending.length > 0 && this.#spans.some(({ isPolled }) => isPolled)) this.#isReadDue = true;
     // A read begins where the watermarks have got to, since the history of a quiet range's last change may be gone.
     const isCutDue = hasChanges || this.#isReadDue || (this.#hasFailed && this.#isOpen);
-    if (upTo > this.#floor && isCutDue) return Promise.resolve(this.#cut());
+    if (upTo > this.#batchStart && isCutDue) return Promise.resolve(this.#cut());
     if (this.#isReadDue) return 'read';
     const latest = this.#pending.reduce((most, { commitTs }) => laterOf(most, commitTs), 0n);
     for (const span of this.#spans) if (this.#upToOf(span) < latest) span.subscription?.awaitWatermark();
@@ -106,7 +106,7 @@ export class PushedRange implements Subscriber {
   noteRead(upTo: bigint): void {
     this.#isReadDue = false;
     this.#readAtMs = this.#nowMs;
-    this.#raiseFloor(upTo);
+    this.#moveBatchStart(upTo);
     this.wake();
   }
 
@@ -123,7 +123,7 @@ export class PushedRange implements Subscriber {
   }
 
   take(change: kvrpcpb.EntryChange): void {
-    if (change.commitTs <= this.#floor) return;
+    if (change.commitTs <= this.#batchStart) return;
     const isPaused = this.#bytes > maxPausedBytes && this.#nowMs - this.#askedAtMs > pausedMs;
     if (this.#bytes > maxPendingBytes || isPaused) {
       if (!isPaused) this.#cut();
@@ -136,9 +136,9 @@ export class PushedRange implements Subscriber {
   }
 
   miss(upTo: bigint): void {
-    if (upTo <= this.#floor) return;
+    if (upTo <= this.#batchStart) return;
     this.#cut();
-    this.#raiseFloor(upTo);
+    this.#moveBatchStart(upTo);
   }
 
   wake(): void {
@@ -158,10 +158,10 @@ export class PushedRange implements Subscriber {
     return this.#deps.runtime.clock.monotonicMs();
   }
 
-  /** All changes after the floor and up to this timestamp are pending. */
+  /** All changes after the start of the batch and up to this timestamp are pending. */
   get #upTo(): bigint {
     const all = this.#spans.map((span) => this.#upToOf(span));
-    return all.reduce(earlierOf, all[0] ?? this.#floor);
+    return all.reduce(earlierOf, all[0] ?? this.#batchStart);
   }
 
   get #isOpen(): boolean {
@@ -173,30 +173,30 @@ export class PushedRange implements Subscriber {
   }
 
   #upToOf({ subscription, upTo }: FollowedSpan): bigint {
-    return laterOf(laterOf(this.#floor, upTo), subscription?.upTo ?? 0n);
+    return laterOf(laterOf(this.#batchStart, upTo), subscription?.upTo ?? 0n);
   }
 
   #follow(position: bigint): void {
     this.#askedAtMs = this.#nowMs;
     if (this.#spans.length > 0) return;
-    this.#floor = position;
+    this.#batchStart = position;
     this.#readAtMs = this.#askedAtMs;
     this.#spans = [spanOf(clusterKeyOf(this.#range.start), clusterKeyOf(this.#range.end), position, undefined)];
   }
 
   #cut(): void {
     const upTo = this.#upTo;
-    if (upTo <= this.#floor) return;
+    if (upTo <= this.#batchStart) return;
     const changes = this.#pending.filter(({ commitTs }) => commitTs <= upTo);
-    this.#keep(batchOf(changes, this.#floor, upTo, true));
-    this.#raiseFloor(upTo);
+    this.#keep(batchOf(changes, this.#batchStart, upTo, true));
+    this.#moveBatchStart(upTo);
   }
 
-  #raiseFloor(floor: bigint): void {
-    if (floor <= this.#floor) return;
-    this.#floor = floor;
+  #moveBatchStart(start: bigint): void {
+    if (start <= this.#batchStart) return;
+    this.#batchStart = start;
     this.#hasFailed = false;
-    this.#pending = this.#pending.filter(({ commitTs }) => commitTs > floor);
+    this.#pending = this.#pending.filter(({ commitTs }) => commitTs > start);
     this.#bytes = this.#pending.reduce((sum, change) => sum + sizeOf(change), 0);
     this.#hold?.timer.cancel();
     this.#hold = undefined;
@@ -264,7 +264,7 @@ export class PushedRange implements Subscriber {
     span.isPolled = response.isSubscribed !== true;
     if (!span.isPolled) return this.#awaitNotice(span.subscription);
     this.#leave(span);
-    if (response.latest <= this.#floor && !this.#hasFailed && this.#nowMs - this.#readAtMs < idleReadMs) return;
+    if (response.latest <= this.#batchStart && !this.#hasFailed && this.#nowMs - this.#readAtMs < idleReadMs) return;
     await runtime.timers.sleep(pollGapMs);
     this.#isReadDue ||= this.#spans.includes(span);
   }
