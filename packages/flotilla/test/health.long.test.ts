@@ -49,7 +49,7 @@ test('status, the console and the metric give the same findings', { timeout: 120
   await run('archive', 'start', archive);
   await expect
     .poll(async () => await (await page('/api/glance')).text(), { timeout: 20_000 })
-    .toMatch(/"fullBackupAtMs":\d/);
+    .toMatch(/"fullBackupAtMs":\d.*"restorable":\[\{"fromMs":\d/);
   await expectAllToFind();
   await rename(archive, `${archive}-unmounted`);
   await run('put', 'key', 'value', '--in', 'orders');

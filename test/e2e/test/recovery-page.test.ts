@@ -20,12 +20,14 @@ test.skipIf(process.platform === 'win32').for(['getting-started.md', 'recovery.m
     const shell = await openShell();
     const run = async (command: string) => (await shell(command)).output;
     const status = async () => JSON.parse(await run('flotilla status --json'));
+    // A single store is well too, before the others have joined it.
+    const isWhole = () => status().then(({ problems, stores }) => stores.length >= 3 && problems.length === 0);
     const steps = consoleSteps(page);
     expect(steps.length).toBeGreaterThan(5);
     for (const { command, output } of steps) {
       const pattern = patternOf(output);
       if (command.startsWith('stop 2 3') || command.startsWith('flotilla scheduler set'))
-        await waitUntil('a status without warnings', async () => (await status()).problems.length === 0, 180_000);
+        await waitUntil('three stores without warnings', isWhole, 180_000);
       const leaving = /ID-OF-NODE-(\d)/.exec(command);
       const isLeaving = ({ address }: { address: string }) => address.endsWith(`:${base + 10 * Number(leaving?.[1])}`);
       const typed =
