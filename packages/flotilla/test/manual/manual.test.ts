@@ -18,10 +18,10 @@ beforeAll(async () => {
 });
 
 test.each([
-  ['commands.md', commandParts],
-  ['configuration.md', configurationParts],
-  ['errors.md', errorParts],
-  ['metrics.md', () => metricParts(metrics, read('alerts.yml'))],
+  ['reference/commands.md', commandParts],
+  ['reference/configuration.md', configurationParts],
+  ['reference/errors.md', errorParts],
+  ['reference/metrics.md', () => metricParts(metrics, read('alerts.yml'))],
 ])('%s says what the code says; `npm run manual` renews it', async (page, parts) => {
   await expect(withParts(read(page), parts())).toMatchFileSnapshot(pathOf(page));
 });
@@ -29,7 +29,7 @@ test.each([
 test('errors.md has every code that reaches a user', () => {
   const codes = codesThatReachUsers();
   expect(codes).toEqual(expect.arrayContaining(['sessionLost', 'lockTimeout', 'notEmpty', 'schedulerDataCorrupted']));
-  expect(codes.filter((code) => !read('errors.md').includes(`\`${code}\``))).toEqual([]);
+  expect(codes.filter((code) => !read('reference/errors.md').includes(`\`${code}\``))).toEqual([]);
 });
 
 test('the alert rules ask only for metrics that a node has', () => {

@@ -23,7 +23,10 @@ export function readPage(page: string): string {
 
 /** The commands of all pages, each in its page's order. */
 export function shownCommands(): ShownCommand[] {
-  const pages = ['README.md', ...readdirSync(docs).filter((name) => name.endsWith('.md'))];
+  const pages = [
+    'README.md',
+    ...readdirSync(docs, { encoding: 'utf8', recursive: true }).filter((name) => name.endsWith('.md')),
+  ];
   return pages.flatMap((page) => commandsOf(page, readPage(page)));
 }
 
@@ -65,13 +68,14 @@ export function isMention({ place, text }: ShownCommand): boolean {
     return words.length === 2 && words[0] === 'run' && Object.hasOwn(scripts, words[1]!);
   }
   if (!program.startsWith('flotilla')) return false;
-  const reference = program === 'flotilla' ? referenceOf(words) : words.length === 0 && readPage('configuration.md');
+  const reference =
+    program === 'flotilla' ? referenceOf(words) : words.length === 0 && readPage('reference/configuration.md');
   return reference !== false && flags.every((flag) => new RegExp(`${flag}[ \`]`).test(reference));
 }
 
 /** The options of all commands, and the sections of this command and of those above it; `false` if there is no such command. */
 function referenceOf(words: readonly string[]): string | false {
-  const [common = '', ...sections] = readPage('commands.md').split(/^#{2,} /m);
+  const [common = '', ...sections] = readPage('reference/commands.md').split(/^#{2,} /m);
   const names = words.map((_, at) => words.slice(0, at + 1).join(' '));
   const own = names.map((name) => sections.find((section) => section.startsWith(`${name}\n`)));
   return !own.includes(undefined) && common + own.join('');
