@@ -125,8 +125,13 @@ export class SnapshotReads {
   }
 
   /** A read of the past sees an entry that was alive then. */
-  #hasExpired(value: Uint8Array, { isOfPast, version }: Pick<kvrpcpb.GetRequest, 'isOfPast' | 'version'>): boolean {
-    return this.#steps.hasExpired(value) && (isOfPast !== true || (expiryOf(value) ?? 0) <= timeOf(version, 0));
+  #hasExpired(
+    value: Uint8Array,
+    { isOfPast, pastLeadMs = 0, version }: Pick<kvrpcpb.GetRequest, 'isOfPast' | 'pastLeadMs' | 'version'>,
+  ): boolean {
+    return (
+      this.#steps.hasExpired(value) && (isOfPast !== true || (expiryOf(value) ?? 0) <= timeOf(version, pastLeadMs))
+    );
   }
 
   /** Nobody waits for this step: without it, the next leader only has to pass the deleted keys once more. */

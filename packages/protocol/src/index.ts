@@ -19,17 +19,24 @@ export * as tinykvpb from './generated/tinykvpb.ts';
 export * as v3electionpb from './generated/v3electionpb.ts';
 export * as v3lockpb from './generated/v3lockpb.ts';
 export {
+  durationOf,
   firstTimestampOf,
+  type LeadHistory,
   lastTimestampAt,
   lastTimestampOf,
   leadOf,
   msBetween,
   physicalOf,
+  tickAt,
+  tickInStretch,
   tickOf,
+  ticksIn,
   timeOf,
+  timeOfTick,
   timestampAfter,
   timestampIn,
   timestampOf,
+  type UnknownTimes,
 } from './timestamp-time.ts';
 export {
   asBuffer,

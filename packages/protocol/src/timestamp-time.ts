@@ -6,8 +6,17 @@
 // - A duration, such as the life of a lock, lies between two timestamps and needs no clock.
 // - A tick is what safe points and leases store. It is compared with other ticks, and is never shown as a time or compared with a clock.
 // - A time is a Unix time in milliseconds. Each way between a time and a timestamp takes the lead.
+//
+// The scheduler tells the present lead with each timestamp, and keeps the earlier ones as a history of stretches.
+import type { LeadStretch } from './generated/schedulerpb.ts';
 
 const logicalBits = 18n;
+
+/** While ticks are far ahead, the clock gains one of so many milliseconds on them. */
+const msPerGain = 10;
+
+/** The leads that a database's timestamps have had, the oldest first. Before the first stretch, ticks were times. */
+export type LeadHistory = readonly LeadStretch[];
 
 /** A timestamp of a tick and a count within that tick. */
 export function timestampOf(physical: number, logical: number): bigint {
@@ -62,4 +71,50 @@ export function timeOf(timestamp: bigint, leadMs: number): number {
 /** The last timestamp of the millisecond `timeMs`, in which timestamps had this lead. */
 export function lastTimestampAt(timeMs: number, leadMs: number): bigint {
   return lastTimestampOf(timeMs + leadMs);
+}
+
+/** The ticks that pass in a duration that begins with this lead. */
+export function ticksIn(durationMs: number, leadMs: number): number {
+  return durationMs - Math.min(leadMs, Math.floor(durationMs / msPerGain));
+}
+
+/** How long so many ticks take if they begin with this lead. */
+export function durationOf(ticks: number, leadMs: number): number {
+  return ticks + Math.min(leadMs, Math.floor(ticks / (msPerGain - 1)));
+}
+
+/** The tick that a stretch has at a time, unless another stretch has begun by then. */
+export function tickInStretch({ standsStill, tick, timeMs: fromMs }: LeadStretch, timeMs: number): number {
+  return standsStill ? Math.max(tick, timeMs) : tick + ticksIn(timeMs - fromMs, tick - fromMs);
+}
+
+/** The times for which no tick is known, because the clock was wrong. */
+export interface UnknownTimes {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/**
+ * The last tick that had been reached at a time. Of a time that the clock has shown twice, the later moment counts. A time that stands
+ * for a duration before the present, `isAgo`, does not count the steps by which the clock was set back.
+ */
+export function tickAt(history: LeadHistory, timeMs: number, isAgo = false): number | UnknownTimes {
+  let shownMs = timeMs;
+  let lastTick = Number.POSITIVE_INFINITY;
+  for (const stretch of history.toReversed()) {
+    const { previousTick, setBackMs, timeMs: toMs, unknownFromMs: fromMs } = stretch;
+    if (shownMs >= toMs) return Math.min(tickInStretch(stretch, shownMs), lastTick);
+    if (fromMs > 0 && shownMs >= fromMs) return { fromMs, toMs };
+    if (isAgo && fromMs === 0) shownMs += setBackMs;
+    lastTick = previousTick;
+  }
+  return Math.min(shownMs, lastTick);
+}
+
+/** What the clock showed when a tick was reached. */
+export function timeOfTick(history: LeadHistory, tick: number): number {
+  const stretch = history.findLast(({ previousTick }) => previousTick < tick);
+  if (stretch === undefined) return tick;
+  if (tick <= stretch.tick) return stretch.timeMs;
+  return stretch.standsStill ? tick : stretch.timeMs + durationOf(tick - stretch.tick, stretch.tick - stretch.timeMs);
 }

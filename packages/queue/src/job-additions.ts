@@ -1,12 +1,13 @@
 import { invalid, shown } from '@flotilla/collection';
 import { TransactionError } from '@flotilla/txn-client';
+import { ticksIn } from '@flotilla/txn-format';
 import type { CheckedJob } from './checked-job.ts';
 import { endBundles } from './held-bundles.ts';
 import { type FoundHeld, findJobs, removeJob } from './job-finder.ts';
 import { type Leases, mainKeyOf, readLeases, writeLease } from './lease-records.ts';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
-import { type HeldJob, isPosition, type Lease, positionOf, prefixOf } from './queue-records.ts';
+import { type HeldJob, isPosition, type Lease, positionOf, prefixOf, type Wait } from './queue-records.ts';
 
 interface Addition {
   readonly job: CheckedJob;
@@ -17,7 +18,7 @@ interface Addition {
 interface ReadyAddition extends Addition {
   readonly content: Buffer;
   /** `delayMs` or `at`, counted from the start of the transaction. */
-  readonly delayMs: number;
+  readonly wait: Wait;
 }
 
 /** The jobs that one transaction adds to one queue. They are written just before the commit, as if one after the other. */
@@ -56,8 +57,10 @@ export class JobAdditions {
       if (exists && job.ifExists === 'reject') {
         throw new TransactionError('duplicate', `the queue has or remembers a job with the id ${shown(id)}`);
       }
-      const delayMs = job.atMs === undefined ? job.delayMs : Math.max(0, job.atMs - edit.nowMs);
-      winners.set(id, { job, id, number, content: contents[at] as Buffer, delayMs });
+      const delayMs = job.atMs === undefined ? job.delayMs : Math.max(0, job.atMs - edit.timeMs);
+      const isDate = (job.atMs !== undefined && delayMs > 0) || undefined;
+      const wait = { untilMs: edit.timeMs + delayMs, delayMs, isDate };
+      winners.set(id, { job, id, number, content: contents[at] as Buffer, wait });
     }
     const replaced = [...taken].filter((id) => winners.has(id));
     await makeWay(
@@ -68,10 +71,10 @@ export class JobAdditions {
     // Jobs with made-up ids may share a bundle, so each is looked for after the one before has gone.
     for (const id of replaced.filter(isPosition)) await makeWay(edit, [id], winners);
     this.#additions = this.#additions.slice(additions.length);
-    for (const { content, delayMs, id, job, number } of winners.values()) {
+    for (const { content, id, job, number, wait } of winners.values()) {
       const state = edit.storeValue(id, content, job.keepIdMs);
-      if (job.id === undefined && delayMs === 0) edit.putAt(id, state);
-      else edit.putAfter(delayMs, id, state, undefined, number);
+      if (job.id === undefined && wait.delayMs === 0) edit.putAt(id, state);
+      else edit.putWaiting(wait, id, state, undefined, number);
     }
   };
 }
@@ -111,15 +114,18 @@ async function replaceHeld(
   const lease = rewritten.get(key) ?? found.lease;
   const main = key === mainKey ? undefined : (await readLeases(edit, [mainKey])).get(mainKey);
   const winner = winners.get(id) as ReadyAddition;
+  const { wait } = winner;
   const opened = await endBundles(edit, lease.jobs, (job) => (job.claim === claim ? 'returns' : 'goesOn'));
   let jobs: HeldJob[];
   edit.values.delete(prefixOf.job + id);
   if (lease.begun === undefined) {
     jobs = opened.filter((job) => job.claim !== claim);
-    winners.set(id, { ...winner, delayMs: Math.max(winner.delayMs, endMs - edit.nowMs) });
+    const untilMs = Math.max(wait.untilMs, edit.timeAt(endMs));
+    winners.set(id, { ...winner, wait: { ...wait, untilMs, delayMs: untilMs - edit.timeMs } });
   } else {
     const state = edit.storeValue(id, winner.content, winner.job.keepIdMs);
-    const next: HeldJob = { claim, place, state, sinceMs, againAtMs: edit.nowMs + winner.delayMs };
+    const againAtMs = edit.nowMs + ticksIn(wait.delayMs, edit.leadMs);
+    const next: HeldJob = { claim, place, state, sinceMs, againAtMs, again: wait.delayMs > 0 ? wait : undefined };
     jobs = opened.map((job) => (job.claim === claim ? next : job));
     winners.delete(id);
   }

@@ -112,7 +112,7 @@ export async function takeJobs(
     for (const [offset, { place, state }] of jobs.entries()) {
       const isSuspect = record === poison || failsWithWorker(state, plan) || undefined;
       const claim = plan.nextClaim();
-      chosen.push({ claim, place, state, isSuspect, offset: staysBundled ? offset : undefined, sinceMs: edit.nowMs });
+      chosen.push({ claim, place, state, isSuspect, offset: staysBundled ? offset : undefined, sinceMs: edit.timeMs });
     }
     taken.add(record);
     if (isSplit) break;

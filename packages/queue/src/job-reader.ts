@@ -4,9 +4,12 @@ import {
   checkOptions,
   checkRange,
   invalid,
+  parseVersion,
   shown,
 } from '@flotilla/collection';
+import { timeOf } from '@flotilla/txn-format';
 import { checkedId } from './checked-job.ts';
+import { readEarlyJobs } from './early-jobs.ts';
 import { bundleOf } from './held-bundles.ts';
 import { type DueJob, type DueRecord, jobsIn } from './job-bundles.ts';
 import { type FoundFailed, type FoundHeld, findJobs, heldJobs } from './job-finder.ts';
@@ -20,7 +23,6 @@ import type {
   ListedJob,
   WholeFailedJob,
 } from './queue-calls.ts';
-import { QueueClock } from './queue-clock.ts';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
 import {
@@ -34,6 +36,7 @@ import {
   prefixOf,
   shownAttempts,
   type Whereabouts,
+  waitOf,
 } from './queue-records.ts';
 import type { QueueStore } from './queue-store.ts';
 
@@ -130,7 +133,12 @@ export class JobReader<Value> {
     const contents = await edit.valuesOf(seen.map((one) => ({ id: one.id, state: stateOf(one) })));
     return seen.map((one, at) => {
       const { id } = one;
-      const { dueMs, lastError, sinceMs, state } = standingOf(one, whereabouts.get(prefixOf.id + id), edit.nowMs);
+      const { dueMs, lastError, sinceMs, state } = standingOf(
+        edit,
+        one,
+        stateOf(one),
+        whereabouts.get(prefixOf.id + id),
+      );
       const value = this.#store.decodeIfReadable(id, contents[at]);
       const dueAt = dueMs === undefined ? undefined : new Date(dueMs);
       return { id, state, value, attempts: shownAttempts(stateOf(one)), since: new Date(sinceMs), dueAt, lastError };
@@ -162,24 +170,29 @@ interface Standing {
   readonly lastError: JobError | undefined;
 }
 
-function standingOf(seen: SeenJob, whereabouts: Whereabouts | undefined, nowMs: number): Standing {
+/** The times are calendar times. */
+function standingOf(edit: QueueEdit, seen: SeenJob, state: JobState, whereabouts: Whereabouts | undefined): Standing {
   if (seen.kind === 'failed') {
     const { atMs, details, error } = seen.failure;
     return { state: 'failed', sinceMs: atMs, lastError: details ?? { name: 'Error', message: error } };
   }
   const lastError = whereabouts?.error;
-  const dueMs = dueMsOf(seen.job.place, seen.job.state);
-  if (seen.kind === 'held' && seen.endMs > nowMs)
-    return { state: 'active', sinceMs: seen.job.sinceMs ?? dueMs, lastError };
-  if (dueMs <= nowMs) return { state: 'waiting', sinceMs: dueMs, lastError };
-  return { state: 'delayed', sinceMs: dueMs - (whereabouts?.delayMs ?? 0), dueMs, lastError };
+  const wait = waitOf(seen.job.place, state, whereabouts);
+  const placeMs = dueMsOf(seen.job.place, state);
+  const sinceMs = Math.min(wait.untilMs, edit.timeMs);
+  if (seen.kind === 'held' && seen.endMs > edit.nowMs)
+    return { state: 'active', sinceMs: seen.job.sinceMs ?? sinceMs, lastError };
+  const goesOn = seen.kind === 'due' && edit.goesOn(wait);
+  if (!goesOn && placeMs <= edit.nowMs) return { state: 'waiting', sinceMs, lastError };
+  const dueMs = goesOn ? wait.untilMs : edit.timeAt(placeMs);
+  return { state: 'delayed', sinceMs: dueMs - wait.delayMs, dueMs, lastError };
 }
 
 async function doneJob<Value>(edit: QueueEdit, id: string): Promise<JobInfo<Value> | undefined> {
   const entry = await edit.records.getEntry(prefixOf.id + id);
   if (entry === undefined) return undefined;
-  const { attempts = 1 } = parseRecord<Whereabouts>(entry.key, entry.value);
-  const since = new Date(QueueClock.msOfVersion(entry.version));
+  const { attempts = 1, leadMs = 0 } = parseRecord<Whereabouts>(entry.key, entry.value);
+  const since = new Date(timeOf(parseVersion('version', entry.version).commit, leadMs));
   return { id, state: 'done', value: undefined, attempts, since, dueAt: undefined, lastError: undefined };
 }
 
@@ -207,9 +220,12 @@ async function dueJobs(
   const near = after === '' ? '' : positionAfter(after, 1 - limits.maxBundleJobs);
   const from = state === 'delayed' && near < firstDelayed ? firstDelayed : near;
   const to = state === 'delayed' ? '~' : firstDelayed;
-  const records: DueRecord[] = [];
-  let jobs = 0;
+  const early = await readEarlyJobs(edit);
+  const earlyBehind = state === 'delayed' ? [...early.values()].filter(({ place }) => place > after) : [];
+  const records: DueRecord[] = earlyBehind.slice(0, limit).map(({ place, state: content }) => ({ place, content }));
+  let jobs = records.length;
   for await (const record of from < to ? edit.dueRecords(from, to) : []) {
+    if (early.has(record.place)) continue;
     records.push(record);
     if (record.place > after) jobs += jobsIn(record);
     if (jobs >= limit) break;

@@ -51,9 +51,11 @@ export async function returnLostJobs(edit: QueueEdit, leases: Leases, attempts: 
 }
 
 /** Puts the job that has replaced a held one into `due/`, and says whether there was one. */
-export function putReplacement(edit: QueueEdit, { againAtMs, place, state }: HeldJob): boolean {
-  if (againAtMs !== undefined) edit.putAfter(Math.max(0, againAtMs - edit.nowMs), idAt(place), state);
-  return againAtMs !== undefined;
+export function putReplacement(edit: QueueEdit, { again, againAtMs, place, state }: HeldJob): boolean {
+  if (againAtMs === undefined) return false;
+  if (again !== undefined && edit.goesOn(again)) edit.putWaiting(again, idAt(place), state);
+  else edit.putAfter(edit.timeAt(againAtMs) - edit.timeMs, idAt(place), state);
+  return true;
 }
 
 /** `sharedAttempts` are the attempts that a job may use beside other jobs that were lost. */

@@ -2,9 +2,9 @@ import type { CollectionCallOptions, InputOf, OutputOf, ValueSchema, Values } fr
 
 /** When a job is due, and what it is called. */
 export interface JobOptions {
-  /** The job runs no earlier than this long after it was added, by the database's time. */
+  /** The job runs no earlier than this long after it was added, by the database's clock. */
   readonly delayMs?: number | undefined;
-  /** The job runs no earlier than this, by the database's time. It excludes `delayMs`. */
+  /** The job runs no earlier than this, by the database's clock. It excludes `delayMs`. */
   readonly at?: Date | undefined;
   /** The job's name, which is made up unless given. */
   readonly id?: string | undefined;

@@ -1,13 +1,15 @@
 import { parseVersion } from '@flotilla/collection';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { physicalOf, timestampOf } from '@flotilla/txn-format';
+import { tickOf, timestampAfter } from '@flotilla/txn-format';
 import { limits } from './queue-limits.ts';
 
 /**
- * The queue's only reader of time. It knows two times, and never reads the wall clock of its process.
+ * The queue's only reader of time. It knows three times, and never reads the wall clock of its process.
  *
- * The database's time is the physical part of a timestamp. All stored times are of this kind, and only a transaction's start decides that
- * one has come. The queue relies on the timestamp oracle that this time does not leap ahead of true time at a restart or an election.
+ * The database's time is the tick of a timestamp. Places, leases and rates are stored in it, and only a transaction's start decides that one
+ * has come. The queue relies on the timestamp oracle that this time does not leap ahead of true time at a restart or an election.
+ *
+ * Calendar time is the clock of the scheduler: the database's time less its lead. Dates, schedules and all that users are shown are in it.
  *
  * Local time is the process's monotonic clock. It tells a worker when to look again, and when to stop trusting its lease.
  */
@@ -20,17 +22,17 @@ export class QueueClock {
 
   /** The database's time at a timestamp. */
   static msOf(timestamp: bigint): number {
-    return physicalOf(timestamp);
+    return tickOf(timestamp);
   }
 
   /** The database's time at which an entry with this version was written. */
   static msOfVersion(version: string): number {
-    return physicalOf(parseVersion('version', version).commit);
+    return tickOf(parseVersion('version', version).commit);
   }
 
   /** The timestamp that is so much later than another. */
   static timestampAfter(timestamp: bigint, ms: number): bigint {
-    return timestamp + timestampOf(ms, 0);
+    return timestampAfter(timestamp, ms);
   }
 
   localMs(): number {

@@ -1,9 +1,11 @@
 // Reads and folds the records that `queue-tally.ts` describes.
-import { endMsOf, type Leases, scanLeases } from './lease-records.ts';
+import { readEarlyJobs } from './early-jobs.ts';
+import type { DueJob, DueRecord } from './job-bundles.ts';
+import { endMsOf, scanLeases } from './lease-records.ts';
 import type { QueueCounts, QueueSurvey } from './queue-calls.ts';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
-import { dueMsAt, dueMsOf, firstOrdinaryPlace, firstPlaceAt, parseRecord, prefixOf } from './queue-records.ts';
+import { dueMsOf, dueTimeOf, firstOrdinaryPlace, firstPlaceAt, parseRecord, prefixOf } from './queue-records.ts';
 import { Tally } from './queue-tally.ts';
 
 const sumKey = `${prefixOf.count}sum`;
@@ -15,20 +17,22 @@ export async function countJobs(edit: QueueEdit): Promise<QueueCounts> {
 
 /** The counts, with the age of the oldest waiting job. */
 export async function surveyJobs(edit: QueueEdit): Promise<QueueSurvey> {
-  const { counts, leases } = await readCounts(edit);
+  const { counts, early, leases } = await readCounts(edit);
   if (counts.waiting === 0) return { ...counts, oldestWaitingMs: 0 };
-  let oldestMs = edit.nowMs;
-  for await (const { place } of edit.dueRecords(firstOrdinaryPlace, firstPlaceAt(edit.nowMs + 1), 1)) {
-    oldestMs = dueMsAt(place);
+  const firsts: DueRecord[] = [];
+  for await (const record of edit.dueRecords(firstOrdinaryPlace, firstPlaceAt(edit.nowMs + 1), early.size + 1)) {
+    if (firsts.length === 0 && !early.has(record.place)) firsts.push(record);
   }
-  for await (const { content, place } of edit.dueRecords('', firstOrdinaryPlace)) {
-    if (!('jobs' in content)) oldestMs = Math.min(oldestMs, dueMsOf(place, content));
-  }
-  for (const [key, { jobs }] of leases) {
-    if (endMsOf(key, leases) > edit.nowMs) continue;
-    for (const { place, state } of jobs) oldestMs = Math.min(oldestMs, dueMsOf(place, state));
-  }
-  return { ...counts, oldestWaitingMs: edit.nowMs - oldestMs };
+  for await (const record of edit.dueRecords('', firstOrdinaryPlace)) firsts.push(record);
+  const held = [...leases].flatMap(([key, { jobs }]) => (endMsOf(key, leases) > edit.nowMs ? [] : jobs));
+  const waiting = [...(await edit.jobsOf(firsts)).flat(), ...held];
+  return { ...counts, oldestWaitingMs: waiting.reduce((most, job) => Math.max(most, waitedMs(edit, job)), 0) };
+}
+
+/** By calendar time, since timestamps leap at a restore, unless the clock has been set back behind the job. */
+function waitedMs(edit: QueueEdit, { place, state }: DueJob): number {
+  const byClockMs = edit.timeMs - dueTimeOf(place, state);
+  return byClockMs >= 0 ? byClockMs : edit.nowMs - dueMsOf(place, state);
 }
 
 /** Replaces records of counts by their sum. Resolves with whether there may be more. */
@@ -40,11 +44,15 @@ export async function foldCounts(edit: QueueEdit): Promise<boolean> {
   return keys.length === limits.maxFoldedRecords;
 }
 
-async function readCounts(edit: QueueEdit): Promise<{ readonly counts: QueueCounts; readonly leases: Leases }> {
-  const [{ sum }, leases] = await Promise.all([readTallies(edit, Number.POSITIVE_INFINITY), scanLeases(edit)]);
+async function readCounts(edit: QueueEdit) {
+  const [{ sum }, leases, early] = await Promise.all([
+    readTallies(edit, Number.POSITIVE_INFINITY),
+    scanLeases(edit),
+    readEarlyJobs(edit),
+  ]);
   const { fromMs, jobs } = sum.dueLater(edit.nowMs);
   const soon = { start: prefixOf.due + firstPlaceAt(edit.nowMs + 1), end: prefixOf.due + firstPlaceAt(fromMs) };
-  let delayed = jobs;
+  let delayed = jobs + early.size;
   for await (const _key of edit.records.keys(soon)) delayed += 1;
   let waiting = sum.queued - delayed;
   let active = 0;
@@ -52,7 +60,7 @@ async function readCounts(edit: QueueEdit): Promise<{ readonly counts: QueueCoun
     if (endMsOf(key, leases) > edit.nowMs) active += lease.jobs.length;
     else waiting += lease.jobs.length;
   }
-  return { counts: { waiting, delayed, active, failed: sum.failed }, leases };
+  return { counts: { waiting, delayed, active, failed: sum.failed }, early, leases };
 }
 
 async function readTallies(edit: QueueEdit, limit: number): Promise<{ readonly keys: string[]; readonly sum: Tally }> {

@@ -1,4 +1,5 @@
 import type { Collection, TransactionCollection, WholeTransaction } from '@flotilla/collection';
+import { durationOf, ticksIn, timeOf } from '@flotilla/txn-format';
 import { type DueJob, type DueRecord, isBundle, jobsIn, runsOf } from './job-bundles.ts';
 import type { JobError } from './queue-calls.ts';
 import { QueueClock } from './queue-clock.ts';
@@ -20,6 +21,7 @@ import {
   positionOf,
   prefixOf,
   shownAttempts,
+  type Wait,
   type Whereabouts,
   withoutAttempts,
 } from './queue-records.ts';
@@ -31,6 +33,8 @@ export interface QueueCollections {
   readonly values: Collection<Uint8Array>;
   /** Called for each transaction that writes a record below `count/`. */
   readonly onCounted: () => void;
+  /** How far a timestamp of about now is ahead of calendar time. */
+  readonly leadAt: (timestamp: bigint) => number;
 }
 
 /** The steps of one transaction in one queue. The jobs that it puts into `due/`, and its counts, are written just before the commit. */
@@ -39,7 +43,10 @@ export class QueueEdit {
   readonly values: TransactionCollection<Uint8Array>;
   /** The timestamp of the transaction's start, which names what it makes. It is also "now" for all steps, unless another time is given. */
   readonly start: bigint;
+  /** That "now" in the database's time, in calendar time, and how far the first is ahead. */
   readonly nowMs: number;
+  readonly timeMs: number;
+  readonly leadMs: number;
   /** The lowest place at which the transaction has put a job, poison jobs aside. */
   lowestPlace: string | undefined;
   hasPutPoisonJob = false;
@@ -56,6 +63,8 @@ export class QueueEdit {
     tx.beforeCommit(this.#finish);
     this.start = tx.snapshotVersion as bigint;
     this.nowMs = QueueClock.msOf(now ?? this.start);
+    this.leadMs = collections.leadAt(now ?? this.start);
+    this.timeMs = timeOf(now ?? this.start, this.leadMs);
     this.#collections = collections;
     this.#tx = tx;
   }
@@ -73,7 +82,7 @@ export class QueueEdit {
 
   /** The state of a new job. A value that the state does not carry is written to `job/`. */
   storeValue(id: string, content: Buffer, keepIdMs: number | undefined): JobState {
-    const state = newState(content, keepIdMs);
+    const state = newState(content, keepIdMs, this.leadMs || undefined);
     if (!carriesValue(state)) this.values.put(prefixOf.job + id, content);
     return state;
   }
@@ -121,12 +130,39 @@ export class QueueEdit {
 
   /** Puts a job that is in no list at a new place. */
   putAfter(delayMs: number, id: string, state: JobState, error?: JobError, number = this.nextNumber()): void {
-    this.#putNamed(positionOf(QueueClock.timestampAfter(this.start, delayMs), number), id, state, delayMs, error);
+    this.putWaiting({ untilMs: this.timeMs + delayMs, delayMs }, id, state, error, number);
+  }
+
+  /** Puts a job that is in no list at the place which timestamps will have reached when its wait ends. */
+  putWaiting(wait: Wait, id: string, state: JobState, error?: JobError, number = this.nextNumber()): void {
+    const { deferrals, delayMs, isDate, untilMs } = wait;
+    const leftMs = untilMs - this.timeMs;
+    // A lead may also come from a clock that is behind. Once that is set right, a date's place must not lie far behind the date.
+    const mostTicks = Math.max(leftMs - this.leadMs, limits.firstDeferralMs * 2 ** (deferrals ?? 0));
+    const ticks = Math.min(ticksIn(leftMs, this.leadMs), isDate ? mostTicks : leftMs);
+    const position = positionOf(QueueClock.timestampAfter(this.start, ticks), number);
+    const leadMs = this.leadMs + ticks - leftMs || undefined;
+    this.#putNamed(position, id, { ...state, leadMs }, { delayMs, error, isDate, deferrals });
+  }
+
+  /** Whether calendar time says that a wait goes on. A delay that would have more left than its length was begun by a clock that was ahead. */
+  goesOn({ delayMs, isDate, untilMs }: Wait): boolean {
+    return untilMs > this.timeMs && (isDate === true || untilMs - this.timeMs <= delayMs);
+  }
+
+  /** The calendar time at which the database's time will be `ms`. */
+  timeAt(ms: number): number {
+    return this.timeMs + durationOf(Math.max(0, ms - this.nowMs), this.leadMs);
   }
 
   /** Puts a job that is in no list among the poison jobs. */
   putAsPoison(id: string, state: JobState, error: JobError): void {
-    this.#putNamed(positionOf(0n, 0), id, { ...state, lostAtMs: this.nowMs }, 0, error);
+    this.#putNamed(
+      positionOf(0n, 0),
+      id,
+      { ...state, lostAtMs: this.nowMs, leadMs: this.leadMs || undefined },
+      { delayMs: 0, error },
+    );
   }
 
   /** Moves a carried value to `job/`, so that a lease does not write it again and again. */
@@ -150,13 +186,16 @@ export class QueueEdit {
     const id = idAt(place);
     if (hasValueKey(job)) this.values.delete(prefixOf.job + id);
     if (keepIdMs !== undefined) {
-      const done: Whereabouts = { attempts: state.attempts && shownAttempts(state) + 1 };
+      const done: Whereabouts = {
+        attempts: state.attempts && shownAttempts(state) + 1,
+        leadMs: this.leadMs || undefined,
+      };
       this.records.put(prefixOf.id + id, JSON.stringify(done), { ttlMs: keepIdMs });
     } else if (id !== place) this.records.delete(prefixOf.id + id);
   }
 
   fail(id: string, state: JobState, details: JobError): void {
-    const failure: Failure = { state, error: details.message || details.name, details, atMs: this.nowMs };
+    const failure: Failure = { state, error: details.message || details.name, details, atMs: this.timeMs };
     this.records.put(prefixOf.failed + id, JSON.stringify(failure));
     this.#tally.failed += 1;
   }
@@ -200,10 +239,10 @@ export class QueueEdit {
     }
   }
 
-  #putNamed(position: string, id: string, state: JobState, delayMs: number, error: JobError | undefined): void {
+  #putNamed(position: string, id: string, state: JobState, whereabouts: Whereabouts): void {
     const place = `${position}/${id}`;
-    this.records.put(prefixOf.id + id, JSON.stringify({ place, delayMs, error } satisfies Whereabouts));
-    this.#putDue(place, state, delayMs);
+    this.records.put(prefixOf.id + id, JSON.stringify({ place, ...whereabouts }));
+    this.#putDue(place, state, whereabouts.delayMs ?? 0);
   }
 
   #putDue(place: string, state: JobState, delayMs: number): void {

@@ -34,6 +34,8 @@ export const limits = {
   maxCauses: 8,
   rateSteps: 64, // The starts within one such part of a rate's window share an entry.
   shortestSpanMs: 1_024, // Of the spans by which delayed jobs are counted.
+  firstDeferralMs: 60_000, // A date's place lies at most this far behind both the date and the present. Each deferral doubles that.
+  leastSetBackMs: 5_000, // Schedules wait for a clock that was set back by less, so that no occurrence comes twice.
 
   // Transactions.
   maxBatchJobs: 1_024, // Concurrent calls of `add` share a transaction up to here.

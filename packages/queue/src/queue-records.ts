@@ -15,6 +15,7 @@
 //
 // A position is the timestamp at which a job is due and then the job's number in its transaction, as 16 and 5 hexadecimal digits with a hyphen between them.
 // A made-up id is the position that the job has without a delay. A place is the key by which a job is sorted: that id alone, or else POSITION/ID.
+// While timestamps are ahead of the clock, the job's state tells the lead of its position; `early-jobs.ts` deals with a lead that has grown since.
 // Poison jobs have the position zero, so that they lie in a range of their own and hide no other job.
 //
 // These are queue records 2. They add keys and optional fields to the records 1 of release 0.4, which therefore need no migration. Clients of 0.4
@@ -22,6 +23,7 @@
 
 import { invalid, shown } from '@flotilla/collection';
 import { utf8TextOf } from '@flotilla/runtime';
+import { firstTimestampOf, timeOf } from '@flotilla/txn-format';
 import type { JobError } from './queue-calls.ts';
 import { QueueClock } from './queue-clock.ts';
 import { limits } from './queue-limits.ts';
@@ -38,12 +40,26 @@ export interface JobState {
   readonly isLost?: true | undefined;
   /** With `isLost`, the workers in a row that did so; one unless given. */
   readonly deaths?: number | undefined;
-  /** When a poison job came to its place, which tells no time. */
+  /** How far the job's position is ahead of the calendar time at which the job is due. */
+  readonly leadMs?: number | undefined;
+  /** The database's time at which a poison job came to its place, which tells no time. */
   readonly lostAtMs?: number | undefined;
   readonly keepIdMs?: number | undefined;
   /** A small value, as text if it is UTF-8. */
   readonly text?: string | undefined;
   readonly base64?: string | undefined;
+}
+
+/** What a delayed job waits for. */
+export interface Wait {
+  /** The calendar time at which the job is due. */
+  readonly untilMs: number;
+  /** The whole length of the wait. */
+  readonly delayMs: number;
+  /** The job was added with `at`. */
+  readonly isDate?: true | undefined;
+  /** How often the job's place has come before its time. */
+  readonly deferrals?: number | undefined;
 }
 
 /** A job under a lease. */
@@ -58,10 +74,12 @@ export interface HeldJob {
   readonly offset?: number | undefined;
   /** How often the lease has been written with the job's value; once unless given. */
   readonly rounds?: number | undefined;
-  /** When the worker took the job. It is stored only where it differs from that of the job before. */
+  /** The calendar time at which the worker took the job. It is stored only where it differs from that of the job before. */
   readonly sinceMs?: number | undefined;
   /** The job was replaced under this claim. `state` is the new job's, which is due at this time however the claim ends. */
   readonly againAtMs?: number | undefined;
+  /** The same in calendar time, for a new job with a delay or a date. */
+  readonly again?: Wait | undefined;
 }
 
 /** The jobs of a worker, which others may take from `untilMs` on, by the database's time. */
@@ -76,7 +94,7 @@ export interface Lease {
   readonly hasEditedPage?: true | undefined;
 }
 
-/** Why and when a job has failed. */
+/** Why a job has failed, and at which calendar time. */
 export interface Failure {
   readonly state: JobState;
   readonly error: string;
@@ -85,11 +103,13 @@ export interface Failure {
 }
 
 /** Where a job was last put, with which delay, and after which error. A job that is done has only its attempts, and those only if above one. */
-export interface Whereabouts {
+export interface Whereabouts extends Pick<Wait, 'isDate' | 'deferrals'> {
   readonly place?: string;
   readonly delayMs?: number;
   readonly error?: JobError | undefined;
   readonly attempts?: number | undefined;
+  /** Of a job that is done, how far the record's version is ahead of calendar time. */
+  readonly leadMs?: number | undefined;
 }
 
 /** The prefixes of the kinds of records. */
@@ -118,11 +138,13 @@ export function parseRecord<Record>(key: string, text: string): Record {
 }
 
 /** The state of a new job. */
-export function newState(content: Buffer, keepIdMs: number | undefined): JobState {
+export function newState(content: Buffer, keepIdMs: number | undefined, leadMs?: number): JobState {
   const bytes = content.length;
-  if (bytes > limits.maxCarriedBytes) return { bytes, keepIdMs };
+  if (bytes > limits.maxCarriedBytes) return { bytes, keepIdMs, leadMs };
   const text = utf8TextOf(content);
-  return text === undefined ? { bytes, keepIdMs, base64: content.toString('base64') } : { bytes, keepIdMs, text };
+  return text === undefined
+    ? { bytes, keepIdMs, leadMs, base64: content.toString('base64') }
+    : { bytes, keepIdMs, leadMs, text };
 }
 
 /** The state with which a job starts afresh. */
@@ -198,7 +220,17 @@ export function firstPlaceAt(ms: number): string {
 /** The places of poison jobs lie below this one. */
 export const firstOrdinaryPlace = firstPlaceAt(0);
 
-/** When a job is due, or when a poison job was returned. */
+/** When a job is due, or when a poison job was returned, by the database's time. */
 export function dueMsOf(place: string, state: JobState): number {
   return place < firstOrdinaryPlace ? (state.lostAtMs ?? 0) : dueMsAt(place);
+}
+
+/** The same in calendar time. */
+export function dueTimeOf(place: string, state: JobState): number {
+  return timeOf(firstTimestampOf(dueMsOf(place, state)), state.leadMs ?? 0);
+}
+
+/** What the job at a place waits for, or has waited for. */
+export function waitOf(place: string, state: JobState, { deferrals, delayMs = 0, isDate }: Whereabouts = {}): Wait {
+  return { untilMs: dueTimeOf(place, state), delayMs, isDate, deferrals };
 }

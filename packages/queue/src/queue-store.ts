@@ -13,7 +13,7 @@ import {
   type WholeCollectionOptions,
 } from '@flotilla/collection';
 import type { Runtime } from '@flotilla/runtime';
-import { type RetryPermit, weightOf } from '@flotilla/txn-client';
+import { type RetryPermit, type TimestampSource, weightOf } from '@flotilla/txn-client';
 import { queueCollectionPrefix, storedValue } from '@flotilla/txn-format';
 import type { JobOffer } from './job-offer.ts';
 import type { QueueActivity } from './queue-activity.ts';
@@ -34,6 +34,8 @@ const keysPerJob = 3;
 /** What the queues of one client share. */
 export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime' | 'retryQueue' | 'leaderTimestamps'> {
   readonly activity: QueueActivity;
+  /** Tells the lead of timestamps over the clock. Without it, they are taken to have none. */
+  readonly timestamps?: Pick<TimestampSource, 'leadAt'> | undefined;
   /** The time of a call that has none of its own. */
   readonly timeoutMs: number;
   readonly collection: WholeCollectionFactory;
@@ -129,6 +131,10 @@ export class QueueStore<Value> implements QueueCollections {
     const permit = this.#deps.retryQueue.permit();
     await permit.acquire([this.shape.storedKey(prefixOf.due)]);
     return permit;
+  }
+
+  leadAt(timestamp: bigint): number {
+    return this.#deps.timestamps?.leadAt(timestamp) ?? 0;
   }
 
   onCounted(): void {

@@ -1,6 +1,7 @@
 // A worker does everything in rounds, one at a time. A round is one transaction: it records how jobs have ended, renews the worker's lease,
 // takes further jobs, and returns those of dead workers. It goes by the stored lease and not by what the worker believes. So a round
 // whose outcome is unknown does no harm: the next one ignores what was recorded already, and puts back what the worker has never heard of.
+import { deferEarlyJobs } from './early-jobs.ts';
 import { endBundles, type Fate } from './held-bundles.ts';
 import { type Backlog, type Candidates, type ChoicePlan, readCandidates, takeJobs } from './job-choice.ts';
 import type { JobOffer } from './job-offer.ts';
@@ -101,9 +102,11 @@ export async function playRound(edit: QueueEdit, wish: RoundPlan): Promise<Round
   };
 }
 
-function candidatesOf(edit: QueueEdit, plan: RoundPlan): Promise<Candidates> | Candidates | undefined {
+async function candidatesOf(edit: QueueEdit, plan: RoundPlan): Promise<Candidates | undefined> {
   if (plan.offer !== undefined) return { due: [plan.offer.record], next: undefined, poison: undefined };
-  return plan.slots + plan.prefetch > 0 ? readCandidates(edit, plan) : undefined;
+  if (plan.slots + plan.prefetch <= 0) return undefined;
+  const candidates = await readCandidates(edit, plan);
+  return { ...candidates, due: await deferEarlyJobs(edit, candidates.due, plan.scanLimit) };
 }
 
 async function readRoundLeases(edit: QueueEdit, plan: RoundPlan) {

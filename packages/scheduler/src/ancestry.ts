@@ -26,17 +26,20 @@ export function joinAncestries(left: Ancestry, right: Ancestry): Ancestry {
 
 /** The clocks of two machines may differ by this much without anybody having noticed. */
 const clockMarginMs = 60_000;
-/** Up to release 0.4, each change of the leader lets timestamps leap a few seconds. */
+/** Timestamps that are ahead get this on top, for a clock that is a little behind and for the leaps of release 0.4 at each election. */
 const leapMarginMs = 10_000;
 
 /**
- * A physical time that no timestamp of a lost cluster can plausibly have reached by `nowMs`. The cluster's timestamps stood at `timestampMs` when a
- * clock showed `atMs`; they were ahead of that clock if it had once been wrong.
+ * A tick that no timestamp of a lost cluster can plausibly have reached by `nowMs`. The cluster's timestamps stood at the tick `timestampMs` when a
+ * clock showed `atMs`; they were ahead of that clock if it had once been wrong, or if the cluster was itself restored.
+ *
+ * The margins never add up: the new lead is at most both margins together, or else the lead that the lost cluster had.
  */
 export function timestampAfterLoss(
   last: { readonly timestampMs: number; readonly atMs: number },
   nowMs: number,
 ): number {
-  const carriedOnMs = last.timestampMs + Math.max(0, nowMs - last.atMs) + leapMarginMs;
-  return Math.ceil(Math.max(nowMs + clockMarginMs, carriedOnMs));
+  const leadMs = last.timestampMs - Math.min(last.atMs, nowMs);
+  const marginMs = clockMarginMs + Math.min(leapMarginMs, Math.max(0, leadMs + leapMarginMs - clockMarginMs));
+  return Math.ceil(nowMs + Math.max(leadMs, marginMs));
 }

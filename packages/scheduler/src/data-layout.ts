@@ -27,8 +27,9 @@ import type { StateStorage } from './state-storage.ts';
  * | `p` | the clusters that this one was restored or recovered from, as a JSON object |
  * | `j` | the members of the roster that have not started or are learners, as a JSON array |
  * | `u` | physical part, in ms, at which `t` was written; too low if a build that does not know it wrote `t` last |
+ * | `h` | the leads that timestamps have had over the clock, as a JSON object |
  *
- * Builds that do not know the last nine go on without them. What a member keeps for itself alone stands before all of these, in keys
+ * Builds that do not know the last ten go on without them. What a member keeps for itself alone stands before all of these, in keys
  * that begin with the byte 1.
  */
 export const layoutKeys = {
@@ -37,6 +38,7 @@ export const layoutKeys = {
   nextId: letter('n'),
   timestampMark: letter('t'),
   reservationStart: letter('u'),
+  leads: letter('h'),
   gcSafePoint: letter('g'),
   cluster: letter('c'),
   store: (storeId: number): Uint8Array => Buffer.concat([letter('s'), encodeNumber(storeId)]),

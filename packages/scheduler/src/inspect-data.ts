@@ -1,9 +1,10 @@
 import type { Engine } from '@flotilla/engine';
-import { type flotillapb, metapb } from '@flotilla/protocol';
+import { type flotillapb, type LeadHistory, metapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { memberAddresses } from '@flotilla/scheduler-client';
 import type { Ancestry } from './ancestry.ts';
 import { decodeNumber, layoutKeys } from './data-layout.ts';
+import { decodeLeadHistory } from './lead-log.ts';
 import { MemberLog } from './member/member-log.ts';
 import { MemberTable } from './member/member-table.ts';
 import { SchedulerMember } from './member/scheduler-member.ts';
@@ -24,6 +25,8 @@ export interface SchedulerDataSummary {
   readonly gcSafePointMs: number;
   /** No timestamp that this database knows of has reached it. */
   readonly timestampMarkMs?: number | undefined;
+  /** `undefined` if only releases up to 0.5 have given out timestamps. */
+  readonly leadHistory?: LeadHistory | undefined;
   readonly ancestry?: Ancestry | undefined;
   /** The settings that differ from their defaults, by name and as text. */
   readonly settings?: readonly flotillapb.Label[] | undefined;
@@ -58,6 +61,7 @@ export async function inspectSchedulerData(engine: Engine, runtime: Runtime): Pr
       maxPeerCount,
       gcSafePointMs: core.getGcSafePoint(),
       timestampMarkMs: mark && decodeNumber(mark, 'the timestamp mark'),
+      leadHistory: decodeLeadHistory(await engine.get(layoutKeys.leads)),
       ancestry: core.ancestry,
       settings: settingTable.flatMap(({ default: initial, name }) => {
         const value = formatSetting(core.control.settings[name]);

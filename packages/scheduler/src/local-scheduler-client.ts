@@ -1,4 +1,4 @@
-import type { metapb, schedulerpb } from '@flotilla/protocol';
+import type { LeadHistory, metapb, schedulerpb } from '@flotilla/protocol';
 import { InProcessSchedulerClient, type RosterFields, withConfirmedVersion } from '@flotilla/scheduler-client';
 import type { SchedulerCore } from './scheduler-core.ts';
 
@@ -26,6 +26,10 @@ export class LocalSchedulerClient extends InProcessSchedulerClient<SchedulerCore
 
   async updateGcSafePoint(safePoint: number, signal?: AbortSignal): Promise<number> {
     return this.reach('updateGcSafePoint', signal).updateGcSafePoint(safePoint);
+  }
+
+  async getLeadHistory(signal?: AbortSignal): Promise<LeadHistory> {
+    return this.reach('getLeadHistory', signal).timestamps.leadHistory;
   }
 
   async getVersionLifetime(signal?: AbortSignal): Promise<number> {

@@ -1,8 +1,9 @@
-import type { schedulerpb } from '@flotilla/protocol';
+import { type LeadHistory, type schedulerpb, ticksIn } from '@flotilla/protocol';
 import type { Clock, Logger, TimerHandle, Timers } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import { decodeNumber, encodeNumber, layoutKeys } from './data-layout.ts';
 import type { DurableWriter } from './durable-writer.ts';
+import { LeadLog } from './lead-log.ts';
 import type { StateReader } from './state-storage.ts';
 
 /** Timestamps within one millisecond: the logical part has 18 bits. */
@@ -11,8 +12,8 @@ export const timestampsPerMs = 2 ** 18;
 /** A wall clock this far behind the last timestamp is worth a line in the log. */
 const worthTellingMs = 1000;
 
-/** The speed of timestamps that are far ahead of the wall clock. Durations last a ninth longer, and the clock gains a tenth. */
-const speedWhileAhead = 0.9;
+/** The speed of timestamps that are far ahead of the wall clock. */
+const speedWhileAhead = ticksIn(1_000, Number.POSITIVE_INFINITY) / 1_000;
 
 /** A user's requests for more timestamps than this are paced. Smaller ones cannot come fast enough to use up a millisecond. */
 const maxUnpacedCount = 1_024;
@@ -41,9 +42,10 @@ interface Reservation {
 }
 
 /**
- * Gives out timestamps that only rise, also across restarts and whatever the wall clock does. Their physical part is the database's time, by
- * which delays, leases, locks and old versions end. That time follows the wall clock while the clock runs forward, and stands still while the
+ * Gives out timestamps that only rise, also across restarts and whatever the wall clock does. Their physical part, the tick, is the oracle's time,
+ * by which leases, locks and old versions end. That time follows the wall clock while the clock runs forward, and stands still while the
  * clock is behind by at most the window. Further ahead it goes on by the monotonic clock. Requests wait when a millisecond is used up.
+ * Each answer tells its lead over the wall clock, and `leadHistory` the earlier leads.
  *
  * The oracle reserves a window of time on disk before it gives out timestamps from it. The next oracle goes on from the end of that
  * reservation, the mark, and first waits until the reservation has run out. The window is therefore short, and `release` gives it back.
@@ -61,7 +63,10 @@ export class TimestampOracle {
   /** By user, the monotonic time at which the next large request may be served. */
   readonly #userTurnsMs = new Map<string, number>();
   readonly #windowMs: number;
+  readonly #leads: LeadLog;
   #timeMs: number;
+  /** No timestamp of a former oracle or a former cluster has a later tick. */
+  #inheritedTick: number;
   /** The physical part of the last timestamp, and how many timestamps with it were given out. */
   #last = { physical: -1, count: 0 };
   #mark: number;
@@ -80,7 +85,13 @@ export class TimestampOracle {
   #givenAtMs = 0;
   #readyTimer: TimerHandle | undefined;
 
-  private constructor(writer: DurableWriter, { clock, logger, timers }: World, windowMs: number, former: Reservation) {
+  private constructor(
+    writer: DurableWriter,
+    { clock, logger, timers }: World,
+    windowMs: number,
+    former: Reservation,
+    leads: LeadLog,
+  ) {
     this.#writer = writer;
     this.#clock = clock;
     this.#logger = logger;
@@ -88,6 +99,8 @@ export class TimestampOracle {
     this.#windowMs = windowMs;
     this.#timeMs = former.mark;
     this.#mark = former.mark;
+    this.#inheritedTick = Math.max(0, former.mark - 1);
+    this.#leads = leads;
     // The former oracle's time had reached both. The window bounds the wait behind release 0.4, which does not record the start.
     const reachedMs = Math.max(former.startMs, clock.wallMs());
     const unusedMs = Math.max(0, Math.min(former.mark - reachedMs, windowMs));
@@ -109,7 +122,18 @@ export class TimestampOracle {
     };
     const mark = await read(layoutKeys.timestampMark, 'the timestamp mark');
     const startMs = await read(layoutKeys.reservationStart, 'the start of the reserved timestamps');
-    return new TimestampOracle(writer, world, windowMs, { startMs, mark });
+    const leads = new LeadLog(await reader.get(layoutKeys.leads), Math.max(startMs, mark - windowMs));
+    return new TimestampOracle(writer, world, windowMs, { startMs, mark }, leads);
+  }
+
+  /** The leads that timestamps have had over the clock, up to the last one that was given out. */
+  get leadHistory(): LeadHistory {
+    return this.#leads.history;
+  }
+
+  /** Takes over the history of the database whose data this one has. The next reservation stores it. */
+  inheritLeads(history: LeadHistory): void {
+    this.#leads.inherit(history);
   }
 
   /**
@@ -138,7 +162,8 @@ export class TimestampOracle {
         this.#renewInTime();
         this.#givenAtMs = this.#clock.monotonicMs();
         this.#planRenewal();
-        return { physical, logical: given - 1 };
+        const leadMs = physical - this.#clock.wallMs();
+        return leadMs > 0 ? { physical, logical: given - 1, leadMs } : { physical, logical: given - 1 };
       }
       await (this.#timeMs < this.#mark ? this.#timers.sleep(1) : (this.#saving ?? this.#reserve()));
       this.#followClock(count);
@@ -156,6 +181,7 @@ export class TimestampOracle {
   /** Makes all further timestamps later than `physicalMs`, durably. @throws as `allocate` does. */
   async raise(physicalMs: number): Promise<void> {
     if (physicalMs >= this.#timeMs) {
+      this.#inheritedTick = physicalMs;
       this.#timeMs = physicalMs + 1;
       this.#beginMs = this.#clock.monotonicMs();
       this.#countedMs = this.#beginMs;
@@ -205,21 +231,32 @@ export class TimestampOracle {
     const isFull = this.#last.physical === this.#timeMs && this.#last.count + count > timestampsPerMs;
     const isStuck = isFull && nowMs - this.#movedMs >= fullWaitMs;
     const timeMs = Math.max(wallMs, this.#ownTime(wallMs, nowMs), isStuck ? this.#timeMs + 1 : 0);
-    if (timeMs <= this.#timeMs) return;
-    this.#timeMs = timeMs;
-    this.#movedMs = nowMs;
+    if (timeMs > this.#timeMs) {
+      this.#timeMs = timeMs;
+      this.#movedMs = nowMs;
+    }
+    this.#leads.note({
+      wallMs,
+      monotonicMs: nowMs,
+      tick: this.#timeMs,
+      previousTick: Math.max(this.#inheritedTick, this.#last.physical),
+      standsStill: this.#timeMs - wallMs <= this.#windowMs,
+    });
   }
 
   /** Where the monotonic time since the last call leads; 0 where the wall clock is near enough to be waited for. */
   #ownTime(wallMs: number, nowMs: number): number {
     const passedMs = Math.floor((nowMs - this.#countedMs) * speedWhileAhead);
     const isFarAhead = this.#timeMs - (wallMs - (nowMs - this.#countedMs)) > this.#windowMs;
-    this.#countedMs = isFarAhead ? this.#countedMs + passedMs / speedWhileAhead : nowMs;
-    return isFarAhead ? this.#timeMs + passedMs : 0;
+    // A steady wall clock gives the tick, so that a time of the past later finds exactly that tick.
+    const knownMs = isFarAhead ? this.#leads.steadyTickAt(wallMs, nowMs) : 0;
+    this.#countedMs = knownMs === undefined ? this.#countedMs + passedMs / speedWhileAhead : nowMs;
+    return knownMs ?? this.#timeMs + passedMs;
   }
 
   #renewInTime(): void {
-    if (this.#saving !== undefined || this.#mark - this.#timeMs > this.#windowMs * renewalShare) return;
+    const isDue = this.#leads.isChanged || this.#mark - this.#timeMs <= this.#windowMs * renewalShare;
+    if (this.#saving !== undefined || !isDue) return;
     // The writer remembers a failure, and tells the first request that needs the reservation.
     this.#reserve().catch(() => {});
   }
@@ -249,6 +286,8 @@ export class TimestampOracle {
       .write((batch) => {
         batch.put(layoutKeys.timestampMark, encodeNumber(mark));
         batch.put(layoutKeys.reservationStart, encodeNumber(this.#timeMs));
+        const leads = this.#leads.takeChanged();
+        if (leads !== undefined) batch.put(layoutKeys.leads, leads);
       })
       .then(() => {
         if (this.#saving === saving) this.#mark = mark;

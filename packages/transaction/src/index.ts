@@ -132,6 +132,7 @@ export {
   versionOf,
 } from '@flotilla/txn-format';
 export { type KeyPlaces, type KeySearchOptions, searchKey } from './key-search.ts';
+export { unknownTimeText } from './past-snapshot.ts';
 export {
   createTransactionClient,
   type IndexingClient,

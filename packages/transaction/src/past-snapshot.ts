@@ -1,8 +1,19 @@
 import { types } from 'node:util';
-import { formatTime, parseTime } from '@flotilla/runtime';
+import {
+  type LeadHistory,
+  lastTimestampOf,
+  leadOf,
+  tickAt,
+  tickOf,
+  timeOf,
+  timeOfTick,
+  timestampAfter,
+  type UnknownTimes,
+} from '@flotilla/protocol';
+import { formatTime, parseDuration, parseTime } from '@flotilla/runtime';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { type CallTime, type ClientDependencies, SnapshotReader, TransactionError } from '@flotilla/txn-client';
-import { earlierOf, physicalOf, timestampOf } from '@flotilla/txn-format';
+import { earlierOf } from '@flotilla/txn-format';
 
 /** By so much the caller's clock may be ahead of the database's, and its present is still no future. */
 const maxClockLeadMs = 1_000;
@@ -10,9 +21,9 @@ const maxClockLeadMs = 1_000;
 const leastUnixMs = 1e11;
 
 /**
- * The reader of the snapshot that `agoMs` or `at` names, or of the present. Only that of `at` sees the entries that have expired since.
+ * The reader of the snapshot that `agoMs` or `at` names, or of the present. Durations go by the database's clock. Only that of `at` sees the entries that have expired since.
  *
- * @throws {TransactionError} with code `invalidArgument` or `snapshotExpired`, as `timestampAt` does.
+ * @throws {TransactionError} with code `invalidArgument` or `snapshotExpired`, the latter for a time that is collected or not known.
  */
 export async function readerAt(
   options: { readonly agoMs?: number | undefined; readonly at?: unknown },
@@ -24,19 +35,52 @@ export async function readerAt(
   if (!Number.isFinite(agoMs) || agoMs < 0) {
     throw new TransactionError('invalidArgument', `agoMs: must be at least 0, got ${String(agoMs)}`);
   }
-  if (at === undefined) {
-    const now = await time.timestamp(deps.timestamps);
-    const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
-    return new SnapshotReader(version, deps);
+  if (at !== undefined && options.agoMs !== undefined) {
+    throw new TransactionError('invalidArgument', 'at: cannot be combined with agoMs');
   }
-  if (options.agoMs !== undefined) throw new TransactionError('invalidArgument', 'at: cannot be combined with agoMs');
   const wallMs = deps.runtime.clock.wallMs();
-  const atMs = timeOfOption(at, wallMs);
-  const [now, safePointMs] = await Promise.all([
-    time.timestamp(deps.timestamps),
-    time.waitFor('the scheduler', () => timestampCallsOf(scheduler).getGcSafePoint()),
-  ]);
-  return new SnapshotReader(timestampAt(atMs, { now, safePointMs, wallMs }), deps, true);
+  const namedMs = at === undefined ? undefined : timeOfOption(at, wallMs);
+  const now = await time.timestamp(deps.timestamps);
+  if (namedMs === undefined && agoMs === 0) return new SnapshotReader(now, deps);
+  // After the timestamp, so that the history reaches up to it.
+  const [history = [], safePointTick] = await time.waitFor('the scheduler', () =>
+    Promise.all([
+      scheduler.getLeadHistory?.(),
+      namedMs === undefined ? 0 : timestampCallsOf(scheduler).getGcSafePoint(),
+    ]),
+  );
+  const nowMs = timeOf(now, history.length === 0 ? 0 : deps.timestamps.leadAt(now));
+  if (namedMs === undefined) {
+    const tick = knownTickAt(history, Math.max(0, nowMs - Math.round(agoMs)), true);
+    return new SnapshotReader(timestampAfter(now, Math.min(0, tick - tickOf(now))), deps);
+  }
+  const textAgoMs = typeof at === 'string' ? parseDuration(at) : undefined;
+  const atMs = textAgoMs === undefined ? namedMs : Math.max(0, Math.floor(nowMs - textAgoMs));
+  if (atMs > Math.max(nowMs, Math.min(wallMs, nowMs + maxClockLeadMs))) {
+    const message = `${formatTime(atMs)} lies in the future: the database's time is ${formatTime(nowMs)}`;
+    throw new TransactionError('invalidArgument', message);
+  }
+  const tick = knownTickAt(history, atMs, textAgoMs !== undefined);
+  if (tick < safePointTick) {
+    const earliest = formatTime(timeOfTick(history, safePointTick));
+    const message = `the versions of ${formatTime(atMs)} are no longer kept: the earliest time that can be read is ${earliest}`;
+    throw new TransactionError('snapshotExpired', message);
+  }
+  const version = earlierOf(now, lastTimestampOf(tick));
+  return new SnapshotReader(version, deps, true, leadOf({ timestamp: version, timeMs: atMs }));
+}
+
+/** @throws {TransactionError} with code `snapshotExpired` for a time at which the database's clock was wrong. */
+function knownTickAt(history: LeadHistory, atMs: number, isAgo: boolean): number {
+  const found = tickAt(history, atMs, isAgo);
+  if (typeof found === 'number') return found;
+  throw new TransactionError('snapshotExpired', unknownTimeText(atMs, found));
+}
+
+/** Says why no version can be found for a time. */
+export function unknownTimeText(atMs: number, { fromMs, toMs }: UnknownTimes): string {
+  const span = fromMs < leastUnixMs ? 'before' : `between ${formatTime(fromMs)} and`;
+  return `the versions of ${formatTime(atMs)} cannot be told from others, because the database's clock was wrong ${span} ${formatTime(toMs)}`;
 }
 
 /** The Unix time in milliseconds that the option `at` names. @throws {TransactionError} with code `invalidArgument`. */
@@ -54,31 +98,4 @@ function timeOfOption(at: unknown, wallMs: number): number {
   const wanted = "a valid Date, Unix time in milliseconds (not seconds), or a text such as '20m'";
   const got = typeof at === 'number' || types.isDate(at) ? String(at) : typeof at;
   throw new TransactionError('invalidArgument', `at: must be ${wanted}, got ${got}`);
-}
-
-/** What a time is compared with. */
-interface KeptTimes {
-  /** A fresh timestamp. */
-  readonly now: bigint;
-  readonly safePointMs: number;
-  /** The caller's clock. */
-  readonly wallMs: number;
-}
-
-/**
- * The timestamp of a snapshot with all commits up to the end of a millisecond.
- *
- * @throws {TransactionError} with code `invalidArgument` for the future, and `snapshotExpired` for a time whose versions may be collected.
- */
-function timestampAt(atMs: number, { now, safePointMs, wallMs }: KeptTimes): bigint {
-  const nowMs = physicalOf(now);
-  if (atMs > Math.max(nowMs, Math.min(wallMs, nowMs + maxClockLeadMs))) {
-    const message = `${formatTime(atMs)} lies in the future: the database's time is ${formatTime(nowMs)}`;
-    throw new TransactionError('invalidArgument', message);
-  }
-  if (atMs < safePointMs) {
-    const message = `the versions of ${formatTime(atMs)} are no longer kept: the earliest time that can be read is ${formatTime(safePointMs)}`;
-    throw new TransactionError('snapshotExpired', message);
-  }
-  return earlierOf(now, timestampOf(atMs + 1, 0) - 1n);
 }

@@ -154,6 +154,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       timeoutMs: transactions.deps.config.timeoutMs,
       collection: this.collection,
       leaderTimestamps: transactions.deps.leaderTimestamps,
+      timestamps: transactions.deps.timestamps,
       transactWithoutSnapshot,
       transact: (body, options, weight) => transactions.run(body, options, { weight }),
     };

@@ -1,3 +1,4 @@
+import { timeOfTick } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { TransactionClient } from './transaction-client.ts';
@@ -10,7 +11,7 @@ const maxLookMs = 60_000;
 /** Who collects old versions, and which. */
 export interface VersionCollectionOptions {
   readonly client: Pick<TransactionClient<unknown>, 'collect'>;
-  readonly schedulerClient: Pick<SchedulerClient, 'getGcSafePoint' | 'getVersionLifetime'>;
+  readonly schedulerClient: Pick<SchedulerClient, 'getGcSafePoint' | 'getLeadHistory' | 'getVersionLifetime'>;
   /** The lifetime of old versions while the scheduler's setting is 0. */
   readonly defaultLifetimeMs: number;
   /** Whether the work is this process's now. */
@@ -33,8 +34,10 @@ export function repeatVersionCollection(options: VersionCollectionOptions): () =
   let lastRunMs = Number.NEGATIVE_INFINITY;
 
   const isOverdue = async (): Promise<boolean> => {
-    const safePointMs = (await schedulerClient.getGcSafePoint?.(signal)) ?? 0;
-    return clock.wallMs() - safePointMs > 1.5 * lifetimeMs;
+    const safePoint = (await schedulerClient.getGcSafePoint?.(signal)) ?? 0;
+    const safePointMs = timeOfTick((await schedulerClient.getLeadHistory?.(signal)) ?? [], safePoint);
+    // A safe point in the future was set by a clock that was ahead.
+    return Math.abs(clock.wallMs() - safePointMs) > 1.5 * lifetimeMs;
   };
   const look = async (isDue: () => boolean | Promise<boolean>): Promise<void> => {
     try {

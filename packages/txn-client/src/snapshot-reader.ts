@@ -70,6 +70,7 @@ export class SnapshotReader {
   readonly #deps: ClientDependencies;
   readonly #version: bigint;
   readonly #isOfPast: true | undefined;
+  readonly #pastLeadMs: number | undefined;
   readonly #passLocks = new Set<bigint>();
   /** The first page of a scan, which has come with the timestamp. */
   #firstPage: { readonly page: ScanPage; readonly answer: ScanAnswer } | undefined;
@@ -77,8 +78,9 @@ export class SnapshotReader {
   /** The keys to which the rows of an index lead and that are on their way, by their `keyText`. Each serves one read. */
   #coming: Map<string, Promise<BytePair | undefined>> | undefined;
 
-  /** A reader that `isOfPast` also sees the entries that have expired since its version. */
-  constructor(version: bigint, deps: ClientDependencies, isOfPast?: true) {
+  /** A reader that `isOfPast` also sees the entries that have expired since its version, which was `leadMs` ahead of the clock. */
+  constructor(version: bigint, deps: ClientDependencies, isOfPast?: true, leadMs = 0) {
+    this.#pastLeadMs = leadMs > 0 ? leadMs : undefined;
     this.#isOfPast = isOfPast;
     this.#version = version;
     this.#deps = deps;
@@ -141,8 +143,16 @@ export class SnapshotReader {
     const withEntry = this.leadsToEntry(key) || undefined;
     const build = (context: kvrpcpb.Context) => {
       const passLocks = [...(passed ?? [])];
-      const isOfPast = this.#isOfPast;
-      return kvrpcpb.GetRequest.create({ context, key, version: this.version, passLocks, isOfPast, withEntry });
+      const [isOfPast, pastLeadMs] = [this.#isOfPast, this.#pastLeadMs];
+      return kvrpcpb.GetRequest.create({
+        context,
+        key,
+        version: this.version,
+        passLocks,
+        isOfPast,
+        pastLeadMs,
+        withEntry,
+      });
     };
     try {
       while (true) {
@@ -345,6 +355,7 @@ export class SnapshotReader {
         withEntries: range.withEntries,
         withCatalog: range.withCatalog,
         isOfPast: this.#isOfPast,
+        pastLeadMs: this.#pastLeadMs,
       });
     };
     const { requests } = this.#deps;

@@ -1,6 +1,6 @@
 import { assert, type Timers } from '@flotilla/runtime';
 import { type SchedulerClient, type TimestampCalls, timestampCallsOf } from '@flotilla/scheduler-client';
-import { timestampIn } from '@flotilla/txn-format';
+import { durationOf, msBetween, timestampIn } from '@flotilla/txn-format';
 
 interface Waiting {
   readonly resolve: (timestamp: bigint) => void;
@@ -22,6 +22,9 @@ export class TimestampSource {
   readonly #timers: Timers;
   #waiting: Waiting[] = [];
   #requests = 0;
+  /** A timestamp of the latest answer, and its lead. */
+  #latest = 0n;
+  #leadMs = 0;
   /** Whether the last request had a single caller. */
   #wasAlone = false;
   /** The first and the last timestamp of each answer of this turn. Under load, two answers often come together. */
@@ -45,7 +48,20 @@ export class TimestampSource {
 
   /** The first of `count` timestamps in a row, in a request of their own. */
   async range(count: number): Promise<bigint> {
-    return timestampIn(await this.#scheduler.allocateTimestamps(count), count);
+    const answer = await this.#scheduler.allocateTimestamps(count);
+    const first = timestampIn(answer, count);
+    if (first > this.#latest) {
+      this.#latest = first;
+      this.#leadMs = answer.leadMs ?? 0;
+    }
+    return first;
+  }
+
+  /** How far a timestamp of about now is ahead of the scheduler's clock, by the latest answer. It is 0 with a scheduler up to release 0.5. */
+  leadAt(timestamp: bigint): number {
+    if (this.#leadMs === 0) return 0;
+    const ticks = msBetween(this.#latest, timestamp);
+    return this.#leadMs - (durationOf(ticks, this.#leadMs) - ticks);
   }
 
   /** Whether a timestamp has only just come, so that whoever was given it has waited for nothing since. */

@@ -1,4 +1,5 @@
 export {
+  durationOf,
   firstTimestampOf,
   lastTimestampAt,
   lastTimestampOf,
@@ -6,6 +7,7 @@ export {
   msBetween,
   physicalOf,
   tickOf,
+  ticksIn,
   timeOf,
   timestampAfter,
   timestampIn,

@@ -8,6 +8,7 @@ import { mapRule } from './map.ts';
 import { namesRule } from './names.ts';
 import { platformsRule } from './platforms.ts';
 import { seamsRule } from './seams.ts';
+import { timestampsRule } from './timestamps.ts';
 import type { Rule } from './tree.ts';
 
 /** Every rule of the house, in the order they are reported. */
@@ -18,6 +19,7 @@ export const rules: readonly Rule[] = [
   indexFilesRule,
   docCommentsRule,
   seamsRule,
+  timestampsRule,
   platformsRule,
   hygieneRule,
   mapRule,

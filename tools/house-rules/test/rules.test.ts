@@ -246,3 +246,33 @@ describe('platforms', () => {
     expect(check('platforms', scripts('tsc -p . && node ../a.mjs --size=1 "a b"'))).toEqual([]);
   });
 });
+
+describe('timestamps', () => {
+  it.each([
+    'const ms = physicalOf(version);',
+    "import { physicalOf as msOf } from '@flotilla/txn-format';",
+    'const ms = (await allocate(1)).physical;',
+    'const { logical, physical } = answer;',
+    'const { physical: ms } = answer;',
+    'const version = timestampOf(atMs, 0);',
+    'const ms = Number(version >> 18n);',
+    'const since = new Date(tickOf(version));',
+    'const text = formatTime(safePointTick);',
+    'const ageMs = clock.wallMs() - tickOf(version);',
+    'const version = firstTimestampOf(clock.wallMs());',
+  ])('refuses %s', (line) => {
+    expect(check('timestamps', [source(`\n${line}\n`)])).toMatchObject([{ line: 2 }]);
+    expect(check('timestamps', [source(line, 'apps/cli/src/a.ts')])).toHaveLength(1);
+    expect(check('timestamps', [source(line, 'packages/protocol/src/timestamp-time.ts')])).toEqual([]);
+  });
+
+  it('accepts durations, times with a lead, comments, and the field of etcd with the same name', () => {
+    const lines = [
+      'const isOld = msBetween(start, now) > ttl;',
+      'const since = new Date(timeOf(version, leadMs));',
+      '// physicalOf(version)',
+      'compact({ revision, physical: false });',
+    ];
+    expect(check('timestamps', [source(lines.join('\n'))])).toEqual([]);
+  });
+});

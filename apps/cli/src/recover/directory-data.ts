@@ -57,6 +57,7 @@ async function makeClusterOfCopy(context: CommandContext, { gather, scheduler, s
     schedulerEngine: await copy.open('scheduler'),
     timestampMs: timestampAfterLoss({ timestampMs: lastMs, atMs: nowMs }, nowMs),
     gcSafePointMs: scheduler?.gcSafePointMs ?? 0,
+    leadHistory: scheduler?.leadHistory,
     runtime: { ...runtime, logger: silentLogger },
     signal,
   });

@@ -1,6 +1,6 @@
 import { machineRange } from '@flotilla/coordination/machine';
 import { nodeFormats, writeDirectoryMarker } from '@flotilla/engine';
-import type { flotillapb } from '@flotilla/protocol';
+import { type flotillapb, timeOfTick } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion } from '@flotilla/region';
 import { isDialable } from '@flotilla/runtime';
 import { joinAncestries, noAncestry, timestampAfterLoss } from '@flotilla/scheduler';
@@ -141,7 +141,13 @@ async function carryOut(
   const lastMs = Math.max(scheduler?.timestampMarkMs ?? 0, await latestCommitMs(context, first, scheduler));
   const files = await Promise.all(stores.map(({ directory }) => readMembersFile(directory)));
   const leadMs = Math.max(...files.map(({ timestampLeadMs }) => timestampLeadMs));
-  const timestampMs = timestampAfterLoss({ timestampMs: Math.max(lastMs, atMs + leadMs), atMs }, nowMs);
+  // A lineage may be a minute old, which would count as a lead. The scheduler knows the time of its own last tick.
+  const history = lastMs === scheduler?.timestampMarkMs ? scheduler.leadHistory : undefined;
+  const lastAtMs = history === undefined ? atMs : Math.max(atMs, timeOfTick(history, lastMs));
+  const timestampMs = Math.max(
+    timestampAfterLoss({ timestampMs: lastMs, atMs: lastAtMs }, nowMs),
+    timestampAfterLoss({ timestampMs: atMs + leadMs, atMs }, nowMs),
+  );
   const machine = ranges.find((range) => isKeyInRegion(machineRange.start, range));
   const mayHaveMachine = machine?.source === undefined || compareKeys(machine.startKey, machineRange.start) === 0;
   await leapRevisions(await first.copy.open('kv'), timestampMs, mayHaveMachine);

@@ -1,7 +1,7 @@
 import { isForWholeCluster, type SchedulerSettings } from '@flotilla/archive';
 import { machineRange, RevisionLeap } from '@flotilla/coordination/machine';
 import { dataKey, dataRange, type Engine, userKey } from '@flotilla/engine';
-import type { raft_serverpb } from '@flotilla/protocol';
+import type { LeadHistory, raft_serverpb } from '@flotilla/protocol';
 import { beginClusterWithData } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 import {
@@ -22,6 +22,8 @@ export interface SuccessorOptions extends SchedulerSettings {
   /** All timestamps of the new cluster are later. */
   readonly timestampMs: number;
   readonly gcSafePointMs: number;
+  /** Lets the new cluster read the former one's past by time. */
+  readonly leadHistory?: LeadHistory | undefined;
   readonly ancestry?: Ancestry | undefined;
   readonly runtime: Runtime;
   readonly signal?: AbortSignal | undefined;
@@ -37,6 +39,7 @@ export async function beginSuccessor(options: SuccessorOptions): Promise<raft_se
   const client = new LocalSchedulerClient(core, runtime.timers);
   try {
     await dropSavedDeadRanges(kvEngine);
+    core.timestamps.inheritLeads(options.leadHistory ?? []);
     await core.inherit(options.timestampMs, ancestry);
     const ident = await beginClusterWithData({
       kvEngine,

@@ -7,6 +7,7 @@ export const schedulerCalls = {
   allocateTimestamps: 1,
   getGcSafePoint: 0,
   updateGcSafePoint: 1,
+  getLeadHistory: 0,
   getVersionLifetime: 0,
   changeVersionLifetime: 1,
   getStore: 1,

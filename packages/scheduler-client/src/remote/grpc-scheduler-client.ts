@@ -1,4 +1,4 @@
-import { flotillapb, type MethodDefinition, type metapb, schedulerpb } from '@flotilla/protocol';
+import { flotillapb, type LeadHistory, type MethodDefinition, type metapb, schedulerpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { FramePreference } from '@flotilla/rpc/client';
 import type { Links, Runtime } from '@flotilla/runtime';
@@ -164,6 +164,10 @@ export class GrpcSchedulerClient implements SchedulerClient {
 
   async getGcSafePoint(signal?: AbortSignal): Promise<number> {
     return (await this.#ask(schedulerpb.Scheduler.getGCSafePoint, {}, signal)).safePoint;
+  }
+
+  async getLeadHistory(signal?: AbortSignal): Promise<LeadHistory> {
+    return (await this.#ask(schedulerpb.Scheduler.getGCSafePoint, {}, signal)).leadHistory ?? [];
   }
 
   async getVersionLifetime(signal?: AbortSignal): Promise<number> {

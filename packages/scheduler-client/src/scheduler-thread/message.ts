@@ -24,6 +24,7 @@ export type SchedulerCall =
   | { readonly type: 'allocateTimestamps'; readonly count: number }
   | { readonly type: 'getGcSafePoint' }
   | { readonly type: 'updateGcSafePoint'; readonly safePoint: number }
+  | { readonly type: 'getLeadHistory' }
   | { readonly type: 'getVersionLifetime' }
   | { readonly type: 'changeVersionLifetime'; readonly lifetimeMs: number }
   | { readonly type: 'putStore'; readonly store: metapb.Store }

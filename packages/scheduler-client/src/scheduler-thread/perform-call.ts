@@ -22,6 +22,8 @@ export async function performCall(
       return timestampCallsOf(client).getGcSafePoint(signal);
     case 'updateGcSafePoint':
       return timestampCallsOf(client).updateGcSafePoint(call.safePoint, signal);
+    case 'getLeadHistory':
+      return client.getLeadHistory?.(signal) ?? [];
     case 'getVersionLifetime':
       return client.getVersionLifetime?.(signal) ?? 0;
     case 'changeVersionLifetime':

@@ -1,4 +1,4 @@
-import type { metapb, schedulerpb } from '@flotilla/protocol';
+import type { LeadHistory, metapb, schedulerpb } from '@flotilla/protocol';
 import { assert, type Runtime, unreachable, untilAborted } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
 import { type GrpcSchedulerClientConfig, resolveGrpcSchedulerClientConfig } from '../remote/grpc-client-config.ts';
@@ -167,6 +167,10 @@ export class ThreadSchedulerClient implements SchedulerClient {
 
   updateGcSafePoint(safePoint: number, signal?: AbortSignal): Promise<number> {
     return this.#calls.make<'updateGcSafePoint'>({ type: 'updateGcSafePoint', safePoint }, signal);
+  }
+
+  getLeadHistory(signal?: AbortSignal): Promise<LeadHistory> {
+    return this.#calls.make<'getLeadHistory'>({ type: 'getLeadHistory' }, signal);
   }
 
   getVersionLifetime(signal?: AbortSignal): Promise<number> {

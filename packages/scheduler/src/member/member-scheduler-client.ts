@@ -1,4 +1,4 @@
-import type { metapb, schedulerpb } from '@flotilla/protocol';
+import type { LeadHistory, metapb, schedulerpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import {
   type BootstrapOutcome,
@@ -87,6 +87,10 @@ export class MemberSchedulerClient implements SchedulerClient {
 
   updateGcSafePoint(safePoint: number, signal?: AbortSignal): Promise<number> {
     return this.#call((client) => timestampCallsOf(client).updateGcSafePoint(safePoint, signal));
+  }
+
+  getLeadHistory(signal?: AbortSignal): Promise<LeadHistory> {
+    return this.#call((client) => client.getLeadHistory(signal));
   }
 
   getVersionLifetime(signal?: AbortSignal): Promise<number> {

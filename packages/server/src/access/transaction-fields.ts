@@ -133,11 +133,13 @@ export const transactionFields = {
     passLocks,
     isUnconfirmed: flag,
     isOfPast: flag,
+    pastLeadMs: compared,
     withEntry: followsRows,
   }),
 
   scan: message<kvrpcpb.ScanRequest>({
     isOfPast: flag,
+    pastLeadMs: compared,
     ...{ context, startKey: rangeStart, endKey: bound, limit, passLocks },
     version: orElse(leaderTimestamp, timestampOrLatest),
     ...{ reverse: flag, mayStop: flag, keysOnly: flag },

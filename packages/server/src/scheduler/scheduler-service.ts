@@ -145,7 +145,7 @@ function settingCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
       return {};
     }),
     getGCSafePoint: unary(Scheduler.getGCSafePoint, async () => {
-      return { safePoint: core.getGcSafePoint() };
+      return { safePoint: core.getGcSafePoint(), leadHistory: core.timestamps.leadHistory };
     }),
     updateGCSafePoint: unary(Scheduler.updateGCSafePoint, async ({ safePoint }) => {
       // A safe point never goes back, and one in the future would fail every transaction.

@@ -1,4 +1,4 @@
-import type { metapb, schedulerpb } from '@flotilla/protocol';
+import type { LeadHistory, metapb, schedulerpb } from '@flotilla/protocol';
 import { onceAborted } from '@flotilla/runtime';
 import {
   type BootstrapOutcome,
@@ -64,6 +64,10 @@ export class SchedulerLink implements SchedulerClient {
 
   getGcSafePoint(signal?: AbortSignal): Promise<number> {
     return this.#call(() => timestampCallsOf(this.#inner).getGcSafePoint(signal), signal);
+  }
+
+  getLeadHistory(signal?: AbortSignal): Promise<LeadHistory> {
+    return this.#call(async () => (await this.#inner.getLeadHistory?.(signal)) ?? [], signal);
   }
 
   updateGcSafePoint(safePoint: number, signal?: AbortSignal): Promise<number> {

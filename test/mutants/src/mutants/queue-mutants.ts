@@ -29,6 +29,13 @@ export const queueMutants: readonly Mutant[] = [
     '!goingOn.has(place)',
     'false',
   ),
+  bug(
+    'leap-runs-jobs-early',
+    'a worker takes a leap of the timestamps for time that has passed',
+    'early-jobs',
+    'edit.goesOn(wait)',
+    'false',
+  ),
   bug('live-lease-ended', 'a worker takes the jobs of a living worker', 'lost-jobs', 'untilMs > edit.nowMs', 'false'),
   bug(
     'dead-workers-jobs-dropped',
@@ -136,7 +143,7 @@ export const queueMutants: readonly Mutant[] = [
     'occurrence-repeated',
     'an occurrence stays due after it has added its job',
     'schedule-records',
-    'occurrenceAfter(stored, edit.nowMs)',
-    'occurrenceAfter(stored, edit.nowMs - 1000)',
+    'occurrenceAfter(stored, edit.timeMs)',
+    'occurrenceAfter(stored, edit.timeMs - 1000)',
   ),
 ];

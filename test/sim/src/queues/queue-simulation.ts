@@ -10,6 +10,7 @@ import { Life } from '../txn-life.ts';
 import { ViolationError } from '../violation-error.ts';
 import { backoffMs, farMs, JobLedger, type Task, timeoutMs } from './job-ledger.ts';
 import { JobProducer, queueName } from './job-producer.ts';
+import { playLeapTrial } from './leap-trial.ts';
 import { playTrial } from './queue-trials.ts';
 import { RestartingOracle } from './restarting-oracle.ts';
 import { TaskWorker, tickCron, tickTask } from './task-worker.ts';
@@ -111,6 +112,7 @@ class QueueUsers implements SimulationExtension {
     this.#throwComplaint();
     await playTrial(this.#cluster);
     await Promise.all([producer.client.close(), other.client.close()]);
+    await playLeapTrial(this.#cluster, this.#oracle);
   }
 
   /** Without faults, idle workers begin a new job at once, and a job that outlasts many leases runs once. */

@@ -40,6 +40,13 @@ export class RestartingOracle {
     }
   }
 
+  /** Moves the timestamps ahead of the clock, as a restore does. */
+  leap(byMs: number): Promise<void> {
+    return this.#process.call(async ({ timestamps }) =>
+      timestamps.raise((await timestamps.allocate()).physical + byMs),
+    );
+  }
+
   #allocate(count: number) {
     return this.#process.call(({ timestamps }) => timestamps.allocate(count));
   }

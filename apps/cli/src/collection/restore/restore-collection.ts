@@ -1,13 +1,14 @@
 import type { RestoreSource } from '@flotilla/archive';
-import type { flotillapb } from '@flotilla/protocol';
+import { type flotillapb, tickAt, timeOfTick } from '@flotilla/protocol';
 import { formatTime } from '@flotilla/runtime';
+import { unknownTimeText } from '@flotilla/transaction';
 import { openRestoreSource, type SourceArguments } from '../../backup/open-source.ts';
 import { type CommandContext, CommandError, withConnection } from '../../command-context.ts';
 import { exitCode } from '../../exit-code.ts';
 import { describeFailure } from '../../failure.ts';
 import { counted, grouped, shortDuration } from '../../load/progress.ts';
 import { CollectionRestore, type RestoreCounts, type RestorePlan } from './collection-restore.ts';
-import { withSavedCollection } from './saved-collection.ts';
+import { endOfArchive, type SavedMoment, withSavedCollection } from './saved-collection.ts';
 
 /** The arguments of `restore --in`. */
 export interface CollectionArguments {
@@ -37,8 +38,8 @@ async function restoreFrom(
   const beganMs = runtime.clock.monotonicMs();
   const { header, isArchive, notes } = source;
   // An archive has given the records of the moment already.
-  const atMs = isArchive ? header.timestampMs : momentOf(header, args.at);
-  const at = formatTime(isArchive ? header.timeMs : atMs);
+  const moment = isArchive ? endOfArchive(header) : momentOf(header, args.at);
+  const at = formatTime(moment.timeMs);
   const plan: RestorePlan = {
     target: args.as ?? args.in,
     mode: args.replace === true ? 'replace' : args.merge === true ? 'merge' : 'refuse',
@@ -55,7 +56,7 @@ async function restoreFrom(
       const begun = new CollectionRestore(context, await connection.transactions(), plan);
       restore = begun;
       await begun.checkTarget();
-      await withSavedCollection(context, { source, name: args.in, atMs }, async (saved) => {
+      await withSavedCollection(context, { source, name: args.in, moment }, async (saved) => {
         // An index is built after the entries are written, which is too late for a refusal.
         const hasIndexKinds = saved.indexes.some(({ options }) =>
           [options.on].flat().some((on) => typeof on !== 'string'),
@@ -82,17 +83,23 @@ async function restoreFrom(
 }
 
 /** A backup also has the versions that its database still kept. */
-function momentOf({ safePointMs, timestampMs }: flotillapb.BackupHeader, at: Date | undefined): number {
-  const atMs = at?.getTime() ?? timestampMs;
-  if (atMs > timestampMs) {
-    const text = `the backup ends at ${formatTime(timestampMs)}, before ${formatTime(atMs)}`;
+function momentOf(header: flotillapb.BackupHeader, at: Date | undefined): SavedMoment {
+  const { leadHistory = [], safePointMs, timestampMs } = header;
+  const endMs = timeOfTick(leadHistory, timestampMs);
+  const timeMs = at?.getTime() ?? endMs;
+  if (timeMs === endMs) return { tick: timestampMs, timeMs };
+  if (timeMs > endMs) {
+    const text = `the backup ends at ${formatTime(endMs)}, before ${formatTime(timeMs)}`;
     throw new CommandError(text, exitCode.notDone, { hint: 'without --at, the collection is restored as of that end' });
   }
-  if (atMs < Math.min(safePointMs, timestampMs)) {
-    const text = `the backup has no versions of ${formatTime(atMs)}: the earliest time in it is ${formatTime(safePointMs)}`;
+  const tick = tickAt(leadHistory, timeMs);
+  if (typeof tick !== 'number') throw new CommandError(unknownTimeText(timeMs, tick), exitCode.notDone);
+  if (tick < Math.min(safePointMs, timestampMs)) {
+    const earliest = formatTime(timeOfTick(leadHistory, safePointMs));
+    const text = `the backup has no versions of ${formatTime(timeMs)}: the earliest time in it is ${earliest}`;
     throw new CommandError(text, exitCode.notDone, { hint: 'use an earlier backup' });
   }
-  return atMs;
+  return { tick, timeMs };
 }
 
 async function report(

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClusterRecords, type RestoreSource } from '@flotilla/archive';
 import type { ClusterReach } from '@flotilla/client/routing';
+import { schedulerpb } from '@flotilla/protocol';
 import { type Runtime, runBounded } from '@flotilla/runtime';
 import { type CollectionView, createTransactionClient, type IndexCopy, indexCopiesIn } from '@flotilla/transaction';
 import { type CommandContext, CommandError } from '../../command-context.ts';
@@ -19,11 +20,22 @@ export interface SavedCollection {
   readonly indexes: readonly IndexCopy[];
 }
 
-/** Which collection of a backup is wanted, and as of which time of the backup's database. */
+/** A moment of a backup's database: the tick up to which commits count, and the time by which entries have expired. */
+export interface SavedMoment {
+  readonly tick: number;
+  readonly timeMs: number;
+}
+
+/** The moment whose records an archive gives. */
+export function endOfArchive({ timeMs, timestampMs }: RestoreSource['header']): SavedMoment {
+  return { tick: timestampMs, timeMs };
+}
+
+/** Which collection of a backup is wanted, and as of which moment. */
 export interface SavedPlace {
   readonly source: RestoreSource;
   readonly name: string;
-  readonly atMs: number;
+  readonly moment: SavedMoment;
 }
 
 /** Longer than any lock lives, so that no read waits for a transaction of the backup. */
@@ -46,9 +58,12 @@ export async function withSavedCollection<T>(
     return await withPrivateStore(directory, runtime, async (reach) => {
       await load(context, place, reach);
       isLoaded = true;
+      // The private scheduler has seen none of the backup's timestamps, so it is told the one moment that is read.
+      const stretch = schedulerpb.LeadStretch.create({ ...place.moment, standsStill: true });
+      reach.schedulerClient.getLeadHistory = async () => [stretch];
       const client = createTransactionClient({ ...reach, config: { timeoutMs } });
       try {
-        const snapshot = await client.snapshot({ at: new Date(place.atMs), signal: context.interrupt });
+        const snapshot = await client.snapshot({ at: new Date(place.moment.timeMs), signal: context.interrupt });
         const entries = snapshot.in(byteCollection(client, place.name));
         return await work({
           entries,
@@ -67,7 +82,7 @@ export async function withSavedCollection<T>(
   }
   // A restore is known by its moment, so other files serve only if they have the same one.
   if (source.header.timeMs !== place.source.header.timeMs) throw movedError(source);
-  return withSavedCollection(context, { ...place, source, atMs: source.header.timestampMs }, work);
+  return withSavedCollection(context, { ...place, source, moment: endOfArchive(source.header) }, work);
 }
 
 async function load(context: CommandContext, { name, source }: SavedPlace, reach: ClusterReach): Promise<void> {
