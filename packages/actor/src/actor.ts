@@ -5,10 +5,7 @@ import type { Mailbox } from './mailbox.ts';
 export interface ActorHandler<Message> {
   /** Handles the messages in order; the next batch waits for the promise, when one is returned. */
   handleBatch(batch: readonly Message[]): void | Promise<void>;
-  /**
-   * Whether a message that finds the actor idle is handled as soon as its sender's code has ended, before any I/O is served. Actors that
-   * sent each other such messages in a circle would starve the event loop.
-   */
+  /** @deprecated Is not called: every batch waits for a turn of the event loop. */
   isUrgent?(message: Message): boolean;
 }
 
@@ -51,7 +48,7 @@ export interface Actor<Message> {
 
 /**
  * Starts an actor: it wakes when its mailbox stops being empty, and hands what waits to its handler in batches, each a
- * fresh array. Between batches it lets I/O be served, except before an urgent message.
+ * fresh array. Between batches it lets I/O be served.
  */
 export function startActor<Message>(options: ActorOptions<Message>): Actor<Message> {
   const { maxBatch } = options;
@@ -68,8 +65,7 @@ class BatchActor<Message> implements Actor<Message> {
 
   constructor(options: ActorOptions<Message>) {
     this.#options = options;
-    const { handler, mailbox } = options;
-    mailbox.onMessage(() => this.#schedule(mailbox.oldest !== undefined && handler.isUrgent?.(mailbox.oldest)));
+    options.mailbox.onMessage(() => this.#schedule());
   }
 
   get name(): string {
@@ -87,11 +83,10 @@ class BatchActor<Message> implements Actor<Message> {
     return waiting;
   }
 
-  #schedule(isUrgent = false): void {
+  #schedule(): void {
     if (!this.#isRunning || this.#isScheduled || this.#handling !== undefined) return;
     this.#isScheduled = true;
-    if (isUrgent) void Promise.resolve().then(() => this.#handleNext());
-    else this.#options.timers.defer(() => this.#handleNext());
+    this.#options.timers.defer(() => this.#handleNext());
   }
 
   #handleNext(): void {

@@ -34,21 +34,6 @@ describe('startActor', () => {
     expect(batches.at(-1)).toEqual([8]);
   });
 
-  it('handles an urgent message before what was deferred earlier, but never ahead of another message', async () => {
-    const events: unknown[] = [];
-    const handleBatch = (batch: readonly number[]) => void events.push(batch);
-    const { world, send, timers } = setUp(handleBatch, { handler: { handleBatch, isUrgent: (number) => number < 0 } });
-    for (const messages of [
-      [-1, 2],
-      [3, -4],
-    ]) {
-      timers.defer(() => send(...messages));
-      timers.defer(() => events.push('turn'));
-      await world.runUntilIdle();
-    }
-    expect(events).toEqual([[-1, 2], 'turn', 'turn', [3, -4]]);
-  });
-
   it('handles what waited before it was started', async () => {
     const mailbox = createMailbox<number>('early', 10);
     mailbox.send(1);

@@ -1,6 +1,6 @@
 // The fast path of every client. Nearly all calls are answered by their first attempt, and a deadline, a signal and a retry loop for each
 // would cost more than the store's answer. So a call whose leader is known, and is in this process or connected already, is sent at
-// once, and waits in a list that has one timer. Calls with little time left, as after a wait for admission, have lists of their own.
+// once, and waits in a list that has one timer. A call with less time left than that list waits takes the general path.
 //
 // The fast path decides nothing but success. An attempt that fails, takes long, is cancelled or meets `close` is handed over to the
 // general path, as that path's own first attempt. So both paths have one set of rules on what may be repeated.
@@ -58,27 +58,21 @@ interface AttemptParts extends FirstAttemptsOptions {
 
 type WaitingAttempt = { readonly startMs: number; handOver(): void };
 
-/** Each list of waiting attempts keeps them half as long as the list before it. */
-const waitingLists = 6;
-
 /** The first attempts of one client. */
 export class FirstAttempts {
   readonly #parts: AttemptParts;
-  /** The longest first. */
-  readonly #lists: readonly WaitingCalls<WaitingAttempt>[];
+  readonly #list: WaitingCalls<WaitingAttempt>;
 
   constructor(options: FirstAttemptsOptions) {
     const { config, runtime } = options;
-    const longestMs = Math.min(config.attemptTimeoutMs, config.requestTimeoutMs);
+    const waitMs = Math.min(config.attemptTimeoutMs, config.requestTimeoutMs);
     this.#parts = { ...options };
-    this.#lists = Array.from({ length: waitingLists }, (_, halvings) => {
-      return new WaitingCalls<WaitingAttempt>(runtime, longestMs / 2 ** halvings, (attempt) => attempt.handOver());
-    });
+    this.#list = new WaitingCalls<WaitingAttempt>(runtime, waitMs, (attempt) => attempt.handOver());
   }
 
   /** Hands over all attempts that wait. */
   close(): void {
-    for (const list of this.#lists) list.close();
+    this.#list.close();
   }
 
   /** Makes a call; `undefined` when it has to take the general path from its beginning. */
@@ -93,8 +87,10 @@ export class FirstAttempts {
     const { signal, sinceMs = startMs, timeoutMs = config.requestTimeoutMs } = options;
     // The general path refuses a signal that has aborted, or is none, before anything is sent.
     if (signal !== undefined && (!(signal instanceof AbortSignal) || signal.aborted)) return undefined;
-    const list = typeof timeoutMs === 'number' ? this.#listWithin(timeoutMs - (startMs - sinceMs)) : undefined;
-    if (list === undefined || (readPreference === 'any' && !isWrite)) return undefined;
+    const list = this.#list;
+    // The list has to hand an attempt over before the call's time has ended.
+    const hasTime = typeof timeoutMs === 'number' && timeoutMs - (startMs - sinceMs) >= list.timeoutMs;
+    if (!hasTime || (readPreference === 'any' && !isWrite)) return undefined;
     const located = directory.cache.find(request.key);
     const peer = located && firstChoice(located);
     if (located === undefined || peer === undefined) return undefined;
@@ -102,12 +98,6 @@ export class FirstAttempts {
     const commands = local === undefined ? commandsTo(peer.storeId) : undefined;
     if (local === undefined && commands?.takes(method) !== true) return undefined;
     return new Attempt(this.#parts, resultOf, request, options, located, peer, startMs).send(list, local, commands);
-  }
-
-  /** The list that keeps an attempt longest, and hands it over before its time has ended. */
-  #listWithin(leftMs: number): WaitingCalls<WaitingAttempt> | undefined {
-    for (const list of this.#lists) if (list.timeoutMs <= leftMs) return list;
-    return undefined;
   }
 }
 

@@ -131,10 +131,13 @@ it('names the whole time of a call that has spent some of it on the fast path', 
   expect(message()).toBe('the call was not done within 2000 ms: no answer came to its request "ask"');
 });
 
-it.for([900, 40])('keeps a call with only %i ms on the fast path, and ends it in time', async (timeoutMs) => {
+it.for([
+  [1_000, 'fast'],
+  [999, 'general'],
+] as const)('takes a call with %i ms along the %s path, and ends it in time', async ([timeoutMs, path]) => {
   const [quick, silent] = [call(false, { timeoutMs }), call(false, { timeoutMs }, { isSilent: true })];
   quick.first.settle(answered({ value: bytes('fast') }));
-  expect(await quick.after(0)).toBe('fast');
+  expect(await quick.after(0)).toBe(path);
   expect(await silent.after(timeoutMs - 1)).toBeUndefined();
   expect(await silent.after(2)).toBe('deadlineExceeded');
 });

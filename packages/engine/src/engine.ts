@@ -78,7 +78,7 @@ export interface WriteOptions {
    * reader sees the write at once all the same. A write without `due`, or the database being closed, ends the wait.
    */
   readonly due?: Promise<void> | undefined;
-  /** Called before `write` returns, if the engine has accepted the batch and every reader sees it. An engine need not call this. */
+  /** @deprecated Flotilla's engines do not call this. */
   readonly onVisible?: (() => void) | undefined;
   /** Whether the caller's thread has other work, and so should not wait for the disk itself, however quick the disk is. */
   readonly isBusy?: boolean | undefined;

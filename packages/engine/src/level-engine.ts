@@ -104,7 +104,6 @@ export class LevelEngine extends ViewEngine {
     this.#pending.add(claimed);
     this.#cache?.forget(claimed);
     const written = this.#queue.write(claimed, options);
-    options.onVisible?.();
     await (this.flow?.follow(claimed, written, options.isBulk === true) ?? written);
   }
 

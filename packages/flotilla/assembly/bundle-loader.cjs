@@ -41,18 +41,7 @@ function load(specifier) {
 
 function library(specifier) {
   const exports = module.require(specifier);
-  if (usesCache && specifier === './late-native.cjs') return { default: withCachedLevel(exports) };
   return new Proxy({}, { get: (_, name) => (name === 'default' ? exports : exports[name]) });
-}
-
-/** `late` has a getter for each native library; see `late-imports.mjs`. */
-function withCachedLevel(late) {
-  let level;
-  const get = () => {
-    level ??= require('./cached-level.cjs').loadLevel() ?? late.classic_level;
-    return level;
-  };
-  return Object.create(late, { classic_level: { get } });
 }
 
 function runBundle(specifier) {

@@ -1,5 +1,5 @@
 // Puts fastify and the logger's printer into `dist/libraries`, as one file each. Installed by npm they would be about fifty packages,
-// which most programs never load. The JavaScript of classic-level goes there too, for `cached-level.cjs`.
+// which most programs never load.
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import { dirname, join } from 'node:path';
@@ -17,18 +17,12 @@ export const fastifyTypes = join(folder, 'fastify.js');
 /** Writes the libraries, and leads the code in `dist` to them. */
 export async function carryLibraries() {
   const bundles = Object.entries(libraries).map(([name, file]) => bundleWholeLibrary(require.resolve(name), file));
-  writeLicences(folder, await Promise.all([...bundles, carryLevel()]));
+  writeLicences(folder, await Promise.all(bundles));
   writeFastifyTypes();
   const files = readdirSync(dist, { recursive: true }).map((path) => join(dist, path));
   for (const file of files) {
     if (/\.c?js$/.test(file) && !file.startsWith(folder) && !file.startsWith(compiled)) redirect(file);
   }
-}
-
-/** `keepNames` would slow down the creation of closures. */
-function carryLevel() {
-  const file = join(folder, `classic-level-${require('classic-level/package.json').version}.cjs`);
-  return bundleWholeLibrary(require.resolve('classic-level'), file, { external: ['./binding'], keepNames: false });
 }
 
 function redirect(file) {

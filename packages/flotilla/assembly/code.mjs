@@ -7,7 +7,7 @@ import { writeAlias, writeEntry } from './entries.mjs';
 import { builtPath, compiled, dist, modulesByName, parts, shippedPath, specifierFrom, write } from './layout.mjs';
 
 const folder = join(dist, 'bundle');
-const loaderFiles = ['./bundle-loader.cjs', './cached-level.cjs', '../../../tools/dev/src/bundle/code-cache.cjs'];
+const loaderFiles = ['./bundle-loader.cjs', '../../../tools/dev/src/bundle/code-cache.cjs'];
 /** What the command loads from outside its own bundle for `flotilla console`. */
 const consolePlace = join(dist, 'ctl', 'dist', 'directory-console.js');
 /** What `connect` and `open` load, which comes in as few files as possible. */

@@ -16,8 +16,6 @@ interface Confirmed {
   upTo: bigint;
   /** The gets that may still pass. A caller in the store's process that reads in a loop would otherwise starve all I/O. */
   readsLeft: number;
-  /** The latest confirmation that nobody waits for, while it is under way. */
-  ahead: { readonly upTo: bigint; readonly outcome: Confirmation } | undefined;
 }
 
 /** Remembers, for each term and version of a region, the snapshots for which its leader is confirmed. */
@@ -40,23 +38,7 @@ export class ConfirmedSnapshots {
       hits.confirmedSnapshots += 1;
       return undefined;
     }
-    const { ahead } = confirmed;
-    if (ahead === undefined || version > ahead.upTo) return this.#begin(context, confirmed, version);
-    hits.confirmedSnapshots += 1;
-    // The confirmation has failed for the context of another request.
-    return ahead.outcome.then((error) => error && storage.confirm(context));
-  }
-
-  /** Begins to confirm the leader for a timestamp that it has just fetched, while that travels to the client and a get comes back. */
-  confirmAhead(context: kvrpcpb.Context, view: RegionView, version: bigint): void {
-    if (this.#steps.limits.readsPerConfirmation === 0) return;
-    const confirmed = this.#of(view);
-    const ahead = { upTo: version, outcome: this.#begin(context, confirmed, version) };
-    const end = (): void => {
-      if (confirmed.ahead === ahead) confirmed.ahead = undefined;
-    };
-    confirmed.ahead = ahead;
-    ahead.outcome.then(end, end);
+    return this.#begin(context, confirmed, version);
   }
 
   async #begin(context: kvrpcpb.Context, confirmed: Confirmed, version: bigint): Confirmation {
@@ -76,7 +58,7 @@ export class ConfirmedSnapshots {
     const memory = this.#steps.knowledge.memory(view);
     let confirmed = this.#regions.get(memory);
     if (confirmed === undefined) {
-      confirmed = { upTo: 0n, readsLeft: 0, ahead: undefined };
+      confirmed = { upTo: 0n, readsLeft: 0 };
       this.#regions.set(memory, confirmed);
     }
     return confirmed;

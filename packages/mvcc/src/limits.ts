@@ -16,13 +16,6 @@ export const defaultTransactionLimits = {
   lockedKeys: 65_536,
   /** A leader reads its region's locks at this request, so that a region that is hardly used is spared the pass. */
   requestsBeforeLockedKeys: 16,
-  /** The indexes of a store, each in one region, whose rows the `RowFilters` know; 0 turns them off. */
-  rowFilters: 8,
-  /** The bytes of one filter: a power of two. Of a million rows, which fill a region, about a twentieth are still looked up. */
-  rowFilterBytes: mib,
-  /** An index gets a filter once the leader has written so many of its rows, unless the region has more than `rowsReadForFilter` of them. */
-  rowsBeforeFilter: 256,
-  rowsReadForFilter: 16_384,
   /** The `TombstoneRuns` of a region; 0 turns them off. */
   deadRanges: 2_048,
   /** Shorter runs of deleted keys are not worth remembering. */
@@ -90,4 +83,9 @@ export const defaultTransactionLimits = {
 };
 
 /** The sizes of a store's caches and pages; `defaultTransactionLimits` describes each. */
-export type TransactionLimits = Readonly<typeof defaultTransactionLimits>;
+export type TransactionLimits = Readonly<typeof defaultTransactionLimits> & FormerLimits;
+
+/** Limits of release 0.5.0 that are accepted and have no effect. */
+type FormerLimits = {
+  readonly [Name in 'rowFilters' | 'rowFilterBytes' | 'rowsBeforeFilter' | 'rowsReadForFilter']?: number;
+};

@@ -168,9 +168,8 @@ export class RegionSteps {
     view: RegionOutcome<RegionView> = this.storage.view(context),
   ): RegionOutcome<RegionView> | Promise<RegionOutcome<RegionView>> {
     if (view.type === 'refused') return view;
-    const { locked, rows } = this.knowledge.memory(view.value);
-    if (locked.isDue()) this.#load(context, locked, 'locks');
-    if (rows.isDue) this.#load(context, rows, 'rows');
+    const { locked } = this.knowledge.memory(view.value);
+    if (locked.isDue()) this.#loadLockedKeys(context, locked);
     const preparing = this.knowledge.prepare(view.value);
     return preparing === undefined ? view : preparing.then(() => this.storage.view(context));
   }
@@ -240,15 +239,15 @@ export class RegionSteps {
     }
   }
 
-  /** Fills a part of the leader's memory in the background, from a snapshot that has all writes which are under way now. */
-  #load(context: kvrpcpb.Context, memory: LeaderMemory['locked' | 'rows'], what: string): void {
+  /** Reads the region's locks in the background, from a snapshot that has all writes which are under way now. */
+  #loadLockedKeys(context: kvrpcpb.Context, locked: LeaderMemory['locked']): void {
     const open = async (): Promise<RecordSnapshot | undefined> => {
       await this.latches.allReleased();
       const opened = await this.storage.snapshot(context);
       return opened.type === 'done' ? opened.value : undefined;
     };
     const { logger } = this.runtime;
-    memory.load(open).catch((error: unknown) => logger.debug(`a region's ${what} were not read`, { error }));
+    locked.load(open).catch((error: unknown) => logger.debug("a region's locks were not read", { error }));
   }
 
   /** A queue of steps whose callers have given up would keep those who still wait from being served in time. */

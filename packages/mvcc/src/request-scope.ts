@@ -9,7 +9,7 @@ import type { CommitQuestion, CommitSearches } from './memory/commit-searches.ts
 import type { KnownKeys } from './memory/known-keys.ts';
 import type { LeaderMemory } from './memory/region-knowledge.ts';
 import { type Histories, KeyRecords } from './records/key-records.ts';
-import { absentKey, type KnownKey } from './records/key-state.ts';
+import type { KnownKey } from './records/key-state.ts';
 import { RecordChanges } from './records/record-changes.ts';
 import { holdsKey } from './region-door.ts';
 import type { RegionView } from './region-storage.ts';
@@ -36,7 +36,7 @@ export interface SharedState {
   readonly hits: ShortcutHits;
 }
 
-type ScopeMemory = Pick<LeaderMemory, 'isConverted' | 'locked' | 'rows'>;
+type ScopeMemory = Pick<LeaderMemory, 'isConverted' | 'locked'>;
 
 /**
  * The records that one request reads and changes. The keys that it changes are latched, so that nobody else changes them meanwhile.
@@ -135,10 +135,6 @@ export class RequestScope implements Histories {
   /** A key's state, if the leader has that in memory. */
   #stateOf(name: string): KnownKey | undefined {
     const { hits, known } = this.#shared;
-    if (this.#memory.rows.isAbsent(name)) {
-      hits.absentRows += 1;
-      return absentKey;
-    }
     const state = known.get(name, this.#view);
     if (state !== undefined) hits.knownKeys += 1;
     return state;

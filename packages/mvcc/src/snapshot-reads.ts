@@ -118,9 +118,9 @@ export class SnapshotReads {
     const version = await this.#steps.freshTimestamp();
     if (version === undefined) return create();
     if (request.limit > 0) return { ...(await this.scan({ ...request, version })), version };
+    // A client of 0.5.0 asks for no pairs in order to get a transaction's start timestamp.
     const entered = enterRegion(this.#steps.storage, context, { ranges: [request] });
     if (entered.type === 'refused') return create({ regionError: entered.error });
-    this.#confirmed.confirmAhead(context, entered.value, version);
     return create({ version });
   }
 

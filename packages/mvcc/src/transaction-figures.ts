@@ -40,7 +40,7 @@ export function createShortcutHits() {
     knownWrites: 0,
     /** Keys whose lock `LockedKeys` saved looking for. */
     lockedKeys: 0,
-    /** Rows whose head the `RowFilters` saved looking for. */
+    /** @deprecated Always 0. */
     absentRows: 0,
     /** Questions about a long history that `CommitSearches` answered. */
     commitSearches: 0,

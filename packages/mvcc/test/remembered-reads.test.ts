@@ -7,7 +7,6 @@ import { defaultTransactionLimits as limits } from '../src/limits.ts';
 import { CommitSearches } from '../src/memory/commit-searches.ts';
 import { KnownKeys } from '../src/memory/known-keys.ts';
 import { LockedKeys } from '../src/memory/locked-keys.ts';
-import { RowFilterRoom, RowFilters } from '../src/memory/row-filters.ts';
 import { RequestScope } from '../src/request-scope.ts';
 import { readKey } from '../src/steps/read.ts';
 import { createShortcutHits } from '../src/transaction-figures.ts';
@@ -32,8 +31,7 @@ function createRegion() {
     limits,
     hits: createShortcutHits(),
   };
-  const rows = new RowFilters(new RowFilterRoom(limits, { monotonicMs: () => 0 }));
-  const memory = { locked: new LockedKeys(limits, shared.hits), isConverted: false, rows };
+  const memory = { locked: new LockedKeys(limits, shared.hits), isConverted: false };
   const write = (value: string, commit: bigint) => {
     const scope = new RequestScope(view, 0n, memory, shared);
     scope

@@ -97,7 +97,7 @@ export interface RaftStoreConfig {
   /** Reads that sole replicas answer at once in one turn of the event loop, and for how long. 0 sends all through the mailbox. */
   readonly soleReadsPerBurst?: number;
   readonly soleReadBurstMs?: number;
-  /** A leader applies a lone entry below this size without waiting for a turn of the event loop. With 0 every entry waits. */
+  /** @deprecated Has no effect. */
   readonly urgentEntryBytes?: number;
   /** Bytes of committed entries waiting for the apply worker above which no command is proposed. As many may be on their way to the kv database. */
   readonly maxApplyQueueBytes: number;
@@ -221,7 +221,7 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   maxPendingReads: 8192,
   soleReadsPerBurst: 256,
   soleReadBurstMs: 1,
-  urgentEntryBytes: 8192,
+  urgentEntryBytes: 0,
   maxApplyQueueBytes: 64 * mib,
   maxApplyBatchBytes: 4 * mib,
   applySyncBytes: 32 * mib,

@@ -9,7 +9,7 @@ export interface StoreMetricsSnapshot extends Partial<FlowFigures> {
   readonly reads: number;
   /** Reads that a region's only replica answered at once. */
   readonly soleReplicaReads?: number;
-  /** Entries that were answered as soon as the engine had accepted their writes, without a turn of the event loop. */
+  /** @deprecated Always 0. */
   readonly urgentEntries?: number;
   /** Reads of the kv database that its value cache answered. */
   readonly valueCacheHits?: number;
@@ -130,7 +130,7 @@ export class StoreMetrics {
   slowWrites = 0;
   diskSicknesses = 0;
   soleReplicaReads = 0;
-  urgentEntries = 0;
+  readonly urgentEntries = 0;
   logBytes = 0;
   logAppends = 0;
   appliedOperations = 0;

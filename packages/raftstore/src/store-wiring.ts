@@ -323,7 +323,6 @@ export class StoreWiring {
       slowWrites: this.slowWrites.kv,
       maxTrailingBytes: config.maxApplyQueueBytes,
       maxBatchBytes: config.maxApplyBatchBytes,
-      urgentEntryBytes: config.urgentEntryBytes ?? 0,
       syncEveryBytes: config.applySyncBytes,
       consistency: this.consistency,
       machines: this.machines,

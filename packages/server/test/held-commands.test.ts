@@ -61,17 +61,6 @@ test('one message of 10,000 commands begins 4,096 at a time, and all in their or
   expect(answered).toEqual(Array.from({ length: 10_000 }, (_, id) => id));
 });
 
-test.each([
-  [1, [0]],
-  [2, []],
-])('with %i commands under way, the answers %j leave without a turn of the event loop', async (count, early) => {
-  const { answered, timers, waiting, world } = served(CommandMethod.RawPut, count, {});
-  const atTurn = new Promise((resolve) => timers.defer(() => resolve([...answered])));
-  waiting[0]!({ error: '' });
-  await world.advance(1);
-  expect(await atTurn).toEqual(early);
-});
-
 test('reads of large values begin a few at a time, and not at all while the client does not read', async () => {
   const answer = { error: '', value: Buffer.alloc(4 * 1024 * 1024), notFound: false };
   const { answerAll, flow, stream, waiting } = served(CommandMethod.RawGet, 1_000, answer);

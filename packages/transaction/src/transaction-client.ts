@@ -108,7 +108,7 @@ export function createTransactionClient<Encoding extends TransactionEncoding = '
   return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
-const ofProgram: RunPlan = { weight: transactionWeight, isOfProgram: true };
+const ofProgram: RunPlan = { weight: transactionWeight };
 
 class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, WholeQueueCalls {
   readonly collection = ((name: string, options?: WholeCollectionOptions) => {

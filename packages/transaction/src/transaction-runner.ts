@@ -15,7 +15,6 @@ import {
   checkMs,
   checkSignal,
   type DataCodec,
-  FirstReads,
   HeartBeats,
   historyStart,
   LeaderTimestamps,
@@ -78,8 +77,6 @@ export type WholeCollectionCalls = CollectionCalls & {
 export interface RunPlan {
   /** The weight with which the call waits for admission. Without one it is the client's own work, or a part of a call, and does not wait. */
   readonly weight?: number | undefined;
-  /** Whether the closure is the program's. */
-  readonly isOfProgram?: boolean;
   /** Where the retries wait; in the client's queue unless given. */
   readonly retryQueue?: RetryQueue;
   /** Whether the first run goes without a snapshot, where it can. */
@@ -126,7 +123,6 @@ export class TransactionRunner<Data> {
   readonly #schedulerClient: SchedulerClient;
   readonly #hold: SnapshotHold;
   readonly #contention: Contention;
-  readonly #firstReads: FirstReads;
   readonly #background = new TransientMap<Promise<unknown>, Promise<unknown>>();
   #isClosed = false;
 
@@ -175,7 +171,6 @@ export class TransactionRunner<Data> {
       inBackground: (work) => this.#follow(work()),
     };
     this.#hold = new SnapshotHold(this.deps);
-    this.#firstReads = new FirstReads(this.deps);
   }
 
   /** See `TransactionClient.transaction`. This is not `async`, so that a transaction that waits in a burst takes less memory. */
@@ -225,8 +220,6 @@ export class TransactionRunner<Data> {
   ): Promise<Result> {
     const { isolation } = options;
     const retryQueue = plan.retryQueue ?? this.retryQueue;
-    // The client's own transactions tell nothing of where the program's next one will read.
-    const firstReads = plan.isOfProgram === true ? this.#firstReads : undefined;
     const reservation = new Reservation(this.#contention, this.deps);
     let retries: Retries | undefined;
     let hadSnapshot = false;
@@ -241,12 +234,11 @@ export class TransactionRunner<Data> {
           // A wrong presumption costs a run, and that happens once in a call.
           const mayPresume = isRepeatable && !hadSnapshot;
           hadSnapshot = true;
-          tx = await this.#begin(options, { attempt, isRepeatable, mayPresume, reservation }, call, firstReads);
+          tx = await this.#begin(options, { attempt, isRepeatable, mayPresume, reservation }, call);
         }
         try {
           if (retries !== undefined && retries.keysAhead.length > 0) await tx.lockAhead(retries.keysAhead);
           const result = await body(tx);
-          firstReads?.note(tx.firstKey);
           await tx.commit();
           return result;
         } catch (error) {
@@ -362,13 +354,12 @@ export class TransactionRunner<Data> {
     options: BeginOptions,
     { attempt, isRepeatable, mayPresume, reservation }: Run,
     time: CallTime,
-    firstReads?: FirstReads,
   ): Promise<WholeTransaction<Data> & WholeCollectionCalls> {
     const deps = this.deps;
     const startMs = deps.runtime.clock.monotonicMs();
     try {
       const beginning = {
-        start: await (firstReads?.timestamp(time) ?? time.timestamp(deps.timestamps)),
+        start: await time.timestamp(deps.timestamps),
         startMs,
         attempt,
         call: reservation === undefined ? undefined : time,

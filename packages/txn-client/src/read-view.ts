@@ -152,7 +152,7 @@ export class ViewReader<Data> implements ReadView<Data> {
     return this.#options.writes;
   }
 
-  /** The key of the first get that went to a store. */
+  /** @deprecated The key of the first get that went to a store. Kept for programs written against 0.5. */
   get firstKey(): Uint8Array | undefined {
     return this.#reader.firstKey;
   }

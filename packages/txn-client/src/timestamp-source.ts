@@ -15,7 +15,7 @@ const mostRequests = 2;
 
 /**
  * Fetches timestamps from the scheduler. Those requested in one turn, or while the most requests are under way, share
- * one request. A caller who is alone, as the one before was, does not wait for the end of the turn.
+ * one request.
  */
 export class TimestampSource {
   readonly #scheduler: TimestampCalls;
@@ -25,8 +25,6 @@ export class TimestampSource {
   /** A timestamp of the latest answer, and its lead. */
   #latest = 0n;
   #leadMs = 0;
-  /** Whether the last request had a single caller. */
-  #wasAlone = false;
   /** The first and the last timestamp of each answer of this turn. Under load, two answers often come together. */
   readonly #justGiven: (readonly [bigint, bigint])[] = [];
 
@@ -39,10 +37,7 @@ export class TimestampSource {
   next(): Promise<bigint> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ resolve, reject });
-      if (this.#waiting.length > 1 || this.#requests >= mostRequests) return;
-      // A timestamp of this turn shows a caller that has waited for nothing else. Its loop must let the event loop turn.
-      if (this.#wasAlone && this.#requests === 0 && this.#justGiven.length === 0) this.#askNow();
-      else this.#askSoon();
+      if (this.#waiting.length === 1 && this.#requests < mostRequests) this.#askSoon();
     });
   }
 
@@ -69,12 +64,6 @@ export class TimestampSource {
     return this.#justGiven.some(([first, last]) => first <= timestamp && timestamp <= last);
   }
 
-  /** Asks for all that the running code requests. */
-  #askNow(): void {
-    this.#requests += 1;
-    void Promise.resolve().then(() => this.#ask());
-  }
-
   /** Asks for all that gathers in this turn. */
   #askSoon(): void {
     this.#requests += 1;
@@ -92,7 +81,6 @@ export class TimestampSource {
 
   async #answer(waiting: readonly Waiting[]): Promise<void> {
     assert(waiting !== this.#waiting, 'no caller joins a request for timestamps that was sent before its call');
-    this.#wasAlone = waiting.length === 1 && this.#requests === 1;
     try {
       const first = await this.range(waiting.length);
       this.noteGiven(first, first + BigInt(waiting.length - 1));

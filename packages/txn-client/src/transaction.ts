@@ -350,7 +350,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return this.#reader !== undefined || this.#locks.hasKeysForUpdate;
   }
 
-  /** The key of the first get that went to a store. */
+  /** @deprecated The key of the first get that went to a store. Kept for programs written against 0.5. */
   get firstKey(): Uint8Array | undefined {
     return this.#reader?.firstKey;
   }

@@ -29,31 +29,3 @@ test('the timestamps of two answers that come together both count as just given,
   ]);
   expect(requests).toBe(2);
 });
-
-test('a lone caller does not wait for the end of the turn, unless it has had a timestamp in that turn', async () => {
-  const world = new SimulatedWorld(1);
-  const { timers } = world.createRuntime('client');
-  const counts: number[] = [];
-  const allocateTimestamps = async (count: number) => ({ physical: counts.push(count), logical: count });
-  const source = new TimestampSource({ allocateTimestamps }, timers);
-  const waitsForTurn = async (callers: number) => {
-    let hasTurned = false;
-    timers.defer(() => {
-      hasTurned = true;
-    });
-    await Promise.all(Array.from({ length: callers }, () => source.next()));
-    return hasTurned;
-  };
-  const play = async () => {
-    const waits = [];
-    for (const callers of [1, 1, 3, 1, 1]) {
-      await timers.sleep(1);
-      waits.push(await waitsForTurn(callers));
-    }
-    return [...waits, await waitsForTurn(1)];
-  };
-  const waits = play();
-  await world.runUntilIdle();
-  expect(await waits).toEqual([true, false, false, true, false, true]);
-  expect(counts).toEqual([1, 1, 3, 1, 1, 1]);
-});

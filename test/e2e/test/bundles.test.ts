@@ -39,8 +39,17 @@ test('open, a put and close load few modules, and only the libraries of storage'
     const db = await open(process.argv[2]);
     await db.put('a', '1');
     await db.close();`);
-  expect(packages).toEqual(['@node-rs/crc32', 'classic-level', 'flotilla', 'node-gyp-build', 'rxjs']);
-  expect(modules).toBeLessThanOrEqual(66);
+  const ofLevel = [
+    'abstract-level',
+    'classic-level',
+    'level-supports',
+    'level-transcoder',
+    'maybe-combine-errors',
+    'module-error',
+    'node-gyp-build',
+  ];
+  expect(packages).toEqual(['@node-rs/crc32', 'flotilla', 'rxjs', ...ofLevel].sort());
+  expect(modules).toBeLessThanOrEqual(96);
   expect(bytes).toBeLessThanOrEqual(4_600_000);
 });
 

@@ -60,7 +60,7 @@ test('the first two runs keep their compiled code, later runs use that, and dama
   expect((await writeTimes()).filter((time, at) => time === damaged[at])).toEqual([]);
 });
 
-test('the installed modules of classic-level serve if the program has loaded them, or has forced another version', async () => {
+test('the installed modules of classic-level serve, with the patches that a project has made', async () => {
   const { directory, run } = await freshProject();
   const level = join(directory, 'node_modules/classic-level');
   await cp(join(directory, '../node_modules/classic-level'), level, { recursive: true, dereference: true });
@@ -68,11 +68,7 @@ test('the installed modules of classic-level serve if the program has loaded the
     const { _open } = ClassicLevel.prototype;
     ClassicLevel.prototype._open = function (options) { console.log('installed'); return _open.call(this, options); };`;
   await appendFile(join(level, 'index.js'), telling);
-  expect(await run(counting)).toBe('1');
-  expect(await run(`import 'classic-level';${counting}`)).toMatch(/^(installed\n)+2$/);
-  expect(await run(counting, { NODE_DISABLE_COMPILE_CACHE: '1' })).toMatch(/^(installed\n)+3$/);
-  await writeFile(join(level, 'package.json'), JSON.stringify({ name: 'classic-level', version: '99.0.0' }));
-  expect(await run(counting)).toMatch(/^(installed\n)+4$/);
+  expect(await run(counting)).toMatch(/^(installed\n)+1$/);
 });
 
 test('a program that goes on running writes the caches without an exit', async () => {

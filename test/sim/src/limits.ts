@@ -28,20 +28,15 @@ const raftstore: { readonly [Name in keyof RaftStoreConfig]?: Choices } = {
   soleReadsPerBurst: { off: 0, tiny: [2, 8] },
   // Long instead of tiny: the reads of a seed are too far apart to share the default's millisecond.
   soleReadBurstMs: { tiny: [60_000] },
-  urgentEntryBytes: { off: 0, tiny: [100] },
 };
 
-const transaction: Record<keyof TransactionLimits, Choices> = {
+const transaction: { readonly [Name in keyof TransactionLimits]: Choices } = {
   knownKeys: { off: 0, tiny: [1, 2, 6] },
   knownLocks: { tiny: [1, 2] },
   knownKeysPerCommit: { tiny: [1, 2], isRare: true },
   knownWriteBytes: { off: 0, tiny: [128, 256, 512] },
   lockedKeys: { off: 0, tiny: [4, 16] },
   requestsBeforeLockedKeys: { tiny: [1, 3] },
-  rowFilters: { off: 0, tiny: [1, 2], isRare: true },
-  rowFilterBytes: { tiny: [4, 64] },
-  rowsBeforeFilter: { tiny: [1, 4] },
-  rowsReadForFilter: { tiny: [2, 8], isRare: true },
   savedDeadRanges: { off: 0, tiny: [1, 2] },
   minKeysPerSavedRange: { tiny: [1] },
   deadRanges: { off: 0, tiny: [2, 4] },

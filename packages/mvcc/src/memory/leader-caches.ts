@@ -36,7 +36,6 @@ export class LeaderCaches {
     const memory = this.#knowledge.memory(view);
     this.#knowledge.noteWrite(view.regionId);
     for (const name of names) this.known.forget(name);
-    memory.rows.noteProposed(names);
     const free = memory.locked.noteProposed(changes);
     if (addsData) memory.savedTombstones.cut(names, changes);
     if (entries.length > 0) memory.recent.propose(entries);

@@ -9,7 +9,6 @@ import type { RegionView } from '../region-storage.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
 import { LockedKeys } from './locked-keys.ts';
 import type { MaxReadTimestamp } from './max-read-timestamp.ts';
-import { RowFilterRoom, RowFilters } from './row-filters.ts';
 import { SavedTombstoneRuns } from './saved-tombstone-runs.ts';
 import { TombstoneRuns } from './tombstone-runs.ts';
 
@@ -26,7 +25,6 @@ export interface LeaderMemory {
   readonly tombstones: TombstoneRuns;
   readonly savedTombstones: SavedTombstoneRuns;
   readonly locked: LockedKeys;
-  readonly rows: RowFilters;
   /** Whether a pass has found no record of the former layout in the region, and none can come any more. */
   isConverted: boolean;
   readonly recent: RecentChanges;
@@ -83,7 +81,6 @@ export class RegionKnowledge {
   readonly #logger: Logger;
   readonly #limits: TransactionLimits;
   readonly #hits: ShortcutHits;
-  readonly #filterRoom: RowFilterRoom;
   readonly #regions = new Map<number, Knowledge>();
 
   constructor({ features, hits, maxReadTs, latches, limits, runtime, time }: RegionKnowledgeOptions) {
@@ -91,7 +88,6 @@ export class RegionKnowledge {
     this.#latches = latches;
     this.#limits = limits;
     this.#hits = hits;
-    this.#filterRoom = new RowFilterRoom(limits, runtime.clock);
     this.#time = time;
     this.#maxReadTs = maxReadTs;
     this.#timers = runtime.timers;
@@ -202,7 +198,6 @@ export class RegionKnowledge {
       savedTombstones,
       isConverted: false,
       locked: new LockedKeys(this.#limits, this.#hits),
-      rows: new RowFilters(this.#filterRoom),
       recent: new RecentChanges(this.#limits),
       began: 0n,
       repeatedUpTo: 0n,

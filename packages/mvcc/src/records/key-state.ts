@@ -17,13 +17,3 @@ export interface KnownKey extends Omit<KeyState, 'write' | 'before'> {
   /** 0 where the record is not kept. */
   readonly writeBytes: number;
 }
-
-/** The state of a key that has no record. */
-export const absentKey: KnownKey = {
-  commit: 0n,
-  rollback: 0n,
-  form: 'pointer',
-  lock: undefined,
-  writePosition: 0,
-  writeBytes: 0,
-};

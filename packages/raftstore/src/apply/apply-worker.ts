@@ -40,8 +40,6 @@ export interface ApplyWorkerOptions {
   readonly maxTrailingBytes: number;
   /** Bytes written after which the next batch is synced, so that little has to be applied again at the next start. */
   readonly syncEveryBytes: number;
-  /** The size below which an entry may be urgent; see `isUrgent`. */
-  readonly urgentEntryBytes: number;
   readonly consistency: Pick<ConsistencyChecker, 'compute' | 'verify' | 'dropData'>;
   readonly machines: Pick<RegionMachines, 'kinds' | 'attach' | 'detach'>;
   /** The id of this store's peer of a region, in any state. */
@@ -106,20 +104,11 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
   }
 
   async handleBatch(messages: readonly ApplyMessage[]): Promise<void> {
-    assert(this.#inHand.length === 0, 'no batch begins beside another, not even an urgent one');
+    assert(this.#inHand.length === 0, 'no batch begins beside another');
     this.#inHand = messages;
     for (const message of messages) await this.#handle(message);
-    await this.#flush(messages.length === 1 && this.isUrgent(messages[0] as ApplyMessage));
+    await this.#flush();
     this.#inHand = [];
-  }
-
-  /**
-   * One small entry whose caller waits here is applied and answered without a turn of the event loop. During a turn the store would first handle
-   * the other followers' acknowledgements, which that caller does not need.
-   */
-  isUrgent(message: ApplyMessage): boolean {
-    if (message.type !== 'apply' || message.entries.length !== 1 || message.proposals?.[0] === undefined) return false;
-    return message.entries.every(({ data }) => data.length < this.#options.urgentEntryBytes);
   }
 
   /** Resolves when every batch so far is written, and synced if it asked for that. */
@@ -400,7 +389,7 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
   }
 
   /** Hands the batch to the engine, then answers its commands, so that a read after an answer sees the write. */
-  async #flush(isUrgent = false): Promise<void> {
+  async #flush(): Promise<void> {
     const sync = this.#mustSync || this.#bytesSinceSync >= this.#options.syncEveryBytes;
     for (const applier of this.#touched) applier.saveState(this.#batch, sync);
     this.#touched.clear();
@@ -408,7 +397,7 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     const mustWait = this.#mustWait;
     this.#mustSync = false;
     this.#mustWait = false;
-    if (this.#batch.count > 0) await this.#write(sync, mustWait, isUrgent);
+    if (this.#batch.count > 0) await this.#write(sync, mustWait);
     for (const machine of this.#unwritten) machine.written();
     this.#unwritten.clear();
     const results = this.#results;
@@ -431,23 +420,13 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     }
   }
 
-  /**
-   * Resolves when the batch is written, or else after a turn of the loop, in which a write that is refused at once has failed. An urgent batch
-   * needs no such turn if the engine says that it has accepted the batch.
-   */
-  #write(sync: boolean, mustWait: boolean, isUrgent: boolean): Promise<void> | undefined {
-    const { kvEngine, metrics, timers } = this.#options;
+  /** Resolves when the batch is written, or else after a turn of the loop, in which a write that is refused at once has failed. */
+  #write(sync: boolean, mustWait: boolean): Promise<void> {
+    const { kvEngine, timers } = this.#options;
     const batch = this.#batch;
     this.#batch = kvEngine.batch();
     this.#bytesSinceSync = sync ? 0 : this.#bytesSinceSync + batch.byteLength;
-    let needsTurn = true;
-    const onVisible = (): void => {
-      needsTurn = !isUrgent;
-    };
-    const written = this.#writes.write(batch, { sync, isAwaited: mustWait, onVisible });
-    if (mustWait) return written;
-    if (needsTurn) return Promise.race([written, nextTurn(timers)]);
-    metrics.urgentEntries += 1;
-    return undefined;
+    const written = this.#writes.write(batch, { sync, isAwaited: mustWait });
+    return mustWait ? written : Promise.race([written, nextTurn(timers)]);
   }
 }

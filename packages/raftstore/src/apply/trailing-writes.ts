@@ -1,4 +1,4 @@
-import type { Engine, WriteBatch, WriteOptions } from '@flotilla/engine';
+import type { Engine, WriteBatch } from '@flotilla/engine';
 import type { Timers } from '@flotilla/runtime';
 import type { StoreMetrics } from '../metrics.ts';
 import type { SlowWriteWatch } from '../slow-write-watch.ts';
@@ -44,14 +44,14 @@ export class TrailingWrites {
    */
   write(
     batch: WriteBatch,
-    { sync, isAwaited, onVisible }: Pick<WriteOptions, 'sync' | 'onVisible'> & { readonly isAwaited: boolean },
+    { sync, isAwaited }: { readonly sync: boolean; readonly isAwaited: boolean },
   ): Promise<void> {
     const { kvEngine, onFailure, slowWrites } = this.#options;
     const { byteLength, count } = batch;
     if (this.#underWay.size === 0) slowWrites.begin();
     this.#bytes += byteLength;
     const written: Promise<void> = kvEngine
-      .write(batch, { sync, onVisible, due: isAwaited ? undefined : this.#dueSoon() })
+      .write(batch, { sync, due: isAwaited ? undefined : this.#dueSoon() })
       .finally(() => this.#ended(written, byteLength, count));
     this.#underWay.add(written);
     this.#last = written;

@@ -39,7 +39,7 @@ export const storeCounters: readonly StoreFigure<CounterField>[] = figures<Count
   refusedProposals: 'Commands that were refused before they reached the log.',
   reads: 'Read commands.',
   soleReplicaReads: 'Reads that the only replica of a region answered at once.',
-  urgentEntries: 'Lone small log entries that their leader answered without waiting for a turn of the event loop.',
+  urgentEntries: 'Always 0; kept for queries that name it.',
   valueCacheHits: 'Reads of the kv database that its value cache answered.',
   raftMessagesReceived: 'Raft messages from other stores.',
   raftMessagesSent: 'Raft messages to other stores.',

@@ -270,9 +270,7 @@ export class ServedCommands {
     this.#answers.push(answer);
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
-    // The answer to the stream's only command has no other answer to wait for.
-    if (this.#underWay === 0 && this.#held.isEmpty) void Promise.resolve().then(() => this.#flush());
-    else this.#parts.timers.defer(() => this.#flush());
+    this.#parts.timers.defer(() => this.#flush());
   }
 
   #flush(): void {

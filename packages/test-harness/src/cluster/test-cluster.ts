@@ -277,8 +277,9 @@ export class TestCluster implements AsyncDisposable {
 
   #tally(node: TestNode, store: RaftStore, transactions: TransactionStore): void {
     const hits = () => {
-      const { soleReplicaReads = 0, urgentEntries = 0, valueCacheHits = 0 } = store.metrics();
-      return { valueCache: valueCacheHits, soleReplicaReads, urgentEntries, ...transactions.figures().shortcutHits };
+      const { soleReplicaReads = 0, valueCacheHits = 0 } = store.metrics();
+      const { absentRows: _alwaysZero, ...ofTransactions } = transactions.figures().shortcutHits ?? {};
+      return { valueCache: valueCacheHits, soleReplicaReads, ...ofTransactions };
     };
     const upkeep = () => {
       const { collectedKeys, convertedKeys = 0 } = transactions.figures();

@@ -216,7 +216,7 @@ test('a deposed leader serves the snapshots for which it was confirmed, and no l
   const timestamp = async () => (await ask<kvrpcpb.ScanResponse>(kvScan.path, begin)).version!;
   const get = (version: bigint) => ask<kvrpcpb.GetResponse>(kvGet.path, kvrpcpb.GetRequest.create({ key, version }));
   const early = await cluster.run(timestamp());
-  await cluster.sleep(20);
+  await cluster.run(get(early));
   cluster.network.partition([cluster.nodes.filter((node) => node !== old).map(({ storeId }) => storeId)]);
   expect((await cluster.run(get(early))).regionError).toBeUndefined();
   expect((await cluster.run(timestamp().then(get))).regionError).toBeDefined();

@@ -53,7 +53,7 @@ const rows: readonly Row[] = [
   },
   {
     name: 'a transaction with a get and a put',
-    best: 4,
+    best: 5,
     worst: 6,
     call: ({ db, notes }) => db.transaction(async (tx) => tx.in(notes).put('n4', raise(await tx.in(notes).get('n4')))),
   },
@@ -101,7 +101,7 @@ const rows: readonly Row[] = [
   },
   {
     name: 'a transaction with a get, an indexed put and a job',
-    best: 4,
+    best: 5,
     worst: 6,
     call: ({ db, newKey, notes, users }) =>
       db.transaction(async (tx) => {

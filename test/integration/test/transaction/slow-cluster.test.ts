@@ -67,13 +67,12 @@ test('no write is sent after its deadline, although the timer of a paused proces
   // The write has to wait for something before it is sent, here for its timestamp.
   const config = { timeoutMs: 1_000, leaderTimestamps: false };
   const ships = cluster.createTransactionClient('client', { runtime, through, config }).collection('ships');
-  // After two callers at once, the client asks for the next timestamp only at the end of the turn.
-  await cluster.run(Promise.all([ships.put('Fram', 0), ships.put('Maud', 0)]));
+  await cluster.run(ships.put('Fram', 0));
   runtime.pause();
   const late = ships.put('Fram', 1).catch(({ code }) => code);
   await cluster.sleep(5_000);
   runtime.resume();
-  expect([await cluster.run(late), sent]).toEqual(['unavailable', 2]);
+  expect([await cluster.run(late), sent]).toEqual(['unavailable', 1]);
 });
 
 test('repetitions of a write share one step, and the write is applied once', async () => {

@@ -65,18 +65,6 @@ export const indexMutants: readonly Mutant[] = [
     edits: [{ module: 'mvcc/entries/step-rows', find: 'rows.rowsOf(former)', replace: '[]' }],
   },
   {
-    id: 'earlier-rows-not-filtered',
-    description: 'a leader takes the rows that were written before it made their filter for absent',
-    profile,
-    edits: [{ module: 'mvcc/memory/row-filters', find: 'filter.add(keyText(row));', replace: ';' }],
-  },
-  {
-    id: 'written-rows-not-filtered',
-    description: 'a leader takes the rows that it has written since it made their filter for absent',
-    profile,
-    edits: [{ module: 'mvcc/memory/row-filters', find: 'filter.add(name);', replace: ';' }],
-  },
-  {
     id: 'lookup-ends-with-first-region',
     description: 'a lookup takes a short first page for all of its rows, although its range goes on in another region',
     profile,

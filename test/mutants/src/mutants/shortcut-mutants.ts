@@ -15,19 +15,6 @@ export const shortcutMutants: readonly Mutant[] = [
     edits: [{ module: 'raftstore/sole-replica-reads', find: 'peer.region.peers.length !== 1 || ', replace: '' }],
   },
   {
-    id: 'urgent-entry-answered-unwritten',
-    description: 'a leader answers an urgent entry before readers see its write',
-    profile: 'transactions',
-    edits: [
-      {
-        module: 'raftstore/apply/apply-worker',
-        find: 'let needsTurn = true;',
-        replace:
-          'if (isUrgent && !mustWait) return void timers.after(5, () => this.#writes.write(batch, { sync })); let needsTurn = true;',
-      },
-    ],
-  },
-  {
     id: 'overwritten-record-returned',
     description: 'a known key is given the write record that has overwritten its own in the ring',
     profile: 'transactions',

@@ -1,7 +1,7 @@
 import { build } from 'esbuild';
 
-/** Writes a CommonJS library and its dependencies, except pino, into one file. `options` go to esbuild, whose metafile is the result. */
-export async function bundleWholeLibrary(entry, outfile, options = {}) {
+/** Writes a CommonJS library and its dependencies, except pino, into one file. The result is esbuild's metafile. */
+export async function bundleWholeLibrary(entry, outfile) {
   const { metafile } = await build({
     entryPoints: [entry],
     outfile,
@@ -14,7 +14,6 @@ export async function bundleWholeLibrary(entry, outfile, options = {}) {
     lineLimit: 200,
     metafile: true,
     logLevel: 'error',
-    ...options,
   });
   return metafile;
 }
