@@ -71,6 +71,19 @@ test('the installed modules of classic-level serve, with the patches that a proj
   expect(await run(counting)).toMatch(/^(installed\n)+1$/);
 });
 
+test('only the caches of the four newest sets of flags stay, and nothing of a killed program', async () => {
+  const { bundles, run } = await freshProject();
+  const ofMain = async () => (await readdir(bundles)).filter((name) => name.startsWith('main.js.v'));
+  await writeFile(join(bundles, 'main.js.v18.0.0-1.cache.77.tmp'), '');
+  const written: string[] = [];
+  for (const heapMb of [500, 501, 502, 503, 504]) {
+    await run("import 'flotilla';", {}, [`--max-old-space-size=${heapMb}`]);
+    written.push(...(await ofMain()).filter((name) => name.endsWith('.cache') && !written.includes(name)));
+  }
+  expect(written).toHaveLength(5);
+  expect((await ofMain()).sort()).toEqual(written.slice(1).sort());
+});
+
 test('a program that goes on running writes the caches without an exit', async () => {
   const { bundles, run } = await freshProject();
   const waiting = `${counting}

@@ -9,8 +9,17 @@
 // A cache is code, so it lies only where the code lies: whoever can write the one can write the other.
 //
 // Rejected: Node's `enableCompileCache`. It applies to all modules of a program, and saved only about a tenth of a start.
-const { accessSync, constants, readFileSync, renameSync, rmSync, statSync, writeFileSync } = require('node:fs');
-const { dirname } = require('node:path');
+const {
+  accessSync,
+  constants,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} = require('node:fs');
+const { basename, dirname, join } = require('node:path');
 const { setTimeout } = require('node:timers');
 const { cachedDataVersionTag } = require('node:v8');
 const { Script } = require('node:vm');
@@ -22,6 +31,8 @@ const leastCachedBytes = 4_096;
 const writeAfterMs = 2_000;
 /** A cache gathers the code of this many runs. A first run mostly creates its database, and so misses the code that opens an existing one. */
 const gatheredRuns = 2;
+/** A bundle keeps the caches of so many versions of Node and sets of flags. A program whose heap's size varies would get a new one at each start. */
+const keptCaches = 4;
 /** Enters the stamp and the source checksum, so that a file with another layout is replaced. */
 const layout = 2;
 const stampAt = 4;
@@ -58,7 +69,7 @@ exports.compile = (file, scriptOf, filename = file) => {
     kept?.sourceChecksum === sourceChecksum ? kept : { text: scriptOf(source.toString('latin1')) };
   const script = new Script(text, { filename, cachedData });
   const runs = cachedData === undefined || script.cachedDataRejected ? 1 : kept.runs + 1;
-  cacheable.push({ cache, runs, script, sourceChecksum, stamp, text });
+  cacheable.push({ cache, file, runs, script, sourceChecksum, stamp, text });
   if (due.length > 0 || runs <= gatheredRuns) renewCaches();
   return script;
 };
@@ -117,7 +128,7 @@ function writeCaches(scripts) {
   for (const each of scripts) writeCache(each);
 }
 
-function writeCache({ cache, runs, script, sourceChecksum, stamp, text }) {
+function writeCache({ cache, file, runs, script, sourceChecksum, stamp, text }) {
   const temporary = `${cache}.${process.pid}.tmp`;
   try {
     accessSync(dirname(cache), constants.W_OK);
@@ -134,7 +145,19 @@ function writeCache({ cache, runs, script, sourceChecksum, stamp, text }) {
     } catch {
       rmSync(temporary);
     }
+    removeOldCaches(file, cache);
   } catch {
     // The directory is read-only or somebody else's, and the next run compiles again.
   }
+}
+
+/** Removes the caches of a bundle that were written longest ago. The temporary files of killed programs count as caches. */
+function removeOldCaches(file, ownCache) {
+  const others = readdirSync(dirname(file))
+    .filter((name) => name.startsWith(`${basename(file)}.v`) && /\.(cache|tmp)$/.test(name))
+    .map((name) => join(dirname(file), name))
+    .filter((path) => path !== ownCache)
+    .map((path) => ({ path, writtenMs: statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0 }))
+    .sort((left, right) => right.writtenMs - left.writtenMs);
+  for (const { path } of others.slice(keptCaches - 1)) rmSync(path, { force: true });
 }
