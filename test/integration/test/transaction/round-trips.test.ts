@@ -1,6 +1,6 @@
 // Counts the round trips for which each call waits, so that they cannot grow unnoticed. The manual's `latency.md` has the same table.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { DistantCluster, type Placement } from './distant-cluster.ts';
+import { DistantCluster, type Placement, roundTripMs } from './distant-cluster.ts';
 
 async function createScene(placement: Placement) {
   const cluster = await DistantCluster.create(placement);
@@ -174,7 +174,7 @@ describe.each(['best', 'worst'] as const)('in the %s placement', (placement) => 
 
   const toHandler = { best: 5, worst: 7 }[placement];
 
-  test(`a job reaches its handler after ${toHandler} round trips`, async () => {
+  test(`a job reaches an idle worker's handler after ${toHandler} round trips, and a busy one's later`, async () => {
     const { cluster, db } = scene;
     const queue = db.queue('quick');
     let onJob = (): void => {};
@@ -185,6 +185,13 @@ describe.each(['best', 'worst'] as const)('in the %s placement', (placement) => 
         void queue.add('job');
       });
     expect(await cluster.roundTripsOf(addAndRun, 7)).toBeCloseTo(toHandler, 1);
+    // After a handler has ended, the worker needs several round trips to record that, and the next job waits for the rest of them.
+    await cluster.sleep(20 * roundTripMs);
+    await cluster.run(addAndRun());
+    await cluster.sleep(4 * roundTripMs);
+    const addedMs = cluster.world.nowMs;
+    const handledMs = await cluster.run(addAndRun().then(() => cluster.world.nowMs));
+    expect((handledMs - addedMs) / roundTripMs).toBeCloseTo({ best: 6, worst: 8 }[placement], 1);
     await cluster.run(worker.close());
   });
 });
