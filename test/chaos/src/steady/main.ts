@@ -12,7 +12,7 @@ import { type Footprint, measureFootprint } from './footprint.ts';
 import { SteadyLoad } from './steady-load.ts';
 
 /** What the manual's `sizing.md` plans for such a node. */
-const mostResidentMb = 1_024;
+const mostResidentMb = 650;
 const mostDirectoryMb = 100;
 /** By how much the last quarter's median may lie above that of the quarter before it. */
 const mostGrowth = 1.1;
