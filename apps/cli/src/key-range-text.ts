@@ -1,8 +1,7 @@
 import { KeySpace, rawKeyPrefix } from '@flotilla/client';
-import { collectionOfIndexRange, type KeyRange, splitEntryKey, transactionalKeyPrefix } from '@flotilla/region';
-import { userKeyOf } from '@flotilla/transaction';
+import { type KeyRange, transactionalKeyPrefix } from '@flotilla/region';
+import { shownKey, shownTransactionalKey, userKeyOf, withShownKeys } from '@flotilla/transaction';
 import { shortened } from './text-width.ts';
-import { escapeTsvField } from './tsv-field.ts';
 
 /** Formats a region's range as shortened user keys, or names the other data that the range holds. */
 export function keyRangeText(range: KeyRange): string {
@@ -22,9 +21,9 @@ export function clusterKeyText(key: Uint8Array): string {
   return keyText(key[0] === rawKeyPrefix.charCodeAt(0) ? key.subarray(1) : key, wholeKeyWidth);
 }
 
-/** The scheduler's description of an operator, with the keys of a split as users wrote them: without the letter `r`, in text or in hex. */
-export function withUserKeys(description: string): string {
-  return description.replace(/(?<=\bsplit at (?:\S+, )*)(?:r|(0x)72)(?=\S)/g, '$1');
+/** A description or an explanation of the scheduler, with its keys as users wrote them. */
+export function withUserKeys(sentence: string): string {
+  return withShownKeys(sentence, (key) => `txn ${boundText(key, wholeKeyWidth)}`);
 }
 
 /** The keys of transactions in a range; `undefined` when it holds none. */
@@ -40,15 +39,12 @@ function transactionalRangeText(range: KeyRange): string | undefined {
 
 /** A transactional key, or `NAME/key` for one that lies in a collection. */
 function boundText(key: Uint8Array, width = boundWidth): string {
-  const indexed = collectionOfIndexRange(key, key);
-  if (indexed !== undefined) return keyText(Buffer.from(`${indexed} (indexes)`), width);
-  const entry = splitEntryKey(key);
-  return keyText(entry === undefined ? key : Buffer.concat([Buffer.from(`${entry.name}/`), entry.key]), width);
+  return shortened(shownTransactionalKey(key), width);
 }
 
 const transactionalKeys = new KeySpace(transactionalKeyPrefix);
 /** The columns of a region's bound in a table, and of a key in a sentence. */
-const boundWidth = 20;
+const boundWidth = 28;
 const wholeKeyWidth = 80;
 const noKey = new Uint8Array(0);
 
@@ -61,8 +57,5 @@ function isCoordination({ startKey }: KeyRange): boolean {
 }
 
 function keyText(key: Uint8Array, width = boundWidth): string {
-  const text = Buffer.from(escapeTsvField(key))
-    .toString('utf8')
-    .replace(/\p{Cc}/gu, '\u{fffd}');
-  return shortened(text, width);
+  return shortened(shownKey(key), width);
 }

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { type KnownOptions, rangeFlawOf } from '@flotilla/runtime';
 import { checkMs, TransactionError } from '@flotilla/txn-client';
+import { readableTextOf, tuplePartsOf, tupleTextOf } from '@flotilla/txn-format';
 
 /** Options accepted by every call of a collection. */
 export interface CollectionCallOptions {
@@ -36,6 +37,12 @@ export function invalid(message: string): TransactionError {
 /** A value as an error message shows it: short, and with control characters escaped. */
 export function shown(value: unknown): string {
   return inspect(value, { depth: 1, maxArrayLength: 8, maxStringLength: 64, breakLength: Number.POSITIVE_INFINITY });
+}
+
+/** A key as an error message shows it. The command opens every collection with keys of bytes, so those are shown as the text or tuple that they are. */
+export function shownOwnKey(key: unknown): string {
+  if (!(key instanceof Uint8Array)) return shown(key);
+  return shown(readableTextOf(key) ?? (tupleTextOf(key) === undefined ? key : tuplePartsOf(key)));
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for what is no object of options, and for an unknown option, by its name. */

@@ -63,10 +63,13 @@ test('shows a bound in a collection only to those who may read all collections',
     }
   };
   for (const path of ['region:2', 'live?topic=region:2']) {
-    expect(await read(path, 'admin')).toMatchObject({ startKey: hex, row: { keys: 'collections: from patients/ada' } });
+    expect(await read(path, 'admin')).toMatchObject({
+      startKey: hex,
+      row: { keys: 'collections: from patients/ada', work: 'split at ship, collections: patients/ada' },
+    });
     expect(await read(path, 'monitor')).toMatchObject({
       startKey: 'hidden',
-      row: { keys: 'collections', work: 'split at rship, hidden' },
+      row: { keys: 'collections', work: 'split at ship, hidden' },
     });
   }
 });

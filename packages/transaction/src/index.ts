@@ -126,10 +126,15 @@ export {
   encodeVersionedKey,
   maxTimestamp,
   physicalOf,
+  shownEntryKey,
+  shownKey,
+  shownTransactionalKey,
   timestampOf,
+  tupleTextOf,
   userKeyOf,
   versionKeyOf,
   versionOf,
+  withShownKeys,
 } from '@flotilla/txn-format';
 export { type KeyPlaces, type KeySearchOptions, searchKey } from './key-search.ts';
 export { unknownTimeText } from './past-snapshot.ts';

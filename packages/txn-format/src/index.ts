@@ -82,6 +82,14 @@ export {
 } from './key-encoding.ts';
 export { type KeyCommit, packCommits, unpackCommits } from './packed-commits.ts';
 export { queueCollectionPrefix } from './queue-name.ts';
+export {
+  readableTextOf,
+  shownEntryKey,
+  shownKey,
+  shownTransactionalKey,
+  tupleTextOf,
+  withShownKeys,
+} from './shown-key.ts';
 export { type Moment, momentOf, mostMsBetween, renewalPeriodMs, renewalsPerRead } from './staleness.ts';
 export { dateOfSeconds, decodeStructured, isStructured, structuredMark } from './structured-content.ts';
 export {

@@ -28,7 +28,6 @@ export const knownCircles: Readonly<Record<string, readonly (readonly string[])[
       'volunteer.ts',
     ],
   ],
-  'packages/console/src': [['cluster', 'data']],
   'packages/coordination/src': [
     ['backend', 'call-scope.ts', 'cancellation.ts', 'coordination-error.ts', 'embedded', 'etcd', 'session'],
   ],

@@ -1,9 +1,9 @@
 import type { authpb } from '@flotilla/protocol';
 import { prefixEnd } from '@flotilla/region';
+import { shownEntryKey } from '@flotilla/transaction';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
-import { escapeTsvField } from '../tsv-field.ts';
 
 /** Which keys a right is for, as the command line says it. */
 export interface KeyArguments extends EncodingOptions {
@@ -56,12 +56,8 @@ function behindPrefix(prefix: Uint8Array): Uint8Array {
 export function keysText({ key, rangeEnd }: GrantedKeys): string {
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
   const isFirst = key.length === 0 || (key.length === 1 && key[0] === 0);
-  if (rangeEnd.length === 0) return textOf(key);
+  if (rangeEnd.length === 0) return shownEntryKey(key);
   if (isOpen && isFirst) return 'all keys';
-  if (Buffer.compare(behindPrefix(key), rangeEnd) === 0) return `${textOf(key)}…`;
-  return `${isFirst ? '' : textOf(key)} – ${isOpen ? '' : textOf(rangeEnd)}`.trim();
-}
-
-function textOf(key: Uint8Array): string {
-  return Buffer.from(escapeTsvField(key)).toString('utf8');
+  if (Buffer.compare(behindPrefix(key), rangeEnd) === 0) return `${shownEntryKey(key)}…`;
+  return `${isFirst ? '' : shownEntryKey(key)} – ${isOpen ? '' : shownEntryKey(rangeEnd)}`.trim();
 }

@@ -2,6 +2,7 @@ import { type Change, structuredText } from '@flotilla/transaction';
 import { jsonPair } from '../command/json-pair.ts';
 import { type Command, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { type TerminalKey, terminalKeys } from '../terminal-key.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
 import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
 import { escapeTsvField } from '../tsv-field.ts';
@@ -33,10 +34,11 @@ export const watchCollection: Command<WatchArguments> = async (context, args) =>
     key === undefined
       ? { prefix: bytesFromArgument('--prefix', prefix ?? '', encoding) }
       : { key: keyFromArgument(key, encoding) };
+  const forPeople = terminal.isOutputTty && encoding === 'utf8' ? await terminalKeys(true) : undefined;
   return withConnection(context, async (connection) => {
     const collection = byteCollection(await connection.transactions(), args.in);
     for await (const change of collection.watch(range, { after, initial, signal: interrupt })) {
-      await terminal.write(options.json ? jsonLine(change, encoding) : tsvLine(change, encoding));
+      await terminal.write(options.json ? jsonLine(change, encoding) : tsvLine(change, encoding, forPeople));
     }
     return exitCode.interrupted;
   });
@@ -49,13 +51,16 @@ function jsonLine(change: ByteChange, encoding: TextEncoding): string {
   return `${JSON.stringify({ type, version, ...pair, structured: value && structuredText(value) })}\n`;
 }
 
-function tsvLine(change: ByteChange, encoding: TextEncoding): Uint8Array {
+function tsvLine(change: ByteChange, encoding: TextEncoding, forPeople: TerminalKey | undefined): Uint8Array {
   const structured = change.type === 'put' && encoding === 'utf8' ? structuredText(change.value) : undefined;
   const shown = structured === undefined ? fieldsOf(change) : fieldsOf(change).with(1, Buffer.from(structured));
-  const fields = shown.flatMap((bytes) => [
-    Buffer.from('\t'),
-    encoding === 'utf8' ? escapeTsvField(bytes) : Buffer.from(textFromBytes(bytes, encoding)),
-  ]);
+  const fields = shown.flatMap((bytes, at) => {
+    if (at === 0 && forPeople !== undefined) return [Buffer.from(`\t${forPeople(bytes)}`)];
+    return [
+      Buffer.from('\t'),
+      encoding === 'utf8' ? escapeTsvField(bytes) : Buffer.from(textFromBytes(bytes, encoding)),
+    ];
+  });
   return Buffer.concat([Buffer.from(`${change.type}\t${change.version}`), ...fields, Buffer.from('\n')]);
 }
 

@@ -7,6 +7,7 @@ import {
   type IndexProgress,
   indexAsJson,
   indexText,
+  shownEntryKey,
 } from '@flotilla/transaction';
 import { printPages } from '../command/scan.ts';
 import {
@@ -22,7 +23,6 @@ import { counted, grouped } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
 import type { EncodingOptions } from '../text-argument.ts';
 import { TextTable } from '../text-table.ts';
-import { escapeTsvField } from '../tsv-field.ts';
 import { byteCollection } from './byte-collection.ts';
 import type { InCollection } from './collection-option.ts';
 import { type IndexFlags, indexOptionsOf } from './index-options.ts';
@@ -126,7 +126,7 @@ export const checkIndexes: Command<InCollection & { readonly name?: string | und
       const found = await withProgress(context, (onProgress) =>
         byteCollection(client, collection).checkIndex(name, { ...limits, onProgress }),
       );
-      const faults = found.faults.map(({ key, type }) => ({ type, key: Buffer.from(escapeTsvField(key)).toString() }));
+      const faults = found.faults.map(({ key, type }) => ({ type, key: shownEntryKey(key) }));
       const check = { collection, index: name, ...found, faults };
       await terminal.write(options.json ? `${JSON.stringify(check)}\n` : checkText(check));
       warn(context, found.warnings);

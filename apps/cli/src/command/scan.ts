@@ -7,6 +7,7 @@ import { type StructuredDisplay, structuredDisplay, withStructured } from '../co
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { counted } from '../load/progress.ts';
+import { type TerminalKey, terminalKeys } from '../terminal-key.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
 import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
 import { escapeTsvField } from '../tsv-field.ts';
@@ -45,6 +46,8 @@ export async function printPages(
 ): Promise<number> {
   const encoding = encodingOf(args);
   const display = await structuredDisplay(args);
+  const forPeople =
+    context.terminal.isOutputTty && encoding === 'utf8' ? await terminalKeys(args.in !== undefined) : undefined;
   let hasShownStructured = false;
   const show: StructuredDisplay = (value) => {
     const text = args.keysOnly === true || encoding !== 'utf8' ? undefined : display(value);
@@ -53,7 +56,7 @@ export async function printPages(
   };
   let printed = 0;
   for await (const page of pages) {
-    await context.terminal.write(render(page, context, args, encoding, show));
+    await context.terminal.write(render(page, context, args, encoding, show, forPeople));
     printed += page.length;
   }
   if (hasShownStructured && !context.options.json && !context.terminal.isOutputTty) {
@@ -85,6 +88,7 @@ function render(
   { keysOnly }: ScanArguments,
   encoding: TextEncoding,
   show: StructuredDisplay,
+  forPeople: TerminalKey | undefined,
 ): Uint8Array {
   const pieces: Uint8Array[] = [];
   const field = (bytes: Uint8Array): Uint8Array =>
@@ -98,7 +102,9 @@ function render(
     } else {
       const keyField = field(key);
       const isForPeople = terminal.isOutputTty;
-      pieces.push(isForPeople ? Buffer.from(terminal.style('output', 'cyan', asText(keyField))) : keyField);
+      pieces.push(
+        isForPeople ? Buffer.from(terminal.style('output', 'cyan', forPeople?.(key) ?? asText(keyField))) : keyField,
+      );
       if (keysOnly !== true) pieces.push(tab, field(structured === undefined ? value : Buffer.from(structured)));
     }
     pieces.push(lineEnd);

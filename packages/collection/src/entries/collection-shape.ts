@@ -3,7 +3,7 @@ import { copyToBuffer } from '@flotilla/runtime';
 import type { BytePair, ByteRange } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { contentOf, expiryOf, maxCollectionNameLength, numberIn } from '@flotilla/txn-format';
-import { checkOptions, invalid, shown } from '../call-options.ts';
+import { checkOptions, invalid, shown, shownOwnKey } from '../call-options.ts';
 import { decodeTuple, encodeTuple } from '../values/tuple-key.ts';
 import {
   bytesOfText,
@@ -206,11 +206,11 @@ export class CollectionShape<Value, Key> {
   /** Names a stored key and its collection in a message. A key of another kind than the collection's is shown as bytes. */
   describe(storedKey: Uint8Array): string {
     const bytes = Buffer.from(storedKey.subarray(this.#prefix.length));
-    const named = (key: unknown): string => `key ${shown(key)} of collection ${shown(this.name)}`;
+    const named = (key: string): string => `key ${key} of collection ${shown(this.name)}`;
     try {
-      return named(this.#keys.decode(bytes));
+      return named(shownOwnKey(this.#keys.decode(bytes)));
     } catch {
-      return named(bytes);
+      return named(shown(bytes));
     }
   }
 

@@ -2,7 +2,7 @@ import { collectionPrefix } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { TransactionError } from '@flotilla/txn-client';
 import { IndexRows } from '@flotilla/txn-format';
-import { shown } from '../call-options.ts';
+import { shown, shownOwnKey } from '../call-options.ts';
 import { shapeOf } from './index-row.ts';
 
 /** Two entries would have the same fields in a unique index. The code is `duplicate`, and nothing was written. */
@@ -29,7 +29,7 @@ export class DuplicateError extends TransactionError {
     };
     const keys = [keyOf(storedKeys[0]), keyOf(storedKeys[1])] as const;
     const place = `index ${shown(index.name)} of collection ${shown(collection)}`;
-    const text = `${place} is unique, and the keys ${keys.map(shown).join(' and ')} would both have ${fields}`;
+    const text = `${place} is unique, and the keys ${keys.map(shownOwnKey).join(' and ')} would both have ${fields}`;
     super('duplicate', text, { key: bytesOf(storedKeys[1]) });
     this.name = 'DuplicateError';
     this.collection = collection;

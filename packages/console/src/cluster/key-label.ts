@@ -10,9 +10,7 @@ import {
   splitEntryKey,
   transactionalKeyPrefix,
 } from '@flotilla/region';
-import { utf8TextOf } from '@flotilla/runtime';
-import { userKeyOf } from '@flotilla/transaction';
-import { tupleTextOf } from '../data/tuple-text.ts';
+import { shownEntryKey, shownKey, userKeyOf, withShownKeys } from '@flotilla/transaction';
 
 const userKeys = new KeySpace(rawKeyPrefix);
 const transactionalKeys = new KeySpace(transactionalKeyPrefix);
@@ -39,8 +37,19 @@ export function labelWithoutCollections(label: string): string {
 
 /** A key as text, shortened; bytes that are no text as hexadecimal digits. */
 export function labelOfKey(key: Uint8Array): string {
-  const text = textOf(key);
-  return text.length > maxCharacters ? `${text.slice(0, maxCharacters - 1)}…` : text;
+  return shortened(shownKey(key));
+}
+
+/** A sentence of the scheduler, with its keys as the labels of ranges have them. */
+export function withKeyLabels(sentence: string): string {
+  return withShownKeys(sentence, (key) =>
+    isReservedKey(key) ? `collections: ${labelOfReservedKey(key)}` : `transactions: ${labelOfKey(key)}`,
+  );
+}
+
+/** A sentence from `withKeyLabels` up to its first key of a collection. Such a key may hold any text, so its end cannot be told. */
+export function sentenceWithoutCollections(sentence: string): string {
+  return sentence.replace(/collections: .*$/s, 'hidden');
 }
 
 const noKey = new Uint8Array(0);
@@ -60,10 +69,7 @@ function transactionalParts(startKey: Uint8Array, endKey: Uint8Array): string[] 
 /** `NAME/key` for a key of a collection, as the command line has it. */
 function labelOfReservedKey(stored: Uint8Array): string {
   const entry = splitEntryKey(stored);
-  if (entry !== undefined) {
-    const tuple = tupleTextOf(entry.key);
-    return `${labelOfKey(Buffer.from(entry.name))}/${labelOfKey(tuple === undefined ? entry.key : Buffer.from(tuple))}`;
-  }
+  if (entry !== undefined) return `${labelOfKey(Buffer.from(entry.name))}/${shortened(shownEntryKey(entry.key))}`;
   const indexed = collectionOfIndexRange(stored, stored);
   if (indexed !== undefined) return `the indexes of ${labelOfKey(Buffer.from(indexed))}`;
   const lockName = lockNameOfFence(stored);
@@ -76,10 +82,6 @@ function spanOf({ startKey, endKey }: KeyRange, labelOf = labelOfKey): string {
   return endKey.length === 0 ? `from ${labelOf(startKey)}` : `${labelOf(startKey)} – ${labelOf(endKey)}`;
 }
 
-function textOf(key: Uint8Array): string {
-  // Most keys are plain, and there are many.
-  if (key.every((byte) => byte >= 0x20 && byte < 0x7f)) return Buffer.from(key).toString('latin1');
-  const text = utf8TextOf(key);
-  const isReadable = text !== undefined && !/[\p{Cc}\p{Cf}\p{Co}\p{Cn}]/u.test(text);
-  return isReadable ? text : `0x${Buffer.from(key).toString('hex')}`;
+function shortened(text: string): string {
+  return text.length > maxCharacters ? `${text.slice(0, maxCharacters - 1)}…` : text;
 }

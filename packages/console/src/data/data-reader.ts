@@ -9,10 +9,10 @@ import {
   indexFieldsOf,
   structuredText,
   textOfField,
+  tupleTextOf,
 } from '@flotilla/transaction';
 import type { DataPage, DataRegion, DataValue, EntryFacts, PairView } from '../api/data.ts';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
-import { tupleTextOf } from './tuple-text.ts';
 
 const pairsOfPage = 100;
 /** The number of leading bytes of a value that a list shows. */

@@ -1,5 +1,5 @@
-// Tuple keys as people read and type them: `["user", 7, 12n, true, 0x00ff]`.
-import { decodeTuple, encodeTuple, type TupleKey } from '@flotilla/transaction';
+// Tuple keys as people type them, which is how `tupleTextOf` shows them: `["user", 7, 12n, true, 0x00ff]`.
+import { encodeTuple, type TupleKey } from '@flotilla/transaction';
 
 type Part = TupleKey[number];
 
@@ -7,20 +7,6 @@ type Part = TupleKey[number];
 class TupleTextError extends Error {
   override readonly name = 'TupleTextError';
   readonly code = 'invalidArgument';
-}
-
-/**
- * The text of a key whose bytes are exactly those of a tuple. A collection does not store which kind of keys it has, but a tuple begins
- * with a control character, so that no printable key is taken for one.
- */
-export function tupleTextOf(key: Uint8Array): string | undefined {
-  try {
-    const tuple = decodeTuple(key);
-    const isExact = tuple.length > 0 && Buffer.compare(encodeTuple('key', tuple), key) === 0;
-    return isExact ? `[${tuple.map(textOfPart).join(', ')}]` : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** The bytes of a typed tuple, whose brackets may be left out. @throws {Error} with code `invalidArgument` that names the bad part. */
@@ -39,12 +25,6 @@ export function keyOfTupleText(text: string): Uint8Array {
     rest = rest.slice(whole.length);
   }
   return encodeTuple('key', parts);
-}
-
-function textOfPart(part: Part): string {
-  if (typeof part === 'string') return JSON.stringify(part);
-  if (typeof part === 'bigint') return `${part}n`;
-  return typeof part === 'object' ? `0x${Buffer.from(part).toString('hex')}` : String(part);
 }
 
 function partOf(token: string): Part | undefined {

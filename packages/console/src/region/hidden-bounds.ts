@@ -1,7 +1,7 @@
-// The region views for a sender who may not read all collections. Bounds reach an answer in two forms: as the label in a field `keys`,
-// and in hexadecimal digits, also within the scheduler's descriptions of splits.
+// The region views for a sender who may not read all collections. Bounds reach an answer in three forms: as the label in a field `keys`,
+// as a label within the scheduler's sentences, and in hexadecimal digits.
 import { reservedStart, transactionalKeyPrefix } from '@flotilla/region';
-import { labelWithoutCollections } from '../cluster/key-label.ts';
+import { labelWithoutCollections, sentenceWithoutCollections } from '../cluster/key-label.ts';
 import type { Topic } from '../topic.ts';
 
 const reservedHex = Buffer.concat([Buffer.from(transactionalKeyPrefix), reservedStart]).toString('hex');
@@ -20,5 +20,7 @@ export function withoutCollectionBounds(topic: Topic): Topic {
 
 function hide(field: string, value: unknown): unknown {
   if (typeof value !== 'string') return value;
-  return field === 'keys' ? labelWithoutCollections(value) : value.replace(hexBound, 'hidden');
+  return field === 'keys'
+    ? labelWithoutCollections(value)
+    : sentenceWithoutCollections(value).replace(hexBound, 'hidden');
 }

@@ -1,5 +1,6 @@
 import type { OperatorClient } from '@flotilla/scheduler-client';
 import type { RegionDetail } from '../api/regions.ts';
+import { withKeyLabels } from '../cluster/key-label.ts';
 import { regionRow } from './region-row.ts';
 
 /** One region in full, and why it is where it is. @throws {SchedulerError} with code `regionNotFound`. */
@@ -17,7 +18,11 @@ export async function readRegionDetail(operators: OperatorClient, regionId: numb
     memberVersion: info.region?.regionEpoch?.confVer ?? 0,
     term: info.term,
     keyCount: info.approximateKeys,
-    history,
-    considerations,
+    history: history.map(withKeyLabels),
+    considerations: considerations.map(({ by, decision, notes }) => ({
+      by,
+      decision: withKeyLabels(decision),
+      notes: notes.map(withKeyLabels),
+    })),
   };
 }

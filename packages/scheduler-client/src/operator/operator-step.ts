@@ -220,5 +220,5 @@ function describePeer({ id, storeId }: metapb.Peer): string {
 function keyText(key: Uint8Array): string {
   const text = Buffer.from(key).toString('utf8');
   const isPlain = /^[\x21-\x7e]+$/.test(text);
-  return isPlain && text.length <= 64 ? text : `0x${Buffer.from(key.subarray(0, 32)).toString('hex')}`;
+  return isPlain && text.length <= 64 ? text : `0x${Buffer.from(key.subarray(0, 128)).toString('hex')}`;
 }

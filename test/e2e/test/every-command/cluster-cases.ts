@@ -30,7 +30,7 @@ export const clusterCases: CommandCases<StillCluster> = {
   },
   async 'region split'(command) {
     const keys = 'z-a-key-that-is-too-long-for-a-column zä';
-    const split = /^✓ (split at z-a-key-\S+, 0x7ac3a4)\noperator \d+: done: ✓ \1\n$/;
+    const split = /^✓ (split at z-a-key-\S+, zä)\noperator \d+: done: ✓ \1\n$/;
     await command.run(`${(await regionOf(command, 'z')).id} ${keys} --wait`, split);
   },
   async 'region list'(command) {

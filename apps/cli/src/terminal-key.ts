@@ -1,0 +1,11 @@
+import { utf8TextOf } from '@flotilla/runtime';
+import { escapeTsvField } from './tsv-field.ts';
+
+/** Turns the key of a listed pair into text for a person at a terminal. A pipe gets the key's bytes, which `load` reads back. */
+export type TerminalKey = (key: Uint8Array) => string;
+
+/** Shows a collection's tuple as a tuple, and bytes that are no text as `0x` and hexadecimal digits. Only collections need the formats of keys. */
+export async function terminalKeys(isInCollection: boolean): Promise<TerminalKey> {
+  const tupleTextOf = isInCollection ? (await import('@flotilla/transaction')).tupleTextOf : undefined;
+  return (key) => tupleTextOf?.(key) ?? utf8TextOf(escapeTsvField(key)) ?? `0x${Buffer.from(key).toString('hex')}`;
+}
