@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root, setUpAndBuild } from './setup.mjs';
 
-setUpAndBuild({ projects: ['@flotilla/storage-node', '@flotilla/ctl', '@flotilla/scheduler-app'], quiet: true });
+// The package has the commands that `npx flotilla` runs in another terminal, and needs all programs.
+setUpAndBuild({ projects: ['flotilla'], quiet: true });
 const program = join(root, 'apps', 'storage-node', 'bin', 'flotilla-node.js');
 process.argv[1] = program;
 await import(pathToFileURL(program).href);
