@@ -29,19 +29,24 @@ export interface PreparedDirectory extends Opening {
   undo(): Promise<void>;
 }
 
+const nodeNames = ['MEMBERS', 'MEMBERS.copy', 'history'];
+
 /** Asks the archive where the directory holds no database of its own, and restores where that is due. @throws {BackupError} */
 export async function prepareDirectory(given: string, options: PreparationOptions): Promise<PreparedDirectory> {
   const { onRestoreNote, onRestoreWait: onWait, settings, signal = new AbortController().signal } = options;
   const path = resolve(given);
   const absent = absentFolders(path);
   const runtime = createSystemRuntime({ logger: silentLogger });
+  let hasMadeCopy = false;
   const place: DatabasePlace = {
     name: path,
     content: () => contentOf(path),
-    async restoreLatest() {
+    async restoreLatest(content) {
+      const replacesFileId = content.type === 'unusedCopy' ? content.known.fileId : undefined;
       try {
-        const restoring = { keyFile: settings.keyFile, isForOpen: true, onWait, runtime, signal };
+        const restoring = { keyFile: settings.keyFile, isForOpen: true, replacesFileId, onWait, runtime, signal };
         const { source } = await restoreFrom(settings.url, path, restoring);
+        hasMadeCopy ||= replacesFileId === undefined;
         for (const note of source.notes) onRestoreNote(note);
         return true;
       } catch (error) {
@@ -51,27 +56,35 @@ export async function prepareDirectory(given: string, options: PreparationOption
     },
   };
   const access = await accessArchive(settings, process.env, runtime);
-  const opening = await prepareOpening(place, { ...options, access, runtime, signal });
+  const opening = await prepareOpening(place, { ...options, access, runtime, signal }).catch(async (error: unknown) => {
+    if (hasMadeCopy && (await unusedCopyIn(path)) !== undefined) await removeDatabase(path, absent).catch(() => {});
+    throw error;
+  });
   const known = await unusedCopyIn(path);
   const undo = async (): Promise<void> => {
-    if (!opening.isFresh && known === undefined) return;
-    // Another process that shares the directory may have opened it since.
-    const unlock = await lockDirectory(join(path, 'kv'));
-    try {
-      if (opening.isFresh) await removeAll(path, databaseNames.slice(1));
-      else if (known !== undefined && existsSync(join(path, copyNoteName))) await noteUnusedCopy(path, known);
-    } finally {
-      unlock();
-    }
-    if (!opening.isFresh) return;
-    await removeAll(path, ['kv']);
-    for (const folder of absent) await rmdir(folder);
+    if (opening.isFresh) return removeDatabase(path, absent);
+    if (known === undefined || !existsSync(join(path, copyNoteName))) return;
+    await whileLocked(path, () => noteUnusedCopy(path, known));
   };
   return {
     ...opening,
     confirm: () => rm(join(path, copyNoteName), { force: true }),
     undo: () => undo().catch(() => {}),
   };
+}
+
+/** Removes a database that has served nothing, with what a node has added, and the folders that were made for it. */
+async function removeDatabase(path: string, folders: readonly string[]): Promise<void> {
+  const names = [...nodeNames, ...databaseNames.filter((name) => name !== 'kv')];
+  await whileLocked(path, () => removeAll(path, names));
+  await removeAll(path, ['kv']);
+  for (const folder of folders) await rmdir(folder);
+}
+
+/** @throws {EngineError} if another process that shares the directory has opened the database. */
+async function whileLocked(path: string, work: () => Promise<void>): Promise<void> {
+  const unlock = await lockDirectory(join(path, 'kv'));
+  await work().finally(unlock);
 }
 
 async function contentOf(path: string): Promise<PlaceContent> {

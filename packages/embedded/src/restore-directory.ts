@@ -38,8 +38,10 @@ export interface RestoredDirectory {
 
 /** How a directory is made. */
 export interface DirectoryOptions extends Pick<RestoreBackupOptions, 'isTrial' | 'onNote' | 'onProgress' | 'signal'> {
-  /** Whether `open` restores by itself. It replaces an unused copy, leaves files alone that are no database's, and ends no other restore. */
+  /** Whether `open` restores by itself. It leaves files alone that are no database's, and ends no other restore. */
   readonly isForOpen?: boolean | undefined;
+  /** The last file that an unused copy knows, if the directory holds one and that copy is to be replaced. */
+  readonly replacesFileId?: string | undefined;
 }
 
 /** The files and folders of a database that `open` has made. The marker comes last, since it says that all others exist. */
@@ -92,6 +94,8 @@ export async function restoreDirectory(
   const unlock = await lock(workplace, `another restore into ${path} is under way`);
   let keepsWork = false;
   try {
+    // Another restore may have ended before the lock was taken.
+    await checkFree(path, options);
     await undoMove(workplace, path);
     source.archive?.keepFilesIn(join(workplace, 'files'));
     const database = join(workplace, 'db');
@@ -122,7 +126,7 @@ export async function removeAll(directory: string, names: readonly string[]): Pr
 class OtherRestoreError extends BackupError {}
 
 /** @throws {BackupError} unless the directory can take a database. */
-async function checkFree(path: string, { isForOpen = false }: DirectoryOptions): Promise<void> {
+async function checkFree(path: string, { isForOpen = false, replacesFileId }: DirectoryOptions): Promise<void> {
   const names = await readdir(path).catch((cause: unknown) => {
     if (hasCode(cause, 'ENOENT')) return [];
     throw new BackupError('restoreRefused', `cannot restore into ${path}: ${(cause as Error).message}`);
@@ -130,7 +134,8 @@ async function checkFree(path: string, { isForOpen = false }: DirectoryOptions):
   const isMoving = existsSync(join(path, restoreNames.workplace, restoreNames.moving));
   const hasDatabase = !isMoving && names.some((name) => databaseNames.includes(name));
   const hasOthers = names.some((name) => !databaseNames.includes(name) && !ignored.includes(name));
-  if (isForOpen ? !hasDatabase || (await unusedCopyIn(path)) !== undefined : !hasDatabase && !hasOthers) return;
+  const isReplaced = replacesFileId !== undefined && (await unusedCopyIn(path))?.fileId === replacesFileId;
+  if ((!hasDatabase || isReplaced) && (!hasOthers || isForOpen)) return;
   throw new DirectoryTakenError(
     `${path} is not empty, and a restore overwrites nothing; move it away, or name another directory`,
   );

@@ -95,6 +95,21 @@ test.each([{}, { shared: true }, { listen: '127.0.0.1:0' }])(
   },
 );
 
+test('of two instances that start at once one serves, and the other leaves nothing behind', async () => {
+  const { archive: url, at } = await place();
+  warningTexts();
+  for (const round of ['first', 'second']) {
+    const names = [`${round} a`, `${round} b`];
+    const opening = (name: string) => open(at(name), { archive: { url, restore: 'ifEmpty' } });
+    const outcomes = await Promise.allSettled(names.map(opening));
+    for (const outcome of outcomes) if (outcome.status === 'fulfilled') await outcome.value.close();
+    expect(outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? outcome.reason.code : []))).toEqual([
+      'archiveInUse',
+    ]);
+    expect(names.map((name) => existsSync(at(name)))).toEqual(outcomes.map(({ status }) => status === 'fulfilled'));
+  }
+});
+
 test('an overtaken copy catches up if it was never opened, and is refused otherwise', async () => {
   const { archive, at } = await place();
   warningTexts();

@@ -149,8 +149,11 @@ test.each([
   vi.stubEnv('AWS_ACCESS_KEY_ID', 'id');
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'secret');
   const root = await temporaryDirectory();
-  await expect(openAt(join(root, 'var', 'data'), { archive: 's3://bucket/shop' })).rejects.toThrow(message);
-  expect(await readdir(root)).toEqual([]);
+  for (const options of [{}, { shared: true }, { listen: '127.0.0.1:0' }]) {
+    const opening = openAt(join(root, 'var', 'data'), { ...options, archive: 's3://bucket/shop' });
+    await expect(opening).rejects.toThrow(message);
+    expect(await readdir(root)).toEqual([]);
+  }
 });
 
 test.each([

@@ -3,12 +3,14 @@ import {
   ArchiveFiles,
   type ArchiveLimits,
   type BackupFile,
+  ClusterRecords,
   openArchiveAt,
+  restoreBackup,
   verifyArchive,
 } from '@flotilla/archive';
 import { flotillapb } from '@flotilla/protocol';
 import { TestCluster } from '@flotilla/test-harness';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { restoredState, restoreInto } from '../src/archive/restored-state.ts';
 import { SimulatedArchive } from '../src/archive/simulated-archive.ts';
 
@@ -142,4 +144,58 @@ test.each([
   await cluster.sleep(9_000);
   await lose();
   expect(await valueAt(Number.POSITIVE_INFINITY)).toBe('two');
+});
+
+test('a time that the clock has shown twice gives the later state, with a note, and the listing shows the step', async () => {
+  const { catalog, cluster, lose, put } = await archived({});
+  const twiceMs = await put('one');
+  await put('two');
+  for (const { clock } of [cluster.clock, ...cluster.nodes.map(({ runtime }) => runtime)]) clock.jumpWall(-6_000);
+  for (const value of ['three', 'three', 'three']) await put(value);
+  await lose();
+  const source = await openArchiveAt(await catalog(), twiceMs);
+  expect(source.notes).toEqual([expect.stringMatching(/more than once/)]);
+  expect((await restoredState(source)).get(key)).toBe('three');
+  expect((await verifyArchive(await catalog())).spans.map(({ follows }) => follows)).toEqual([undefined, 'clockStep']);
+});
+
+test('the status tells the times that can be restored, also those of a former database', async () => {
+  const former = await archived({});
+  await former.put('one');
+  await former.lose();
+  const source = await openArchiveAt(await former.catalog(), Number.POSITIVE_INFINITY);
+  const { archive, catalog, lose, put } = await archived({ files: former.archive.target.files, source, seed: 2 });
+  await put('two');
+  const told = archive.status?.restorable ?? [];
+  await lose();
+  const { spans } = await verifyArchive(await catalog());
+  expect(told.map(({ fromMs }) => fromMs)).toEqual(spans.map(({ fromMs }) => fromMs));
+  expect(told.map(({ toMs }, at) => Math.sign(toMs - (spans[at]?.toMs ?? 0)))).toEqual([0, 1]);
+});
+
+test('a restore that is run again writes only the pages that it had not reached', async () => {
+  await using cluster = await TestCluster.start(1);
+  const keys = Array.from({ length: 40 }, (_, number) => Buffer.from(`r${number}`));
+  const source = (pageCount: number): BackupFile => ({
+    header: flotillapb.BackupHeader.create({ id: Buffer.alloc(16, 1) }),
+    bytes: 1,
+    async *pages() {
+      for (const one of keys.slice(0, pageCount))
+        yield { page: { cf: 'default', pairs: [{ key: one, value: one }] }, offset: 0 };
+      if (pageCount < keys.length) throw new Error('cut off');
+    },
+    close: async () => {},
+  });
+  const records = new ClusterRecords(cluster.transactionClientOptions('restore'));
+  const put = vi.spyOn(records, 'put');
+  const destination = { records, scheduler: { inherit: async () => {} }, clock: cluster.clock.clock };
+  const run = (file: BackupFile) => cluster.run(restoreBackup(file, destination, new AbortController()));
+  await expect(run(source(30))).rejects.toThrow('cut off');
+  await cluster.sleep(1_000);
+  const before = put.mock.calls.splice(0).map(([, pairs]) => pairs[0]?.key);
+  await run(source(40));
+  const again = put.mock.calls.map(([, pairs]) => pairs[0]?.key);
+  expect(new Set([...before, ...again])).toEqual(new Set(keys));
+  expect(again.length).toBeLessThanOrEqual(24);
+  await cluster.run(records.close());
 });

@@ -21,8 +21,8 @@ export type PlaceContent =
 export interface DatabasePlace {
   readonly name: string;
   content(): Promise<PlaceContent>;
-  /** Restores the archive's latest state, in the place of an unused copy too. Resolves with false if another process is at work there. */
-  restoreLatest(): Promise<boolean>;
+  /** Puts the archive's latest state in the place of some content. Resolves with false if another process is at work there. */
+  restoreLatest(content: PlaceContent): Promise<boolean>;
 }
 
 /** How a directory is prepared. */
@@ -77,7 +77,7 @@ export async function prepareOpening(place: DatabasePlace, options: OpeningOptio
     if ((await place.content()).type !== content.type) continue;
     if (mayGoOn && step === 'succeed') return { isFresh, silentFileId };
     if (mayGoOn) {
-      if (!(await place.restoreLatest())) await runtime.timers.sleep(pauseMs, signal);
+      if (!(await place.restoreLatest(content))) await runtime.timers.sleep(pauseMs, signal);
     } else if (typeof step !== 'string') throw step;
     else if (!(await waitsOn(view, endMs, options))) throw stillWrittenError(content, view, options);
   }

@@ -11,8 +11,8 @@ import { readRawDigest } from './raw-digest.ts';
 import { removeLeftovers, removeOldFiles, removeParts } from './retention.ts';
 import { Wakeup } from './wakeup.ts';
 
-/** `urgent` holds a closing database up, since one that is never open for long would otherwise never get a full backup. */
-type Need = 'none' | 'due' | 'urgent';
+/** `overdue` holds a closing database up, since one that is never open for long would otherwise never get a full backup. */
+type Need = 'none' | 'due' | 'overdue';
 
 /** Each attempt holds the database's writes for a moment, and may have read much before it fails. */
 const firstPauseMs = 500;
@@ -91,7 +91,7 @@ export class BackupSchedule {
     const { log, signal } = this.#parts;
     await this.#changed.until(signal, () => this.#latest !== 'unknown');
     await log.drained();
-    if (!this.#isSmall() && this.#need() !== 'urgent') return;
+    if (!this.#isSmall() && this.#need() !== 'overdue') return;
     await this.#persist('backup', firstPauseMs, () => this.#backUpIfNeeded(true));
   }
 
@@ -145,7 +145,7 @@ export class BackupSchedule {
   #need(): Need {
     const { limits, log, runtime } = this.#parts;
     const { current } = this;
-    if (current === undefined || current === 'unknown') return 'urgent';
+    if (current === undefined || current === 'unknown') return 'overdue';
     const weight =
       this.#changeBytes(current) +
       limits.bytesPerFile * ((log.head as ChangeFileHeader).changeFiles - current.base.changeFiles);
@@ -153,7 +153,7 @@ export class BackupSchedule {
       runtime.clock.monotonicMs() < this.#restUntilMs ? 0 : weight / Math.max(current.bytes, limits.leastChangeBytes);
     const byAge = weight === 0 ? 0 : this.#periodsSince(current);
     if (Math.max(bySize, byAge) < 1) return 'none';
-    return bySize >= 4 || byAge >= 2 ? 'urgent' : 'due';
+    return bySize >= 4 || byAge >= 2 ? 'overdue' : 'due';
   }
 
   /** Raw keys cause no changes, so they are compared with the backup: once in a period, and in a small database when it closes. */
