@@ -150,7 +150,7 @@ test('a time that the clock has shown twice gives the later state, with a note, 
   const { catalog, cluster, lose, put } = await archived({});
   const twiceMs = await put('one');
   await put('two');
-  for (const { clock } of [cluster.clock, ...cluster.nodes.map(({ runtime }) => runtime)]) clock.jumpWall(-6_000);
+  for (const { runtime } of cluster.nodes) runtime.clock.jumpWall(-6_000);
   for (const value of ['three', 'three', 'three']) await put(value);
   await lose();
   const source = await openArchiveAt(await catalog(), twiceMs);
