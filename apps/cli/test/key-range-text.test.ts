@@ -26,7 +26,7 @@ test.each([
   expect(keyRangeText({ startKey: key, endKey: new Uint8Array(0) })).toBe(`txn ${text} – ∞`);
   expect(clusterKeyText(key)).toBe(text);
   const keys = [Buffer.from('rred'), Buffer.from('rzä b'), key];
-  const description = `${describeStep({ type: 'splitRegion', keys } as Parameters<typeof describeStep>[0])}, then remove`;
+  const description = `${describeStep({ type: 'splitRegion', keys, version: 1 })}, then remove`;
   expect(withUserKeys(description)).toBe(`split at red, zä b, txn ${text}, then remove`);
   expect(withUserKeys(`the load lies at 0x${Buffer.from(key).toString('hex')}`)).toBe(`the load lies at txn ${text}`);
 });

@@ -186,3 +186,11 @@ test('a watch resumes from far behind what the leader remembers, in the order of
   }
   expect(seen).toEqual(written);
 });
+
+test('an error shows a key of bytes as the text or the tuple that it is', async () => {
+  await db.collection('by bytes', { values: 'text' }).put('ada', 'no JSON');
+  await db.collection('by bytes', { keys: 'tuple', values: 'text' }).put(['eu', 7], 'no JSON');
+  const asBytes = db.collection('by bytes', { keys: 'bytes' });
+  await expect(asBytes.get(Buffer.from('ada'))).rejects.toThrow("key 'ada' of collection");
+  await expect(all(asBytes.scan())).rejects.toThrow("key [ 'eu', 7 ] of collection");
+});
