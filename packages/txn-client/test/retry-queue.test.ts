@@ -60,3 +60,22 @@ test('a retry that leaves stops waiting and takes no key', async () => {
   leave('a');
   expect(await ranWithin(1)).toEqual(['ac']);
 });
+
+test('when many retries of one key give up together, each costs a few looks at the keys', () => {
+  const queue = new RetryQueue(new SimulatedWorld(1).createRuntime('client').timers, 100);
+  const permits = Array.from({ length: 500 }, () => queue.permit());
+  for (const permit of permits) void permit.acquire([Buffer.from('a')]);
+  const { get } = Map.prototype;
+  let looks = 0;
+  Map.prototype.get = function (key) {
+    looks += 1;
+    return get.call(this, key);
+  };
+  try {
+    for (const permit of permits) permit.release();
+  } finally {
+    Map.prototype.get = get;
+  }
+  expect(queue.isTaken(Buffer.from('a'))).toBe(false);
+  expect(looks).toBeLessThan(10 * permits.length);
+});
