@@ -4,8 +4,3 @@ export const maxReceivedBytes: number = 32 * 1024 * 1024;
 export const maxAnswerBytes: number = 30 * 1024 * 1024;
 /** A connection that has brought no whole request within this time is closed. */
 export const firstRequestMs: number = 60_000;
-/**
- * How long a connection whose TCP handshake is done may wait for a busy server. A new connection would queue behind it, and cost the server
- * another TLS handshake, so that callers who dial again and again can keep the server from ever catching up.
- */
-export const handshakeMs: number = 20_000;

@@ -45,9 +45,8 @@ export function openClient(
   const adapted = withConnectors(plain, (connector) => {
     if (certificates !== undefined) encryptAsOthers(connector, address, certificates);
     leadOverWay(connector, address, way, connecting);
-    if (onConnected !== undefined) reportSockets(connector, onConnected);
   });
-  return createGrpcClient(way.type === 'relayed' ? way.via : address, adapted, {
+  const options = {
     ...clusterChannelOptions,
     ...own,
     interceptors: [
@@ -55,7 +54,8 @@ export function openClient(
       ...(way.type === 'none' ? [failing(address)] : []),
     ],
     'grpc.default_authority': address,
-  });
+  };
+  return createGrpcClient(way.type === 'relayed' ? way.via : address, adapted, options, onConnected);
 }
 
 /** Has each connection encrypted as all others of the process are: with the latest certificates, and within the same limits. */
@@ -93,14 +93,6 @@ function leadOverWay(connector: Connector, address: string, way: Way, { certific
         result.socket.on('error', () => {}),
       );
     return result;
-  };
-}
-
-function reportSockets(connector: Connector, onConnected: (socket: Socket) => void): void {
-  const connect = connector.connect.bind(connector);
-  connector.connect = (socket) => {
-    onConnected(socket);
-    return connect(socket);
   };
 }
 

@@ -1,11 +1,23 @@
+import type { Socket } from 'node:net';
 import { untilAborted } from '@flotilla/runtime';
 import { type ChannelCredentials, Client, type ClientOptions } from '@grpc/grpc-js';
 
-/** A client of grpc-js whose `close` also stops the connection that is being made. The client must not share its subchannels. */
-export function createGrpcClient(address: string, credentials: ChannelCredentials, options: ClientOptions): Client {
+/**
+ * A client of grpc-js whose `close` also stops the connection that is being made. The client must not share its subchannels. `onConnected`
+ * hears of each TCP connection, before its handshakes.
+ */
+export function createGrpcClient(
+  address: string,
+  credentials: ChannelCredentials,
+  options: ClientOptions,
+  onConnected?: (socket: Socket) => void,
+): Client {
   // The state of a channel does not tell this: a closed channel may leave `SHUTDOWN` again.
   const closing = new AbortController();
-  const halting = withConnectors(credentials, (connector) => haltOnceClosed(connector, closing.signal));
+  const halting = withConnectors(credentials, (connector) => {
+    if (onConnected !== undefined) reportSockets(connector, onConnected);
+    haltOnceClosed(connector, closing.signal);
+  });
   const client = new Client(address, halting, options);
   // A subclass would load grpc-js with this module.
   const close = client.close.bind(client);
@@ -48,4 +60,12 @@ function haltOnceClosed(connector: Connector, closed: AbortSignal): void {
   };
   // grpc-js destroys the socket when this rejects.
   connector.connect = (socket) => untilAborted(connect(socket), closed);
+}
+
+function reportSockets(connector: Connector, onConnected: (socket: Socket) => void): void {
+  const connect = connector.connect.bind(connector);
+  connector.connect = (socket) => {
+    onConnected(socket);
+    return connect(socket);
+  };
 }

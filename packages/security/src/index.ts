@@ -7,6 +7,7 @@ export { createClusterAgent } from './cluster-agent.ts';
 export { type Connecting, type Dialled, dial, openSocket } from './cluster-socket.ts';
 export { explainFailure } from './explain-failure.ts';
 export { findUser, usersIn } from './find-user.ts';
+export { HandshakeTime, handshakeMs } from './handshake-time.ts';
 export { describeIdentity, type Identity, identityOf, identityUri, userNamePattern } from './identity.ts';
 export { issueToken, type Login, readToken, tokenHeader } from './login-token.ts';
 export { commonNameOf } from './peer-certificates.ts';

@@ -1,4 +1,5 @@
 import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
+import { HandshakeTime } from '@flotilla/security';
 import { createGrpcClient } from '@flotilla/security/grpc';
 import { type Client, connectivityState } from '@grpc/grpc-js';
 import type { EtcdSettings } from './etcd-options.ts';
@@ -17,6 +18,7 @@ export class EtcdEndpoint {
   #client: Client | undefined;
   readonly #runtime: Runtime;
   readonly #settings: EtcdSettings;
+  readonly #handshake: HandshakeTime;
   /** When the server last answered, or was last connected to anew. */
   #heardAtMs: number;
   #isClosed = false;
@@ -27,6 +29,7 @@ export class EtcdEndpoint {
     this.address = address;
     this.#settings = settings;
     this.#runtime = runtime;
+    this.#handshake = new HandshakeTime(runtime.clock, settings.dialTimeoutMs);
     this.#heardAtMs = runtime.clock.monotonicMs();
   }
 
@@ -42,12 +45,14 @@ export class EtcdEndpoint {
 
   /**
    * Records a timeout. After a long enough silence the connection is replaced, because short calls leave gRPC's own pings no time to find
-   * that it is dead. Pending calls on the old connection go on.
+   * that it is dead. Pending calls on the old connection go on. A connection that still has time for its handshakes stays.
    */
   unanswered(): void {
     this.markFailed();
     const nowMs = this.#runtime.clock.monotonicMs();
     if (this.#isClosed || nowMs - this.#heardAtMs < this.#settings.dialTimeoutMs) return;
+    const isReady = this.#client?.getChannel().getConnectivityState(false) === connectivityState.READY;
+    if (this.#client !== undefined && !isReady && this.#handshake.isRunning) return;
     this.#heardAtMs = nowMs;
     this.#change = undefined;
     this.#client?.close();
@@ -64,7 +69,10 @@ export class EtcdEndpoint {
     for (;;) {
       signal.throwIfAborted();
       if (this.#isClosed) throw new EndpointError(`the connection to ${this.address} is closed`);
-      this.#client ??= createGrpcClient(this.address, this.#settings.credentials, this.#settings.channelOptions);
+      const { channelOptions, credentials } = this.#settings;
+      this.#client ??= createGrpcClient(this.address, credentials, channelOptions, (socket) =>
+        this.#handshake.begin(socket),
+      );
       const client = this.#client;
       const state = client.getChannel().getConnectivityState(true);
       if (state === connectivityState.READY) return client;

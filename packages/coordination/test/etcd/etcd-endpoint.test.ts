@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { createSystemRuntime, SimulatedWorld, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { EtcdEndpoint } from '../../src/etcd/etcd-endpoint.ts';
 import { etcdSettings } from '../../src/etcd/etcd-options.ts';
@@ -19,4 +19,26 @@ test('closing an endpoint ends its unanswered TLS handshake, and the next endpoi
     endpoint.close();
     await Promise.all([once(socket, 'close'), expect(connecting).rejects.toThrow('is closed')]);
   }
+});
+
+test('a busy server keeps its connection for 20 s of handshakes, however many calls give up meanwhile', async () => {
+  const busy = createServer();
+  await once(busy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void busy.close());
+  const address = `127.0.0.1:${(busy.address() as AddressInfo).port}`;
+  const world = new SimulatedWorld(1);
+  const settings = etcdSettings({ endpoints: [address], tls: { serverName: 'etcd.test' } });
+  const endpoint = new EtcdEndpoint(address, settings, world.createRuntime('client'));
+  onTestFinished(() => endpoint.close());
+  const dial = () => endpoint.connect(3_000, new AbortController().signal).catch((error: Error) => error.message);
+  let dialing = dial();
+  const [socket] = await once(busy, 'connection');
+  await once(socket, 'data');
+  const closedAtMs = once(socket, 'close').then(() => world.nowMs);
+  for (let calls = 1; calls <= 7; calls += 1) {
+    await world.advance(3_000);
+    expect(await dialing).toContain('did not accept the connection within 3000 ms');
+    if (calls < 7) dialing = dial();
+  }
+  expect(await closedAtMs).toBe(21_000);
 });

@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
 import { Deadline, directWay, type Runtime, untilAborted, whenAborted } from '@flotilla/runtime';
-import { dial } from '@flotilla/security';
-import { handshakeMs } from '../limits.ts';
+import { dial, handshakeMs } from '@flotilla/security';
 import { formatListenAddress } from '../port/listen-address.ts';
 import { emptyFrame, FrameReader, textFrame } from './frame.ts';
 

@@ -1,10 +1,10 @@
-import type { Socket } from 'node:net';
 import type { MethodDefinition } from '@flotilla/protocol';
 import { onceAborted, type Runtime } from '@flotilla/runtime';
+import { HandshakeTime } from '@flotilla/security';
 import { openClient } from '@flotilla/security/grpc';
 import { type Client, type ClientOptions, connectivityState, Metadata, type ServiceError } from '@grpc/grpc-js';
 import type { FramedCallOptions } from '../frame/framed-calls.ts';
-import { handshakeMs, maxReceivedBytes } from '../limits.ts';
+import { maxReceivedBytes } from '../limits.ts';
 import { clusterHeaders } from './cluster-header.ts';
 import { grpcStatus } from './grpc-status.ts';
 
@@ -48,9 +48,6 @@ export interface SingleCallOptions extends FramedCallOptions {
   readonly waitForReady?: boolean | undefined;
 }
 
-/** A caller that asks for a short `connectTimeoutMs` waits for handshakes no more than this many times as long. */
-const timeoutsPerHandshake = 10;
-
 /** The client's end of one gRPC connection. */
 export class GrpcChannel {
   /** For streams. */
@@ -60,8 +57,7 @@ export class GrpcChannel {
   readonly #options: ConnectionOptions;
   readonly #underWay = new Set<() => void>();
   #connecting: Promise<void> | undefined;
-  /** The latest TCP connection, and the end of the time for its handshakes. */
-  #latest: { readonly socket: Socket; readonly untilMs: number } | undefined;
+  readonly #handshake: HandshakeTime;
   #hasEnded = false;
 
   constructor(options: ConnectionOptions) {
@@ -74,10 +70,8 @@ export class GrpcChannel {
       'grpc.max_receive_message_length': maxReceivedBytes,
       ...channelOptions,
     };
-    const patienceMs = Math.min(handshakeMs, timeoutsPerHandshake * options.connectTimeoutMs);
-    this.client = openClient(address, runtime, own, (socket) => {
-      this.#latest = { socket, untilMs: runtime.clock.monotonicMs() + patienceMs };
-    });
+    this.#handshake = new HandshakeTime(runtime.clock, options.connectTimeoutMs);
+    this.client = openClient(address, runtime, own, (socket) => this.#handshake.begin(socket));
     if (options.onChange !== undefined) this.#reportChanges(options.onChange, false);
   }
 
@@ -87,8 +81,7 @@ export class GrpcChannel {
 
   /** Whether TCP is connected, and the server still has time to answer the handshakes of TLS and HTTP/2. */
   get isHandshaking(): boolean {
-    if (this.#latest === undefined || this.#latest.socket.destroyed || this.isReady) return false;
-    return this.#options.runtime.clock.monotonicMs() < this.#latest.untilMs;
+    return this.#handshake.isRunning && !this.isReady;
   }
 
   /** Resolves when the connection stands, and rejects as soon as it cannot be made. */

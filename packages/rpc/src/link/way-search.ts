@@ -1,5 +1,5 @@
 import { backoffMs, directWay, type Way } from '@flotilla/runtime';
-import { handshakeMs } from '../limits.ts';
+import { handshakeMs } from '@flotilla/security';
 import { linkTiming } from './link-timing.ts';
 import type { TimedProbe } from './timed-probe.ts';
 
