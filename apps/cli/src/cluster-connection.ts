@@ -69,7 +69,7 @@ export interface DataAccess extends KeyAccess {
 /** A cluster as the commands see it: its data, the scheduler and the stores' own reports. */
 export interface ClusterConnection extends DataAccess {
   /** Each store's status, or the reason why it did not answer. */
-  storeReports(signal?: AbortSignal): Promise<readonly StoreReport[]>;
+  storeReports(signal?: AbortSignal, timeoutMs?: number): Promise<readonly StoreReport[]>;
   /** Every region, in key order, as the scheduler knows it. */
   regions(signal?: AbortSignal): Promise<readonly RegionWithLeader[]>;
   /** The scheduler's administration client, connected on first use. */

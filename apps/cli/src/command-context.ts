@@ -39,8 +39,8 @@ export interface CommandContext {
   secured(): Promise<Runtime>;
   /** The same for the cluster of `--scheduler`. Its connections share their links with `connect`, so that each way is looked for once. */
   linked(): Promise<Runtime>;
-  /** The directory of `--data-dir`, or else the cluster. */
-  connect(): Promise<ClusterConnection>;
+  /** The directory of `--data-dir`, or else the cluster. `signal` ends the connecting to a cluster, in the place of `interrupt`. */
+  connect(signal?: AbortSignal): Promise<ClusterConnection>;
   /** Registry, locks and configuration of the cluster, or of the directory or the etcd that the options name. */
   coordinate(): Promise<Coordinator>;
   /** Hands the signals of this process to `handler`, which Ctrl-C then reaches too, until the returned function is called. */
@@ -104,4 +104,12 @@ export class CommandError extends Error {
     this.exitCode = exitCode;
     this.hint = options.hint;
   }
+}
+
+/** The failure of a command whose scheduler has not answered in time. */
+export function noSchedulerError({ scheduler }: GlobalOptions, cause?: unknown): CommandError {
+  return new CommandError(`no scheduler answers at ${scheduler}`, exitCode.unavailable, {
+    cause,
+    hint: 'is the cluster running? --scheduler HOST:PORT says where its scheduler is',
+  });
 }

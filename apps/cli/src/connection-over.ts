@@ -47,7 +47,7 @@ export function connectionOver(
   let records: ClusterRecords | undefined;
   return {
     ...rawAccess(schedulerClient.clusterId, client, bulkClient),
-    storeReports: (signal) => client.storeReports({ signal }),
+    storeReports: (signal, timeoutMs) => client.storeReports({ signal, timeoutMs }),
     regions: (signal) => allRegions(schedulerClient, signal),
     operators,
     transactions: async () => {

@@ -90,10 +90,10 @@ async function runCommandLine(): Promise<number> {
         interrupt: interrupt.signal,
         secured: () => secured(options),
         linked: () => linkedRuntime(options),
-        connect: async () => {
+        connect: async (signal = interrupt.signal) => {
           if (options.dataDir !== undefined) return (await directoryModule()).connectDirectory(opening(options));
           const { connectCluster } = await import('./connect-cluster.ts');
-          return connectCluster(options, await linkedRuntime(options), interrupt.signal);
+          return connectCluster(options, await linkedRuntime(options), signal);
         },
         coordinate: async () => {
           if (options.dataDir !== undefined) return (await directoryModule()).coordinateDirectory(opening(options));

@@ -3,7 +3,8 @@ import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { resolveGrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';
 import { learnClusterId } from '../src/remote/learn-cluster-id.ts';
-import type { SchedulerConnection } from '../src/remote/scheduler-connection.ts';
+import type { CallOptions, SchedulerConnection } from '../src/remote/scheduler-connection.ts';
+import { SchedulerError } from '../src/scheduler-error.ts';
 
 const roundTripMs = 100;
 
@@ -42,4 +43,30 @@ test('all given addresses are asked for their cluster in one round trip', async 
 
 test('a silent address delays the start by half a second', async () => {
   expect(await connectTo([7, undefined])).toEqual({ result: 7, atMs: roundTripMs + 500 });
+});
+
+test('connecting ends at its timeout, also in the middle of an attempt or of a pause', async () => {
+  for (const attemptMs of [3_000, 100]) {
+    const world = new SimulatedWorld(1);
+    const runtime = world.createRuntime('client');
+    const connection = {
+      endpoint: 'node:1',
+      endpoints: ['node:1'],
+      async call(_method: unknown, _request: unknown, { signal }: CallOptions) {
+        await runtime.timers.sleep(attemptMs, signal);
+        throw new SchedulerError('unavailable', 'the call has timed out');
+      },
+      pause: (_failures: number, signal: AbortSignal) => runtime.timers.sleep(900, signal),
+    };
+    const config = resolveGrpcSchedulerClientConfig({ connectTimeoutMs: 4_500 });
+    const outcome = learnClusterId(
+      connection as unknown as SchedulerConnection,
+      runtime,
+      config,
+      undefined,
+      true,
+    ).catch(({ code, message }: SchedulerError) => ({ code, message, atMs: world.nowMs }));
+    await world.runUntilIdle();
+    expect(await outcome).toEqual({ code: 'unavailable', message: 'the call has timed out', atMs: 4_500 });
+  }
 });

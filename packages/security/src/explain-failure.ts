@@ -1,7 +1,6 @@
 import { connect as connectInClear } from 'node:net';
 import { connect } from 'node:tls';
-import type { Runtime } from '@flotilla/runtime';
-import { hostOf, portOf } from '@flotilla/runtime';
+import { hostOf, onceAborted, portOf, type Runtime } from '@flotilla/runtime';
 import { secureContextOf } from './secure-context.ts';
 import { wrongNameError } from './server-name.ts';
 
@@ -12,13 +11,14 @@ const http2Greeting = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0';
 
 /**
  * Why a port of the cluster cannot be used with this process's certificates, with what to do about it; `undefined` when certificates are not
- * the reason. gRPC tells of such failures in the words of OpenSSL, and late.
+ * the reason. gRPC tells of such failures in the words of OpenSSL, and late. `signal` ends the look without a result.
  */
 export function explainFailure(
   address: string,
   { certificates, timers }: Pick<Runtime, 'certificates' | 'timers'>,
+  signal?: AbortSignal,
 ): Promise<string | undefined> {
-  if (certificates === undefined) return Promise.resolve(undefined);
+  if (certificates === undefined || signal?.aborted === true) return Promise.resolve(undefined);
   const host = hostOf(address);
   const port = portOf(address);
   return new Promise((resolve) => {
@@ -30,10 +30,13 @@ export function explainFailure(
     });
     const end = (reason?: string): void => {
       timer.cancel();
+      signal?.removeEventListener('abort', giveUp);
       socket.destroy();
       resolve(reason);
     };
-    const timer = timers.after(patienceMs, () => end());
+    const giveUp = (): void => end();
+    const timer = timers.after(patienceMs, giveUp);
+    onceAborted(signal, giveUp);
     let isReached = false;
     socket.on('connect', () => {
       isReached = true;
@@ -42,7 +45,8 @@ export function explainFailure(
       if (!isReached) end();
       else if (/ALERT_(PROTOCOL_VERSION|HANDSHAKE_FAILURE)/.test(code))
         end(`${address} allows none of this process's versions or cipher suites of TLS`);
-      else void answersInClear(host, port).then((isInClear) => end(isInClear ? clearServer(address) : undefined));
+      else
+        void answersInClear(host, port, signal).then((isInClear) => end(isInClear ? clearServer(address) : undefined));
     });
     socket.on('secureConnect', () => {
       const certificate = socket.getPeerCertificate();
@@ -57,9 +61,9 @@ function clearServer(address: string): string {
 }
 
 /** Whether a port that ends TLS connections greets HTTP/2 without. */
-function answersInClear(host: string, port: number): Promise<boolean> {
+function answersInClear(host: string, port: number, signal: AbortSignal | undefined): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connectInClear({ host, port });
+    const socket = connectInClear({ host, port, ...(signal && { signal }) });
     const end = (isInClear: boolean): void => {
       socket.destroy();
       resolve(isInClear);

@@ -33,7 +33,8 @@ export const backup: Command<BackupArguments> = async (context, { file }) => {
 };
 
 async function backUp(context: CommandContext, file: string): Promise<BackupSize> {
-  if (context.options.dataDir === undefined) return explainingLostMajority(context, () => backUpRunning(context, file));
+  if (context.options.dataDir === undefined)
+    return explainingLostMajority(context, (timed) => backUpRunning(timed, file));
   const closed = await closedDirectories(context);
   if (closed === undefined) return backUpRunning(context, file);
   return (await import('../recover/backup-directories.ts')).backUpDirectories(context, closed, file);

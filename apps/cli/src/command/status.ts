@@ -11,14 +11,14 @@ import {
   type ToleranceFacts,
 } from '@flotilla/scheduler-client';
 import { archiveJson, archiveLine } from '../archive/archive-status.ts';
-import { type Command, type CommandContext, withConnection } from '../command-context.ts';
+import type { Command, CommandContext } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { findingLines } from '../finding-lines.ts';
 import { groupBy } from '../group-by.ts';
 import { clusterKeyText } from '../key-range-text.ts';
 import { TextTable } from '../text-table.ts';
 import type { ClusterOverview } from './cluster-overview.ts';
-import { explainingLostMajority, LostMajorityError } from './lost-majority.ts';
+import { askInTime, LostMajorityError } from './lost-majority.ts';
 import { hotSpotsOf } from './status-hot-spots.ts';
 import { renderStatus } from './status-table.ts';
 import { renderVersion, versionStatusOf } from './status-version.ts';
@@ -33,13 +33,14 @@ export interface StatusArguments {
 
 /** `status`: stores, regions, the losses that the cluster survives and the findings on its health, as tables or with `--json` as one object. */
 export const status: Command<StatusArguments> = async (context, { check = false }) => {
-  const { interrupt, options, runtime, terminal } = context;
-  const read = () =>
-    withConnection(context, async (connection) => {
-      const facts = await askCluster(context, connection);
-      return { clusterId: connection.clusterId, facts, regions: await connection.regions(interrupt) };
-    });
-  const { clusterId, facts, regions } = await explainingLostMajority(context, read).catch(async (error: unknown) => {
+  const { options, runtime, terminal } = context;
+  const { clusterId, facts, regions } = await askInTime(context, async (connection, deadline) => {
+    const [facts, regions] = await Promise.all([
+      askCluster(context, connection, deadline),
+      connection.regions(deadline.signal),
+    ]);
+    return { clusterId: connection.clusterId, facts, regions };
+  }).catch(async (error: unknown) => {
     if (error instanceof LostMajorityError) await reportMembers(context, error);
     throw error;
   });

@@ -1,15 +1,24 @@
+import type { Deadline } from '@flotilla/runtime';
 import { gatherToleranceFacts, type LocationTolerance, nameOfNode, type Tolerance } from '@flotilla/scheduler-client';
 import type { ClusterConnection } from '../cluster-connection.ts';
 import type { CommandContext } from '../command-context.ts';
 import { counted } from '../load/progress.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** Asks the scheduler and every store how they are now. */
-export async function askCluster({ interrupt: signal, linked }: CommandContext, connection: ClusterConnection) {
+/** Stores that hang get this share of the time that is left, so that the members that run apart can still be asked. */
+const storesShare = 3 / 4;
+
+/** Asks the scheduler and every store how they are now. Without a deadline, each request has `--timeout-ms`. */
+export async function askCluster(
+  { interrupt, linked }: CommandContext,
+  connection: ClusterConnection,
+  deadline?: Deadline,
+) {
+  const signal = deadline?.signal ?? interrupt;
   return gatherToleranceFacts({
     clusterId: connection.clusterId,
     operators: await connection.operators(signal),
-    askStores: () => connection.storeReports(signal),
+    askStores: () => connection.storeReports(signal, deadline && deadline.remainingMs * storesShare),
     runtime: await linked(),
     signal,
   });

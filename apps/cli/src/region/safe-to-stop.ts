@@ -1,7 +1,8 @@
 import type { metapb } from '@flotilla/protocol';
+import type { Deadline } from '@flotilla/runtime';
 import { judgeTolerance } from '@flotilla/scheduler-client';
 import type { ClusterConnection } from '../cluster-connection.ts';
-import { explainingLostMajority } from '../command/lost-majority.ts';
+import { askInTime, explainingLostMajority } from '../command/lost-majority.ts';
 import { askCluster } from '../command/tolerance-report.ts';
 import { type Command, type CommandContext, CommandError, printResult, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -32,9 +33,7 @@ export const safeToStop: Command<SafeToStopArguments> = async (context, { stores
   const verdict =
     wait === true
       ? await waitUntilSafe(context, named, names)
-      : await explainingLostMajority(context, () =>
-          withConnection(context, (cluster) => judge(context, cluster, named)),
-        );
+      : await askInTime(context, (cluster, deadline) => judge(context, cluster, named, deadline));
   const { ids } = verdict;
   if (verdict.isSafe) {
     const { toleratesThen } = verdict;
@@ -48,8 +47,13 @@ export const safeToStop: Command<SafeToStopArguments> = async (context, { stores
   });
 };
 
-async function judge(context: CommandContext, connection: ClusterConnection, named: NamedStores): Promise<Verdict> {
-  const facts = await askCluster(context, connection);
+async function judge(
+  context: CommandContext,
+  connection: ClusterConnection,
+  named: NamedStores,
+  deadline?: Deadline,
+): Promise<Verdict> {
+  const facts = await askCluster(context, connection, deadline);
   const known = facts.stores.map(({ store }) => store);
   const ids = [...new Set(named.map((name) => idOf(name, known)))];
   const { hasMajorities, reason, tolerates } = judgeTolerance(facts, ids);
@@ -81,7 +85,7 @@ async function waitUntilSafe(context: CommandContext, named: NamedStores, names:
   };
   for (;;) {
     try {
-      return await explainingLostMajority(context, () => withConnection(context, follow));
+      return await explainingLostMajority(context, (timed) => withConnection(timed, follow));
     } catch (error) {
       const failure = describeFailure(error);
       if (interrupt.aborted || failure.exitCode !== exitCode.unavailable) throw error;

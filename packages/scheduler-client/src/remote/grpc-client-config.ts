@@ -4,7 +4,7 @@ import { ConfigError, checkConfig, wholeNumberViolations } from '@flotilla/runti
 export interface GrpcSchedulerClientConfig {
   /** The deadline of one attempt of one call. */
   readonly requestTimeoutMs: number;
-  /** How long `connect` goes on trying to reach a scheduler. */
+  /** How long `connect` goes on trying to reach a scheduler. Only a longer `requestTimeoutMs` lets an attempt outlast this time. */
   readonly connectTimeoutMs: number;
   /** Attempts of a call that may be repeated without harm, the first included. */
   readonly maxAttempts: number;

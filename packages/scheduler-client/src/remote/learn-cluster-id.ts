@@ -1,13 +1,14 @@
 import { schedulerpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { Deadline, type Runtime } from '@flotilla/runtime';
 import { explainFailure } from '@flotilla/security';
 import { isSchedulerError, SchedulerError } from '../scheduler-error.ts';
 import type { ResolvedClientConfig } from './grpc-client-config.ts';
 import type { SchedulerConnection } from './scheduler-connection.ts';
+import { unavailableAt } from './wire-error.ts';
 
 /**
- * Asks which cluster the scheduler serves, again and again for `connectTimeoutMs` while none can be reached. With `onUnreached` the
- * asking goes on beyond that time. Afterwards the connection follows the members of that cluster.
+ * Asks which cluster the scheduler serves, again and again for `connectTimeoutMs` while none can be reached. An attempt that is under way
+ * then is cut off, unless `requestTimeoutMs` is longer still. With `onUnreached` the asking has no end. Afterwards the connection follows the members of that cluster.
  *
  * An application's connection first makes sure that its addresses belong to one cluster, and later follows that cluster's successor. A node's
  * does neither: strangers may have taken addresses that it remembers, and its store belongs to one cluster for good.
@@ -23,6 +24,10 @@ export async function learnClusterId(
   onUnreached?: (error: SchedulerError) => void,
 ): Promise<number> {
   const given = connection.endpoints;
+  const timeoutMs = onUnreached === undefined ? Math.max(config.connectTimeoutMs, config.requestTimeoutMs) : undefined;
+  using deadline = new Deadline(runtime, { signal, timeoutMs });
+  let last: unknown;
+  let explainAtMs = 0;
   let startMs = runtime.clock.monotonicMs();
   const request = schedulerpb.GetMembersRequest.create();
   for (let failures = 1; ; failures += 1) {
@@ -35,7 +40,7 @@ export async function learnClusterId(
         leader,
         members,
       } = await connection.call(schedulerpb.Scheduler.getMembers, request, {
-        signal,
+        signal: deadline.signal,
         clusterId: undefined,
       });
       if (header === undefined || header.clusterId === 0) {
@@ -43,22 +48,31 @@ export async function learnClusterId(
       }
       if (isOfApplication) {
         using others = early ?? new OtherAddresses(connection, given);
-        await others.refuseOtherClusters(connection.endpoint, header.clusterId, runtime);
+        await others.refuseOtherClusters(connection.endpoint, header.clusterId, runtime, deadline);
       }
       connection.learn({ members, leader });
       connection.followMembers(header.clusterId, isOfApplication ? formerClusterIds : undefined);
       return header.clusterId;
     } catch (error) {
       const isLate = runtime.clock.monotonicMs() - startMs >= config.connectTimeoutMs;
+      if (deadline.endedBy === 'timeout')
+        throw last ?? unavailableAt(connection.endpoint, new Error(`no answer came within ${timeoutMs} ms`));
       if (!isSchedulerError(error, 'unavailable')) throw error;
-      const reason = failures === 1 || isLate ? await explainFailure(connection.endpoint, runtime) : undefined;
-      if (reason !== undefined) throw new SchedulerError('denied', reason, { cause: error });
+      last = error;
+      // The second look is for a server that has started since the first.
+      if (isLate || deadline.spentMs >= explainAtMs) {
+        explainAtMs = deadline.spentMs + config.connectTimeoutMs / 2;
+        const reason = await explainFailure(connection.endpoint, runtime, deadline.signal);
+        if (reason !== undefined) throw new SchedulerError('denied', reason, { cause: error });
+      }
       if (isLate) {
         if (onUnreached === undefined) throw error;
         onUnreached(error);
         startMs = runtime.clock.monotonicMs();
       }
-      await connection.pause(failures, signal);
+      await connection.pause(failures, deadline.signal).catch((stop: unknown) => {
+        throw deadline.endedBy === 'timeout' ? error : stop;
+      });
     }
   }
 }
@@ -82,8 +96,8 @@ class OtherAddresses implements Disposable {
   }
 
   /** @throws {SchedulerError} with code `clusterIdMismatch` if one of them serves another cluster than `first` does. */
-  async refuseOtherClusters(first: string, clusterId: number, { timers }: Runtime): Promise<void> {
-    const timer = timers.after(otherAddressesMs, () => this.#ending.abort());
+  async refuseOtherClusters(first: string, clusterId: number, { timers }: Runtime, deadline: Deadline): Promise<void> {
+    const timer = timers.after(Math.min(otherAddressesMs, deadline.remainingMs), () => this.#ending.abort());
     const other = (await this.#answers).find(({ otherId = clusterId }) => otherId !== clusterId);
     timer.cancel();
     if (other === undefined) return;

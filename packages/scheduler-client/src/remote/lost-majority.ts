@@ -13,6 +13,9 @@ export interface LostMajority {
   readonly silent: readonly string[];
 }
 
+/** By the positions of the addresses that were asked; `undefined` for one that has not answered. */
+type Answers = readonly (schedulerpb.GetMembersResponse | undefined)[];
+
 /** How long members that seem silent are asked again while a node still names a leader, and the pause between the rounds. */
 const doubtMs = 5_000;
 const askAgainMs = 200;
@@ -21,6 +24,7 @@ const askAgainMs = 200;
  * Asks the endpoints, and then the members that they name. Needs no leader. `undefined` if a majority answers, or nobody does.
  *
  * A node that names a leader has either not missed it yet, or the fault lies between this process and the members. Only time tells which.
+ * When `signal` aborts, the result is that of the latest whole round.
  */
 export async function findLostMajority(
   endpoints: readonly string[],
@@ -29,19 +33,23 @@ export async function findLostMajority(
 ): Promise<LostMajority | undefined> {
   using questions = new MemberQuestions(endpoints, runtime, signal);
   using doubt = new Deadline(runtime, { signal, timeoutMs: doubtMs });
+  let lost: LostMajority | undefined;
   for (;;) {
-    const known = (await questions.askAll(endpoints)).find((answer) => answer !== undefined);
-    if (known === undefined) return undefined;
-    const lost = judgeMajority(known, await questions.askAll(memberAddresses(known.members)));
+    const known = (await questions.askAll(endpoints, (answers) => answers.some(Boolean))).find(Boolean);
+    if (known === undefined) return signal?.aborted === true ? lost : undefined;
+    const isMajority = (answers: Answers): boolean => judgeMajority(known, answers) === undefined;
+    const answers = await questions.askAll(memberAddresses(known.members), isMajority);
+    if (signal?.aborted === true) return lost;
+    lost = judgeMajority(known, answers);
     if (lost === undefined || known.leader === undefined || doubt.ended !== undefined) return lost;
-    await runtime.timers.sleep(askAgainMs);
+    await runtime.timers.sleep(askAgainMs, signal).catch(() => {});
   }
 }
 
 /** `answers` are those of the members that `known` lists, in their order. */
 function judgeMajority(
   { header, leader, members }: schedulerpb.GetMembersResponse,
-  answers: readonly (schedulerpb.GetMembersResponse | undefined)[],
+  answers: Answers,
 ): LostMajority | undefined {
   const clusterId = header?.clusterId ?? 0;
   const addresses = memberAddresses(members);
@@ -115,26 +123,31 @@ export async function findSurvivors(
 class MemberQuestions implements Disposable {
   readonly #connection: SchedulerConnection;
   readonly #runtime: Runtime;
-  readonly #signal: AbortSignal | undefined;
+  readonly #open: Deadline;
 
   constructor(endpoints: readonly string[], runtime: Runtime, signal: AbortSignal | undefined) {
     const config = resolveGrpcSchedulerClientConfig({ requestTimeoutMs: 1_500 });
     this.#connection = new SchedulerConnection(endpoints, runtime, config, { prefersFrames: true });
     this.#runtime = { ...runtime, links: this.#connection.links };
-    this.#signal = signal;
+    this.#open = new Deadline(runtime, { signal });
   }
 
-  askAll(addresses: readonly string[]): Promise<(schedulerpb.GetMembersResponse | undefined)[]> {
-    const signal = this.#signal;
-    return Promise.all(
-      addresses.map((address) => {
+  /** Waits for no further address once the answers are enough, so that a member that hangs costs no time. */
+  askAll(addresses: readonly string[], areEnough: (answers: Answers) => boolean = () => false): Promise<Answers> {
+    const { signal } = this.#open;
+    const answers = addresses.map((): Answers[number] => undefined);
+    return new Promise((resolve, reject) => {
+      const all = addresses.map(async (address, at) => {
         const ask = () => this.#connection.askMembers(address, signal);
-        return askByAnyWay({ address, ask, isAnswer: (answer) => answer !== undefined, signal }, this.#runtime);
-      }),
-    );
+        answers[at] = await askByAnyWay({ address, ask, isAnswer: Boolean, signal }, this.#runtime);
+        if (areEnough(answers)) resolve([...answers]);
+      });
+      Promise.all(all).then(() => resolve(answers), reject);
+    });
   }
 
   [Symbol.dispose](): void {
+    this.#open.end();
     this.#connection.close();
   }
 }
