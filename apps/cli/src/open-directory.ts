@@ -4,7 +4,7 @@ import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasHolder, type OpenedDirectory, openSharedDirectory, ownerOtherThanRoot } from '@flotilla/embedded/shared';
 import { isDirectoryLocked, nodeFormats } from '@flotilla/engine';
-import { hasCode, silentLogger } from '@flotilla/runtime';
+import { hasCode, poll, retryPolicies, silentLogger } from '@flotilla/runtime';
 import { identifyDirectory } from './check/data-directory.ts';
 import { type CommandContext, CommandError } from './command-context.ts';
 import { exitCode } from './exit-code.ts';
@@ -14,22 +14,24 @@ export type DirectoryContext = Pick<CommandContext, 'interrupt' | 'options' | 'r
 
 /** How long a locked directory without a socket is taken for one that is changing its holder. */
 const changeMs = 2_000;
-const lookEveryMs = 50;
 
 /** Whether a program holds the directory and shares it. */
 export async function isShared({ interrupt, runtime }: DirectoryContext, given: string): Promise<boolean> {
   const path = await realpath(given).catch(() => undefined);
   if (path === undefined) return false;
-  const endMs = runtime.clock.monotonicMs() + changeMs;
-  while (true) {
-    // Only the lock tells whether the holder behind a socket that this user may not use is still there.
-    const isHeld = await hasHolder(path).catch(() => undefined);
-    if (isHeld === true) return true;
-    if (!(await isDirectoryLocked(join(path, 'kv')))) return false;
-    if (isHeld === undefined) throw notPermitted(path);
-    if (runtime.clock.monotonicMs() >= endMs) return false;
-    await runtime.timers.sleep(lookEveryMs, interrupt);
-  }
+  const found = await poll(
+    runtime,
+    { policy: retryPolicies.change, signal: interrupt, timeoutMs: changeMs },
+    async () => {
+      // Only the lock tells whether the holder behind a socket that this user may not use is still there.
+      const isHeld = await hasHolder(path).catch(() => undefined);
+      if (isHeld === true) return 'shared';
+      if (!(await isDirectoryLocked(join(path, 'kv')))) return 'closed';
+      if (isHeld === undefined) throw notPermitted(path);
+      return undefined;
+    },
+  );
+  return found === 'shared';
 }
 
 /** Opens the one directory of `--data-dir`. @throws {CommandError} */

@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, repeat } from '@flotilla/runtime';
 import type { CleanupStack } from './cleanup-stack.ts';
 
 /** Work that a node repeats for as long as it runs. */
@@ -17,15 +17,11 @@ export interface BackgroundTask {
 export function repeatUntilClosed(task: BackgroundTask, cleanup: CleanupStack, { logger, timers }: Runtime): void {
   const closing = new AbortController();
   const { signal } = closing;
-  const repeat = async (): Promise<void> => {
-    while (!signal.aborted) {
-      await task.run(signal).catch((error: unknown) => {
-        if (!signal.aborted) logger.warn(task.warning, { error });
-      });
-      await timers.sleep(task.pauseMs, signal).catch(() => {});
-    }
-  };
-  const repeating = repeat();
+  const repeating = repeat({ timers }, { pauseMs: task.pauseMs, signal }, () =>
+    task.run(signal).catch((error: unknown) => {
+      if (!signal.aborted) logger.warn(task.warning, { error });
+    }),
+  );
   cleanup.push(task.name, async () => {
     closing.abort(new Error('the node is closing'));
     await repeating;

@@ -4,7 +4,7 @@
 // Each node finds that out for itself, once, and remembers it in its directory. From then on the loss of other nodes does not make it unready,
 // and a node that joins such a node is ready as soon as it serves.
 import { addressList } from '@flotilla/program';
-import { type Runtime, untilAborted } from '@flotilla/runtime';
+import { poll, type Runtime, retryPolicies, untilAborted } from '@flotilla/runtime';
 import { clustersAt, judgeTolerance, lossesSurvivedBy, type ToleranceFacts } from '@flotilla/scheduler-client';
 import type { SchedulerHost } from '@flotilla/server';
 import type { CleanupStack } from './cleanup-stack.ts';
@@ -32,7 +32,6 @@ interface Look {
 
 /** Fewer nodes promise nothing. */
 const leastNodes = 3;
-const lookEveryMs = 200;
 /** Nodes that have just started are busy, and a slow answer is as good as a quick one here. */
 const answerTimeoutMs = 5_000;
 const warnEveryMs = 30_000;
@@ -78,18 +77,20 @@ export class Founding {
 
   async #follow(look: Look, signal: AbortSignal): Promise<void> {
     const { directory, host, probe, runtime } = this.#parts;
-    const { clock, logger, timers } = runtime;
-    for (let warnedAtMs = clock.monotonicMs(); ; await timers.sleep(lookEveryMs, signal)) {
+    const { clock, logger } = runtime;
+    let warnedAtMs = clock.monotonicMs();
+    await poll(runtime, { policy: retryPolicies.change, signal }, async () => {
       const lack = await untilAborted(look.facts(), signal).then(
         (facts) => lackOfFounding(facts, host.foundingNodes),
         (error: Error) => error.message,
       );
-      if (lack === undefined) break;
+      if (lack === undefined) return true;
       probe.founding = `${unfounded}: ${lack}`;
-      if (clock.monotonicMs() - warnedAtMs < warnEveryMs) continue;
+      if (clock.monotonicMs() - warnedAtMs < warnEveryMs) return false;
       warnedAtMs = clock.monotonicMs();
       logger.warn(`the node is not ready, because ${unfounded}`, { reason: lack });
-    }
+      return false;
+    });
     // If this write fails, the node looks again after its next start.
     await updateMarker(directory.path, { foundingNodes: undefined }).finally(() => this.#tell(0));
     logger.info('the new cluster is replicated');

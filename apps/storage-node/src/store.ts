@@ -6,7 +6,7 @@ import { dataRange, nodeFormats } from '@flotilla/engine';
 import { type ClientPorts, createEtcdServer, readSnapshot } from '@flotilla/etcd-server';
 import { type flotillapb, metapb } from '@flotilla/protocol';
 import { type FirstData, openRaftStore, type RaftStore, type RaftStoreConfig } from '@flotilla/raftstore';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, retry, retryPolicies } from '@flotilla/runtime';
 import { isSchedulerError, type SchedulerClient, versionFieldsOf } from '@flotilla/scheduler-client';
 import type { AccessList } from '@flotilla/security';
 import {
@@ -56,8 +56,6 @@ import { leadsRestoreMark } from './restore-mark.ts';
 import { lateSnapshot } from './start-checks.ts';
 import type { WaitListener } from './start-wait.ts';
 import { trustedSitesOfNode } from './trusted-sites.ts';
-
-const reopenPauseMs = 500;
 
 /** A store that serves. */
 export interface ServingStore {
@@ -211,18 +209,15 @@ async function openWithScheduler(
 ): Promise<RaftStore> {
   let wait: Disposable | undefined;
   using _end = { [Symbol.dispose]: () => wait?.[Symbol.dispose]() };
-  for (;;) {
-    try {
-      return await open();
-    } catch (error) {
-      signal.throwIfAborted();
-      if (!isSchedulerError(error, 'unavailable'))
-        throw toPartError('store', `cannot open the store in ${directory.path}`, error, directory.identity);
-      runtime.logger.warn('the store waits for a leader of the scheduler', { reason: error.message });
-      wait ??= onWait?.(() => `a majority of its cluster; ${error.message}`);
-      await runtime.timers.sleep(reopenPauseMs, signal);
-    }
-  }
+  const mayRetry = (error: unknown): boolean => {
+    signal.throwIfAborted();
+    if (!isSchedulerError(error, 'unavailable'))
+      throw toPartError('store', `cannot open the store in ${directory.path}`, error, directory.identity);
+    runtime.logger.warn('the store waits for a leader of the scheduler', { reason: error.message });
+    wait ??= onWait?.(() => `a majority of its cluster; ${error.message}`);
+    return true;
+  };
+  return await retry(runtime, { policy: retryPolicies.outage, signal, mayRetry }, () => open());
 }
 
 /** The initial data of a new cluster. A node that already has a cluster needs none. */

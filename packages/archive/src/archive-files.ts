@@ -1,4 +1,4 @@
-import { backoffMs, hasCode, type Runtime } from '@flotilla/runtime';
+import { hasCode, type Runtime, retry, retryPolicies } from '@flotilla/runtime';
 import { type Environment, placeOf } from './archive-settings.ts';
 import { type BackupError, isBackupError } from './backup-error.ts';
 import { type ArchiveKey, readKeyFile } from './format/archive-key.ts';
@@ -47,7 +47,6 @@ export interface Patience {
 
 /** Outlasts a few failed requests. */
 export const briefPatience: Patience = { forMs: 7_000 };
-const pauses = { backoffInitialMs: 100, backoffMaxMs: 3_000 };
 
 /** The files of an archive, by what they hold. Calls reject with a `BackupError`, or with the reason of the signal. */
 export class ArchiveFiles {
@@ -193,26 +192,24 @@ export class ArchiveFiles {
     }
   }
 
-  async #persist<Result>(call: (target: ArchiveTarget) => Promise<Result>): Promise<Result> {
-    const { clock, random, timers } = this.#runtime;
+  #persist<Result>(call: (target: ArchiveTarget) => Promise<Result>): Promise<Result> {
+    const { clock } = this.#runtime;
     const { forMs, atFirstMs = forMs, onFailure } = this.#patience;
     const beganMs = clock.monotonicMs();
-    for (let attempt = 1; ; attempt += 1) {
-      this.signal.throwIfAborted();
-      try {
-        const result = await call(this.#access.target);
-        this.#hasAnswered = true;
-        return result;
-      } catch (error) {
-        if (!isBackupError(error, 'archiveUnavailable') || (!this.#hasAnswered && isMissingPlace(error))) throw error;
-        const failingMs = clock.monotonicMs() - beganMs;
-        // One request that hangs may use up a short time.
-        const isFirst = attempt === 1 && forMs > 0;
-        if (!isFirst && failingMs >= (this.#hasAnswered || error.wasAnswered ? forMs : atFirstMs)) throw error;
-        onFailure?.(error, failingMs);
-      }
-      await timers.sleep(backoffMs(attempt, pauses, random), this.signal);
-    }
+    const mayRetry = (error: unknown, failures: number): boolean => {
+      if (!isBackupError(error, 'archiveUnavailable') || (!this.#hasAnswered && isMissingPlace(error))) return false;
+      const failingMs = clock.monotonicMs() - beganMs;
+      // One request that hangs may use up a short time.
+      const isFirst = failures === 1 && forMs > 0;
+      if (!isFirst && failingMs >= (this.#hasAnswered || error.wasAnswered ? forMs : atFirstMs)) return false;
+      onFailure?.(error, failingMs);
+      return true;
+    };
+    return retry(this.#runtime, { policy: retryPolicies.overload, signal: this.signal, mayRetry }, async () => {
+      const result = await call(this.#access.target);
+      this.#hasAnswered = true;
+      return result;
+    });
   }
 }
 

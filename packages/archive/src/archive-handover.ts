@@ -11,7 +11,7 @@ import { type ClusterReach, createStoreChannels } from '@flotilla/client/routing
 import { flotillapb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import type { RaftStore } from '@flotilla/raftstore';
 import { isKeyInRegion, mayLead } from '@flotilla/region';
-import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
+import { Deadline, type Runtime, repeat, untilAborted } from '@flotilla/runtime';
 import { accessArchive } from './archive-files.ts';
 import { archiveRecordKey } from './archive-record.ts';
 import { checkedRemoteSettings } from './archive-settings.ts';
@@ -82,16 +82,15 @@ export class ArchiveHandover {
 
   async #watch(ledger: Ledger, isStuck: () => boolean, signal: AbortSignal): Promise<void> {
     const { timers } = this.#options.runtime;
-    for (;;) {
-      await timers.sleep(lookEveryMs, signal);
+    await repeat({ timers }, { firstPauseMs: lookEveryMs, pauseMs: lookEveryMs, signal }, async () => {
       const request = isStuck() ? requestOf(ledger) : undefined;
-      if (request === undefined) continue;
+      if (request === undefined) return;
       const heirs = await this.#ableHeirs(request, signal);
-      if (heirs.length === 0) continue;
+      if (heirs.length === 0) return;
       const failure = await this.#ownFailure(request, signal);
       if (failure === undefined) await timers.sleep(acquittedMs, signal);
       else if (isStuck()) await this.#handOver(heirs, request, failure, signal);
-    }
+    });
   }
 
   async #ableHeirs(request: ProbeRequest, signal: AbortSignal): Promise<metapb.Peer[]> {

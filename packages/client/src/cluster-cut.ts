@@ -1,6 +1,6 @@
 import { flotillapb, type MethodDefinition, metapb } from '@flotilla/protocol';
 import { compareKeys, epochOf, RegionTree } from '@flotilla/region';
-import { backoffMs } from '@flotilla/runtime';
+import { backoffMs, poll, retryPolicies } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
 import { refusedError } from './call-failure.ts';
@@ -17,7 +17,6 @@ interface LedRegion {
 const maxHoldMs = 10_000;
 /** Each attempt holds writes for longer, and pauses for longer after a failure. */
 const holds = { backoffInitialMs: 1_000, backoffMaxMs: maxHoldMs };
-const pauses = { backoffInitialMs: 50, backoffMaxMs: 1_000 };
 const { Backups } = flotillapb;
 
 /**
@@ -31,15 +30,22 @@ export async function takeClusterCut(parts: StoreCallParts, options: CallOptions
   using deadline = new CallDeadline(parts, options);
   const taker = new CutTaker(parts, deadline.signal);
   let reason = 'nothing was tried';
-  for (let attempt = 1; deadline.ended === undefined; attempt += 1) {
-    const outcome = await taker.attempt(backoffMs(attempt, holds)).catch((error: unknown) => {
-      // The deadline aborts a call of the scheduler, which must not pass for the caller's interrupt.
-      if (deadline.ended !== undefined && isSchedulerError(error, 'cancelled')) return 'the scheduler does not answer';
-      throw error;
-    });
-    if (typeof outcome !== 'string') return outcome;
-    reason = outcome;
-    await parts.runtime.timers.sleep(backoffMs(attempt, pauses), deadline.signal).catch(() => {});
+  try {
+    deadline.signal.throwIfAborted();
+    return await poll<ClusterCut>(
+      parts.runtime,
+      { policy: retryPolicies.call, signal: deadline.signal },
+      async (attempt) => {
+        const outcome = await taker.attempt(backoffMs(attempt, holds));
+        if (typeof outcome !== 'string') return outcome;
+        reason = outcome;
+        return undefined;
+      },
+    );
+  } catch (error) {
+    // The deadline aborts a call of the scheduler, which must not pass for the caller's interrupt.
+    if (deadline.ended !== undefined && isSchedulerError(error, 'cancelled')) reason = 'the scheduler does not answer';
+    else if (error !== deadline.ended) throw error;
   }
   if (options.signal?.aborted === true) throw deadline.ended;
   throw new UnavailableError(`no consistent cut could be taken: ${reason}`, { cause: deadline.ended });

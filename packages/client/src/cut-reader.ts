@@ -1,5 +1,5 @@
 import { flotillapb, type raft_serverpb } from '@flotilla/protocol';
-import { backoffMs, type TimerHandle } from '@flotilla/runtime';
+import { poll, retryPolicies, type TimerHandle } from '@flotilla/runtime';
 import { damageError } from './call-failure.ts';
 import { CancelledError, UnavailableError } from './client-error.ts';
 import type { AttemptFailure, StoreCallParts } from './store-channels.ts';
@@ -36,7 +36,6 @@ const keepAliveMs = 15_000;
 const maxReaderPauseMs = 600_000;
 /** A page is asked for again for this long, since a store that was silent for less than a minute still has its part. */
 const storePatienceMs = 60_000;
-const pauses = { backoffInitialMs: 50, backoffMaxMs: 1_000 };
 const { Backups } = flotillapb;
 
 interface PartPage {
@@ -124,12 +123,12 @@ export class OpenClusterCut implements ClusterCut {
   }
 
   /** Outlasts a broken connection, and a store that is slow or stands still. */
-  async #readPage(part: Part, number: number): Promise<PartPage> {
+  #readPage(part: Part, number: number): Promise<PartPage> {
     const { channels, config, runtime } = this.#options;
     const { signal } = this.#closing;
     const request = { cutId: part.cutId, page: number };
     let failedMs: number | undefined;
-    for (let attempt = 1; ; attempt += 1) {
+    return poll(runtime, { policy: retryPolicies.call, signal }, async () => {
       const outcome = await channels.attempt(part.storeId, Backups.readCut, request, signal, config.requestTimeoutMs);
       if (outcome.type === 'answered') return { part, number, page: outcome.response };
       signal.throwIfAborted();
@@ -138,8 +137,8 @@ export class OpenClusterCut implements ClusterCut {
       failedMs ??= runtime.clock.monotonicMs();
       const mayRepeat = outcome.type === 'notSent' || (outcome.type === 'broken' && part.repeatsPages === true);
       if (!mayRepeat || runtime.clock.monotonicMs() - failedMs >= storePatienceMs) throw this.#loss(part, outcome);
-      await runtime.timers.sleep(backoffMs(attempt, pauses), signal);
-    }
+      return undefined;
+    });
   }
 
   #loss({ storeId }: Part, { cause }: AttemptFailure): UnavailableError {

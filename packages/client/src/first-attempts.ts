@@ -1,11 +1,11 @@
 // The fast path of every client. Nearly all calls are answered by their first attempt, and a deadline, a signal and a retry loop for each
 // would cost more than the store's answer. So a call whose leader is known, and is in this process or connected already, is sent at
-// once, and waits in a list that has one timer. A call with less time left than that list waits takes the general path.
+// once, and waits in a queue that has one timer. A call with less time left than an attempt may wait there takes the general path.
 //
 // The fast path decides nothing but success. An attempt that fails, takes long, is cancelled or meets `close` is handed over to the
 // general path, as that path's own first attempt. So both paths have one set of rules on what may be repeated.
 import { kvrpcpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
-import { assert, onceAborted, type Runtime } from '@flotilla/runtime';
+import { assert, DeadlineQueue, onceAborted, type QueuedDeadline, type Runtime } from '@flotilla/runtime';
 import type { Admission } from './admission/admission.ts';
 import { type AttemptLimits, toWaitField, withinLimits } from './attempt-limits.ts';
 import type { RawClientConfig } from './config.ts';
@@ -15,7 +15,6 @@ import { type CachedRegion, firstChoice } from './region-cache.ts';
 import type { RegionDirectory } from './region-directory.ts';
 import type { RegionAnswer, RegionCallOptions, RegionRequest, RegionResponse } from './region-request.ts';
 import type { CommandOutcome, OpenCommands } from './store-channels.ts';
-import { WaitingCalls, type WaitingPlace } from './waiting-calls.ts';
 
 /** An attempt that the general path takes over. */
 export interface FirstAttempt<Response> {
@@ -56,23 +55,24 @@ interface AttemptParts extends FirstAttemptsOptions {
   last?: { readonly located: CachedRegion; readonly header: raft_cmdpb.RaftRequestHeader };
 }
 
-type WaitingAttempt = { readonly startMs: number; handOver(): void };
+type WaitingAttempt = { handOver(): void };
 
 /** The first attempts of one client. */
 export class FirstAttempts {
   readonly #parts: AttemptParts;
-  readonly #list: WaitingCalls<WaitingAttempt>;
+  readonly #waiting: DeadlineQueue<WaitingAttempt>;
+  readonly #waitMs: number;
 
   constructor(options: FirstAttemptsOptions) {
     const { config, runtime } = options;
-    const waitMs = Math.min(config.attemptTimeoutMs, config.requestTimeoutMs);
+    this.#waitMs = Math.min(config.attemptTimeoutMs, config.requestTimeoutMs);
     this.#parts = { ...options };
-    this.#list = new WaitingCalls<WaitingAttempt>(runtime, waitMs, (attempt) => attempt.handOver());
+    this.#waiting = new DeadlineQueue(runtime, (attempt) => attempt.handOver());
   }
 
   /** Hands over all attempts that wait. */
   close(): void {
-    this.#list.close();
+    this.#waiting.close();
   }
 
   /** Makes a call; `undefined` when it has to take the general path from its beginning. */
@@ -87,9 +87,8 @@ export class FirstAttempts {
     const { signal, sinceMs = startMs, timeoutMs = config.requestTimeoutMs } = options;
     // The general path refuses a signal that has aborted, or is none, before anything is sent.
     if (signal !== undefined && (!(signal instanceof AbortSignal) || signal.aborted)) return undefined;
-    const list = this.#list;
-    // The list has to hand an attempt over before the call's time has ended.
-    const hasTime = typeof timeoutMs === 'number' && timeoutMs - (startMs - sinceMs) >= list.timeoutMs;
+    // The queue has to hand an attempt over before the call's time has ended.
+    const hasTime = typeof timeoutMs === 'number' && timeoutMs - (startMs - sinceMs) >= this.#waitMs;
     if (!hasTime || (readPreference === 'any' && !isWrite)) return undefined;
     const located = directory.cache.find(request.key);
     const peer = located && firstChoice(located);
@@ -97,7 +96,8 @@ export class FirstAttempts {
     const local = peer.storeId === localStore?.storeId ? localStore : undefined;
     const commands = local === undefined ? commandsTo(peer.storeId) : undefined;
     if (local === undefined && commands?.takes(method) !== true) return undefined;
-    return new Attempt(this.#parts, resultOf, request, options, located, peer, startMs).send(list, local, commands);
+    const attempt = new Attempt(this.#parts, resultOf, request, options, located, peer, startMs);
+    return attempt.send(this.#waiting, startMs + this.#waitMs, local, commands);
   }
 }
 
@@ -113,8 +113,8 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   #commands: OpenCommands | undefined;
   #pending: unknown;
   #counted: CountedRequest | undefined;
-  #list: WaitingCalls<WaitingAttempt> | undefined;
-  #place: WaitingPlace<WaitingAttempt> | undefined;
+  #waiting: DeadlineQueue<WaitingAttempt> | undefined;
+  #place: QueuedDeadline<WaitingAttempt> | undefined;
   #onAbort: (() => void) | undefined;
   #hasLeft = false;
   #outcome: CommandOutcome<Response> | undefined;
@@ -145,13 +145,14 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
     return this.#counted;
   }
 
-  /** Sends the request to the store of this process, or else over `commands`. */
+  /** Sends the request to the store of this process, or else over `commands`. Without an answer by `endMs` the attempt is handed over. */
   send(
-    list: WaitingCalls<WaitingAttempt>,
+    waiting: DeadlineQueue<WaitingAttempt>,
+    endMs: number,
     local: LocalStore | undefined,
     commands: OpenCommands | undefined,
   ): Promise<Result> {
-    this.#list = list;
+    this.#waiting = waiting;
     this.#commands = commands;
     return new Promise((resolve) => {
       this.#resolve = resolve;
@@ -160,7 +161,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
       // A store of this process may have answered already.
       if (this.#outcome !== undefined) return;
       this.counted.goTo(this.located.region);
-      this.#place = list.add(this);
+      this.#place = waiting.add(this, endMs);
       if (this.#options.signal === undefined) return;
       this.#onAbort = this.handOver.bind(this);
       onceAborted(this.#options.signal, this.#onAbort);
@@ -236,7 +237,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   #leave(): void {
     assert(!this.#hasLeft, 'a first attempt either succeeds or is handed over, and only once');
     this.#hasLeft = true;
-    if (this.#place !== undefined) this.#list?.delete(this.#place);
+    if (this.#place !== undefined) this.#waiting?.delete(this.#place);
     if (this.#onAbort !== undefined) this.#options.signal?.removeEventListener('abort', this.#onAbort);
   }
 }

@@ -1,4 +1,4 @@
-import { type Runtime, retryPauseMs } from '@flotilla/runtime';
+import { pauseAfter, type Runtime } from '@flotilla/runtime';
 import type { CallDeadline } from './call-deadline.ts';
 import type { RawClientConfig } from './config.ts';
 
@@ -12,7 +12,7 @@ export async function pauseBeforeRetry(
   { config, runtime }: { readonly config: RawClientConfig; readonly runtime: Runtime },
 ): Promise<void> {
   // An election takes a second or two, and a pause of the same length would double the wait.
-  const retryMaxMs = Math.min(config.retryMaxMs, Math.max(config.retryInitialMs, earlyPauseMs, deadline.spentMs / 8));
-  const delayMs = retryPauseMs(pauses + 1, { retryInitialMs: config.retryInitialMs, retryMaxMs }, runtime.random);
-  await runtime.timers.sleep(delayMs, deadline.signal).catch(() => {});
+  const backoffMaxMs = Math.min(config.retryMaxMs, Math.max(config.retryInitialMs, earlyPauseMs, deadline.spentMs / 8));
+  const policy = { backoffInitialMs: config.retryInitialMs, backoffMaxMs };
+  await pauseAfter(runtime, policy, pauses + 1, deadline.signal).catch(() => {});
 }

@@ -1,7 +1,7 @@
 import { type CallKind, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
-import { retryPauseMs, runBounded } from '@flotilla/runtime';
+import { pauseAfter, retryPolicies, runBounded } from '@flotilla/runtime';
 import type { BytePair } from '@flotilla/txn-client';
 import { admit, CallTime, goesNearby, maxReadsUnderWay, NearbyReader, TransactionError } from '@flotilla/txn-client';
 import { clusterKeyOf, entryValue, expiryOf, withFixedExpiry } from '@flotilla/txn-format';
@@ -418,9 +418,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       pair = answer.present;
       // The refusal has the newest entry, which a pause would let grow stale. So only every fourth conflict is followed by one.
       if (conflicts % 4 !== 3) continue;
-      await deps.runtime.timers.sleep(
-        retryPauseMs(1 + (conflicts >> 2), { retryInitialMs: 2, retryMaxMs: 50 }, deps.runtime.random),
-      );
+      await pauseAfter(deps.runtime, retryPolicies.conflict, 1 + (conflicts >> 2));
       pair = await read();
     }
   }

@@ -1,9 +1,7 @@
-import { backoffMs, type Runtime } from '@flotilla/runtime';
+import { backoffMs, type Runtime, retry, retryPolicies } from '@flotilla/runtime';
 import { isPassing } from './backend/backend-error.ts';
 import type { CallOptions } from './backend/coordination-backend.ts';
 import { callerError } from './coordination-error.ts';
-
-const pauseBounds = { backoffInitialMs: 50, backoffMaxMs: 1_000 };
 
 /**
  * Retries a call while no server answers it, until it has a result or `signal` aborts. Only for idempotent calls.
@@ -12,22 +10,18 @@ const pauseBounds = { backoffInitialMs: 50, backoffMaxMs: 1_000 };
  * @throws the signal's reason once it has aborted.
  * @throws {CoordinationError} for a permanent failure.
  */
-export async function callPersistently<T>(
+export function callPersistently<T>(
   runtime: Runtime,
   signal: AbortSignal,
   action: string,
   call: (options: CallOptions) => Promise<T>,
 ): Promise<T> {
-  for (let attempt = 1; ; attempt += 1) {
+  const mayRetry = (error: unknown): boolean => {
     signal.throwIfAborted();
-    try {
-      return await call({ signal });
-    } catch (error) {
-      signal.throwIfAborted();
-      if (!isPassing(error)) throw callerError(error, action);
-    }
-    await runtime.timers.sleep(backoffMs(attempt, pauseBounds, runtime.random), signal);
-  }
+    if (!isPassing(error)) throw callerError(error, action);
+    return true;
+  };
+  return retry(runtime, { policy: retryPolicies.call, signal, mayRetry }, () => call({ signal }));
 }
 
 /** Pauses after the `conflicts`-th lost race for a key. The whole pause is random, so that the rivals spread out. */

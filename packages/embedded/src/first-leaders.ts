@@ -1,8 +1,8 @@
 import { flotillapb } from '@flotilla/protocol';
-import type { Timers } from '@flotilla/runtime';
+import { poll, retryPolicies, type Timers } from '@flotilla/runtime';
 
 /** On a slow or full disk the calls wait in the place of the opening, each within its own timeout. */
-const mostLooks = 50;
+const mostLooks = 25;
 
 /**
  * Waits briefly until a store that is alone leads its regions. A call that came earlier would be refused, and would then pause for longer
@@ -12,11 +12,10 @@ export async function awaitFirstLeaders(
   store: { status(): readonly flotillapb.RegionStatus[] },
   timers: Timers,
 ): Promise<void> {
-  for (let look = 0; look < mostLooks; look += 1) {
+  await poll({ timers }, { policy: retryPolicies.inProcess }, (look) => {
     const regions = store.status();
-    if (regions.length > 1 && regions.every(serves)) return;
-    await timers.sleep(1);
-  }
+    return look === mostLooks || (regions.length > 1 && regions.every(serves));
+  });
 }
 
 function serves({ appliedIndex, lastIndex, role }: flotillapb.RegionStatus): boolean {

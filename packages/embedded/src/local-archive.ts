@@ -2,7 +2,7 @@ import { ArchiveWriter, Ledger, type Opening } from '@flotilla/archive';
 import { type ArchiveSettings, answerOf, archiveWarningCodes } from '@flotilla/archive/calls';
 import type { ClusterReach } from '@flotilla/client/routing';
 import { flotillapb } from '@flotilla/protocol';
-import { keepProcessAlive, type Runtime } from '@flotilla/runtime';
+import { keepProcessAlive, poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import type { LocalNode } from '@flotilla/server/local-node';
 import { firstValueFrom } from 'rxjs';
 
@@ -16,7 +16,6 @@ export interface LocalArchiveOptions {
 }
 
 const { Archives } = flotillapb;
-const lookEveryMs = 5;
 
 /** The archives of this process. One listener serves them all. */
 const archives = new Set<LocalArchive>();
@@ -51,13 +50,13 @@ export class LocalArchive {
     options: LocalArchiveOptions,
   ): Promise<LocalArchive> {
     const { runtime } = reach;
-    const take = () => Ledger.take(store, { isAlone: true, clock: runtime.clock });
-    let ledger = take();
-    for (; !(ledger instanceof Ledger); ledger = take()) {
+    const ledger = await poll(runtime, { policy: retryPolicies.inProcess }, async () => {
+      const taken = Ledger.take(store, { isAlone: true, clock: runtime.clock });
+      if (taken instanceof Ledger) return taken;
       const health = await firstValueFrom(store.health);
       if (health.status === 'failed') throw health.error;
-      await runtime.timers.sleep(lookEveryMs);
-    }
+      return undefined;
+    });
     const writer = new ArchiveWriter({
       settings: options.settings,
       ledger,

@@ -7,7 +7,7 @@ import {
   UnavailableError,
 } from '@flotilla/client';
 import { metapb } from '@flotilla/protocol';
-import { Deadline, optionCheck, untilAborted } from '@flotilla/runtime';
+import { Deadline, optionCheck, poll, retryPolicies, untilAborted } from '@flotilla/runtime';
 import {
   gatherToleranceFacts,
   judgeTolerance,
@@ -40,7 +40,6 @@ export interface ReadyParts {
 type ReachOperators = (endpoints: readonly string[]) => Promise<OperatorClient>;
 
 const checkOptions = optionCheck<ReadyOptions>('ready', { replicas: true, signal: true, timeoutMs: true });
-const lookEveryMs = 200;
 const regionsPerPage = 256;
 
 /**
@@ -54,7 +53,6 @@ export async function untilReady(parts: ReadyParts, options: ReadyOptions): Prom
   const { replicas = 1, signal: caller, timeoutMs = 60_000 } = options;
   checkReplicas(replicas, cluster);
   if (!(timeoutMs >= 0)) throw new InvalidArgumentError(`timeoutMs must be a number of at least 0; got ${timeoutMs}`);
-  const { timers } = cluster.runtime;
   using deadline = new Deadline(cluster.runtime, { signal: caller, timeoutMs, others: [closed] });
   const { signal } = deadline;
   let lastLack = 'the scheduler has not answered';
@@ -69,12 +67,12 @@ export async function untilReady(parts: ReadyParts, options: ReadyOptions): Prom
     return operators;
   };
   try {
-    for (; ; await timers.sleep(lookEveryMs, signal)) {
+    await poll(cluster.runtime, { policy: retryPolicies.change, signal }, async () => {
       signal.throwIfAborted();
       const lack = await untilAborted(findLack(parts, reach, replicas, signal), signal);
-      if (lack === undefined) return;
-      lastLack = lack;
-    }
+      lastLack = lack ?? lastLack;
+      return lack === undefined;
+    });
   } catch (error) {
     if (closed.aborted) throw new ClosedError('the database is closed');
     if (caller?.aborted === true) throw new CancelledError('the caller gave up', { cause: caller.reason });

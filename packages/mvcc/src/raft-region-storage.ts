@@ -1,7 +1,7 @@
 import { type errorpb, type kvrpcpb, raft_cmdpb } from '@flotilla/protocol';
 import { dataDamaged, type RaftStore, type RaftStoreHandle, type RegionSnapshot } from '@flotilla/raftstore';
 import { successorOf } from '@flotilla/region';
-import { type Timers, TransientMap } from '@flotilla/runtime';
+import { poll, retryPolicies, type Timers, TransientMap } from '@flotilla/runtime';
 import { clusterKeyOf } from '@flotilla/txn-format';
 import type {
   RecordChange,
@@ -14,9 +14,6 @@ import type {
 } from './region-storage.ts';
 
 const { CmdType } = raft_cmdpb;
-
-/** How often a store looks whether a write of unknown outcome has been decided. */
-const settleRetryMs = 100;
 
 /** The replicated regions of a store. */
 export function createRaftRegionStorage(
@@ -106,14 +103,13 @@ export function createRaftRegionStorage(
   async function untilSettled(context: kvrpcpb.Context, term: number, { key }: RecordChange): Promise<void> {
     // A key that no record has, in the same region as long as the written one is.
     const nothing = { family: 'lock', key: successorOf(key), value: undefined } as const;
-    while (true) {
+    await poll({ timers }, { policy: retryPolicies.change }, async () => {
       const seen = view(context);
-      if (seen.type === 'refused' && !isPassing(seen.error)) return;
-      if (seen.type === 'done' && seen.value.term !== term) return;
+      if (seen.type === 'refused' && !isPassing(seen.error)) return true;
+      if (seen.type === 'done' && seen.value.term !== term) return true;
       const { error } = await execute(context, term, [toRequest(nothing)]);
-      if (error === undefined || !isPassing(error)) return;
-      await timers.sleep(settleRetryMs);
-    }
+      return error === undefined || !isPassing(error);
+    });
   }
 }
 

@@ -4,7 +4,7 @@ import {
   InvariantError,
   keepProcessAlive,
   nextTurn,
-  retryPauseMs,
+  pauseAfter,
   type TimerHandle,
   whenAborted,
 } from '@flotilla/runtime';
@@ -301,21 +301,19 @@ export class LeasingWorker<Value> implements QueueWorker {
   }
 
   async #recover(error: unknown, failures: number): Promise<void> {
-    const { random, timers } = this.#store.runtime;
     const isConflict = error instanceof TransactionError && error.isRetryable;
     this.#mayFindJobs = true;
     if (isConflict) this.#shardsUntilMs = this.#clock.localMs() + limits.shardsForMs;
     else this.#reports.trouble(error);
     // Shards help more than a pause.
     if (isConflict && failures <= limits.conflictsWithoutPause) return;
-    const retryMaxMs = Math.min(isConflict ? 100 : 2_000, this.#settings.leaseMs / 10);
-    const retryInitialMs = isConflict ? Math.max(1, this.#roundMs) : 50;
-    const pauseMs = retryPauseMs(
-      failures - (isConflict ? limits.conflictsWithoutPause : 0),
-      { retryInitialMs, retryMaxMs },
-      random,
-    );
-    await timers.sleep(pauseMs, this.#isClosing ? undefined : this.#closing.signal).catch(() => {});
+    const policy = {
+      backoffInitialMs: isConflict ? Math.max(1, this.#roundMs) : 50,
+      backoffMaxMs: Math.min(isConflict ? 100 : 2_000, this.#settings.leaseMs / 10),
+    };
+    const counted = failures - (isConflict ? limits.conflictsWithoutPause : 0);
+    const signal = this.#isClosing ? undefined : this.#closing.signal;
+    await pauseAfter(this.#store.runtime, policy, counted, signal).catch(() => {});
   }
 }
 

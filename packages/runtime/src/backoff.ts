@@ -16,7 +16,7 @@ export function backoffMs(failures: number, bounds: BackoffBounds, random?: Rand
   return random === undefined ? fullMs : fullMs * (1 - random.fraction() / 2);
 }
 
-/** {@link backoffMs} for the configurations of clients, which name its bounds `retryInitialMs` and `retryMaxMs`. */
+/** @deprecated Use {@link backoffMs}, which differs only in the names of its bounds. */
 export function retryPauseMs(
   failures: number,
   { retryInitialMs, retryMaxMs }: { readonly retryInitialMs: number; readonly retryMaxMs: number },

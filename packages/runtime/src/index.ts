@@ -12,6 +12,7 @@ export {
 export { type Clock, processClock, systemClock } from './clock.ts';
 export { ConfigError, type ConfigRules, checkConfig, wholeNumberViolations } from './config.ts';
 export { Deadline, type DeadlineEnd, type DeadlineErrors, type DeadlineLimits } from './deadline.ts';
+export { DeadlineQueue, type QueuedDeadline } from './deadline-queue.ts';
 export {
   makeDirectoryDurably,
   renameDurably,
@@ -37,6 +38,7 @@ export { copyBytes, copyToBuffer, withOwnBytes } from './own-bytes.ts';
 export { createPinoLogger, type LogDestination, type PinoLoggerOptions } from './pino-logger.ts';
 export type { Random } from './random.ts';
 export { rangeFlawOf } from './range-flaw.ts';
+export { type Look, pauseAfter, poll, type RepeatPlan, type RetryPlan, repeat, retry, retryPolicies } from './retry.ts';
 export { runBounded } from './run-bounded.ts';
 export type { Runtime } from './runtime.ts';
 export { createSeededRandom } from './seeded-random.ts';

@@ -1,5 +1,5 @@
 import { timeOfTick } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, repeat } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { TransactionClient } from './transaction-client.ts';
 
@@ -27,7 +27,7 @@ export interface VersionCollectionOptions {
  */
 export function repeatVersionCollection(options: VersionCollectionOptions): () => Promise<void> {
   const { client, defaultLifetimeMs, isResponsible, schedulerClient } = options;
-  const { clock, logger, timers } = options.runtime;
+  const { clock, logger } = options.runtime;
   const stopping = new AbortController();
   const { signal } = stopping;
   let lifetimeMs = defaultLifetimeMs;
@@ -50,17 +50,16 @@ export function repeatVersionCollection(options: VersionCollectionOptions): () =
       if (!signal.aborted) logger.warn('old versions could not be collected; trying again later', { error });
     }
   };
-  const repeat = async (): Promise<void> => {
+  const pauseMs = (): number => Math.min(lifetimeMs / 2, maxLookMs);
+  const run = async (): Promise<void> => {
     if (options.catchesUp === true) await look(isOverdue);
-    while (!signal.aborted) {
-      const pauseMs = Math.min(lifetimeMs / 2, maxLookMs);
-      await timers.sleep(pauseMs, signal).catch(() => {});
-      if (signal.aborted || !isResponsible()) continue;
+    await repeat(options.runtime, { firstPauseMs: pauseMs(), pauseMs, signal }, async () => {
+      const pausedMs = pauseMs();
       // A timer may be a little early.
-      await look(() => clock.monotonicMs() - lastRunMs > (lifetimeMs - pauseMs) / 2);
-    }
+      if (isResponsible()) await look(() => clock.monotonicMs() - lastRunMs > (lifetimeMs - pausedMs) / 2);
+    });
   };
-  const repeating = repeat();
+  const repeating = run();
   return () => {
     stopping.abort(new Error('the database is closing'));
     return repeating;

@@ -1,6 +1,6 @@
 import type { CallOptions } from '@flotilla/client';
 import type { Admission, RegionCallOptions } from '@flotilla/client/routing';
-import { Deadline, type DeadlineErrors, type Runtime } from '@flotilla/runtime';
+import { Deadline, type DeadlineErrors, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
 import type { TransactionConfig } from './config.ts';
 import type { TimestampSource } from './timestamp-source.ts';
@@ -15,9 +15,6 @@ interface TimeDependencies {
 
 /** The time that a request is expected to need at the end of a wait. */
 const lastRequestMs = 50;
-
-/** The pause before a scheduler that could not answer is asked again. */
-const askAgainMs = 200;
 
 const notDone = (limitMs: number): string => `the call was not done within ${Math.round(limitMs)} ms`;
 
@@ -156,7 +153,10 @@ export class CallTime extends Deadline<TransactionError> {
       const fail = (error: unknown): void => {
         if (isSchedulerError(error, 'unavailable') || isSchedulerError(error, 'notBootstrapped')) {
           failure = error as Error;
-          this.#deps.runtime.timers.after(askAgainMs, () => this.ended ?? work().then(succeed, fail));
+          this.#deps.runtime.timers.after(
+            retryPolicies.change.backoffMaxMs,
+            () => this.ended ?? work().then(succeed, fail),
+          );
           return;
         }
         leave();

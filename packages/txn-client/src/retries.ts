@@ -1,4 +1,4 @@
-import { retryPauseMs } from '@flotilla/runtime';
+import { backoffMs } from '@flotilla/runtime';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import type { RetryPermit } from './retry-queue.ts';
@@ -51,7 +51,8 @@ export class Retries {
   async #backOff(count: number): Promise<void> {
     const { config, runtime } = this.#deps;
     const { options, remainingMs } = this.#time;
-    const delayMs = Math.min(remainingMs, retryPauseMs(count, config, runtime.random));
+    const policy = { backoffInitialMs: config.retryInitialMs, backoffMaxMs: config.retryMaxMs };
+    const delayMs = Math.min(remainingMs, backoffMs(count, policy, runtime.random));
     await runtime.timers.sleep(delayMs, options.signal).catch(() => {});
   }
 }

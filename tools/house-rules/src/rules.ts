@@ -6,6 +6,7 @@ import { librariesRule } from './libraries.ts';
 import { linksRule } from './links.ts';
 import { mapRule } from './map.ts';
 import { namesRule } from './names.ts';
+import { pausesRule } from './pauses.ts';
 import { platformsRule } from './platforms.ts';
 import { seamsRule } from './seams.ts';
 import { timestampsRule } from './timestamps.ts';
@@ -20,6 +21,7 @@ export const rules: readonly Rule[] = [
   docCommentsRule,
   seamsRule,
   timestampsRule,
+  pausesRule,
   platformsRule,
   hygieneRule,
   mapRule,

@@ -276,3 +276,18 @@ describe('timestamps', () => {
     expect(check('timestamps', [source(lines.join('\n'))])).toEqual([]);
   });
 });
+
+describe('pauses', () => {
+  const linesOf = (text: string, path?: string) => check('pauses', [source(text, path)]).map(({ line }) => line);
+
+  it('refuses a sleep in the body or the header of a loop', () => {
+    expect(linesOf('for (;;) {\n  if (a) {\n    await timers.sleep(1);\n  }\n}\n')).toEqual([3]);
+    expect(linesOf('while (a) await timers.sleep(1);\ndo await sleep(1);\nwhile (a);\n')).toEqual([1, 2]);
+    expect(linesOf('while (\n  a\n) {\n  await timers.sleep(1);\n}\n')).toEqual([4]);
+  });
+
+  it('accepts a sleep after a loop, and reports an exception that is needless', () => {
+    expect(linesOf('for (;;) {\n  a();\n}\nawait timers.sleep(1);\n')).toEqual([]);
+    expect(linesOf('a();\n', 'packages/runtime/src/retry.ts')).toEqual([0]);
+  });
+});

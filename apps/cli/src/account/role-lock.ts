@@ -1,7 +1,9 @@
 // A role has one permission for a range of keys, so adding or removing `read` or `write` means reading that permission and writing it
 // back. etcd's protocol has no condition for that write, and a new one would be ignored by the replicas of an earlier version. So commands
 // take turns by a lease with a fixed id: nodes of every version grant it to one caller at a time, and it ends when its holder dies.
+
 import { etcdserverpb } from '@flotilla/protocol';
+import { poll, retryPolicies } from '@flotilla/runtime';
 import { type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import type { AccountsClient } from './accounts-client.ts';
@@ -12,7 +14,6 @@ const { Auth, Lease } = etcdserverpb;
 const ID = 0x726f6c654c6f636bn;
 const ttlMs = 10_000;
 const longestWaitMs = 3 * ttlMs;
-const pauseMs = 50;
 
 /**
  * Runs `change`, which reads a role and writes once, while no other command does so. Neither an alarm, under which no lease is granted,
@@ -54,16 +55,15 @@ export async function withRolesLocked(
 
 /** Resolves with the time until which the lease is surely this command's, which is -Infinity if the lease was not to be had. */
 async function takeLease({ interrupt, runtime }: CommandContext, accounts: AccountsClient): Promise<number> {
-  const { clock, timers } = runtime;
-  for (const endMs = clock.monotonicMs() + longestWaitMs; clock.monotonicMs() < endMs; ) {
-    const askedMs = clock.monotonicMs();
+  const plan = { policy: retryPolicies.change, signal: interrupt, timeoutMs: longestWaitMs };
+  const endMs = await poll(runtime, plan, async () => {
+    const askedMs = runtime.clock.monotonicMs();
     try {
       await accounts.call(Lease.leaseGrant, { ID, TTL: BigInt(ttlMs / 1_000) });
       return askedMs + ttlMs;
     } catch (error) {
-      if ((error as Error).message !== 'lease already exists') break;
+      return (error as Error).message === 'lease already exists' ? undefined : Number.NEGATIVE_INFINITY;
     }
-    await timers.sleep(pauseMs, interrupt);
-  }
-  return Number.NEGATIVE_INFINITY;
+  });
+  return endMs ?? Number.NEGATIVE_INFINITY;
 }

@@ -1,11 +1,10 @@
-import type { Timers } from '@flotilla/runtime';
+import { poll, retryPolicies, type Timers } from '@flotilla/runtime';
 
-const pollMs = 200;
 const requestTimeoutMs = 2_000;
 
 /** Resolves when `url` answers 200; rejects with the signal's reason when it aborts first. */
 export async function waitUntilReady(url: string, timers: Timers, signal: AbortSignal): Promise<void> {
-  while (!(await answersOk(url, signal))) await timers.sleep(pollMs, signal);
+  await poll({ timers }, { policy: retryPolicies.change, signal }, () => answersOk(url, signal));
 }
 
 async function answersOk(url: string, signal: AbortSignal): Promise<boolean> {

@@ -1,5 +1,5 @@
 import type { PlaygroundOrder, PlaygroundWorkload } from '@flotilla/console';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, repeat } from '@flotilla/runtime';
 import type { KeyCollection } from '@flotilla/transaction';
 import { describeFailure } from '../failure.ts';
 import { PauseLog } from './pause-log.ts';
@@ -82,11 +82,8 @@ export class Workload {
   }
 
   async #repeat(pauseMs: number, signal: AbortSignal, step: () => Promise<void>): Promise<void> {
-    while (!signal.aborted) {
-      // A read that fails proves nothing, and the next one checks the same writes.
-      await step().catch(() => {});
-      await this.#options.runtime.timers.sleep(pauseMs, signal).catch(() => {});
-    }
+    // A read that fails proves nothing, and the next one checks the same writes.
+    await repeat(this.#options.runtime, { pauseMs, signal }, () => step().catch(() => {}));
   }
 
   /** Each attempt has a key of its own: one that failed may have been applied or not, and does not count. */

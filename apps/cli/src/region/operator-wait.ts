@@ -1,11 +1,10 @@
 import { type flotillapb, schedulerpb } from '@flotilla/protocol';
+import { poll, retryPolicies } from '@flotilla/runtime';
 import type { ClusterOperators } from '../cluster-connection.ts';
 import { type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { withUserKeys } from '../key-range-text.ts';
 import { operatorState } from './region-table.ts';
-
-const pollIntervalMs = 200;
 
 /**
  * Waits until an operator has ended, and tells on standard error which steps are done. An interrupt ends the waiting, not
@@ -21,18 +20,16 @@ export async function waitForOperator(
   const { terminal, runtime, interrupt } = context;
   let told = 0;
   try {
-    for (let current = ordered; ; ) {
+    return await poll(runtime, { policy: retryPolicies.change, signal: interrupt }, async (look) => {
+      const current = look === 1 ? ordered : await operators.find(ordered.id, interrupt);
+      if (current === undefined || current.regionId !== ordered.regionId) throw forgotten(ordered);
       for (const step of current.steps.slice(told)) {
         if (!step.isFinished) break;
         told += 1;
         terminal.writeError(`${terminal.style('error', 'green', '✓')} ${withUserKeys(step.description)}\n`);
       }
-      if (current.status !== schedulerpb.OperatorStatus.RUNNING) return checkDone(current);
-      await runtime.timers.sleep(pollIntervalMs, interrupt);
-      const found = await operators.find(ordered.id, interrupt);
-      if (found === undefined || found.regionId !== ordered.regionId) throw forgotten(ordered);
-      current = found;
-    }
+      return current.status !== schedulerpb.OperatorStatus.RUNNING && checkDone(current);
+    });
   } catch (error) {
     if (interrupt.aborted) {
       const { id, regionId } = ordered;

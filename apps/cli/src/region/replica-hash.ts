@@ -1,5 +1,6 @@
 import { flotillapb, type metapb } from '@flotilla/protocol';
 import { epochOf, isSameEpoch } from '@flotilla/region';
+import { poll, retryPolicies } from '@flotilla/runtime';
 import type { ClusterConnection } from '../cluster-connection.ts';
 import type { CommandContext } from '../command-context.ts';
 
@@ -20,7 +21,6 @@ export interface RegionHashes {
   readonly verdict: 'equal' | 'different' | 'unknown';
 }
 
-const pollIntervalMs = 100;
 const { Computed, Matched, Mismatched, Failed } = flotillapb.RegionHashState;
 
 /**
@@ -35,7 +35,7 @@ export async function compareReplicas(
   const { runtime, options, interrupt } = context;
   const untilMs = runtime.clock.monotonicMs() + options.timeoutMs;
   const operators = await connection.operators(interrupt);
-  for (;;) {
+  return poll(runtime, { policy: retryPolicies.change, signal: interrupt }, async () => {
     const { region, leader } = await operators.getRegion(regionId, interrupt);
     const peers = region?.peers ?? [];
     const begun = await beginCheck(connection, regionId, peers, leader, interrupt);
@@ -51,8 +51,8 @@ export async function compareReplicas(
     } else if (isLate) {
       return notCompared(regionId, peers, begun.reason);
     }
-    await runtime.timers.sleep(pollIntervalMs, interrupt);
-  }
+    return undefined;
+  });
 }
 
 type Begun =
@@ -120,7 +120,7 @@ async function replicaHash(
   { first, untilMs, hasChanged }: Check,
 ): Promise<ReplicaHash | 'overtaken'> {
   const { regionId, index } = first;
-  for (;;) {
+  return poll<ReplicaHash | 'overtaken'>(runtime, { policy: retryPolicies.change, signal: interrupt }, async () => {
     const report = await connection.regionHash(peer.storeId, { regionId, compute: false }, interrupt);
     let problem = 'has not computed it yet';
     if (report.type === 'silent') {
@@ -136,9 +136,8 @@ async function replicaHash(
       if (report.response.regionError !== undefined) problem = report.response.regionError.message;
     }
     if (runtime.clock.monotonicMs() >= untilMs) return { peer, hash: undefined, problem };
-    if (await hasChanged()) return 'overtaken';
-    await runtime.timers.sleep(pollIntervalMs, interrupt);
-  }
+    return (await hasChanged()) && 'overtaken';
+  });
 }
 
 /** The result for a region whose replicas could not be compared. */

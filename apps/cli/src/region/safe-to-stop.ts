@@ -1,5 +1,5 @@
 import type { metapb } from '@flotilla/protocol';
-import type { Deadline } from '@flotilla/runtime';
+import { type Deadline, poll, retryPolicies } from '@flotilla/runtime';
 import { judgeTolerance } from '@flotilla/scheduler-client';
 import type { ClusterConnection } from '../cluster-connection.ts';
 import { askInTime, explainingLostMajority } from '../command/lost-majority.ts';
@@ -23,8 +23,6 @@ type Verdict = { readonly ids: readonly number[] } & (
 );
 
 type NamedStores = SafeToStopArguments['stores'];
-
-const pollIntervalMs = 500;
 
 /** `store safe-to-stop`: ends with 0 only if every region and the scheduler keep a majority without these nodes. It stops nothing. */
 export const safeToStop: Command<SafeToStopArguments> = async (context, { stores, wait }) => {
@@ -71,25 +69,21 @@ function idOf(name: number | string, stores: readonly metapb.Store[]): number {
 async function waitUntilSafe(context: CommandContext, named: NamedStores, names: string): Promise<Verdict> {
   const { interrupt, runtime, terminal } = context;
   let reported: string | undefined;
-  const pause = (reason: string): Promise<void> => {
+  const report = (reason: string): undefined => {
     if (reason !== reported) terminal.writeError(`waiting to stop ${names}: ${reason}\n`);
     reported = reason;
-    return runtime.timers.sleep(pollIntervalMs, interrupt);
   };
-  const follow = async (connection: ClusterConnection): Promise<Verdict> => {
-    for (;;) {
+  const plan = { policy: retryPolicies.outage, signal: interrupt };
+  const follow = (connection: ClusterConnection): Promise<Verdict> =>
+    poll(runtime, plan, async () => {
       const verdict = await judge(context, connection, named);
-      if (verdict.isSafe) return verdict;
-      await pause(verdict.reason);
-    }
-  };
-  for (;;) {
-    try {
-      return await explainingLostMajority(context, (timed) => withConnection(timed, follow));
-    } catch (error) {
+      return verdict.isSafe ? verdict : report(verdict.reason);
+    });
+  return poll(runtime, plan, () =>
+    explainingLostMajority(context, (timed) => withConnection(timed, follow)).catch((error: unknown) => {
       const failure = describeFailure(error);
       if (interrupt.aborted || failure.exitCode !== exitCode.unavailable) throw error;
-      await pause(failure.message);
-    }
-  }
+      return report(failure.message);
+    }),
+  );
 }

@@ -1,4 +1,5 @@
 import { flotillapb, metapb } from '@flotilla/protocol';
+import { poll, retryPolicies } from '@flotilla/runtime';
 import type { ClusterOperators } from '../cluster-connection.ts';
 import { type Command, type CommandContext, CommandError, printResult, withOperators } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
@@ -18,7 +19,6 @@ interface Progress {
 
 const { RemoveStore, RestoreStore } = flotillapb.StoreStateChange;
 const { Offline, Tombstone, Up } = metapb.StoreState;
-const pollIntervalMs = 500;
 
 /** `store remove`: drains a store, running or lost, and removes it permanently. Run again, it reports the progress. */
 export const removeStore: Command<StoreChangeArguments> = (context, { store, wait }) =>
@@ -43,7 +43,7 @@ async function progressOf({ interrupt }: CommandContext, operators: ClusterOpera
 /** Reports each change on standard error. An interrupt ends the waiting, not the removal. */
 async function waitForRemoval(context: CommandContext, operators: ClusterOperators, id: number): Promise<Progress> {
   let reported: number | undefined;
-  for (;;) {
+  return poll(context.runtime, { policy: retryPolicies.outage, signal: context.interrupt }, async () => {
     const progress = await progressOf(context, operators, id);
     if (progress.state === Tombstone) return progress;
     if (progress.state === Up) {
@@ -51,8 +51,8 @@ async function waitForRemoval(context: CommandContext, operators: ClusterOperato
     }
     if (progress.replicasLeft !== reported) context.terminal.writeError(`store ${id} ${leavingText(progress)}\n`);
     reported = progress.replicasLeft;
-    await context.runtime.timers.sleep(pollIntervalMs, context.interrupt);
-  }
+    return undefined;
+  });
 }
 
 function leavingText({ replicasLeft }: Progress): string {

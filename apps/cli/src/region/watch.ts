@@ -1,3 +1,4 @@
+import { repeat } from '@flotilla/runtime';
 import type { CommandContext } from '../command-context.ts';
 
 /** Pause between two looks. */
@@ -14,13 +15,13 @@ export async function writeOnceOrWatch(
 ): Promise<void> {
   const { terminal, interrupt, runtime } = context;
   const clear = isWatching && terminal.isOutputTty ? terminal.erase('screen') : '';
-  for (;;) {
+  await repeat(runtime, { pauseMs: watchIntervalMs, signal: interrupt }, async () => {
     const rendered = await render();
     const pages = typeof rendered === 'string' ? [rendered] : rendered;
     // What is written together does not flicker; what is written once may be long, and begins to show at once.
     if (isWatching) await terminal.write(`${clear}${[...pages].join('')}`);
     else for (const page of pages) await terminal.write(page);
-    if (!isWatching) return;
-    await runtime.timers.sleep(watchIntervalMs, interrupt);
-  }
+    return isWatching ? undefined : 'done';
+  });
+  interrupt.throwIfAborted();
 }

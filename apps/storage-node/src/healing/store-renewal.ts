@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import { poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { damageWithoutKeys } from '@flotilla/scheduler';
 import type { DataDirectory } from '../data-directory.ts';
 import { currentEndpoints, type SchedulerLink } from '../scheduler-link.ts';
@@ -19,7 +19,6 @@ export interface StoreRenewalOptions {
   readonly onWait: (reason: string) => void;
 }
 
-const askAgainMs = 1_000;
 /** Keeps a node that a supervisor starts again and again on a failing disk from adding stores without end. */
 const maxUnreplacedStores = 3;
 
@@ -40,13 +39,13 @@ export async function giveUpStore(options: StoreRenewalOptions): Promise<void> {
     throw manualRefusalOf(damage, obstacle, { dataDir: directory.path, storeId });
   }
   const request = { clusterId: link.client.clusterId, storeId, formerStoreIds, address, runtime, signal };
-  for (;;) {
+  await poll(runtime, { policy: retryPolicies.outage, signal }, async () => {
     const verdict = await askConsent({ ...request, endpoints: currentEndpoints(link) });
-    if (verdict.type === 'yes') break;
+    if (verdict.type === 'yes') return true;
     if (verdict.type === 'never') throw refusalOf(damage, verdict.reason, directory.path);
     options.onWait(verdict.reason);
-    await runtime.timers.sleep(askAgainMs, signal);
-  }
+    return false;
+  });
   await setStoreAside(directory, {
     count: (renewal?.count ?? 0) + 1,
     atMs: runtime.clock.wallMs(),

@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, repeat } from '@flotilla/runtime';
 import type { WaitListener } from '../start-wait.ts';
 import type { StorageNode } from '../storage-node.ts';
 import type { Notify } from './notify-socket.ts';
@@ -30,7 +30,7 @@ export class StartReport {
 
   /** Reports until the node is ready, as its `/readyz` says, or the signal aborts. A message that is not taken is sent again. Never rejects. */
   async follow(started: Promise<Pick<StorageNode, 'readiness'>>, signal: AbortSignal): Promise<void> {
-    const { clock, timers } = this.#runtime;
+    const { clock } = this.#runtime;
     let node: Pick<StorageNode, 'readiness'> | undefined;
     started.then(
       (running) => {
@@ -39,16 +39,17 @@ export class StartReport {
       () => {},
     );
     let sent = { text: '', atMs: 0 };
-    while (!signal.aborted) {
+    const pauseMs = (): number => (this.#hasWarned ? 5 * lookEveryMs : lookEveryMs);
+    await repeat(this.#runtime, { pauseMs, signal }, async () => {
       const lines = this.#linesOf(node);
       const now = { text: lines.join(), atMs: clock.monotonicMs() };
       const isDue = now.text !== sent.text || now.atMs - sent.atMs >= extendEveryMs;
       if (isDue && (await this.#send(lines))) {
-        if (lines[0] === 'READY=1') return;
+        if (lines[0] === 'READY=1') return 'done';
         sent = now;
       }
-      await timers.sleep(this.#hasWarned ? 5 * lookEveryMs : lookEveryMs, signal).catch(() => {});
-    }
+      return undefined;
+    });
   }
 
   async stopping(): Promise<void> {

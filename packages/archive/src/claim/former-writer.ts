@@ -2,7 +2,7 @@
 // that is named after the head. A writer that answers knocks looks for that file every two seconds, and answers with a new head.
 //
 // Silence is only evidence. A writer that was merely slow finds its next number taken, and is deposed.
-import type { Runtime } from '@flotilla/runtime';
+import { poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import type { ArchiveFiles } from '../archive-files.ts';
 import { knockFileOf } from '../format/file-names.ts';
 import type { ArchiveView } from './archive-view.ts';
@@ -11,7 +11,6 @@ import type { ArchiveView } from './archive-view.ts';
 export const knockLookMs = 2_000;
 /** How long a successor waits for a file: from a writer that answers knocks, and from one that uploads each second while it is busy. */
 const silenceMs = { afterKnock: 7_000, withoutKnock: 3_000 };
-const lookEveryMs = 500;
 
 /** Leaves a knock, if the head's writer would look for one. @throws {BackupError} what the target fails with. */
 export async function knock(files: ArchiveFiles, { head, last }: ArchiveView): Promise<void> {
@@ -32,12 +31,12 @@ export async function staysSilent(
   if (head === undefined || head.isClosed) return true;
   const hasKnocked = head.answersKnocks !== undefined;
   const endMs = clock.monotonicMs() + (hasKnocked ? silenceMs.afterKnock : silenceMs.withoutKnock);
-  for (let isOver = false; !isOver; ) {
-    await timers.sleep(lookEveryMs, files.signal);
-    isOver = clock.monotonicMs() >= endMs;
-    if ((await files.sequences(last + 1)).length === 0) continue;
-    if (hasKnocked) await files.remove(knockFileOf(last)).catch(() => {});
-    return false;
-  }
-  return true;
+  // Only a look that begins after the time can show that the writer was silent throughout.
+  const writer = await poll({ timers }, { policy: retryPolicies.outage, signal: files.signal }, async (look) => {
+    if (look === 1) return undefined;
+    const isOver = clock.monotonicMs() >= endMs;
+    return (await files.sequences(last + 1)).length > 0 ? 'there' : isOver && 'silent';
+  });
+  if (writer === 'there' && hasKnocked) await files.remove(knockFileOf(last)).catch(() => {});
+  return writer === 'silent';
 }

@@ -1,4 +1,4 @@
-import { whenAborted } from '@flotilla/runtime';
+import { repeat, whenAborted } from '@flotilla/runtime';
 import { type ArchiveAccess, ArchiveFiles } from '../archive-files.ts';
 import { isBackupError } from '../backup-error.ts';
 import { knockLookMs } from '../claim/former-writer.ts';
@@ -132,12 +132,12 @@ export class ArchiveSession {
     // A successor would neither knock nor wait behind such a file.
     if (answersKnocks && (first.isClosed || first.answersKnocks !== 'always')) await this.#rounds.complete('wanted');
     this.#options.onSeated();
-    while (true) {
-      await runtime.timers.sleep(knockLookMs, signal);
+    await repeat(runtime, { firstPauseMs: knockLookMs, pauseMs: knockLookMs, signal }, async () => {
       const { hasChanges, head } = this.log;
       const isListening = answersKnocks || (hasChanges && head?.answersKnocks !== undefined);
-      if (head === undefined || head.isClosed || !isListening) continue;
+      if (head === undefined || head.isClosed || !isListening) return;
       if (await files.has(knockFileOf(head.sequence)).catch(() => false)) await this.#rounds.complete('wanted');
-    }
+    });
+    throw signal.reason;
   }
 }

@@ -1,11 +1,13 @@
 import type { ClusterReach } from '@flotilla/client/routing';
 import { flotillapb } from '@flotilla/protocol';
 import {
-  backoffMs,
   Deadline,
   formatDuration,
   formatTime,
+  pauseAfter,
+  poll,
   type Runtime,
+  retryPolicies,
   type TimerHandle,
   untilAborted,
 } from '@flotilla/runtime';
@@ -217,7 +219,7 @@ export class ArchiveWriter {
       if (this.#isHalted || isStuck) deadline.end(this.#incomplete());
     });
     try {
-      while (true) {
+      await poll(this.#runtime, { policy: retryPolicies.change, signal: deadline.signal }, async () => {
         await this.#changed.until(deadline.signal, () => this.#session !== undefined);
         const session = this.#session as ArchiveSession;
         const work = extent === 'changes' ? session.completeChanges() : session.complete(extent === 'final');
@@ -228,9 +230,8 @@ export class ArchiveWriter {
             return false;
           },
         );
-        if (await untilAborted(isDone, deadline.signal)) return;
-        await timers.sleep(100, deadline.signal);
-      }
+        return untilAborted(isDone, deadline.signal);
+      });
     } finally {
       look.cancel();
     }
@@ -246,7 +247,6 @@ export class ArchiveWriter {
 
   async #run(): Promise<void> {
     const { signal } = this.#closing;
-    const { random, timers } = this.#runtime;
     for (let failures = 0; !signal.aborted; ) {
       try {
         await this.#runSession();
@@ -256,7 +256,7 @@ export class ArchiveWriter {
         this.#isHalted = true;
         this.#progress.fail('upload', error);
         failures += 1;
-        await timers.sleep(backoffMs(failures, sessionPauses, random), signal).catch(() => {});
+        await pauseAfter(this.#runtime, sessionPauses, failures, signal).catch(() => {});
       }
     }
   }

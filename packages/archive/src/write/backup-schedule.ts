@@ -1,4 +1,4 @@
-import { Semaphore } from '@flotilla/runtime';
+import { repeat, Semaphore } from '@flotilla/runtime';
 import type { ChangeFileHeader, Manifest } from '../format/file-content.ts';
 import { baseSequenceOf, changeFileOf, fullBackupName, manifestFileOf } from '../format/file-names.ts';
 import { unlessDamaged } from '../read/last-file.ts';
@@ -55,10 +55,10 @@ export class BackupSchedule {
   /** Makes full backups until the session ends. @throws {OvertakenError} */
   async runBackups(): Promise<never> {
     const { limits, runtime, signal } = this.#parts;
-    while (true) {
-      await this.#persist('backup', longestPauseMs, () => this.#backUpIfNeeded(false));
-      await runtime.timers.sleep(limits.roundMs, signal);
-    }
+    await repeat(runtime, { pauseMs: limits.roundMs, signal }, () =>
+      this.#persist('backup', longestPauseMs, () => this.#backUpIfNeeded(false)),
+    );
+    throw signal.reason;
   }
 
   /**
@@ -70,8 +70,8 @@ export class BackupSchedule {
   async runRetention({ known }: Claim): Promise<never> {
     const { files, keepMs, limits, log, runtime, signal } = this.#parts;
     const everyMs = Math.min(limits.retentionEveryMs, keepMs / 4);
-    while (true) {
-      await this.#persist('retention', everyMs, async () => {
+    await repeat(runtime, { pauseMs: everyMs, signal }, () =>
+      this.#persist('retention', everyMs, async () => {
         await log.confirm();
         const { head } = log;
         if (head !== undefined) {
@@ -81,9 +81,9 @@ export class BackupSchedule {
         await removeOldFiles(this.#parts, this.#shelf, { known, steadyMs: log.steadyMs ?? 0 });
         await this.#shelf.findChainEnds(head?.chain ?? known.sequence + 1);
         if (head !== undefined) await removeLeftovers(files, this.#shelf, head.sequence);
-      });
-      await runtime.timers.sleep(everyMs, signal);
-    }
+      }),
+    );
+    throw signal.reason;
   }
 
   /** Makes the full backup that a database needs before it closes, if it needs one. Resolves when the archive can be restored to now. */

@@ -1,4 +1,4 @@
-import { backoffMs } from '@flotilla/runtime';
+import { retry } from '@flotilla/runtime';
 import type { Task } from './progress.ts';
 import type { SessionParts } from './session-parts.ts';
 
@@ -18,16 +18,13 @@ export async function persist<Result>(
   step: () => Promise<Result>,
   { isFatal, pauses = shortPauses }: Persistence = {},
 ): Promise<Result> {
-  for (let failures = 1; ; failures += 1) {
-    try {
-      const result = await step();
-      progress.succeed(task);
-      return result;
-    } catch (error) {
-      signal.throwIfAborted();
-      if (isFatal?.(error) === true) throw error;
-      progress.fail(task, error);
-    }
-    await runtime.timers.sleep(backoffMs(failures, pauses, runtime.random), signal);
-  }
+  const mayRetry = (error: unknown): boolean => {
+    signal.throwIfAborted();
+    if (isFatal?.(error) === true) return false;
+    progress.fail(task, error);
+    return true;
+  };
+  const result = await retry(runtime, { policy: pauses, signal, mayRetry }, () => step());
+  progress.succeed(task);
+  return result;
 }

@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
-import { joinAbort, nextTurn, onceAborted, retryPauseMs, untilAborted } from '@flotilla/runtime';
+import { joinAbort, nextTurn, onceAborted, retry, untilAborted } from '@flotilla/runtime';
 import type { ClientDependencies } from '@flotilla/txn-client';
 import {
   type BytePair,
@@ -212,18 +212,17 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
     const { signal } = this.#ending;
     const limits = { signal, timeoutMs: this.#timeoutMs };
     let time = new CallTime(this.#deps, limits);
-    for (let failures = 1; ; failures += 1) {
-      try {
-        signal.throwIfAborted();
-        return await untilAborted(work(time), signal);
-      } catch (cause) {
-        const error = toTransactionError(cause);
-        if (signal.aborted || (error.code !== 'unavailable' && error.code !== 'lockTimeout')) throw error;
-        if (!time.isGiven || (mayTakeLong && failures === 1)) time = new CallTime(this.#deps, limits);
-        else if (time.isTooLateToAsk) throw time.named(error);
-        await runtime.timers.sleep(retryPauseMs(failures + 3, config, runtime.random), signal);
-      }
-    }
+    const mayRetry = (cause: unknown, failures: number): boolean => {
+      const error = toTransactionError(cause);
+      if (signal.aborted || (error.code !== 'unavailable' && error.code !== 'lockTimeout')) throw error;
+      if (!time.isGiven || (mayTakeLong && failures === 1)) time = new CallTime(this.#deps, limits);
+      else if (time.isTooLateToAsk) throw time.named(error);
+      return true;
+    };
+    if (signal.aborted) throw toTransactionError(signal.reason);
+    // The requests have been repeated with shorter pauses already.
+    const policy = { backoffInitialMs: 8 * config.retryInitialMs, backoffMaxMs: config.retryMaxMs };
+    return retry(runtime, { policy, signal, mayRetry }, () => untilAborted(work(time), signal));
   }
 }
 

@@ -1,5 +1,5 @@
 import { coordinationpb } from '@flotilla/protocol';
-import { type Runtime, whenAborted } from '@flotilla/runtime';
+import { type Runtime, retry, retryPolicies, whenAborted } from '@flotilla/runtime';
 import { BackendError, isBackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
 import type { StepOptions } from '../backend/step-options.ts';
@@ -10,9 +10,6 @@ import type { MachineCallKind, MachineCallOptions, MachineChannel } from './mach
 type Command = coordinationpb.Command;
 type Query = coordinationpb.Query;
 type Answer = coordinationpb.Answer;
-
-/** The pause between two attempts of a read that a replica could not answer yet. */
-const retryMs = 50;
 
 /** Sends calls over a channel, again when a replica says that it cannot answer yet. */
 export class MachineCaller {
@@ -90,22 +87,18 @@ export class MachineCaller {
   }
 
   /** `signal` aborts with the error to end with. */
-  async #attempt(
+  #attempt(
     payload: Uint8Array,
     options: MachineCallOptions & { readonly signal: AbortSignal; readonly sinceMs: number },
   ): Promise<Answer> {
-    const { clock, timers } = this.#runtime;
-    const { kind, signal, sinceMs, timeoutMs } = options;
-    for (;;) {
-      try {
-        return readAnswer(await this.#channel.call(payload, options));
-      } catch (error) {
-        if (signal.aborted && isBackendError(error, 'cancelled')) throw signal.reason;
-        if (kind === 'write' || !isBackendError(error, 'unavailable')) throw error;
-        if (clock.monotonicMs() + retryMs >= sinceMs + timeoutMs) throw error;
-      }
-      await timers.sleep(retryMs, signal);
-    }
+    const { kind, signal, sinceMs } = options;
+    const timeoutMs = sinceMs + options.timeoutMs - this.#runtime.clock.monotonicMs();
+    const mayRetry = (error: unknown): boolean => {
+      if (signal.aborted && isBackendError(error, 'cancelled')) throw signal.reason;
+      return kind !== 'write' && isBackendError(error, 'unavailable');
+    };
+    const plan = { policy: retryPolicies.change, signal, timeoutMs, mayRetry };
+    return retry(this.#runtime, plan, async () => readAnswer(await this.#channel.call(payload, options)));
   }
 }
 

@@ -1,5 +1,12 @@
 import { etcdserverpb } from '@flotilla/protocol';
-import { backoffMs, type Runtime, type TimerHandle, whenAborted, withOwnBytes } from '@flotilla/runtime';
+import {
+  pauseAfter,
+  type Runtime,
+  retryPolicies,
+  type TimerHandle,
+  whenAborted,
+  withOwnBytes,
+} from '@flotilla/runtime';
 import { BackendError, isPassing } from '../backend/backend-error.ts';
 import type { Watch, WatchEvent, WatchRequest, WatchUpdate } from '../backend/watch.ts';
 import { fromWireEvent, toWireWatch } from '../backend/wire-message.ts';
@@ -19,9 +26,6 @@ export interface MachineWatchOptions {
   readonly signal?: AbortSignal | undefined;
   readonly ended: () => void;
 }
-
-/** The first pause before a lost connection is made anew; each doubles the one before. */
-const pauseBounds = { backoffInitialMs: 50, backoffMaxMs: 2_000 };
 
 const done = { done: true, value: undefined } as const;
 
@@ -248,9 +252,8 @@ export class MachineWatch extends ClosableIterator<WatchUpdate> implements Watch
   }
 
   async #pause(): Promise<void> {
-    const { timers, random } = this.#options.runtime;
     this.#failures += 1;
-    await timers.sleep(backoffMs(this.#failures, pauseBounds, random), this.#end.signal);
+    await pauseAfter(this.#options.runtime, retryPolicies.overload, this.#failures, this.#end.signal);
   }
 
   readonly #onAbort = (): void => this.#finish();

@@ -1,4 +1,4 @@
-import { backoffMs, Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
+import { Deadline, pauseAfter, type Runtime, retryPolicies, untilAborted } from '@flotilla/runtime';
 import type { Client } from '@grpc/grpc-js';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
@@ -15,9 +15,6 @@ export interface EtcdStream {
   readonly token: string | undefined;
 }
 
-/** Pauses after failed attempts, in milliseconds: they double from the first to the last, less up to half at random. */
-const firstPauseMs = 20;
-const lastPauseMs = 500;
 /** With another endpoint to turn to, an attempt that may be repeated gets half of the time that is left, and no less than this. */
 const shortestAttemptMs = 200;
 
@@ -85,8 +82,7 @@ export class EtcdConnection {
 
   /** A pause after the `failures`-th failure in a row, counted from 1. Rejects with the signal's reason. */
   pause(failures: number, signal: AbortSignal): Promise<void> {
-    const bounds = { backoffInitialMs: firstPauseMs, backoffMaxMs: lastPauseMs };
-    return this.runtime.timers.sleep(backoffMs(failures, bounds, this.runtime.random), signal);
+    return pauseAfter(this.runtime, retryPolicies.call, failures, signal);
   }
 
   close(): void {

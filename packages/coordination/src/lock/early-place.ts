@@ -47,7 +47,7 @@ export class EarlyPlace {
     const backend = this.#backend;
     if (this.#isSent) return backend.grantLease(request, options);
     this.#isSent = true;
-    const { clock, random, timers } = this.#runtime;
+    const { clock, random } = this.#runtime;
     const leaseId = earlyLeaseId(clock.wallMs(), random);
     const granting = backend.grantLease({ ...request, leaseId }, options);
     const answer = backend.transact(placeTransaction(this.#place, leaseId, this.#onlyIfFree), options);
@@ -59,7 +59,7 @@ export class EarlyPlace {
     } catch (error) {
       if (isBackendError(error, 'outcomeUnknown')) {
         const life = new Deadline(this.#runtime, { timeoutMs: request.ttlMs });
-        this.#remove(revokeLease(backend, leaseId, timers, () => life.remainingMs));
+        this.#remove(revokeLease(backend, leaseId, this.#runtime, () => life.remainingMs));
       }
       if (!isBackendError(error, 'leaseExists')) throw error;
       this.#remove(this.#leaveOtherLease(leaseId, answer, request.ttlMs));

@@ -1,4 +1,4 @@
-import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
+import { Deadline, type Runtime, retry, retryPolicies, untilAborted } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { TransactionResult } from '../backend/transaction.ts';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
@@ -17,8 +17,6 @@ import { intervalWithin, type SessionHoldOptions } from './session-hold.ts';
 
 /** The longest that an abandoned wait blocks on the removal of its place; after that the removal goes on in the background. */
 const tidyMs = 1_000;
-/** The wait between tries to stand in line again while no server answers. */
-const reopenMs = 250;
 
 /** The limits of a wait, and the lease of the resulting hold. */
 export interface WaitOptions extends ScopeOptions {
@@ -117,17 +115,13 @@ async function openWithin(
   isAgain: boolean,
   early: EarlyPlace | undefined,
 ): Promise<Session> {
-  for (;;) {
-    scope.signal.throwIfAborted();
-    try {
-      return await openSessionWithin(backend, options, scope, early);
-    } catch (error) {
-      scope.signal.throwIfAborted();
-      const isPassing = error instanceof ConnectionError || error instanceof TimeoutError;
-      if (!isAgain || !isPassing) throw error;
-    }
-    await runtime.timers.sleep(reopenMs, scope.signal);
-  }
+  const { signal } = scope;
+  const mayRetry = (error: unknown): boolean => {
+    signal.throwIfAborted();
+    return isAgain && (error instanceof ConnectionError || error instanceof TimeoutError);
+  };
+  const plan = { policy: retryPolicies.change, signal, mayRetry };
+  return retry(runtime, plan, () => openSessionWithin(backend, options, scope, early));
 }
 
 async function waitForTurn(

@@ -1,12 +1,10 @@
 import type { MachineClient } from '@flotilla/client';
 import { authpb, coordinationpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, repeat, retryPolicies } from '@flotilla/runtime';
 import { type AccessList, type Grant, type KeyArea, type KeySpan, type Logins, spanOfKey } from '@flotilla/security';
 import { textOfName } from './accounts.ts';
 
 const { GrantArea, PermissionType } = authpb;
-/** The pause before a lost subscription is opened again. */
-const pauseMs = 500;
 
 /**
  * Keeps a process's copy of the permissions in step with the coordination machine, until the returned function is
@@ -31,16 +29,11 @@ export function followAccess(
       stream.close();
     }
   };
-  void (async () => {
-    while (!signal.aborted) {
-      try {
-        await follow();
-      } catch (error) {
-        if (!signal.aborted) logger.debug('what users may do cannot be followed at the moment', { error });
-      }
-      await timers.sleep(pauseMs, signal).catch(() => {});
-    }
-  })();
+  void repeat({ timers }, { pauseMs: retryPolicies.outage.backoffMaxMs, signal }, () =>
+    follow().catch((error: unknown) => {
+      if (!signal.aborted) logger.debug('what users may do cannot be followed at the moment', { error });
+    }),
+  );
   return () => closing.abort();
 }
 

@@ -1,4 +1,4 @@
-import { Deadline, type Runtime } from '@flotilla/runtime';
+import { Deadline, type Runtime, repeat } from '@flotilla/runtime';
 import type { ServiceRegistryConfig } from './config.ts';
 import type { HealthCheck, HealthProber } from './health-check.ts';
 import { HealthTracker } from './health-tracker.ts';
@@ -41,8 +41,7 @@ export class HealthCheckLoop {
   async #run(): Promise<void> {
     const { runtime, config, report, instance, firstDelayMs } = this.#options;
     const { signal } = this.#closing;
-    await runtime.timers.sleep(firstDelayMs, signal).catch(() => undefined);
-    while (!signal.aborted) {
+    await repeat(runtime, { firstPauseMs: firstDelayMs, pauseMs: config.healthCheckIntervalMs, signal }, async () => {
       const status = this.#tracker.record(await this.#isWell());
       if (signal.aborted) return;
       try {
@@ -50,8 +49,7 @@ export class HealthCheckLoop {
       } catch (error) {
         runtime.logger.warn('reporting the result of a health check failed', { service: instance().name, error });
       }
-      await runtime.timers.sleep(config.healthCheckIntervalMs, signal).catch(() => undefined);
-    }
+    });
   }
 
   async #isWell(): Promise<boolean> {

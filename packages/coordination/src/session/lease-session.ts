@@ -1,10 +1,10 @@
 import { type Clock, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
 import type { CoordinationBackend, LeaseGrant } from '../backend/coordination-backend.ts';
 import { throwIfCancelled, unlessCancelled } from '../cancellation.ts';
+import { LeaseExpiry, type Moment } from './lease-expiry.ts';
 import type { Renewal, RenewalService } from './renewal-service.ts';
 import { revokeLease } from './revoke-lease.ts';
 import { type Session, SessionLostError } from './session.ts';
-import { type Moment, SharedDeadline } from './shared-deadline.ts';
 
 /** The dependencies of a session; times in the clock of `renewals`. */
 export interface LeaseSessionOptions {
@@ -25,7 +25,7 @@ export class LeaseSession implements Session {
   readonly #backend: CoordinationBackend;
   readonly #runtime: Runtime;
   readonly #clock: Clock;
-  readonly #deadline = new SharedDeadline();
+  readonly #deadline = new LeaseExpiry();
   readonly #marginMs: number;
   readonly #renewal: Renewal;
   readonly #controller = new AbortController();
@@ -112,6 +112,6 @@ export class LeaseSession implements Session {
   async #shutDown(): Promise<void> {
     if (!this.#controller.signal.aborted) this.#end(new DOMException('the session was closed', 'AbortError'));
     const giveUpAtMs = this.#endedAtMs + this.ttlMs + this.#marginMs;
-    await revokeLease(this.#backend, this.leaseId, this.#runtime.timers, () => giveUpAtMs - this.#clock.monotonicMs());
+    await revokeLease(this.#backend, this.leaseId, this.#runtime, () => giveUpAtMs - this.#clock.monotonicMs());
   }
 }

@@ -8,10 +8,10 @@ import {
   ValidationError,
   withCoordinationErrors,
 } from '../coordination-error.ts';
+import { type Moment, momentOf } from './lease-expiry.ts';
 import { LeaseSession } from './lease-session.ts';
 import { RenewalService } from './renewal-service.ts';
 import type { Session } from './session.ts';
-import { type Moment, momentOf } from './shared-deadline.ts';
 
 /** The dependencies of a session. */
 export interface SessionOptions {

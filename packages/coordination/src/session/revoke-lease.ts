@@ -1,10 +1,8 @@
-import { backoffMs, type Timers } from '@flotilla/runtime';
+import { poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { coordinationErrorOf } from '../coordination-error.ts';
 
-/** The wait before a failed revocation is tried again, at first; it doubles up to the longest. */
-const retryBounds = { backoffInitialMs: 50, backoffMaxMs: 1_000 };
 /** The longest that one attempt may take. */
 const attemptMs = 1_000;
 
@@ -16,20 +14,18 @@ const attemptMs = 1_000;
 export async function revokeLease(
   backend: CoordinationBackend,
   leaseId: bigint,
-  timers: Timers,
+  runtime: Pick<Runtime, 'clock' | 'timers'>,
   leftMs: () => number,
 ): Promise<void> {
-  for (let attempt = 1; ; attempt += 1) {
+  await poll(runtime, { policy: retryPolicies.call, timeoutMs: leftMs() }, async () => {
     const timeoutMs = Math.min(leftMs(), attemptMs);
-    if (timeoutMs <= 0) return;
     try {
-      await backend.revokeLease(leaseId, { timeoutMs });
-      return;
+      if (timeoutMs > 0) await backend.revokeLease(leaseId, { timeoutMs });
+      return true;
     } catch (error) {
       if (!(error instanceof BackendError)) throw error;
-      if (error.code === 'leaseNotFound') return;
       if (error.code === 'closed') throw coordinationErrorOf(error, 'closing a session');
+      return error.code === 'leaseNotFound';
     }
-    await timers.sleep(backoffMs(attempt, retryBounds));
-  }
+  });
 }

@@ -1,6 +1,6 @@
 import { stringify } from 'node:querystring';
 import { CancelledError, type KeptInstance } from '@flotilla/coordination/directory';
-import { type Runtime, whenAborted } from '@flotilla/runtime';
+import { type Runtime, repeat, whenAborted } from '@flotilla/runtime';
 import { type Instance, instanceStatus } from '../instance.ts';
 import type { PeerNetwork } from '../peer/peer-network.ts';
 import { resultCode } from '../wire/result-code.ts';
@@ -97,9 +97,7 @@ export class KeptAppInstance implements KeptInstance {
     const { runtime, renewMs } = this.#options;
     const { signal } = this.#closing;
     let waitMs = renewMs;
-    while (!signal.aborted) {
-      await runtime.timers.sleep(waitMs, signal).catch(() => undefined);
-      if (signal.aborted) return;
+    await repeat(runtime, { firstPauseMs: renewMs, pauseMs: () => waitMs, signal }, async () => {
       try {
         const code = await this.#ask('renew', this.#id);
         if (code === resultCode.notFound) await this.#ask('register', this.#form);
@@ -110,7 +108,7 @@ export class KeptAppInstance implements KeptInstance {
         this.#isRegistered = this.#isRegistered && waitMs !== pauseMs;
         waitMs = pauseMs;
       }
-    }
+    });
   }
 
   /** Asks one node after the other, each once; returns the code of the first answer. */

@@ -1,5 +1,5 @@
 import { type Actor, createMailbox, type Mailbox, startActor } from '@flotilla/actor';
-import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import { poll, type Runtime, retryPolicies, type TimerHandle } from '@flotilla/runtime';
 import type { App } from '../app.ts';
 import type { AppSchedule } from '../app-schedule.ts';
 import { type Durations, scaledDurations } from '../durations.ts';
@@ -209,10 +209,9 @@ export class DiscoveryNode {
     this.#startup.stop();
     for (const timer of this.#timers) timer.cancel();
     this.#post({ type: 'leave' });
-    const { clock, timers } = this.#options.runtime;
-    const untilMs = clock.monotonicMs() + farewellMs;
-    do await timers.sleep(5);
-    while (!this.#peers.isIdle && clock.monotonicMs() < untilMs);
+    // At the first look the actor has not yet taken the message.
+    const plan = { policy: retryPolicies.inProcess, timeoutMs: farewellMs };
+    await poll(this.#options.runtime, plan, (look) => look > 1 && this.#peers.isIdle);
     this.#peers.close();
     this.#polls.close();
     await this.#actor.stop();

@@ -9,7 +9,7 @@ import {
   type LocalStream,
 } from '@flotilla/client';
 import { EngineError } from '@flotilla/engine';
-import { Deadline, hasCode, type Runtime, retryPauseMs, untilAborted } from '@flotilla/runtime';
+import { Deadline, hasCode, pauseAfter, type Runtime, retryPolicies, untilAborted } from '@flotilla/runtime';
 import { ownerOtherThanRoot } from '../directory-owner.ts';
 import type { LocalArchiveOptions } from '../local-archive.ts';
 import type { LocalDatabase } from '../local-database.ts';
@@ -42,8 +42,6 @@ export interface SharingOptions {
   /** The lifetime of old versions, which is set before any are collected if the opening makes this process the holder. */
   readonly versionLifetimeMs?: number | undefined;
 }
-
-const pauses = { retryInitialMs: 10, retryMaxMs: 200 };
 
 /** What each holder in this process does when the process has nothing left to do. One listener serves them all. */
 const leavers = new Set<() => void>();
@@ -184,7 +182,6 @@ export class SharedDirectory implements LocalStore {
 
   /** Reaches the holder or becomes it. Neither is possible while another process is opening or closing the directory. */
   async #search(timeoutMs: number, signal: AbortSignal | undefined): Promise<DirectoryTransport> {
-    const { random, timers } = this.#runtime;
     await this.#leaving?.catch(() => {});
     using deadline = new Deadline<unknown>(
       this.#runtime,
@@ -194,11 +191,12 @@ export class SharedDirectory implements LocalStore {
         cancelled: (cause) => new CancelledError('the caller gave up', { cause }),
       },
     );
+    // The pauses are random, so that processes which race for the directory do not keep step.
     for (let failures = 1; ; failures += 1) {
       deadline.signal.throwIfAborted();
       const transport = (await this.#connect(deadline.signal)) ?? (await this.#hold());
       if (transport !== undefined) return this.#adopt(transport);
-      await timers.sleep(retryPauseMs(failures, pauses, random), deadline.signal);
+      await pauseAfter(this.#runtime, retryPolicies.change, failures, deadline.signal);
     }
   }
 

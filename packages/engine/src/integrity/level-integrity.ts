@@ -1,3 +1,4 @@
+import { repeat } from '@flotilla/runtime';
 import { EngineError } from '../engine-error.ts';
 import { rangeOfKey } from '../key-layout.ts';
 import type { KeyRange } from '../key-range.ts';
@@ -146,23 +147,19 @@ export class LevelIntegrity implements Integrity, ReadGuard {
   /** Does some work now, and again after each pause, until the database is closed. */
   #repeat({ runtime }: ScrubOptions, pauseMs: number, work: () => Promise<void>): void {
     const { signal } = this.#closing;
-    const run = async (): Promise<void> => {
-      for (let hasFailed = false; !signal.aborted; await runtime.timers.sleep(pauseMs, signal).catch(() => {})) {
-        try {
-          await work();
-          hasFailed = false;
-        } catch (error) {
-          if (!hasFailed && !signal.aborted) {
-            runtime.logger.warn('the tables of a database could not be verified', {
-              path: this.#paths.directory,
-              error,
-            });
-          }
-          hasFailed = true;
+    let hasFailed = false;
+    const round = async (): Promise<void> => {
+      try {
+        await work();
+        hasFailed = false;
+      } catch (error) {
+        if (!hasFailed && !signal.aborted) {
+          runtime.logger.warn('the tables of a database could not be verified', { path: this.#paths.directory, error });
         }
+        hasFailed = true;
       }
     };
-    void this.#track(run());
+    void this.#track(repeat(runtime, { pauseMs, signal }, round));
   }
 
   async #whileOpen(work: () => Promise<void>): Promise<void> {

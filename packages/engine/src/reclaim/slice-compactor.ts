@@ -2,7 +2,7 @@
 // `snapshot-epochs.ts` holds for it too: it may begin only where a write may, and no write may get into the table that it takes.
 // It runs on a thread of the pool, and tells nobody when it has taken the table. But LevelDB begins a new log file at that moment, so
 // writes wait until that file is there. They do not wait for the compaction.
-import type { Timers } from '@flotilla/runtime';
+import { poll, retryPolicies, type Timers } from '@flotilla/runtime';
 import type { Engine } from '../engine.ts';
 import type { Level } from '../level.ts';
 import { toEngineError } from '../level-failure.ts';
@@ -10,7 +10,6 @@ import { OperationBatch } from '../write-batch.ts';
 import type { ReclaimFiles } from './reclaim-files.ts';
 
 const noKey = new Uint8Array(0);
-const logPollMs = 2;
 
 /** Has LevelDB compact ranges, one at a time, between the writes of an engine. */
 export class SliceCompactor {
@@ -80,8 +79,8 @@ export class SliceCompactor {
       });
       try {
         const { newest } = await before;
-        do await timers.sleep(logPollMs);
-        while (!hasEnded && (await this.#files.logs()).newest === newest);
+        const hasNewLog = async (): Promise<boolean> => hasEnded || (await this.#files.logs()).newest !== newest;
+        await poll({ timers }, { policy: retryPolicies.inProcess }, hasNewLog);
       } catch {
         await ended;
       }

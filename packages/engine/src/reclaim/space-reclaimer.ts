@@ -1,3 +1,4 @@
+import { repeat } from '@flotilla/runtime';
 import { compareBytes, hasEnd } from '../byte-order.ts';
 import type { Engine } from '../engine.ts';
 import { EngineError } from '../engine-error.ts';
@@ -115,19 +116,19 @@ export class SpaceReclaimer implements Space {
   async #run(options: ReclaimOptions): Promise<void> {
     const { disk, runtime, signal } = options;
     let lastFailure: string | undefined;
-    while (!signal.aborted) {
+    await repeat(runtime, { firstPauseMs: planIntervalMs, pauseMs: planIntervalMs, signal }, async () => {
       try {
-        await runtime.timers.sleep(planIntervalMs, signal);
         await this.#inTurn(async () => this.#compactAll(await this.#plan(disk?.isFull === true), options));
         await this.#inTurn(() => this.#flushSlowBuffer(options));
         lastFailure = undefined;
       } catch (error) {
         const code = error instanceof EngineError ? error.code : 'other';
-        if (signal.aborted || code === 'engineClosed') return;
+        if (signal.aborted || code === 'engineClosed') return 'done';
         if (code !== lastFailure) runtime.logger.warn('the space of deleted keys cannot be reclaimed now', { error });
         lastFailure = code;
       }
-    }
+      return undefined;
+    });
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {

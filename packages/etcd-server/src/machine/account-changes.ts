@@ -1,12 +1,12 @@
 import { coordinationpb } from '@flotilla/protocol';
 import type { Call } from '@flotilla/rpc/server';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, repeat, retryPolicies } from '@flotilla/runtime';
 import { isBound } from '@flotilla/security';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
 import type { MachineAccess } from './machine-access.ts';
 
 /** The pause before a lost subscription is opened again, and before a check that could not be made is repeated. */
-const pauseMs = 500;
+const pauseMs = retryPolicies.outage.backoffMaxMs;
 const subscription = coordinationpb.Subscription.encode(coordinationpb.Subscription.create({ accounts: {} }));
 
 /** Checks open watches again whenever users or permissions change. */
@@ -39,18 +39,18 @@ export class AccountChanges {
     end: (refusal: EtcdError) => void,
   ): () => void {
     if (call.token === undefined && call.identity !== undefined && !isBound(call.identity)) return () => {};
-    const repeat = (): void => {
-      if (!this.#listeners.has(repeat)) return;
+    const recheck = (): void => {
+      if (!this.#listeners.has(recheck)) return;
       check().catch((error: unknown) => {
         const refusal = refusalOf(error);
-        if (refusal === undefined) this.#runtime.timers.sleep(pauseMs, this.#closing.signal).then(repeat, () => {});
-        else if (this.#listeners.delete(repeat)) end(refusal);
+        if (refusal === undefined) this.#runtime.timers.sleep(pauseMs, this.#closing.signal).then(recheck, () => {});
+        else if (this.#listeners.delete(recheck)) end(refusal);
       });
     };
-    this.#listeners.add(repeat);
+    this.#listeners.add(recheck);
     if (this.#stream === undefined) void this.#follow();
-    else if (version !== this.#version) repeat();
-    return () => this.#listeners.delete(repeat);
+    else if (version !== this.#version) recheck();
+    return () => this.#listeners.delete(recheck);
   }
 
   close(): void {
@@ -62,7 +62,7 @@ export class AccountChanges {
   /** A subscription begins with the present state, so a change that came before it is not missed. Never rejects. */
   async #follow(): Promise<void> {
     const { signal } = this.#closing;
-    while (!signal.aborted) {
+    await repeat(this.#runtime, { pauseMs, signal }, async () => {
       try {
         this.#stream = this.#machine.follow(subscription);
         while ((await this.#stream.next()) !== undefined) {
@@ -73,8 +73,7 @@ export class AccountChanges {
         this.#runtime.logger.debug('changes of users cannot be followed at the moment', { error });
       }
       this.#stream?.close();
-      await this.#runtime.timers.sleep(pauseMs, signal).catch(() => {});
-    }
+    });
   }
 }
 

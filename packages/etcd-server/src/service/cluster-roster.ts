@@ -1,5 +1,5 @@
 import { metapb, schedulerpb } from '@flotilla/protocol';
-import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
+import { Deadline, type Runtime, repeat, retryPolicies, untilAborted } from '@flotilla/runtime';
 import { isSchedulerError, type RosterFields, type SchedulerClient } from '@flotilla/scheduler-client';
 import { etcdError } from '../etcd-error.ts';
 
@@ -17,7 +17,6 @@ export type Roster = schedulerpb.RosterResponse & { readonly isStandIn?: true };
 
 /** How often the roster is read while nobody asks, and how often while members join. */
 const settledPauseMs = 5_000;
-const unsettledPauseMs = 500;
 
 /** This node's way to the roster, and the last roster that it has seen. That copy is kept current for times without a majority. */
 export class ClusterRoster {
@@ -71,7 +70,8 @@ export class ClusterRoster {
   async #follow(): Promise<void> {
     const { holdsAllData, runtime, store } = this.#options;
     const { signal } = this.#closing;
-    while (!signal.aborted) {
+    const pauseMs = (): number => (isSettled(this.#last) ? settledPauseMs : retryPolicies.outage.backoffMaxMs);
+    await repeat(runtime, { pauseMs, signal }, async () => {
       try {
         const { isStandIn, members } = await this.read(signal);
         const own = members.find(({ id }) => id === store.storeId)?.store;
@@ -81,8 +81,7 @@ export class ClusterRoster {
       } catch (error) {
         runtime.logger.debug('the member list could not be refreshed', { error });
       }
-      await runtime.timers.sleep(isSettled(this.#last) ? settledPauseMs : unsettledPauseMs, signal).catch(() => {});
-    }
+    });
   }
 }
 

@@ -1,7 +1,7 @@
 import { FramedStoreChannels } from '@flotilla/client';
 import { etcdserverpb, flotillapb, type metapb, schedulerpb } from '@flotilla/protocol';
 import { type Call, type ServedMethod, unary } from '@flotilla/rpc/server';
-import type { Runtime } from '@flotilla/runtime';
+import { poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { isSchedulerError, type RosterFields, type SchedulerClient } from '@flotilla/scheduler-client';
 import { EtcdError, type EtcdErrorName, etcdError, grpcCode } from '../etcd-error.ts';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
@@ -36,7 +36,7 @@ const refusalErrors: Readonly<Record<number, EtcdErrorName>> = {
 const answerTimeoutMs = 3_000;
 /** How long a call waits for the regions to follow a change. The change goes on after that. */
 const changeTimeoutMs = 60_000;
-const lookEveryMs = 100;
+const leaderlessTimeoutMs = 100;
 
 /** etcd's service `Cluster`, over the scheduler's roster. A change is answered once it has taken effect in every raft group. */
 export function createClusterService(context: ServiceContext, options: ClusterServiceOptions): ServedMethod[] {
@@ -49,7 +49,7 @@ export function createClusterService(context: ServiceContext, options: ClusterSe
   return [
     unary(Cluster.memberList, async ({ linearizable }, { signal }) => {
       // A node that knows no leader expects no answer from the scheduler either.
-      const patienceMs = context.machine.replica.isLeaderless ? lookEveryMs : answerTimeoutMs;
+      const patienceMs = context.machine.replica.isLeaderless ? leaderlessTimeoutMs : answerTimeoutMs;
       const recalled = linearizable ? undefined : await roster.readOrRecall(patienceMs);
       return answerOf(recalled ?? (await inEtcdsWords(roster.read(signal))));
     }),
@@ -138,14 +138,13 @@ class MemberChanges {
 
   /** Repeats a change until its effect shows. A repeated removal lets an emptied store go at once. */
   async #changeUntil(request: RosterFields, call: Call, isDone: (roster: Roster) => boolean): Promise<Roster> {
-    const { clock, timers } = this.#options.runtime;
-    const untilMs = clock.monotonicMs() + changeTimeoutMs;
-    for (;;) {
+    const plan = { policy: retryPolicies.change, signal: call.signal, timeoutMs: changeTimeoutMs };
+    const roster = await poll(this.#options.runtime, plan, async () => {
       const after = await this.#change(request, call);
-      if (isDone(after)) return after;
-      if (clock.monotonicMs() > untilMs) throw etcdError('timeout');
-      await timers.sleep(lookEveryMs, call.signal);
-    }
+      return isDone(after) && after;
+    });
+    if (roster === undefined) throw etcdError('timeout');
+    return roster;
   }
 
   /** The started members of an etcd cluster that do not answer now. */

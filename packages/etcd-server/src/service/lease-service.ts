@@ -1,6 +1,6 @@
 import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
 import { type Call, type CallStream, type ServedMethod, streamed, unary } from '@flotilla/rpc/server';
-import type { Runtime } from '@flotilla/runtime';
+import { poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import type { EtcdError } from '../etcd-error.ts';
 import { readInPieces } from '../machine/large-read.ts';
 import { MachineRefusal } from '../machine/machine-answer.ts';
@@ -9,8 +9,6 @@ import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
 const { Lease } = etcdserverpb;
 /** Renewals of one stream that may be under way at once. */
 const mostRenewals = 256;
-/** How long to wait for a lease's end that is being logged, before asking again. */
-const endingPauseMs = 50;
 
 /** etcd's service `Lease`. */
 export function createLeaseService(context: ServiceContext, timers: Runtime['timers']): ServedMethod[] {
@@ -80,14 +78,14 @@ async function renew(
   request: etcdserverpb.LeaseKeepAliveRequest,
   timers: Runtime['timers'],
 ): Promise<etcdserverpb.LeaseKeepAliveResponse> {
-  for (;;) {
+  return poll({ timers }, { policy: retryPolicies.change, signal: call.signal }, async () => {
     try {
       const answer = await calls.query(call, { leaseKeepAlive: request }, 'leaseKeepAlive', 'leader');
       return { ...answer, header: calls.headerOf(answer) };
     } catch (error) {
       const isEnding = error instanceof MachineRefusal && error.reason === coordinationpb.ErrorCode.LeaseExpiring;
       if (!isEnding) throw error;
-      await timers.sleep(endingPauseMs, call.signal);
+      return undefined;
     }
-  }
+  });
 }

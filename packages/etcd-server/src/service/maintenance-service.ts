@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { etcdserverpb, metapb } from '@flotilla/protocol';
 import { type Call, type CallStream, type ServedMethod, streamed, unary } from '@flotilla/rpc/server';
-import type { Runtime } from '@flotilla/runtime';
+import { poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import type { DatabaseSpace } from '../database-space.ts';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
 import { clusterVersionOf } from '../etcd-version.ts';
@@ -18,10 +18,8 @@ const { Maintenance } = etcdserverpb;
 const blobBytes = 32 * 1024;
 /** How long leadership may take to pass to another store. */
 const transferTimeoutMs = 7_000;
-const transferPauseMs = 20;
 /** How long `Defragment` waits for compacted history to be deleted, before it compacts what has been. */
 const purgeTimeoutMs = 60_000;
-const purgePauseMs = 50;
 
 /** The dependencies of the service, beside the machine. */
 export interface MaintenanceOptions {
@@ -61,12 +59,9 @@ export function createMaintenanceService(context: ServiceContext, options: Maint
       return etcdserverpb.AlarmResponse.create({ alarms: answer.alarms });
     }),
     unary(Maintenance.defragment, async (_request, call) => {
-      const { clock, timers } = options.runtime;
       // `Compact` is answered before the records of the history are deleted, and operators defragment right after it.
-      const deadline = clock.monotonicMs() + purgeTimeoutMs;
-      while ((await administer(call)).isPurging === true && clock.monotonicMs() < deadline) {
-        await timers.sleep(purgePauseMs, call.signal);
-      }
+      const plan = { policy: retryPolicies.change, signal: call.signal, timeoutMs: purgeTimeoutMs };
+      await poll(options.runtime, plan, async () => (await administer(call)).isPurging !== true);
       await options.compactDatabase?.(call.signal).catch((cause: unknown) => {
         throw (cause as { readonly code?: unknown }).code === 'diskFull' ? etcdError('noSpace', { cause }) : cause;
       });
@@ -158,12 +153,13 @@ async function moveLeader(
   if (!machine.replica.isLeader) throw etcdError('notLeader');
   const peer = region?.region?.peers.find(({ storeId }) => BigInt(storeId) === targetId);
   if (peer === undefined || peer.role === metapb.PeerRole.Learner) throw etcdError('badLeaderTransferee');
-  const deadline = clock.monotonicMs() + transferTimeoutMs;
-  while (machine.replica.refresh()?.leader?.storeId !== peer.storeId) {
-    if (clock.monotonicMs() > deadline) throw etcdError('timeout');
+  const plan = { policy: retryPolicies.change, signal: call.signal, timeoutMs: transferTimeoutMs };
+  const hasMoved = await poll({ clock, timers }, plan, async () => {
+    if (machine.replica.refresh()?.leader?.storeId === peer.storeId) return true;
     if (machine.replica.isLeader) await machine.replica.transferLeader(peer);
-    await timers.sleep(transferPauseMs, call.signal);
-  }
+    return false;
+  });
+  if (hasMoved === undefined) throw etcdError('timeout');
 }
 
 /** Sends the database in pieces, and its SHA-256 behind it. */

@@ -1,6 +1,6 @@
 import { metapb } from '@flotilla/protocol';
 import type { Call, ServedMethod } from '@flotilla/rpc/server';
-import type { Runtime } from '@flotilla/runtime';
+import { poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { etcdError } from '../etcd-error.ts';
 import type { LocalReplica } from '../machine/local-replica.ts';
 import type { ClusterRoster } from './cluster-roster.ts';
@@ -21,7 +21,6 @@ export type Standing = 'joining' | 'learner' | 'voter';
 
 /** As long as etcd gives a request, with its default election timeout. */
 const holdBackMs = 7_000;
-const lookEveryMs = 100;
 /** How long a probe waits for the scheduler. */
 const probePatienceMs = 1_000;
 
@@ -71,12 +70,10 @@ export class MemberStanding {
   }
 
   async #whenServing({ signal }: Call): Promise<void> {
-    const { clock, timers } = this.#options.runtime;
-    const untilMs = clock.monotonicMs() + holdBackMs;
-    while (this.#isFounding || (!this.#isServing && !this.#votes() && (await this.read()) === 'joining')) {
-      if (clock.monotonicMs() > untilMs) throw etcdError('timeout');
-      await timers.sleep(lookEveryMs, signal);
-    }
+    const serves = async (): Promise<boolean> =>
+      !this.#isFounding && (this.#isServing || this.#votes() || (await this.read()) !== 'joining');
+    const plan = { policy: retryPolicies.change, signal, timeoutMs: holdBackMs };
+    if (!(await poll(this.#options.runtime, plan, serves))) throw etcdError('timeout');
     this.#isServing = true;
   }
 

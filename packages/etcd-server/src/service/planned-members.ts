@@ -1,7 +1,7 @@
 // Earlier versions kept the members that `member add` had listed in the coordination machine, as its plan. They never struck a member off
 // when it started, but hid it from the list while a store had its address.
 import { coordinationpb, type etcdserverpb, schedulerpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, repeat } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { MachineAccess } from '../machine/machine-access.ts';
 import { decodeAnswer } from '../machine/machine-answer.ts';
@@ -22,18 +22,19 @@ export interface PlannedMembersOptions {
 /** Moves the planned members that have not started into the scheduler's roster, with their ids. Tries until that is done or the signal aborts. */
 export async function adoptPlannedMembers(options: PlannedMembersOptions, signal: AbortSignal): Promise<void> {
   const { machine, runtime } = options;
-  for (; !signal.aborted; await runtime.timers.sleep(pauseMs, signal).catch(() => {})) {
+  await repeat(runtime, { pauseMs, signal }, async () => {
     try {
       // Nearly always there is no plan, which the own replica tells without a call.
       const local = await machine.readHere(planQuery);
-      if (local === undefined) continue;
+      if (local === undefined) return undefined;
       const planned = membersIn(local).length === 0 ? [] : membersIn(await machine.read(planQuery, { signal }));
       for (const member of planned) await adopt(member, options, signal);
-      return;
+      return 'done';
     } catch (error) {
       runtime.logger.debug('the members that an earlier version has listed cannot be taken over now', { error });
+      return undefined;
     }
-  }
+  });
 }
 
 function membersIn(answer: Uint8Array): readonly etcdserverpb.Member[] {

@@ -1,5 +1,5 @@
 import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, repeat } from '@flotilla/runtime';
 import type { MachineAccess } from '../machine/machine-access.ts';
 import { revisionOf } from '../machine/response-header.ts';
 
@@ -79,11 +79,10 @@ export class ServedWatch {
   async run(): Promise<void> {
     const { runtime } = this.#options;
     try {
-      while (!this.#end.signal.aborted) {
+      await repeat(runtime, { pauseMs: reopenPauseMs, signal: this.#end.signal }, async () => {
         await this.#follow();
         if (this.#isWithinRevision && !this.#end.signal.aborted) this.#options.torn();
-        await runtime.timers.sleep(reopenPauseMs, this.#end.signal);
-      }
+      });
     } catch (error) {
       if (!this.#end.signal.aborted) runtime.logger.warn('a watch ended', { error });
     }

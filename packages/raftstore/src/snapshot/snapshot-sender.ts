@@ -1,5 +1,5 @@
 import type { raft_serverpb } from '@flotilla/protocol';
-import { backoffMs, Deadline } from '@flotilla/runtime';
+import { Deadline, pauseAfter } from '@flotilla/runtime';
 import { crc32c } from '@node-rs/crc32';
 import { RateLimiter } from './rate-limiter.ts';
 import { readSnapshotContent } from './snapshot-content.ts';
@@ -114,7 +114,7 @@ export class SnapshotSender {
       metrics.snapshotSendRetries += 1;
       const bounds = { backoffInitialMs: config.snapshotRetryBackoffMs, backoffMaxMs: maxBackoffMs };
       this.#paused.add(receiver);
-      await runtime.timers.sleep(backoffMs(attempt, bounds, runtime.random), signal).catch(() => {});
+      await pauseAfter(runtime, bounds, attempt, signal).catch(() => {});
       this.#paused.delete(receiver);
     }
   }

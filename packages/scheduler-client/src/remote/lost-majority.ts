@@ -1,6 +1,6 @@
 import type { schedulerpb } from '@flotilla/protocol';
 import { askByAnyWay } from '@flotilla/rpc/client';
-import { Deadline, type Runtime } from '@flotilla/runtime';
+import { Deadline, poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { memberAddresses } from '../member-address.ts';
 import { resolveGrpcSchedulerClientConfig } from './grpc-client-config.ts';
 import { SchedulerConnection } from './scheduler-connection.ts';
@@ -16,9 +16,8 @@ export interface LostMajority {
 /** By the positions of the addresses that were asked; `undefined` for one that has not answered. */
 type Answers = readonly (schedulerpb.GetMembersResponse | undefined)[];
 
-/** How long members that seem silent are asked again while a node still names a leader, and the pause between the rounds. */
+/** How long members that seem silent are asked again while a node still names a leader. */
 const doubtMs = 5_000;
-const askAgainMs = 200;
 
 /**
  * Asks the endpoints, and then the members that they name. Needs no leader. `undefined` if a majority answers, or nobody does.
@@ -32,18 +31,25 @@ export async function findLostMajority(
   signal?: AbortSignal,
 ): Promise<LostMajority | undefined> {
   using questions = new MemberQuestions(endpoints, runtime, signal);
-  using doubt = new Deadline(runtime, { signal, timeoutMs: doubtMs });
   let lost: LostMajority | undefined;
-  for (;;) {
+  const isSettled = async (): Promise<boolean> => {
     const known = (await questions.askAll(endpoints, (answers) => answers.some(Boolean))).find(Boolean);
-    if (known === undefined) return signal?.aborted === true ? lost : undefined;
+    if (known === undefined) {
+      if (signal?.aborted !== true) lost = undefined;
+      return true;
+    }
     const isMajority = (answers: Answers): boolean => judgeMajority(known, answers) === undefined;
     const answers = await questions.askAll(memberAddresses(known.members), isMajority);
-    if (signal?.aborted === true) return lost;
+    if (signal?.aborted === true) return true;
     lost = judgeMajority(known, answers);
-    if (lost === undefined || known.leader === undefined || doubt.ended !== undefined) return lost;
-    await runtime.timers.sleep(askAgainMs, signal).catch(() => {});
-  }
+    return lost === undefined || known.leader === undefined;
+  };
+  await poll(runtime, { policy: retryPolicies.change, signal, timeoutMs: doubtMs }, isSettled).catch(
+    (error: unknown) => {
+      if (signal?.aborted !== true) throw error;
+    },
+  );
+  return lost;
 }
 
 /** `answers` are those of the members that `known` lists, in their order. */

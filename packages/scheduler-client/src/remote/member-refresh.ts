@@ -1,4 +1,4 @@
-import { createSystemTimers } from '@flotilla/runtime';
+import { createSystemTimers, repeat } from '@flotilla/runtime';
 import { memberAddress } from '../member-address.ts';
 import type { MemberList, SchedulerEndpoints } from './scheduler-endpoints.ts';
 
@@ -27,11 +27,8 @@ export async function followMembers(options: MemberRefreshOptions): Promise<void
   const { endpoints, intervalMs, signal } = options;
   // An idle client does not keep its process alive.
   const timers = createSystemTimers({ unref: true });
-  while (!signal.aborted) {
-    const pauseMs = endpoints.memberCount < fullMemberCount ? intervalMs / growingSpeedup : intervalMs;
-    await timers.sleep(pauseMs, signal).catch(() => {});
-    await refreshMembers(options);
-  }
+  const pauseMs = (): number => (endpoints.memberCount < fullMemberCount ? intervalMs / growingSpeedup : intervalMs);
+  await repeat({ timers }, { firstPauseMs: pauseMs(), pauseMs, signal }, () => refreshMembers(options));
 }
 
 /** Asks the known addresses in turn until the leader answers, and moves calls away from an address that does not answer. */

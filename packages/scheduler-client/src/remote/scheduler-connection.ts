@@ -1,6 +1,6 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
 import { Connection, type FramePreference, LinkWatcher } from '@flotilla/rpc/client';
-import { backoffMs, Deadline, type Links, type Runtime } from '@flotilla/runtime';
+import { Deadline, type Links, pauseAfter, type Runtime, retryPolicies } from '@flotilla/runtime';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { memberRefusal } from '../leader-hint.ts';
 import { memberAddress } from '../member-address.ts';
@@ -51,9 +51,6 @@ const defaultMemberRefreshMs = 5000;
 
 /** How often routine calls try frames with a member. They always fail with a scheduler that knows only gRPC. */
 const framesRetryMs = 30_000;
-
-/** The longest pause where several members are known: it is for as long as they take to elect one. */
-const mostElectionPauseMs = 200;
 
 /**
  * Calls to the scheduler of one cluster, which may have several members, of which one leads. Calls go to the leader until it is
@@ -231,9 +228,12 @@ export class SchedulerConnection {
     using until = new Deadline(this.#runtime, { signal, others: [this.#closing.signal] });
     try {
       const { backoffInitialMs, backoffMaxMs } = this.#config;
-      const mostMs = this.#endpoints.hasSeveral ? Math.min(backoffMaxMs, mostElectionPauseMs) : backoffMaxMs;
+      // Several members may be electing a leader.
+      const mostMs = this.#endpoints.hasSeveral
+        ? Math.min(backoffMaxMs, retryPolicies.change.backoffMaxMs)
+        : backoffMaxMs;
       const bounds = { backoffInitialMs: Math.min(backoffInitialMs, mostMs), backoffMaxMs: mostMs };
-      await this.#runtime.timers.sleep(backoffMs(failures, bounds, this.#runtime.random), until.signal);
+      await pauseAfter(this.#runtime, bounds, failures, until.signal);
     } catch (cause) {
       throw this.#stopError(signal, cause);
     }

@@ -1,12 +1,9 @@
 import type { schedulerpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, retry, retryPolicies } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
 import type { SchedulerClient, SchedulerWorkerStats } from '../scheduler-client.ts';
 import { isSchedulerError } from '../scheduler-error.ts';
 import { ThreadSchedulerClient } from './thread-scheduler-client.ts';
-
-/** The pause after a thread has tried in vain to reach the scheduler. */
-const probePauseMs = 1_000;
 
 const statsBeforeStart: SchedulerWorkerStats = {
   done: 0,
@@ -120,23 +117,24 @@ class ReportThread implements Reports {
 
   /** Calls the scheduler through the thread until it answers. */
   async #probe(thread: SchedulerClient): Promise<void> {
-    const { logger, timers } = this.#runtime;
     const { signal } = this.#closing;
     this.#state = 'probing';
-    for (let failures = 0; !signal.aborted; failures += 1) {
-      try {
-        await thread.isBootstrapped(signal);
-        this.#state = 'reached';
-        return;
-      } catch (error) {
-        if (failures === 0 && !signal.aborted) {
-          logger.warn("the scheduler thread does not reach the scheduler; the store's thread sends the heartbeats", {
+    const mayRetry = (error: unknown, failures: number): boolean => {
+      if (failures === 1 && !signal.aborted) {
+        this.#runtime.logger.warn(
+          "the scheduler thread does not reach the scheduler; the store's thread sends the heartbeats",
+          {
             endpoints: thread.endpoints,
             error,
-          });
-        }
-        await timers.sleep(probePauseMs, signal).catch(() => {});
+          },
+        );
       }
-    }
+      return true;
+    };
+    // Only the signal ends the attempts.
+    await retry(this.#runtime, { policy: retryPolicies.outage, signal, mayRetry }, async () => {
+      await thread.isBootstrapped(signal);
+      this.#state = 'reached';
+    }).catch(() => {});
   }
 }

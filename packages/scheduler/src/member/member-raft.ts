@@ -14,7 +14,7 @@ import {
   type Snapshot,
   type Status,
 } from '@flotilla/raft';
-import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import { poll, type Runtime, retryPolicies, type TimerHandle } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import { MemberLags } from './member-lags.ts';
 import type { MemberLog } from './member-log.ts';
@@ -202,9 +202,8 @@ export class MemberRaft {
   /** Takes part in nothing any more; resolves when the storage is at rest. */
   async stop(): Promise<void> {
     this.#halt(lostLeadership());
-    while (this.#isAppending || this.#isApplying || this.#isMakingSnapshot) {
-      await this.#options.runtime.timers.sleep(1);
-    }
+    const isIdle = (): boolean => !(this.#isAppending || this.#isApplying || this.#isMakingSnapshot);
+    await poll(this.#options.runtime, { policy: retryPolicies.inProcess }, isIdle);
   }
 
   get #isSoleVoter(): boolean {
@@ -329,8 +328,11 @@ export class MemberRaft {
   /** Installs another member's snapshot, after all earlier entries have been applied. */
   async #install(work: Message, snapshot: Snapshot): Promise<void> {
     const { engine, log, members, runtime } = this.#options;
-    while (this.#isApplying) await runtime.timers.sleep(1);
-    this.#isApplying = true;
+    await poll(runtime, { policy: retryPolicies.inProcess }, () => {
+      if (this.#isApplying) return false;
+      this.#isApplying = true;
+      return true;
+    });
     try {
       await log.install(snapshot, work);
       await members.load(engine);

@@ -6,7 +6,7 @@
 // - Two clusters that were recovered from the same one learn of each other.
 // - Clocks are compared.
 import { flotillapb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, repeat } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 
 /** The answer of an address. `refused` comes from a process of an earlier version, which belongs to a cluster once it answers at all. */
@@ -129,7 +129,8 @@ export class NodeSurvey {
   async follow(signal: AbortSignal): Promise<void> {
     const { askPatiently, runtime, standing } = this.#options;
     const awaited = new Set<string>();
-    for (let waitedMs = 0; !signal.aborted; waitedMs += unsettledRoundMs) {
+    let waitedMs = 0;
+    await repeat(runtime, { pauseMs: unsettledRoundMs, signal }, () => {
       if (!this.#isChoosing && waitedMs >= (standing().isSettled ? settledRoundMs : unsettledRoundMs)) {
         waitedMs = 0;
         for (const address of this.#takeAddresses().filter((each) => !awaited.has(each))) {
@@ -137,8 +138,8 @@ export class NodeSurvey {
           void this.#ask(address, this.#card(), askPatiently).finally(() => awaited.delete(address));
         }
       }
-      await runtime.timers.sleep(unsettledRoundMs, signal).catch(() => {});
-    }
+      waitedMs += unsettledRoundMs;
+    });
   }
 
   /**

@@ -1,7 +1,7 @@
 import type { DiskWork, Engine } from '@flotilla/engine';
 import { flotillapb, metapb, type schedulerpb } from '@flotilla/protocol';
 import type { ConfChange, ConfChangeStep, Message, ProgressStatus } from '@flotilla/raft';
-import type { TimerHandle } from '@flotilla/runtime';
+import { poll, retryPolicies, type TimerHandle } from '@flotilla/runtime';
 import { isSchedulerError, memberAddress, NotLeadingError, SchedulerError } from '@flotilla/scheduler-client';
 import { BehaviorSubject, type Observable } from 'rxjs';
 import { type Ancestry, decodeAncestry } from '../ancestry.ts';
@@ -351,9 +351,11 @@ export class SchedulerMember {
     const heir = alive.find(({ id }) => this.#raft.behindMsOf(id) < stuckMs) ?? alive[0];
     if (role !== 'leader' || heir === undefined) return;
     this.#transferLead(heir.id);
-    const { clock, timers } = this.#options.runtime;
-    const untilMs = clock.monotonicMs() + memberTiming.tickIntervalMs * memberTiming.electionTicks;
-    while (this.#raft.status().role === 'leader' && clock.monotonicMs() < untilMs) await timers.sleep(5);
+    const plan = {
+      policy: retryPolicies.inProcess,
+      timeoutMs: memberTiming.tickIntervalMs * memberTiming.electionTicks,
+    };
+    await poll(this.#options.runtime, plan, () => this.#raft.status().role !== 'leader');
   }
 
   /** The heir gets the release of the timestamps with the log, and so gives out its own without a wait. */

@@ -1,6 +1,6 @@
 import type { Engine } from '@flotilla/engine';
 import { metapb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { SchedulerCore, SchedulerDataError, SchedulerMember } from '@flotilla/scheduler';
 import { partOfCluster } from './node-refusals.ts';
 
@@ -9,7 +9,6 @@ export const noAddress = '127.0.0.1:1';
 
 /** The window is about as short as the start of a process, so that an opening after a crash seldom waits for it. */
 const config = { maxPeerCount: 1, timestampWindowMs: 250 };
-const lookEveryMs = 5;
 
 /**
  * Opens the scheduler of a cluster of one. `onOpen` receives what the caller has to close, after a failure too.
@@ -42,11 +41,10 @@ export async function openLocalScheduler(
 }
 
 /** The member may learn of others only from the end of its log, and would then wait for their votes for ever. */
-async function leadAlone(member: SchedulerMember, { timers }: Runtime, directory: string): Promise<SchedulerCore> {
-  for (;;) {
+function leadAlone(member: SchedulerMember, { timers }: Runtime, directory: string): Promise<SchedulerCore> {
+  return poll({ timers }, { policy: retryPolicies.inProcess }, () => {
     if (member.isRemoved || member.members.length > 1) throw partOfCluster(directory);
     if (member.failure !== undefined) throw member.failure;
-    if (member.core !== undefined) return member.core;
-    await timers.sleep(lookEveryMs);
-  }
+    return member.core;
+  });
 }

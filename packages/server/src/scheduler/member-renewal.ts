@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import { poll, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { damageWithoutKeys, deleteMemberDatabase, withMemberDatabaseLocked } from '@flotilla/scheduler';
 import { isSchedulerError, memberAddress, OperatorClient, SchedulerError } from '@flotilla/scheduler-client';
 import type { Registry } from 'prom-client';
@@ -23,8 +23,6 @@ export interface MemberRenewalOptions {
   readonly onWait: (reason: string) => void;
 }
 
-const askAgainMs = 500;
-
 /**
  * Has the other members remove a damaged member, and then deletes its database, so that the process can join as a new member. The
  * removal is an entry of the scheduler's log. So its success proves that a majority has all the state without this member, and of two
@@ -35,17 +33,16 @@ const askAgainMs = 500;
 export async function renewMember(options: MemberRenewalOptions): Promise<void> {
   const { damage, members, path, runtime, signal } = options;
   await withMemberDatabaseLocked(path, async () => {
-    for (;;) {
+    await poll(runtime, { policy: retryPolicies.outage, signal }, async () => {
       const obstacle = await removeFormerMember(options).catch((error: unknown) => {
         signal.throwIfAborted();
         if (isSchedulerError(error, 'clusterIdMismatch') || isSchedulerError(error, 'denied')) throw error;
         if (!(error instanceof SchedulerError)) throw error;
         return `the other members of the scheduler have no majority yet (${error.message})`;
       });
-      if (obstacle === undefined) break;
-      options.onWait(obstacle);
-      await runtime.timers.sleep(askAgainMs, signal);
-    }
+      if (obstacle !== undefined) options.onWait(obstacle);
+      return obstacle === undefined;
+    });
     const count = (members.record.renewal?.count ?? 0) + 1;
     const renewal = { count, atMs: runtime.clock.wallMs(), reason: damageWithoutKeys(damage) };
     await members.update({ memberId: undefined, isIndispensable: undefined, isDiscarding: true, renewal });

@@ -1,4 +1,4 @@
-import { isDialable, type Runtime, readCheckedFile, untilAborted, writeCheckedFile } from '@flotilla/runtime';
+import { isDialable, type Runtime, readCheckedFile, repeat, untilAborted, writeCheckedFile } from '@flotilla/runtime';
 import type { SchedulerMember } from '@flotilla/scheduler';
 import { memberAddresses } from '@flotilla/scheduler-client';
 import type { SchedulerHost } from './scheduler-host.ts';
@@ -102,24 +102,26 @@ export class RememberedMembers {
   }
 
   async #follow(host: SchedulerHost, givenAddress: string | undefined, signal: AbortSignal): Promise<void> {
-    const { clock, logger, timers } = this.#runtime;
+    const { clock, logger } = this.#runtime;
     let askAtMs = 0;
     let hasWarned = false;
-    for (let isLast = false; !isLast; await timers.sleep(lookEveryMs, signal).catch(() => {})) {
-      isLast = signal.aborted;
+    const look = async (): Promise<void> => {
       try {
         if (host.member?.isRemoved === false && host.member.leader !== undefined) {
           await this.update(recordOf(host.member));
-        } else if (!isLast && clock.monotonicMs() >= askAtMs) {
+        } else if (!signal.aborted && clock.monotonicMs() >= askAtMs) {
           askAtMs = clock.monotonicMs() + askEveryMs;
           await this.#askOthers(host, givenAddress, signal);
         }
       } catch (error) {
-        if (signal.aborted || hasWarned) continue;
+        if (signal.aborted || hasWarned) return;
         hasWarned = true;
         logger.warn("the addresses of the scheduler's members cannot be saved", { error });
       }
-    }
+    };
+    await repeat(this.#runtime, { pauseMs: lookEveryMs, signal }, look);
+    // The members may have changed since the latest look.
+    await look();
   }
 
   async #askOthers(host: SchedulerHost, givenAddress: string | undefined, signal: AbortSignal): Promise<void> {

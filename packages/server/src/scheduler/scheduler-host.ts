@@ -1,6 +1,6 @@
 import type { schedulerpb } from '@flotilla/protocol';
 import type { CallContext, GrpcService } from '@flotilla/rpc/server';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, repeat, retry, retryPolicies } from '@flotilla/runtime';
 import {
   type Invitation,
   NodeSurvey,
@@ -24,13 +24,10 @@ export interface HostedSurveyOptions extends Omit<NodeSurveyOptions, 'ask' | 'as
   readonly standing: () => Omit<OwnStanding, 'memberId' | 'givenUpClusterIds'>;
 }
 
-/** How long after a failure a member says again where it is. */
-const announceAgainMs = 500;
 /** An attempt to say so ends soon, because the next may know newer addresses of the others. */
 const briefly = { connectTimeoutMs: 1_000, electionTimeoutMs: 1_000, maxAttempts: 1 };
 /** How long a process that restarts with an empty disk waits until the leader no longer counts the former member at its address as alive. */
 const formerMemberWaitMs = 10_000;
-const askAgainMs = 500;
 
 /**
  * A process's place for a member of the scheduler. Its services can be served before there is a member, and where there will be none: they
@@ -100,22 +97,20 @@ export class SchedulerHost {
     const onUnreached = ({ message }: Error): void =>
       runtime.logger.warn('still waiting for the scheduler of the cluster', { join: endpoints, reason: message });
     let firstRefusalMs: number | undefined;
-    for (;;) {
-      try {
-        await using client = await OperatorClient.connect({ endpoints, runtime, signal, onUnreached });
-        const { memberId, members } = await client.addMember(request, signal);
-        return memberId === 0 ? undefined : { clusterId: client.clusterId, memberId, members };
-      } catch (error) {
-        if (isSchedulerError(error, 'impossible')) {
-          firstRefusalMs ??= runtime.clock.monotonicMs();
-          if (runtime.clock.monotonicMs() - firstRefusalMs > formerMemberWaitMs) throw error;
-          await runtime.timers.sleep(askAgainMs, signal);
-          continue;
-        }
-        if (!isSchedulerError(error, 'unavailable')) throw error;
+    const mayRetry = (error: unknown): boolean => {
+      if (isSchedulerError(error, 'unavailable')) {
         onUnreached(error);
+        return true;
       }
-    }
+      if (!isSchedulerError(error, 'impossible')) return false;
+      firstRefusalMs ??= runtime.clock.monotonicMs();
+      return runtime.clock.monotonicMs() - firstRefusalMs <= formerMemberWaitMs;
+    };
+    return retry(runtime, { policy: retryPolicies.outage, signal, mayRetry }, async () => {
+      await using client = await OperatorClient.connect({ endpoints, runtime, signal, onUnreached });
+      const { memberId, members } = await client.addMember(request, signal);
+      return memberId === 0 ? undefined : { clusterId: client.clusterId, memberId, members };
+    });
   }
 
   /** Begins to exchange cards with the other processes, until the signal aborts. */
@@ -178,16 +173,17 @@ export class SchedulerHost {
     const { signal } = this.#closing;
     const isKnown = (own: schedulerpb.Member | undefined): boolean =>
       own === undefined || (memberAddress(own) === address && own.name === name);
-    const isOver = (): boolean => signal.aborted || this.#member !== member;
-    while (!isOver() && !isKnown(member.members.find(({ memberId }) => memberId === member.memberId))) {
+    await repeat(runtime, { pauseMs: retryPolicies.outage.backoffMaxMs, signal }, async () => {
+      const own = member.members.find(({ memberId }) => memberId === member.memberId);
+      if (this.#member !== member || isKnown(own)) return 'done';
       try {
         if (member.core !== undefined) await member.moveMember(member.memberId, name, address);
         else await announceThrough(member, { memberId: member.memberId, name, address }, runtime, signal);
       } catch (error) {
         runtime.logger.debug('the other members do not know yet where this one is', { error });
       }
-      await runtime.timers.sleep(announceAgainMs, signal).catch(() => {});
-    }
+      return undefined;
+    });
   }
 }
 

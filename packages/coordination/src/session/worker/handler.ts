@@ -1,7 +1,7 @@
 import { type Runtime, type TimerHandle, unreachable } from '@flotilla/runtime';
 import { BackendError } from '../../backend/backend-error.ts';
 import type { CoordinationBackend } from '../../backend/coordination-backend.ts';
-import { momentOf, SharedDeadline } from '../shared-deadline.ts';
+import { LeaseExpiry, momentOf } from '../lease-expiry.ts';
 import type { KeptLease, LossReason, RenewerEvent, RenewerMessage } from './message.ts';
 
 /** The wait before a failed renewal is tried again, at first. */
@@ -21,7 +21,7 @@ export interface RenewerOptions {
 
 interface Lease extends Omit<KeptLease, 'deadline'> {
   readonly sessionId: number;
-  readonly deadline: SharedDeadline;
+  readonly deadline: LeaseExpiry;
   readonly forgotten: AbortController;
   timer: TimerHandle | undefined;
   isRenewing: boolean;
@@ -77,7 +77,7 @@ export class LeaseRenewer {
     const { sessionId, ttlMs, marginMs, renewIntervalMs } = kept;
     const lease: Lease = {
       ...kept,
-      deadline: new SharedDeadline(deadline),
+      deadline: new LeaseExpiry(deadline),
       forgotten: new AbortController(),
       timer: undefined,
       isRenewing: false,

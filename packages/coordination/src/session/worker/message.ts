@@ -15,7 +15,7 @@ export interface KeptLease {
   readonly leaseId: bigint;
   /** As granted. */
   readonly ttlMs: number;
-  /** The memory of a `SharedDeadline`, in the renewer's clock; the renewer moves it with each renewal. */
+  /** The memory of a `LeaseExpiry`, in the renewer's clock; the renewer moves it with each renewal. */
   readonly deadline: SharedArrayBuffer;
   /** From one renewal to the next, counted from when they are sent. */
   readonly renewIntervalMs: number;

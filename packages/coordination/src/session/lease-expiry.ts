@@ -21,7 +21,7 @@ const wallStepMs = 1;
  * It counts by the monotonic clock and by the wall clock, whichever has come further: the first stands still while the machine is
  * suspended, and the second may be set back. A wall clock that is set forward ends a lease early, which is the safe mistake.
  */
-export class SharedDeadline {
+export class LeaseExpiry {
   /** Goes to another thread as it is: two signed numbers of microseconds, by the monotonic clock and by the wall clock. */
   readonly memory: SharedArrayBuffer;
   readonly #cells: BigInt64Array;
