@@ -186,7 +186,7 @@ export class ArchiveKeeper {
     const { allowsOutage = false, isUnattended = false, takeOver } = request;
     const isFresh = isUnattended && !allowsOutage;
     // A program of release 0.5 tells only that it allows an outage.
-    const claiming = { isFresh, takeOver, mayBeginAnew: !isUnattended && !allowsOutage };
+    const claiming = { isFresh, isUnused: isFresh, takeOver, mayBeginAnew: !isUnattended && !allowsOutage };
     const isOrdered = ledger.record.order?.clusterId === ledger.clusterId;
     try {
       await this.#endWriter();

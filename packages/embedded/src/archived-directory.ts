@@ -1,13 +1,13 @@
 // Applies the rules of `claim/opening.ts` of the archive to a real directory.
 import { existsSync } from 'node:fs';
-import { rm, rmdir } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { rmdir } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { accessArchive, type DatabasePlace, type Opening, type PlaceContent, prepareOpening } from '@flotilla/archive';
 import type { ArchiveSettings } from '@flotilla/archive/calls';
-import { hasMarker, lockDirectory, unfinishedRestoreOf } from '@flotilla/engine';
+import { hasMarker, lockDirectory, restoreNames, unfinishedRestoreOf } from '@flotilla/engine';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { DirectoryTakenError, databaseNames, removeAll, restoreFrom } from './restore-directory.ts';
-import { copyNoteName, noteUnusedCopy, unusedCopyIn } from './unused-copy.ts';
+import { absentFolders, DirectoryTakenError, databaseNames, removeAll, restoreFrom } from './restore-directory.ts';
+import { noteUnusedCopy, unusedCopyIn } from './unused-copy.ts';
 
 /** How the directory of a database with an archive is prepared. */
 export interface PreparationOptions {
@@ -23,8 +23,6 @@ export interface PreparationOptions {
 
 /** A directory on which a database may be opened. */
 export interface PreparedDirectory extends Opening {
-  /** Is called when the database begins to serve. */
-  confirm(): Promise<void>;
   /** Is called when the archive has refused the database, which is closed again and has served nothing. Never rejects. */
   undo(): Promise<void>;
 }
@@ -61,16 +59,13 @@ export async function prepareDirectory(given: string, options: PreparationOption
     throw error;
   });
   const known = await unusedCopyIn(path);
+  if (known !== undefined && options.restoresIfEmpty) await noteUnusedCopy(path, known, true).catch(() => {});
   const undo = async (): Promise<void> => {
     if (opening.isFresh) return removeDatabase(path, absent);
-    if (known === undefined || !existsSync(join(path, copyNoteName))) return;
+    if (known === undefined || !existsSync(join(path, restoreNames.unused))) return;
     await whileLocked(path, () => noteUnusedCopy(path, known));
   };
-  return {
-    ...opening,
-    confirm: () => rm(join(path, copyNoteName), { force: true }),
-    undo: () => undo().catch(() => {}),
-  };
+  return { ...opening, undo: () => undo().catch(() => {}) };
 }
 
 /** Removes a database that has served nothing, with what a node has added, and the folders that were made for it. */
@@ -93,9 +88,4 @@ async function contentOf(path: string): Promise<PlaceContent> {
   if (known !== undefined) return { type: 'unusedCopy', known };
   const hasDatabase = hasMarker(path) || [...databaseNames, 'raft'].some((name) => existsSync(join(path, name)));
   return { type: hasDatabase ? 'database' : 'nothing' };
-}
-
-/** A path and those of its folders that do not exist, the innermost first. */
-function absentFolders(path: string): string[] {
-  return existsSync(path) || path === dirname(path) ? [] : [path, ...absentFolders(dirname(path))];
 }

@@ -1,7 +1,11 @@
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { LocalStore } from '@flotilla/client';
 import { createCoordinationMachine } from '@flotilla/coordination/machine';
+import { restoreNames } from '@flotilla/engine';
 import { flotillapb } from '@flotilla/protocol';
-import { createSystemRuntime, keepProcessAlive, type Runtime, silentLogger } from '@flotilla/runtime';
+import { createSystemRuntime, keepProcessAlive, type Runtime, silentLogger, syncDirectory } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { openLocalNode } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
@@ -28,6 +32,8 @@ export interface LocalDatabase {
    * @throws {BackupError} if that shows a mistake. The database is closed then.
    */
   startArchive(options: LocalArchiveOptions, isChecked: boolean): Promise<void>;
+  /** Is called before the first call is served. From then on a restored copy is never replaced. The database is closed if that fails. */
+  beginServing(): Promise<void>;
   /** A collector that leaves old versions alone until the archive has read the changes from before the opening. */
   behindArchive(collector: Collector): Collector;
   /** Makes the database the successor of those that a backup came from. */
@@ -90,6 +96,17 @@ export async function openLocalDatabase(
     metrics: async () =>
       (await import('./store-metrics.ts')).storeMetrics(store, transactions, archive?.status.bind(archive)),
     startArchive: (options, isChecked) => keepingAlive(runtime, startArchive(options, isChecked)),
+    async beginServing() {
+      if (directory === undefined || !existsSync(join(directory, restoreNames.unused))) return;
+      try {
+        await rm(join(directory, restoreNames.unused));
+        await syncDirectory(directory);
+      } catch (error) {
+        await archive?.close({ completes: false });
+        await keepingAlive(runtime, closeNode());
+        throw error;
+      }
+    },
     behindArchive: (collector) => ({
       async collect(lifetimeMs, signal) {
         await archive?.whenCaughtUp();

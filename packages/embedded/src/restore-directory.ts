@@ -1,12 +1,13 @@
 // A database is restored in a workplace, and moves to its directory once it is whole. Until then nothing opens the directory
 // (`unfinished-restore.ts` of the engine). A restore that was killed, or that its target has failed, leaves the workplace to the next run:
 //
+//   WANTED   what the first run was asked for, before it has read anything
 //   db/      the database, whose mark tells how far the restore has come
 //   files/   the files that were fetched from a server
 //   MOVING   exists while the database is being moved, so all files of a database in the directory are the restore's own
 import { existsSync } from 'node:fs';
-import { readdir, rm, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { readdir, readFile, rm, rmdir, writeFile } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import {
   type BackupContents,
   BackupError,
@@ -28,7 +29,7 @@ import {
   syncDirectory,
 } from '@flotilla/runtime';
 import { openLocalDatabase } from './local-database.ts';
-import { copyNoteName, noteUnusedCopy, unusedCopyIn } from './unused-copy.ts';
+import { noteUnusedCopy, unusedCopyIn } from './unused-copy.ts';
 
 /** What a directory was restored from. The source is another than the given one if that was damaged, or an earlier run had chosen it. */
 export interface RestoredDirectory {
@@ -37,7 +38,9 @@ export interface RestoredDirectory {
 }
 
 /** How a directory is made. */
-export interface DirectoryOptions extends Pick<RestoreBackupOptions, 'isTrial' | 'onNote' | 'onProgress' | 'signal'> {
+export interface DirectoryOptions
+  extends Pick<RestoreBackupOptions, 'isTrial' | 'onNote' | 'onProgress' | 'signal'>,
+    Pick<SourceOptions, 'agoMs' | 'atMs'> {
   /** Whether `open` restores by itself. It leaves files alone that are no database's, and ends no other restore. */
   readonly isForOpen?: boolean | undefined;
   /** The last file that an unused copy knows, if the directory holds one and that copy is to be replaced. */
@@ -46,9 +49,10 @@ export interface DirectoryOptions extends Pick<RestoreBackupOptions, 'isTrial' |
 
 /** The files and folders of a database that `open` has made. The marker comes last, since it says that all others exist. */
 export const databaseNames: readonly string[] = [
-  ...['kv', 'log', 'scheduler', 'snapshots', copyNoteName],
+  ...['kv', 'log', 'scheduler', 'snapshots', restoreNames.unused],
   ...[`${nodeFormats.markerName}.copy`, nodeFormats.markerName],
 ];
+const wantedName = 'WANTED';
 /** A file system that has just been made has the second folder. */
 const ignored: readonly string[] = [restoreNames.workplace, 'lost+found'];
 
@@ -60,28 +64,26 @@ export class DirectoryTakenError extends BackupError {
 }
 
 /** Opens a backup or an archive, with the variables of this process, and makes a directory from it as `restoreDirectory` does. */
-export async function restoreFrom(
+export function restoreFrom(
   name: string,
   directory: string,
   options: Omit<SourceOptions, 'environment'> & DirectoryOptions,
 ): Promise<RestoredDirectory> {
-  await checkFree(resolve(directory), options);
-  const source = await openSource(name, { ...options, environment: process.env });
-  try {
-    return await restoreDirectory(source, directory, options);
-  } finally {
-    await source.close();
-  }
+  return restoreDirectory(
+    (atMs) => openSource(name, { ...options, atMs, environment: process.env }),
+    directory,
+    options,
+  );
 }
 
 /**
- * Makes the directory of a database from a backup. The directory must be absent or empty. After a failure it is as it was, except that the
- * work stays if the archive's target has failed.
+ * Makes the directory of a database from the source that `open` gives for a time. The directory must be absent or empty. After a failure it
+ * is as it was, except that the work stays if the archive's target has failed.
  *
  * @throws {BackupError}; {EngineError} when the directory cannot be written to; the reason of the signal.
  */
 export async function restoreDirectory(
-  source: RestoreSource,
+  open: (atMs: number | undefined) => Promise<RestoreSource>,
   given: string,
   options: DirectoryOptions,
 ): Promise<RestoredDirectory> {
@@ -90,15 +92,22 @@ export async function restoreDirectory(
   // A directory that exists may be a mount, which cannot be replaced.
   const exists = existsSync(path);
   const workplace = exists ? join(path, restoreNames.workplace) : path + restoreNames.workplace;
-  await makeDirectoryDurably(workplace, 0o700);
+  const database = join(workplace, 'db');
+  const parents = absentFolders(dirname(workplace));
+  await makeDirectoryDurably(workplace, 0o700).catch((cause: Error) => {
+    throw new BackupError('restoreRefused', `cannot restore into ${path}: ${cause.message}`, { cause });
+  });
   const unlock = await lock(workplace, `another restore into ${path} is under way`);
-  let keepsWork = false;
+  // A mistake in the arguments of a second run must not undo the first.
+  let keepsWork = existsSync(join(workplace, wantedName));
+  let source: RestoreSource | undefined;
   try {
     // Another restore may have ended before the lock was taken.
     await checkFree(path, options);
     await undoMove(workplace, path);
+    source = await open(await noteWanted(workplace, options));
+    keepsWork = false;
     source.archive?.keepFilesIn(join(workplace, 'files'));
-    const database = join(workplace, 'db');
     const restored = await fillAnyhow(database, source, options);
     const { known } = restored.source.archive ?? {};
     if (known?.copyOf === 'latest' && options.isTrial !== true) await noteUnusedCopy(database, known);
@@ -107,14 +116,21 @@ export async function restoreDirectory(
     else await renameDurably(database, path);
     return restored;
   } catch (error) {
-    const isOutage = hasCode(error, 'archiveUnavailable', 'archiveDenied');
-    keepsWork = isOutage || error instanceof OtherRestoreError || existsSync(join(workplace, restoreNames.moving));
+    const isOutage = source !== undefined && hasCode(error, 'archiveUnavailable', 'archiveDenied');
+    keepsWork ||= isOutage || existsSync(join(workplace, restoreNames.moving));
     throw error;
   } finally {
+    await source?.close();
     if (!keepsWork) await removeAll(workplace, ['db', 'files']);
     unlock();
     if (!keepsWork) await rm(workplace, { recursive: true, force: true });
+    for (const folder of parents) await rmdir(folder).catch(() => {});
   }
+}
+
+/** A path and those of its folders that do not exist, the innermost first. */
+export function absentFolders(path: string): string[] {
+  return existsSync(path) || path === dirname(path) ? [] : [path, ...absentFolders(dirname(path))];
 }
 
 /** Removes some entries of a directory, the last one first. */
@@ -122,8 +138,21 @@ export async function removeAll(directory: string, names: readonly string[]): Pr
   for (const name of names.toReversed()) await rm(join(directory, name), { recursive: true, force: true });
 }
 
-/** Somebody has begun to restore something other than the latest state. */
-class OtherRestoreError extends BackupError {}
+/** Notes what is wanted, and resolves with the time to restore. The same duration ago means the time that it meant in an earlier run. */
+async function noteWanted(workplace: string, options: DirectoryOptions): Promise<number | undefined> {
+  const path = join(workplace, wantedName);
+  const { agoMs, atMs, isForOpen = false, isTrial = false } = options;
+  const earlier: Pick<DirectoryOptions, 'agoMs' | 'atMs' | 'isTrial'> = await readFile(path, 'utf8')
+    .then(JSON.parse)
+    .catch(() => ({}));
+  if (isForOpen && (earlier.atMs !== undefined || earlier.isTrial === true)) {
+    const text = `the restore of an earlier moment or a trial was begun in ${workplace}; run that restore again`;
+    throw new BackupError('restoreRefused', text);
+  }
+  if (agoMs !== undefined && agoMs === earlier.agoMs) return earlier.atMs;
+  await writeFile(path, JSON.stringify({ agoMs, atMs, isTrial }));
+  return atMs;
+}
 
 /** @throws {BackupError} unless the directory can take a database. */
 async function checkFree(path: string, { isForOpen = false, replacesFileId }: DirectoryOptions): Promise<void> {
@@ -189,15 +218,9 @@ async function fill(
   const records = new ClusterRecords({ runtime, schedulerClient: local.schedulerClient, localStore: local.localStore });
   try {
     const mark = isBegun ? await records.mark(options.signal) : undefined;
-    const isOfLatest = mark?.choice?.asked === 'latest' && mark.isTrial !== true;
-    if (options.isForOpen === true && mark !== undefined && !isOfLatest) {
-      const text =
-        'the restore of an earlier moment, a backup or a trial was begun in this directory; run that restore again';
-      throw new OtherRestoreError('restoreRefused', text);
-    }
     const source = isBegun ? await resumedSource(given, mark) : given;
     // Whoever asks for the latest state again gets what has come since. The files that were fetched still serve.
-    if (source === undefined || (isOfLatest && source !== given)) return undefined;
+    if (source === undefined || (options.atMs === undefined && source !== given)) return undefined;
     const contents = await restoreBackup(source, { records, scheduler: local, clock: runtime.clock }, options);
     return { source, contents };
   } finally {

@@ -1,24 +1,31 @@
-// A restore of an archive's latest state leaves a note with a digest of the names and sizes of the database's files. Whatever opens the
-// database, in any release, changes those. So a digest that still fits proves that the copy has never served a call, and may be replaced.
+// A restore of an archive's latest state leaves a note that the copy has never served a call, and so may be replaced. `open` removes the note
+// before it serves. Nodes and release 0.5 do not, so the note has a digest of the database's files, which any opening changes.
+//
+// A start with `restore: 'ifEmpty'` drops the digest before it opens the copy. So a start that is killed leaves a copy that is still unused.
 import { createHash } from 'node:crypto';
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { KnownArchive } from '@flotilla/archive';
+import { nodeFormats, readDirectoryMarker, restoreNames } from '@flotilla/engine';
 
-/** The name of the note. */
-export const copyNoteName = 'RESTORED';
+/** Notes are padded, so that a shorter one covers a longer one. */
+const noteBytes = 8_192;
 
-/** Notes that the database in a directory, which is closed, is an unused copy of an archive. */
-export async function noteUnusedCopy(directory: string, known: KnownArchive): Promise<void> {
-  const note = { known, digest: await digestOf(directory) };
-  await writeFile(join(directory, copyNoteName), JSON.stringify(note), { mode: 0o600 });
+/** Notes that the database in a directory is an unused copy of an archive. The database is closed, or with `isOpening` about to be opened. */
+export async function noteUnusedCopy(directory: string, known: KnownArchive, isOpening = false): Promise<void> {
+  const note = isOpening ? { known, isOpening } : { known, digest: await digestOf(directory) };
+  // An opening makes no note anew that another process has removed meanwhile.
+  const flag = isOpening ? 'r+' : 'w';
+  await writeFile(join(directory, restoreNames.unused), JSON.stringify(note).padEnd(noteBytes), { mode: 0o600, flag });
 }
 
 /** What an unused copy knows of its archive; `undefined` for any other directory, also if the note is damaged. */
 export async function unusedCopyIn(directory: string): Promise<KnownArchive | undefined> {
   try {
-    const { digest, known } = JSON.parse(await readFile(join(directory, copyNoteName), 'utf8'));
-    return digest === (await digestOf(directory)) ? known : undefined;
+    const { digest, isOpening, known } = JSON.parse(await readFile(join(directory, restoreNames.unused), 'utf8'));
+    if (isOpening !== true) return digest === (await digestOf(directory)) ? known : undefined;
+    const hasHadNode = (await readDirectoryMarker(directory, nodeFormats))?.fields['isEmbedded'] !== true;
+    return hasHadNode ? undefined : known;
   } catch {
     return undefined;
   }

@@ -5,8 +5,8 @@ import { join, resolve } from 'node:path';
 import { nodeFormats } from './directory-marker.ts';
 import { hasFormerMarker } from './directory-takeover.ts';
 
-/** The name of the workplace, and of the file in it that exists while the database is being moved. */
-export const restoreNames = { workplace: '.flotilla-restoring', moving: 'MOVING' } as const;
+/** The workplace, the file in it that exists while the database is being moved, and the note of a copy that has served no call yet. */
+export const restoreNames = { workplace: '.flotilla-restoring', moving: 'MOVING', unused: 'RESTORED' } as const;
 
 /** Whether a directory has the marker of a database, of any release. */
 export function hasMarker(directory: string): boolean {

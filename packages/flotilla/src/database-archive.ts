@@ -1,3 +1,4 @@
+import type { Opening } from '@flotilla/archive';
 import {
   ArchiveCalls,
   type ArchiveSettings,
@@ -77,9 +78,9 @@ export class DatabaseArchive {
   }
 
   /** What the writer has to know of the opening. */
-  get claiming(): { isFresh: boolean; silentFileId: string | undefined; takeOver: string | undefined } {
-    const { isFresh = false, silentFileId } = this.#prepared ?? {};
-    return { isFresh, silentFileId, takeOver: this.#takeOver };
+  get claiming(): Opening & { readonly takeOver: string | undefined } {
+    const { isFresh = false, isUnused = false, silentFileId } = this.#prepared ?? {};
+    return { isFresh, isUnused, silentFileId, takeOver: this.#takeOver };
   }
 
   /**
@@ -100,9 +101,7 @@ export class DatabaseArchive {
       });
       this.#prepared = prepared;
       try {
-        const opened = await open();
-        await prepared.confirm();
-        return opened;
+        return await open();
       } catch (error) {
         if ((error as Error).name === 'BackupError') await prepared.undo();
         // Another instance has been quicker, and is waited for as any former one.

@@ -17,6 +17,7 @@ export async function openAlone(
   const local = await openLocalDatabase(directory, options.versionLifetimeMs).catch(adviseSharing);
   await local.whenLeading();
   if (archive !== undefined) await local.startArchive(archive, true);
+  await local.beginServing();
   const { localStore, schedulerClient } = local;
   const runtime = createSystemRuntime({ logger: silentLogger });
   let stopGarbageCollection: (() => void) | undefined;

@@ -1,5 +1,8 @@
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { ProcessUnderTest } from '@flotilla/test-harness';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -177,7 +180,7 @@ test.each(['exists', 'is absent'])(
       { archive },
       { archive: { url: archive, restore: 'ifEmpty' } } as const,
     ]) {
-      await expect(openAt(directory, options)).rejects.toThrow(/run (the|that) restore again/);
+      await expect(openAt(directory, options)).rejects.toThrow(/^(?!.*damaged).*run (the|that) restore again/);
     }
     await restore(archive, directory, { at: '0s' });
     expect(await countOf(await openAt(directory))).toBe(1);
@@ -195,4 +198,42 @@ test('a restore that was killed while it moved its database is not opened, and i
   await rename(join(workplace, 'db', 'kv'), join(at('half'), 'kv'));
   await expect(openAt(at('half'))).rejects.toThrow(/run the restore again/);
   expect(await countOf(await openAt(at('half'), { archive: { url: archive, restore: 'ifEmpty' } }))).toBe(1);
+});
+
+test('a start that was killed leaves a copy that catches up, and no report of lost writes', async () => {
+  const { archive, at } = await place();
+  const options = { archive: { url: archive, restore: 'ifEmpty' } } as const;
+  const warnings = warningTexts();
+  await addOrder(at('first'), options);
+  // The note of the takeover comes when the first file is stored, and before the full backup.
+  const dying = "process.emitWarning = () => process.kill(process.pid, 'SIGKILL');";
+  await startProgram(
+    `import { open } from 'flotilla'; ${dying} await open('${at('killed')}', ${JSON.stringify(options)});`,
+  ).ended;
+  expect(await addOrder(at('second'), options)).toBe(2);
+  expect(await addOrder(at('killed'), options)).toBe(3);
+  expect(warnings.filter((text) => !/has taken over/.test(text))).toEqual([]);
+});
+
+test('a restore that is killed at its first request guards its directory, and keeps its moment', async () => {
+  const { archive, at } = await place();
+  await addOrder(at('data'), { archive });
+  const server = createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const variables = JSON.stringify({
+    AWS_ENDPOINT_URL_S3: endpoint,
+    AWS_ACCESS_KEY_ID: 'id',
+    AWS_SECRET_ACCESS_KEY: 'secret',
+  });
+  const program = startProgram(
+    `import { restore } from 'flotilla'; Object.assign(process.env, ${variables}); await restore('s3://bucket/shop', '${at('restored')}', { at: '0s' });`,
+  );
+  await once(server, 'request');
+  await program.stop('SIGKILL');
+  await addOrder(at('data'), { archive });
+  await expect(openAt(at('restored'))).rejects.toMatchObject({ code: 'restoreRefused' });
+  await restore(archive, at('restored'), { at: '0s' });
+  expect(await countOf(await openAt(at('restored')))).toBe(1);
 });

@@ -15,15 +15,19 @@ export interface SourceArguments {
 export function openRestoreSource(
   context: CommandContext,
   { at, file, keyFile }: SourceArguments,
-  { readsVersions }: Pick<SourceOptions, 'readsVersions'> = {},
+  choice: Pick<SourceOptions, 'atMs' | 'readsVersions'> = {},
 ): Promise<RestoreSource> {
   const { terminal } = context;
   const isInput = file === '-' || file === '/dev/stdin';
   if (isInput && terminal.isInputTty) throw new CommandError('a backup is not read from a terminal', exitCode.usage);
   const source = isInput ? { name: 'standard input', chunks: terminal.input } : file;
-  const moment = { atMs: at?.getTime(), agoMs: (at as Partial<TimeAgo> | undefined)?.agoMs };
   const onWait = (text: string): void => terminal.writeError(`${text}\n`);
-  return openSource(source, { ...readOptionsOf(context, keyFile), ...moment, onWait, readsVersions });
+  return openSource(source, { ...readOptionsOf(context, keyFile), ...momentOf({ at }), ...choice, onWait });
+}
+
+/** The time of `--at`, with the duration that it was given as. */
+export function momentOf({ at }: Pick<SourceArguments, 'at'>): Pick<SourceOptions, 'agoMs' | 'atMs'> {
+  return { atMs: at?.getTime(), agoMs: (at as Partial<TimeAgo> | undefined)?.agoMs };
 }
 
 /** A command reads an archive with the credentials of its own environment. */

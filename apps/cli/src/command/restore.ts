@@ -8,7 +8,7 @@ import {
   resumedSource,
 } from '@flotilla/archive';
 import { formatTime } from '@flotilla/runtime';
-import { openRestoreSource, type SourceArguments } from '../backup/open-source.ts';
+import { momentOf, openRestoreSource, type SourceArguments } from '../backup/open-source.ts';
 import type { CollectionArguments } from '../collection/restore/restore-collection.ts';
 import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -46,13 +46,13 @@ export const restore: Command<RestoreArguments> = async (context, args) => {
     if (args[name] !== undefined)
       throw new CommandError(`--${name} needs --in, the collection to restore`, exitCode.usage);
   }
-  const opened = await openRestoreSource(context, args);
+  let opened: RestoreSource | undefined;
   try {
     let read: Read;
-    const isTrial = args.trial === true;
-    if (args.check === true) read = await withProgress(context, (pass) => checkSource(opened, pass));
-    else if (directory === undefined) read = await intoCluster(context, opened, isTrial);
-    else read = await intoDirectory(context, opened, directory, isTrial);
+    if (directory === undefined || args.check === true) {
+      opened = await openRestoreSource(context, args);
+      read = await readOrRestore(context, opened, args);
+    } else read = await intoDirectory(context, args, directory);
     const done = args.check === true ? 'the backup is whole' : 'restored';
     await report(context, read, done, (runtime.clock.monotonicMs() - beganMs) / 1_000);
     return exitCode.ok;
@@ -62,9 +62,14 @@ export const restore: Command<RestoreArguments> = async (context, args) => {
     const message = `stopped; ${directory === undefined ? advice : 'nothing was restored'}`;
     throw new CommandError(message, exitCode.interrupted, { cause: error });
   } finally {
-    await opened.close();
+    await opened?.close();
   }
 };
+
+function readOrRestore(context: CommandContext, opened: RestoreSource, args: RestoreArguments): Promise<Read> {
+  if (args.check === true) return withProgress(context, (pass) => checkSource(opened, pass));
+  return intoCluster(context, opened, args.trial === true);
+}
 
 async function intoCluster(context: CommandContext, opened: RestoreSource, isTrial: boolean): Promise<Read> {
   const { interrupt, runtime, terminal } = context;
@@ -93,15 +98,12 @@ function clusterNotesOf({ archive }: RestoreSource, isTrial: boolean): string[] 
   return isTrial ? [settings] : [settings, start];
 }
 
-async function intoDirectory(
-  context: CommandContext,
-  source: RestoreSource,
-  directory: string,
-  isTrial: boolean,
-): Promise<Read> {
+async function intoDirectory(context: CommandContext, args: RestoreArguments, directory: string): Promise<Read> {
   const { restoreDirectory } = await import('@flotilla/embedded/restore');
   const onNote = (note: string): void => context.terminal.writeError(`${note}\n`);
-  return withProgress(context, (pass) => restoreDirectory(source, directory, { ...pass, isTrial, onNote }));
+  const options = { ...momentOf(args), isTrial: args.trial, onNote };
+  const open = (atMs: number | undefined) => openRestoreSource(context, args, { atMs });
+  return withProgress(context, (pass) => restoreDirectory(open, directory, { ...pass, ...options }));
 }
 
 /** Shows how much of one pass over the source is done. */

@@ -3,7 +3,7 @@
 // Invariants:
 // - A directory without a database gets one only after the archive has answered that it is empty, or by a restore of its latest state.
 // - The latest state is restored only when its writer has closed or has gone silent.
-// - Only a copy that nothing has opened since its restore is ever replaced.
+// - Only a copy that has served no call since its restore is ever replaced.
 import { Deadline, formatDuration, type Runtime } from '@flotilla/runtime';
 import { type ArchiveAccess, ArchiveFiles } from '../archive-files.ts';
 import type { KnownArchive } from '../archive-record.ts';
@@ -12,7 +12,7 @@ import { type ArchiveView, viewArchive } from './archive-view.ts';
 import { knock, staysSilent } from './former-writer.ts';
 import { isUnused, StandingError, standingOf } from './standing.ts';
 
-/** What a directory holds. An `unusedCopy` is of an archive's latest state, and was never opened. */
+/** What a directory holds. An `unusedCopy` is of an archive's latest state, and has served no call. */
 export type PlaceContent =
   | { readonly type: 'nothing' | 'halfRestored' | 'database' }
   | { readonly type: 'unusedCopy'; readonly known: KnownArchive };
@@ -40,6 +40,8 @@ export interface OpeningOptions {
 export interface Opening {
   /** Whether the directory had no database before. */
   readonly isFresh: boolean;
+  /** Whether the database is known to have served no call. */
+  readonly isUnused: boolean;
   /** The id of a head whose writer has stayed silent. */
   readonly silentFileId?: string | undefined;
 }
@@ -67,15 +69,15 @@ export async function prepareOpening(place: DatabasePlace, options: OpeningOptio
   // Other processes may be opening the same directory, and each wait may have changed the archive. So every step begins with a look at both.
   while (true) {
     const content = await place.content();
-    if (content.type === 'database') return { isFresh: false };
+    if (content.type === 'database') return { isFresh: false, isUnused: false };
     if (content.type === 'halfRestored' && !restoresIfEmpty) throw halfRestoredError(place.name);
     isFresh ||= content.type !== 'unusedCopy';
     const view = await withinTimeout(options, (files) => viewArchive(files, 'known' in content ? [content.known] : []));
     const step = stepOf(content, view, options);
-    if (step === 'open') return { isFresh, silentFileId };
+    if (step === 'open') return { isFresh, isUnused: true, silentFileId };
     const mayGoOn = typeof step === 'string' && (await isGone(view));
     if ((await place.content()).type !== content.type) continue;
-    if (mayGoOn && step === 'succeed') return { isFresh, silentFileId };
+    if (mayGoOn && step === 'succeed') return { isFresh, isUnused: true, silentFileId };
     if (mayGoOn) {
       if (!(await place.restoreLatest(content))) await runtime.timers.sleep(pauseMs, signal);
     } else if (typeof step !== 'string') throw step;

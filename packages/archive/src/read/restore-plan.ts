@@ -4,6 +4,7 @@ import { BackupError, isBackupError } from '../backup-error.ts';
 import type { ChangeFileHeader, Manifest, Mark } from '../format/file-content.ts';
 import { type ArchiveCatalog, isUpTo, type Moment } from './archive-catalog.ts';
 import { type Era, erasOf, wholeArchive } from './clock-eras.ts';
+import { unlessDamaged } from './last-file.ts';
 
 /** The files that make the database as of one moment: a full backup, and the changes from its base up to `last`. */
 export interface RestorePlan {
@@ -140,11 +141,22 @@ async function planWith(catalog: ArchiveCatalog, manifest: Manifest, search: Sea
       file: damage.file,
     });
   }
-  if (atMs === Number.POSITIVE_INFINITY)
-    return toEnd(end, catalog.head?.chain !== next.chain || catalog.head.changeFiles > 0);
+  if (atMs === Number.POSITIVE_INFINITY) return toEnd(end, await mayHaveServedAfter(catalog, end));
   const resumption =
     later === undefined ? 'its next full backup was not completed' : `it goes on at ${formatTime(later.from.timeMs)}`;
   throw new BackupError('noSuchTime', `the archive ${catalog.files.url} has a gap after ${ending}; ${resumption}`);
+}
+
+/** Whether a database may have acknowledged a write in the chains after a file. A start that was killed leaves a chain, and no write. */
+async function mayHaveServedAfter({ files, head }: ArchiveCatalog, end: ChangeFileHeader): Promise<boolean> {
+  for (let header = head; header?.id !== end.id; ) {
+    // Such a database serves only once its chain has a full backup.
+    const hasWaited = header?.answersKnocks === 'always' && header.fullBackup === undefined;
+    if (header?.isFresh !== true || header.chain <= end.sequence || !(hasWaited || header.changeFiles === 0))
+      return true;
+    header = (await unlessDamaged(files.readChanges(header.chain - 1)))?.header;
+  }
+  return false;
 }
 
 /** Whether the writer's clock and the timestamps have both run evenly from one mark to the next, as far as anything tells. */

@@ -154,7 +154,8 @@ export class DirectoryTarget implements ArchiveTarget {
       if (running === undefined) permit.release();
       signal.throwIfAborted();
       if (cause instanceof BackupError) throw cause;
-      const text = `cannot ${doing} the archive ${this.url}: ${(cause as Error).message}`;
+      const hint = hasCode(cause, 'ENOENT') ? '; is its directory mounted?' : '';
+      const text = `cannot ${doing} the archive ${this.url}: ${(cause as Error).message}${hint}`;
       throw new BackupError('archiveUnavailable', text, { cause });
     }
   }

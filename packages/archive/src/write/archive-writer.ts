@@ -271,7 +271,7 @@ export class ArchiveWriter {
       keepMs,
       intervalMs,
       answersKnocks,
-      isFresh: () => claiming?.isFresh === true && this.#isStarting,
+      isUnused: () => claiming?.isUnused === true && this.#isStarting,
       note: (text) => warn(text, 'note'),
       limits: { ...defaultArchiveLimits, ...limits },
       progress: this.#progress,

@@ -322,7 +322,7 @@ export class ChangeLog {
     assert(mark !== undefined, 'a chain begins with a mark');
     const chain = before?.chain ?? sequence;
     const last = items.at(-1) as Item;
-    const { answersKnocks, intervalMs, isFresh } = this.#parts;
+    const { answersKnocks, intervalMs, isUnused } = this.#parts;
     const header: ChangeFileHeader = {
       archiveId: known.archiveId,
       id: drawId(this.#parts.runtime.random),
@@ -342,7 +342,7 @@ export class ChangeLog {
       era,
       steadyMs: this.steadyMs,
       answersKnocks: answersKnocks ? 'always' : intervalMs > defaultIntervalMs ? 'whileBusy' : undefined,
-      isFresh: (isChainStart ? isFresh() : before?.isFresh) || undefined,
+      isFresh: (isChainStart ? isUnused() : before?.isFresh) || undefined,
     };
     return { header, blocks, marks };
   }

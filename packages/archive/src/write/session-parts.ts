@@ -15,7 +15,7 @@ export interface SessionParts {
   readonly intervalMs: number;
   readonly answersKnocks: boolean;
   /** Whether the database has not served a call yet. */
-  readonly isFresh: () => boolean;
+  readonly isUnused: () => boolean;
   /** Tells the operator something. */
   readonly note: (text: string) => void;
   readonly limits: ArchiveLimits;

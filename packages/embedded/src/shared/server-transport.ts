@@ -59,6 +59,7 @@ export class ServerTransport implements Holder {
   ): Promise<ServerTransport> {
     const local = await openLocalDatabase(directory, versionLifetimeMs);
     await prepare?.(local);
+    await local.beginServing();
     const transport = new ServerTransport(local, runtime, onRelief);
     try {
       await transport.#listen(directory, 'frames');

@@ -28,12 +28,16 @@ import {
   writeDirectoryMarker,
 } from '@flotilla/engine';
 import type { DirectoryFormat } from '@flotilla/raftstore';
-import { makeDirectoryDurably, type Runtime } from '@flotilla/runtime';
+import { CodedError, makeDirectoryDurably, type Runtime } from '@flotilla/runtime';
 import { SchedulerMember, schedulerMarkKey } from '@flotilla/scheduler';
 import { checkNodeMarker, partOfCluster } from './node-refusals.ts';
 
 /** As in a storage node: twice the engine's default, with which compactions of a large database have much less to rewrite. */
 const kvWriteBufferBytes = 64 * 1024 * 1024;
+
+class UnfinishedRestoreError extends CodedError<'restoreRefused'> {
+  override readonly name = 'UnfinishedRestoreError';
+}
 
 /** The open databases of a directory. */
 export interface LocalDirectory {
@@ -48,7 +52,8 @@ export interface LocalDirectory {
  * Opens the databases of a directory, which is made if need be, and brings an earlier format up to date. `onOpen` receives each database
  * as soon as it is open, so that the caller can close it after a failure too.
  *
- * @throws {EngineError} when the directory is in use, damaged, half restored, of a later format, or that of a storage node which cannot serve alone.
+ * @throws {EngineError} when the directory is in use, damaged, of a later format, or that of a storage node which cannot serve alone;
+ * {FlotillaError} `restoreRefused` when it is half restored.
  */
 export async function openLocalDirectory(
   directory: string,
@@ -56,7 +61,7 @@ export async function openLocalDirectory(
   onOpen: (engine: Engine) => void,
 ): Promise<LocalDirectory> {
   const unfinished = unfinishedRestoreOf(directory);
-  if (unfinished !== undefined) throw new EngineError('engineNotFound', unfinished, directory);
+  if (unfinished !== undefined) throw new UnfinishedRestoreError('restoreRefused', `${unfinished} (${directory})`);
   await makeDirectory(directory);
   // A symbolic link may be pointed elsewhere while the databases are open.
   const path = await realpath(directory);
