@@ -26,7 +26,9 @@ export class Succession {
   /** Later than every timestamp that the former cluster can have given out until now. */
   get timestampMs(): number {
     const { clock, header } = this.#options;
-    return timestampAfterLoss({ timestampMs: header.timestampMs, atMs: header.timeMs }, clock.wallMs());
+    const afterLoss = timestampAfterLoss({ timestampMs: header.timestampMs, atMs: header.timeMs }, clock.wallMs());
+    // A clock that is far behind the backup gives the backup's own tick, which has timestamps already.
+    return Math.max(afterLoss, header.timestampMs + 1);
   }
 
   /** Lets timestamps leap, before any data come. @throws {BackupError} if an earlier version's clock is behind the backup. */
