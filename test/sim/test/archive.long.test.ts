@@ -181,7 +181,7 @@ test('a restore that is run again writes only the pages that it had not reached'
     bytes: 1,
     async *pages() {
       for (const one of keys.slice(0, pageCount))
-        yield { page: { cf: 'default', pairs: [{ key: one, value: one }] }, offset: 0 };
+        yield { page: flotillapb.CutPage.create({ cf: 'default', pairs: [{ key: one, value: one }] }), offset: 0 };
       if (pageCount < keys.length) throw new Error('cut off');
     },
     close: async () => {},
