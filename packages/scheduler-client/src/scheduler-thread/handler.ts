@@ -93,6 +93,8 @@ export class SchedulerThreadHandler {
       const [client, { signal }] = [this.#requireClient(), controller];
       if (call.type === 'roster') {
         post({ type: 'roster', id, answer: withOwnBytes(await client.roster?.(call.request, signal)) });
+      } else if (call.type === 'getLeadHistory') {
+        post({ type: 'leadHistory', id, answer: (await client.getLeadHistory?.(signal)) ?? [] });
       } else {
         const answer = await performCall(client, call, signal);
         post({ type: 'answered', id, answer: withOwnBytes(answer ?? undefined) });

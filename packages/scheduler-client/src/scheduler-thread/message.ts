@@ -1,4 +1,4 @@
-import type { metapb, schedulerpb } from '@flotilla/protocol';
+import type { LeadHistory, metapb, schedulerpb } from '@flotilla/protocol';
 import type { CertificatePlace, LogLevel } from '@flotilla/runtime';
 import type { GrpcSchedulerClientConfig } from '../remote/grpc-client-config.ts';
 import type { RosterFields, SchedulerClient } from '../scheduler-client.ts';
@@ -48,8 +48,8 @@ export type SchedulerAnswers = {
   readonly [Type in SchedulerCall['type']]: Awaited<ReturnType<Required<SchedulerClient>[Type]>>;
 };
 
-/** The answer to any call but `roster`. */
-export type SchedulerAnswer = SchedulerAnswers[Exclude<keyof SchedulerAnswers, 'roster'>];
+/** The answer to any call but `roster` and `getLeadHistory`. */
+export type SchedulerAnswer = SchedulerAnswers[Exclude<keyof SchedulerAnswers, 'roster' | 'getLeadHistory'>];
 
 /** A `SchedulerError` as it crosses. */
 export interface PlainSchedulerError {
@@ -78,6 +78,8 @@ export type FromSchedulerThread =
   | { readonly type: 'answered'; readonly id: number; readonly answer: Exclude<SchedulerAnswer, void> | undefined }
   /** The answer to `roster`. It is a message of its own, because released programs know all the types of an `answered` one. */
   | { readonly type: 'roster'; readonly id: number; readonly answer: schedulerpb.RosterResponse | undefined }
+  /** The answer to `getLeadHistory`, for the same reason. */
+  | { readonly type: 'leadHistory'; readonly id: number; readonly answer: LeadHistory }
   | { readonly type: 'failed'; readonly id: number; readonly error: PlainSchedulerError }
   /** The last batch of heartbeats is in the queue of the thread's stream. */
   | { readonly type: 'taken' }

@@ -6,7 +6,7 @@ import type { SchedulerAnswer, SchedulerCall } from './message.ts';
 /** Makes a call on the thread's own client. */
 export async function performCall(
   client: SchedulerClient,
-  call: Exclude<SchedulerCall, { type: 'roster' }>,
+  call: Exclude<SchedulerCall, { type: 'roster' | 'getLeadHistory' }>,
   signal: AbortSignal,
 ): Promise<SchedulerAnswer> {
   switch (call.type) {
@@ -22,8 +22,6 @@ export async function performCall(
       return timestampCallsOf(client).getGcSafePoint(signal);
     case 'updateGcSafePoint':
       return timestampCallsOf(client).updateGcSafePoint(call.safePoint, signal);
-    case 'getLeadHistory':
-      return client.getLeadHistory?.(signal) ?? [];
     case 'getVersionLifetime':
       return client.getVersionLifetime?.(signal) ?? 0;
     case 'changeVersionLifetime':

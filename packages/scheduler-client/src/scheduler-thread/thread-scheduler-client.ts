@@ -262,6 +262,7 @@ export class ThreadSchedulerClient implements SchedulerClient {
         return;
       case 'answered':
       case 'roster':
+      case 'leadHistory':
         this.#calls.answer(message.id, message.answer);
         return;
       case 'failed':

@@ -91,6 +91,7 @@ const fromThread: Samples<FromSchedulerThread> = {
   refused: { type: 'refused', error },
   answered: { type: 'answered', id: 1, answer: answers.getRegion },
   roster: { type: 'roster', id: 1, answer: answers.roster },
+  leadHistory: { type: 'leadHistory', id: 1, answer: answers.getLeadHistory },
   failed: { type: 'failed', id: 1, error },
   taken: { type: 'taken' },
   responses: { type: 'responses', responses: [response] },
