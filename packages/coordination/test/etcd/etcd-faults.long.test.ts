@@ -162,15 +162,11 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, behind a network that fai
     const backend = open({ endpoints: [proxy.endpoint], requestTimeoutMs: 1000 });
     const watch = backend.watch({ key: utf8('a') });
     await nextOf(watch);
-    proxy.mode = 'silent';
+    proxy.silenceOpen();
     await direct.put({ key: utf8('a'), value: utf8('1') });
     // New connections get through; the one that is silent is not closed.
-    const pending = valuesOf(watch, 1);
-    await eventually(async () => {
-      if (proxy.connections < 2) throw new Error('it does not connect again');
-    });
-    proxy.mode = 'open';
-    expect(await pending).toEqual(['1']);
+    expect(await valuesOf(watch, 1)).toEqual(['1']);
+    expect(proxy.connections).toBeGreaterThan(1);
   });
 
   test('a connection on which nothing comes any more is given up, however short the calls are', async () => {

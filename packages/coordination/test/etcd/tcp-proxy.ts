@@ -45,6 +45,11 @@ export class TcpProxy {
     return this.#sockets.size;
   }
 
+  /** Lets nothing more pass on the connections that are open, and leaves later ones alone. */
+  silenceOpen(): void {
+    for (const socket of this.#sockets) socket.removeAllListeners('data').resume();
+  }
+
   /** Ends every connection that is open. */
   cut(): void {
     for (const socket of this.#sockets) socket.destroy();
