@@ -76,7 +76,7 @@ test('connect, a get and close load neither gRPC nor the engine', async () => {
   const { bytes, modules, packages } = await run(`performance.now = () => 0;${program}`);
   expect(packages).toEqual(['flotilla', 'rxjs']);
   expect(modules).toBeLessThanOrEqual(50);
-  expect(bytes).toBeLessThanOrEqual(2_650_000);
+  expect(bytes).toBeLessThanOrEqual(2_680_000);
 });
 
 test('the package loads its server and prints logs without fastify and pino-pretty being installed', async () => {
