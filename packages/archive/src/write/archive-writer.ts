@@ -58,6 +58,7 @@ const warnOfLagMs = 30_000;
 const caughtUpMs = 5_000;
 /** A database that may serve without its archive waits no longer than this for the target when it opens. */
 const knownTargetWaitMs = 2_000;
+/** A successor may spend this long on making sure that the former writer has gone. */
 const successionMs = 8_000;
 /** What has ended a session does not pass by itself, but somebody may mend it. */
 const sessionPauses = { backoffInitialMs: 1_000, backoffMaxMs: 60_000 };
@@ -144,7 +145,6 @@ export class ArchiveWriter {
     await this.#within(Math.min(timeoutMs, knownTargetWaitMs), isOver);
     const mayHurry = (): boolean =>
       allowsOutage && !this.#needsSeat && (this.#isEstablished || this.#targetFailure !== undefined);
-    // A successor spends some seconds on making sure that the former writer has gone.
     const seatMs = timeoutMs + (this.#needsSeat ? successionMs : 0) - knownTargetWaitMs;
     await this.#within(Math.max(0, seatMs), () => isOver() || mayHurry());
     if (this.#isSeated) await this.#within(timeoutMs, () => this.#isRestorable || this.#targetFailure !== undefined);
