@@ -33,7 +33,8 @@ const nodeNames = ['MEMBERS', 'MEMBERS.copy', 'history'];
 export async function prepareDirectory(given: string, options: PreparationOptions): Promise<PreparedDirectory> {
   const { onRestoreNote, onRestoreWait: onWait, settings, signal = new AbortController().signal } = options;
   const path = resolve(given);
-  const absent = absentFolders(path);
+  // A folder of the user's may have the name of a node's.
+  const absent = { folders: absentFolders(path), names: nodeNames.filter((name) => !existsSync(join(path, name))) };
   const runtime = createSystemRuntime({ logger: silentLogger });
   let hasMadeCopy = false;
   const place: DatabasePlace = {
@@ -69,11 +70,11 @@ export async function prepareDirectory(given: string, options: PreparationOption
 }
 
 /** Removes a database that has served nothing, with what a node has added, and the folders that were made for it. */
-async function removeDatabase(path: string, folders: readonly string[]): Promise<void> {
-  const names = [...nodeNames, ...databaseNames.filter((name) => name !== 'kv')];
+async function removeDatabase(path: string, absent: Record<'folders' | 'names', readonly string[]>): Promise<void> {
+  const names = [...absent.names, ...databaseNames.filter((name) => name !== 'kv')];
   await whileLocked(path, () => removeAll(path, names));
   await removeAll(path, ['kv']);
-  for (const folder of folders) await rmdir(folder);
+  for (const folder of absent.folders) await rmdir(folder);
 }
 
 /** @throws {EngineError} if another process that shares the directory has opened the database. */

@@ -154,6 +154,9 @@ test.each([
     await expect(opening).rejects.toThrow(message);
     expect(await readdir(root)).toEqual([]);
   }
+  await mkdir(join(root, 'history'));
+  await expect(openAt(root, { archive: 's3://bucket/shop' })).rejects.toThrow(message);
+  expect(await readdir(root)).toEqual(['history']);
 });
 
 test.each([
