@@ -171,7 +171,7 @@ test.for(testedReleases)(
     const putInCollection = async () => (await flotilla(cluster, 'put', 'late', '1', '--in', 'orders')).code;
     await expect.poll(putInCollection, { timeout: minute }).toBe(0);
     const status = () => outputOf(flotilla(cluster, 'status'));
-    await expect.poll(status, { timeout: minute }).toMatch(/^cluster version 5 \(release 0\.5\)\ntolerates/m);
+    await expect.poll(status, { timeout: minute }).toMatch(/^cluster version 6 \(release 0\.6\)\ntolerates/m);
     expect(await formatsOf(cluster)).toEqual([5, 5, 5]);
     const log = await readFile(cluster.planOf(0).logPath, 'utf8');
     expect(log.includes('all nodes are upgraded, and this store begins to write format 5')).toBe(number !== '0.4');

@@ -25,6 +25,7 @@ const versions = [
   { version: 3, release: '0.3', directoryFormat: 4 },
   { version: 4, release: '0.4', directoryFormat: 5 },
   { version: 5, release: '0.5', directoryFormat: 5 },
+  { version: 6, release: '0.6', directoryFormat: 5 },
 ] as const;
 
 /** The first cluster version that allows each feature. */
@@ -39,8 +40,10 @@ const firstVersions = {
   wideCommits: 4,
   /** One request commits up to 4,096 keys. An earlier store may refuse so many records. */
   widerCommits: 5,
-  /** Contending transactions reserve their keys at the leaders. An earlier store lacks the call. */
+  /** Clients of the releases 0.4 and 0.5 ask for reservations of keys. An earlier store lacks the call. */
   reservations: 4,
+  /** A transaction that has lost a run claims its keys at the leaders. An earlier store lacks the call. */
+  claims: 6,
   /** An archive reads the commits of all keys from the leaders. An earlier store lacks the calls. */
   archive: 5,
   /** A client may ask leaders to fetch timestamps. A store of 0.4 refuses that without harm, and an earlier one would misread it. */
