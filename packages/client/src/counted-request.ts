@@ -6,9 +6,9 @@ import type { RegionRequest, RegionResponse } from './region-request.ts';
 /** Single writes to a region share this destination, whatever their method, so that those of one key are held back together. */
 export const singleWrites = 'single writes';
 
-const { kvAwaitChange, kvAwaitUnlock, kvReserveKeys, kvWriteEntry } = flotillapb.Transactions;
+const { kvAwaitChange, kvAwaitUnlock, kvClaimKeys, kvWriteEntry } = flotillapb.Transactions;
 /** The requests that ask a store to wait. They are no work. */
-const waits = new Set([kvAwaitChange.path, kvAwaitUnlock.path, kvReserveKeys.path]);
+const waits = new Set([kvAwaitChange.path, kvAwaitUnlock.path, kvClaimKeys.path]);
 
 /** The fields in which responses tell of an obstacle, such as a lock. */
 interface Obstacles extends RegionResponse {

@@ -1,10 +1,10 @@
 import { type CallKind, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
-import { pauseAfter, retryPolicies, runBounded } from '@flotilla/runtime';
+import { runBounded } from '@flotilla/runtime';
 import type { BytePair } from '@flotilla/txn-client';
 import { admit, CallTime, goesNearby, maxReadsUnderWay, NearbyReader, TransactionError } from '@flotilla/txn-client';
-import { clusterKeyOf, entryValue, expiryOf, withFixedExpiry } from '@flotilla/txn-format';
+import { clusterKeyOf, describedKey, entryValue, expiryOf, withFixedExpiry } from '@flotilla/txn-format';
 import {
   callOptions,
   checkedTtl,
@@ -42,7 +42,7 @@ import type { Index, IndexCheck, IndexInfo, IndexWorkOptions, WholeIndexOptions 
 import { checkIndex } from './indexes/index-check.ts';
 import { createIndex, dropIndex, listIndexes } from './indexes/index-management.ts';
 import { IndexView } from './indexes/index-view.ts';
-import { clearAnyEntries, writeAnyEntry } from './indexes/indexed-writes.ts';
+import { changeInTransaction, clearAnyEntries, writeAnyEntry } from './indexes/indexed-writes.ts';
 import { lookUpLatest } from './indexes/unique-lookup.ts';
 import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewrite.ts';
 import { CollectionWatch } from './watch/collection-watch.ts';
@@ -386,14 +386,14 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     }
   }
 
-  /** Reads, changes and writes a key on the condition that it is unchanged, until that holds. */
+  /** Reads, changes and writes a key on the condition that it is unchanged. After a few failures a transaction takes over, which waits its turn. */
   async #swap(key: Uint8Array, change: EntryChange, place: UpdatePlace, time: CallTime): Promise<ChangedEntry> {
     const deps = this.#deps;
     const read = () => withinTime(deps, time, () => readEntry(deps, key, time));
-    const overtaken = () => new TransactionError('conflict', 'update: others kept changing the key');
+    const overtaken = () => new TransactionError('conflict', `update: others kept changing ${describedKey(key)}`);
     const inherited = place.inherit();
     let pair = inherited === undefined ? await read() : inherited.pair;
-    for (let conflicts = 0; ; conflicts += 1) {
+    for (let tries = 0; tries < maxSwaps; tries += 1) {
       const value = await change(pair);
       // A write that the deadline cuts off would have an unknown outcome.
       if (time.isTooLateToAsk) throw time.explain(time.late('no time was left when the function of update returned'));
@@ -416,11 +416,10 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       }
       time.heldUpBy(overtaken);
       pair = answer.present;
-      // The refusal has the newest entry, which a pause would let grow stale. So only every fourth conflict is followed by one.
-      if (conflicts % 4 !== 3) continue;
-      await pauseAfter(deps.runtime, retryPolicies.conflict, 1 + (conflicts >> 2));
-      pair = await read();
     }
+    return changeInTransaction(deps, key, change, time).catch((error: unknown) => {
+      throw error instanceof TransactionError && error.code === 'unavailable' ? time.explain(error) : error;
+    });
   }
 
   #walk<Item>(
@@ -470,5 +469,7 @@ function versionOf({ answer, startTs }: WrittenEntry): string {
   return formatVersion(answer.commitTs, startTs);
 }
 
+/** A failed condition brings the newest entry, so that another try costs less than a transaction. */
+const maxSwaps = 4;
 const noBytes = new Uint8Array(0);
 const absent = { commit: 0n, start: 0n };

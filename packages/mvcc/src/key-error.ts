@@ -19,6 +19,11 @@ export function lockedError(key: Uint8Array, lock: Lock): kvrpcpb.KeyError {
   return kvrpcpb.KeyError.create({ locked: lockInfoOf(key, lock) });
 }
 
+/** Another transaction goes first on a key. */
+export function takenError(key: Uint8Array): kvrpcpb.KeyError {
+  return kvrpcpb.KeyError.create({ takenKey: key });
+}
+
 /** The bytes of a pair in an answer, roughly. */
 export function bytesOfPair({ error, key, value }: Pick<kvrpcpb.KvPair, 'error' | 'key' | 'value'>): number {
   return key.length + value.length + (error?.locked === undefined ? 0 : key.length + error.locked.primaryLock.length);

@@ -64,7 +64,7 @@ export const defaultTransactionLimits = {
   backlogRecords: 16_384,
   /** The most of a raft log that a new leader reads to find what a subscription has missed; 0 turns that off. */
   backlogLogBytes: 8 * mib,
-  /** The bytes of all reserved keys, with 100 for each; 0 turns reservations off. */
+  /** @deprecated Ignored. */
   reservedBytes: 16 * mib,
   /** The gets that pass without a quorum after a confirmation of their snapshot; 0 turns `ConfirmedSnapshots` off. */
   readsPerConfirmation: 64,

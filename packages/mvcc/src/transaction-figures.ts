@@ -60,7 +60,7 @@ export function createShortcutHits() {
     feedGaps: 0,
     /** Subscriptions whose earlier changes were found through the raft log. */
     logBacklogs: 0,
-    /** Times that `KeyReservations` reserved keys of a region. */
+    /** Claims that have joined the line of a region in `KeyClaims`. */
     reservations: 0,
     /** Gets that `ConfirmedSnapshots` spared a quorum of their own. */
     confirmedSnapshots: 0,

@@ -10,8 +10,8 @@ import { StoreSweepers } from './entries/store-sweepers.ts';
 import { EntryStore } from './entry-store.ts';
 import { GarbageCollector } from './garbage-collector.ts';
 import { type CatalogSource, SchemaVersions } from './indexes/schema-versions.ts';
-import { lockInfoOf, retryableError } from './key-error.ts';
-import { KeyReservations } from './key-reservations.ts';
+import { KeyClaims } from './key-claims.ts';
+import { lockInfoOf, retryableError, takenError } from './key-error.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
 import type { ClusterTime } from './memory/region-knowledge.ts';
 import { NearbyReads, type WatermarkSource } from './nearby/nearby-reads.ts';
@@ -81,7 +81,7 @@ export class TransactionStore {
   readonly #reads: SnapshotReads;
   readonly #backgroundScans: BackgroundScans;
   readonly #waits: WaitTable;
-  readonly #reservations: KeyReservations;
+  readonly #claims: KeyClaims;
   readonly #counts = new TransactionCounts();
   #isClosed = false;
 
@@ -113,13 +113,15 @@ export class TransactionStore {
       },
       onLeadingEnded: (regionId) => {
         this.#backgroundScans.forget(regionId);
+        this.#claims.forget(regionId);
         this.entries.onLeadingEnded(regionId);
       },
     };
     const features = hasHistoryFamily === undefined ? (ofCluster ?? featuresOf(false)) : featuresOf(hasHistoryFamily);
     this.#steps = new RegionSteps({ features, hooks, limits, runtime, storage, time });
     this.time = this.#steps.schedulerTime;
-    const writer = new EntryWriter(this.#steps);
+    this.#claims = new KeyClaims(this.#steps);
+    const writer = new EntryWriter(this.#steps, this.#claims);
     this.#reads = new SnapshotReads(this.#steps, writer);
     this.#backgroundScans = new BackgroundScans(this.#reads, this.#steps);
     const schemas = new SchemaVersions(this.#steps, indexAgent);
@@ -128,13 +130,12 @@ export class TransactionStore {
     this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, limits, this.#counts, this.#steps.hits);
     this.nearby = new NearbyReads(this.#steps, this.#counts, watermarks);
     this.#waits = new WaitTable(runtime.clock);
-    this.#reservations = new KeyReservations(this.#steps);
   }
 
   /** Answers clients that wait for locks. */
   close(): void {
     this.#isClosed = true;
-    this.#reservations.close();
+    this.#claims.close();
     this.#steps.waiters.close();
     this.entries.close();
     this.nearby.close();
@@ -173,6 +174,8 @@ export class TransactionStore {
     let computed = 0n;
     let lock: kvrpcpb.LockInfo | undefined;
     const keys = request.mutations.map(({ key }) => key);
+    const refusal = this.#claims.hasAny(request) ? await this.#heedClaims(request, keys) : undefined;
+    if (refusal !== undefined) return kvrpcpb.PrewriteResponse.create(refusal);
     const response = await this.#steps.change(request, kvrpcpb.PrewriteResponse.create, {
       keys,
       whenEntered: () => {
@@ -193,8 +196,23 @@ export class TransactionStore {
     this.#counts.prewritten(response);
     if (response.regionError !== undefined) return response;
     if (lock !== undefined) return this.#prewriteBehind(lock, asked);
-    this.#reservations.end(keys);
+    if (request.endsClaim === true && response.errors.length === 0) this.#claims.end(request);
     return response;
+  }
+
+  /** Why a writer cannot have its keys, once it has waited for the claims that hold them or has given way. */
+  async #heedClaims(
+    writer: kvrpcpb.PrewriteRequest | kvrpcpb.PessimisticLockRequest,
+    keys: readonly Uint8Array[],
+  ): Promise<{ readonly errors: kvrpcpb.KeyError[] } | { readonly regionError: errorpb.Error } | undefined> {
+    if (writer.givesWay !== true) {
+      const regionError = await this.#claims.behindHolders(writer, keys);
+      return regionError && { regionError };
+    }
+    const key = this.#claims.firstHeld(writer, keys);
+    if (key === undefined) return undefined;
+    this.#counts.add('conflicts');
+    return { errors: [takenError(key)] };
   }
 
   #factsFor({ hasNoSnapshot, isRepeated, startVersion }: kvrpcpb.PrewriteRequest, view: RegionView): PrewriteFacts {
@@ -304,8 +322,12 @@ export class TransactionStore {
     };
     const decide = (scope: RequestScope) => pessimisticLock(request, scope);
     const { create } = kvrpcpb.PessimisticLockResponse;
+    const refusal = this.#claims.hasAny(request) ? await this.#heedClaims(request, keys) : undefined;
+    if (refusal !== undefined) return create(refusal);
     const response = await this.#steps.change(request, create, { keys, whenEntered, decide, needsSafePoint: true });
     this.#counts.failed(response.errors[0]);
+    const isLocked = response.regionError === undefined && response.errors.length === 0;
+    if (request.endsClaim === true && isLocked) this.#claims.end(request);
     const isGone = (value: Uint8Array, at: number) =>
       isEntryKey(keys[at] as Uint8Array) && this.#steps.hasExpired(value);
     const values = response.values.map((found, at) =>
@@ -381,8 +403,15 @@ export class TransactionStore {
     return kvrpcpb.AwaitUnlockResponse.create();
   }
 
-  reserveKeys(request: kvrpcpb.ReserveKeysRequest): Promise<kvrpcpb.ReserveKeysResponse> {
-    return this.#reservations.answer(request);
+  claimKeys(request: kvrpcpb.ClaimKeysRequest): Promise<kvrpcpb.ClaimKeysResponse> {
+    return this.#claims.answer(request);
+  }
+
+  /** Lets a client of release 0.4 or 0.5 go on to its prewrite. A reservation promised nothing. */
+  async reserveKeys(request: kvrpcpb.ReserveKeysRequest): Promise<kvrpcpb.ReserveKeysResponse> {
+    const view = this.#steps.enter(request, { keys: request.keys });
+    const { create } = kvrpcpb.ReserveKeysResponse;
+    return create(view.type === 'refused' ? { regionError: view.error } : { isReserved: true });
   }
 
   async txnWait(request: kvrpcpb.TxnWaitRequest): Promise<kvrpcpb.TxnWaitResponse> {
@@ -438,9 +467,14 @@ export class TransactionStore {
   }
 }
 
-/** A conflict is a commit or rollback that has been applied, and is never taken back. After a wrong presumption the client reads. */
+/**
+ * A conflict is a commit or rollback that has been applied, and is never taken back. After a wrong presumption the client reads, and
+ * giving way is never wrong.
+ */
 function hasOnlyConflicts({ errors }: kvrpcpb.PrewriteResponse): boolean {
-  return errors.length > 0 && errors.every(({ conflict }) => conflict !== undefined);
+  return (
+    errors.length > 0 && errors.every(({ conflict, takenKey }) => conflict !== undefined || takenKey !== undefined)
+  );
 }
 
 /** Turns the times to live of a prewrite's entries into expiries. */

@@ -18,8 +18,11 @@ const prewriteOf = (context: kvrpcpb.Context, at: Uint8Array, fields: Partial<kv
   const mutations = [kvrpcpb.Mutation.create({ key: at, value })];
   return kvrpcpb.PrewriteRequest.create({ context, mutations, primaryLock: at, startVersion: 10n, ...fields });
 };
-const reserve = (store: TransactionStore, fields: Partial<kvrpcpb.ReserveKeysRequest>) =>
-  store.reserveKeys(kvrpcpb.ReserveKeysRequest.create({ context: left, keys: [key], ...fields }));
+const claim = (store: TransactionStore, fields: Partial<kvrpcpb.ClaimKeysRequest>) =>
+  store.claimKeys(kvrpcpb.ClaimKeysRequest.create({ context: left, writtenKeys: [key], claimId: 1, ...fields }));
+/** Whether a claim keeps `key` from a transaction. */
+const isClaimed = async (store: TransactionStore) =>
+  (await store.prewrite(prewriteOf(left, key, { givesWay: true, startVersion: 2n }))).errors[0]?.takenKey !== undefined;
 const rangeOf = (collection: string) => ({
   startKey: collectionPrefix(collection),
   endKey: prefixEnd(collectionPrefix(collection)),
@@ -69,8 +72,9 @@ const calls: Record<string, Call> = {
   'validateReads of ranges': (store, context) =>
     store.validateReads(kvrpcpb.ValidateReadsRequest.create({ context, ranges: [fields], version: late })),
   awaitUnlock: (store, context) => store.awaitUnlock(kvrpcpb.AwaitUnlockRequest.create({ ...fields, context })),
-  reserveKeys: (store, context) => reserve(store, { context, startVersion: late }),
-  release: (store, context) => reserve(store, { context, startVersion: 1n, releases: true }),
+  reserveKeys: (store, context) => store.reserveKeys(kvrpcpb.ReserveKeysRequest.create({ context, keys: [key] })),
+  claimKeys: (store, context) => claim(store, { context, claimId: 2 }),
+  release: (store, context) => claim(store, { context, releases: true }),
   txnWait: (store, context) => store.txnWait(kvrpcpb.TxnWaitRequest.create({ ...fields, context })),
   write: (store, context) => store.entries.write(kvrpcpb.WriteEntryRequest.create({ ...fields, context })),
   visit: (store, context) => store.entries.visit(kvrpcpb.VisitEntriesRequest.create({ ...fields, context })),
@@ -86,12 +90,12 @@ describe.each([
   test('is refused by every call, and leaves no trace', async () => {
     for (const [name, call] of Object.entries(calls)) {
       const store = createTwoRegions(bound).lead();
-      await reserve(store, { startVersion: 1n });
+      await claim(store, {});
       expect((await call(store, context)).regionError, name).toMatchObject({ [error]: {} });
-      expect((await reserve(store, { startVersion: 2n })).isReserved, `${name}: the reservation`).toBe(false);
+      expect(await isClaimed(store), `${name}: the claim`).toBe(true);
       const asked = kvrpcpb.TxnWaitRequest.create({ context: left, waiter: fields.waiter });
       expect((await store.txnWait(asked)).isAlive, `${name}: the wait table`).toBe(false);
-      const { onePcCommitTs } = await store.prewrite(prewriteOf(left, key, { tryOnePc: true }));
+      const { onePcCommitTs } = await store.prewrite(prewriteOf(left, key, { tryOnePc: true, claimId: 1 }));
       expect(onePcCommitTs, `${name}: the max read timestamp`).toBe(11n);
     }
   });
@@ -140,12 +144,6 @@ test('a resolution with one key outside the region resolves no key', async () =>
   expect((await store.locksOf({ ...request, keys: [key] })).locks).toHaveLength(1);
 });
 
-test('a further region reserves none of the keys that it does not hold', async () => {
-  const store = createTwoRegions(bound).lead();
-  await reserve(store, { keys: [keyIn('alices', 'a')], further: [{ context: right, keys: [key] }], startVersion: 1n });
-  expect((await reserve(store, { startVersion: 2n })).isReserved).toBe(true);
-});
-
 test('a watch does not wait for a lock of another region that was being written when the watch began', async () => {
   const store = createTwoRegions(bound).lead();
   const request = kvrpcpb.ReadChangesRequest.create({ ...rangeOf('users'), context: right, upTo: late });
@@ -157,13 +155,13 @@ test('a watch does not wait for a lock of another region that was being written 
 });
 
 describe('a write that raft refuses', () => {
-  test('ends no reservation', async () => {
+  test('ends no claim', async () => {
     const { faults, lead } = createTwoRegions(bound);
     const store = lead();
-    await reserve(store, { startVersion: 1n });
+    await claim(store, {});
     faults.refusesWrites = true;
-    expect((await store.prewrite(prewriteOf(left, key))).regionError).toBeDefined();
-    expect((await reserve(store, { startVersion: 2n })).isReserved).toBe(false);
+    expect((await store.prewrite(prewriteOf(left, key, { claimId: 1, endsClaim: true }))).regionError).toBeDefined();
+    expect(await isClaimed(store)).toBe(true);
   });
 
   test('does not move the safe point', async () => {

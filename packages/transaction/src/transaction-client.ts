@@ -37,7 +37,6 @@ import {
   toTransactionError,
 } from '@flotilla/txn-client';
 import {
-  maxHoldMs,
   type RunPlan,
   type SnapshotOptions,
   type TransactionClientOptions,
@@ -46,6 +45,9 @@ import {
   transactionWeight,
   type WholeCollectionCalls,
 } from './transaction-runner.ts';
+
+/** The longest that one update, or one round of a worker, keeps others of the client waiting. */
+const maxHoldMs = 1_000;
 
 /** Transactions over any keys of a cluster. Every call rejects with a `TransactionError` of a stable `code`. */
 export interface TransactionClient<Data> {
@@ -125,7 +127,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
     const { runtime, schedulerClient } = options;
     const indexes = new IndexKeeper(() => this.#transactions.deps);
     const transactions = new TransactionRunner(options, codec, indexes);
-    const asideQueue = new RetryQueue(runtime.timers, maxHoldMs);
+    const retryQueue = new RetryQueue(runtime.timers, maxHoldMs);
     const transactWithoutSnapshot: QueueDependencies['transact'] = (body, options, weight) =>
       transactions.run(body, options, { weight, beginsWithoutSnapshot: true });
     this.#transactions = transactions;
@@ -133,23 +135,19 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
     this.#entries = {
       ...transactions.deps,
       home: transactions.home,
-      retryQueue: transactions.retryQueue,
+      retryQueue,
       updateLines: new UpdateLines(),
       feeds: new ChangeFeeds(transactions.deps, transactions.channels),
       transact: (body, options, weight) => transactions.run(body, options, { weight }),
       transactAside: (body, { options: { signal, sinceMs, timeoutMs } }, { attempts, beginsWithoutSnapshot = false }) =>
-        transactions.run(
-          body,
-          { attempts, signal, timeoutMs },
-          { beginsWithoutSnapshot, retryQueue: asideQueue, sinceMs },
-        ),
+        transactions.run(body, { attempts, signal, timeoutMs }, { beginsWithoutSnapshot, sinceMs }),
       transactWithoutSnapshot,
       snapshotReader: (options, first) => transactions.snapshot(options, undefined, first),
       indexes,
     };
     this.#queues = {
       runtime,
-      retryQueue: transactions.retryQueue,
+      retryQueue,
       activity: new QueueActivity(),
       timeoutMs: transactions.deps.config.timeoutMs,
       collection: this.collection,

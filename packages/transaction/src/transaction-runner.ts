@@ -3,14 +3,14 @@ import { type CallKind, type ClusterReach, createRouting, type Routing } from '@
 import type { Home } from '@flotilla/collection';
 import { type CollectionCalls, WholeSnapshot, WholeTransaction } from '@flotilla/collection';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
-import { optionCheck, TransientMap } from '@flotilla/runtime';
+import { backoffMs, optionCheck, TransientMap } from '@flotilla/runtime';
 import { ClusterVersionTracker, type SchedulerClient } from '@flotilla/scheduler-client';
 import type { Beginning, ClientDependencies, FirstScan, IndexUpkeep, Transaction } from '@flotilla/txn-client';
 import {
   admit,
   type BeginOptions,
   CallTime,
-  Contention,
+  Claim,
   checkBeginOptions,
   checkMs,
   checkSignal,
@@ -21,10 +21,8 @@ import {
   LockResolver,
   NearbyReader,
   NearbyReplicas,
+  PresumptionError,
   RegionRequests,
-  Reservation,
-  Retries,
-  RetryQueue,
   resolveTransactionConfig,
   routingConfigOf,
   SecondaryCommits,
@@ -77,8 +75,6 @@ export type WholeCollectionCalls = CollectionCalls & {
 export interface RunPlan {
   /** The weight with which the call waits for admission. Without one it is the client's own work, or a part of a call, and does not wait. */
   readonly weight?: number | undefined;
-  /** Where the retries wait; in the client's queue unless given. */
-  readonly retryQueue?: RetryQueue;
   /** Whether the first run goes without a snapshot, where it can. */
   readonly beginsWithoutSnapshot?: boolean;
   /** For a part of a call: when the call's time began to run, by the monotonic clock. */
@@ -91,8 +87,8 @@ export const transactionWeight = 2;
 /** The program goes on with a snapshot, or a transaction that it ends by hand, after the call that has begun it. */
 const opening: CallKind = { line: 'others', isRequestsOnly: true };
 
-/** What a transaction knows of the call that runs it. Only the runs of a closure have a `reservation`. */
-type Run = Pick<Beginning, 'attempt' | 'isRepeatable' | 'mayPresume' | 'reservation'>;
+/** What a transaction knows of the call that runs it. */
+type Run = Pick<Beginning, 'attempt' | 'isRepeatable' | 'mayPresume' | 'claim'>;
 
 const byHand: Run = { attempt: 1, isRepeatable: false };
 
@@ -109,20 +105,15 @@ const checkOptionsOf = {
   }),
 };
 
-/** The longest that one retry keeps others of the client waiting. */
-export const maxHoldMs = 1_000;
-
 /** Begins and runs the transactions and snapshots of one client, and owns its connections. Collections and queues are built on this. */
 export class TransactionRunner<Data> {
   readonly deps: ClientDependencies;
   readonly home: Home;
   readonly channels: StoreChannels;
-  readonly retryQueue: RetryQueue;
   readonly #codec: DataCodec<Data>;
   readonly #routing: Routing;
   readonly #schedulerClient: SchedulerClient;
   readonly #hold: SnapshotHold;
-  readonly #contention: Contention;
   readonly #background = new TransientMap<Promise<unknown>, Promise<unknown>>();
   #isClosed = false;
 
@@ -140,8 +131,6 @@ export class TransactionRunner<Data> {
       () => routing.channels.connectionChanges ?? 0,
     );
     this.#codec = codec;
-    this.retryQueue = new RetryQueue(runtime.timers, maxHoldMs);
-    this.#contention = new Contention(runtime, config.reserveAtConflictPercent);
     this.#routing = routing;
     this.#schedulerClient = schedulerClient;
     this.channels = routing.channels;
@@ -218,30 +207,33 @@ export class TransactionRunner<Data> {
     time: CallTime,
     plan: RunPlan,
   ): Promise<Result> {
-    const { isolation } = options;
-    const retryQueue = plan.retryQueue ?? this.retryQueue;
-    const reservation = new Reservation(this.#contention, this.deps);
-    let retries: Retries | undefined;
+    const { clusterVersion, config, runtime } = this.deps;
+    // A new client asks for the version beside its first timestamp, so that it knows after its first lost run.
+    clusterVersion.allows('claims');
+    let claim: Claim | undefined;
+    let age: bigint | undefined;
     let hadSnapshot = false;
     try {
       for (let attempt = 1; ; attempt += 1) {
         const call = attempt === 1 ? time : time.renewed();
-        // Only a run with a snapshot reserves its keys.
-        const skipsSnapshot = attempt === 1 && plan.beginsWithoutSnapshot === true && !reservation.isWanted;
+        const beganMs = runtime.clock.monotonicMs();
+        const skipsSnapshot = attempt === 1 && plan.beginsWithoutSnapshot === true;
         let tx = skipsSnapshot ? this.#beginWithoutSnapshot(options, call) : undefined;
         if (tx === undefined) {
           const isRepeatable = attempt < attempts;
           // A wrong presumption costs a run, and that happens once in a call.
-          const mayPresume = isRepeatable && !hadSnapshot;
+          const mayPresume = isRepeatable && !hadSnapshot && claim === undefined;
           hadSnapshot = true;
-          tx = await this.#begin(options, { attempt, isRepeatable, mayPresume, reservation }, call);
+          tx = await this.#begin(options, { attempt, isRepeatable, mayPresume, claim }, call);
         }
+        age ??= tx.snapshotVersion as bigint;
         try {
-          if (retries !== undefined && retries.keysAhead.length > 0) await tx.lockAhead(retries.keysAhead);
           const result = await body(tx);
           await tx.commit();
           return result;
         } catch (error) {
+          const runMs = runtime.clock.monotonicMs() - beganMs;
+          claim?.release();
           const rollback = tx.rollback();
           this.#follow(rollback);
           await time
@@ -252,19 +244,41 @@ export class TransactionRunner<Data> {
           if (failure !== undefined) failure.attempts = attempt;
           const isOurs = failure?.isRetryable === true && comesFrom(error, failure);
           if (!isOurs || attempt >= attempts) throw error;
-          retries ??= new Retries(retryQueue.permit(), this.deps, time, isolation !== 'serializable');
-          const isOver = (): boolean => time.waitLeftMs === 0 || time.isTooLateToAsk;
-          if (!isOver() && !reservation.claimRun()) await retries.after(tx);
+          // A wrong presumption is the only conflict that needs no other transaction.
+          if (attempt >= config.lockAheadAfter && !(failure instanceof PresumptionError))
+            claim = (claim ?? new Claim(age, this.deps)).add(tx.usedKeys, runMs);
+          const mayRun = await this.#awaitRun(attempt, claim, time);
           time.heldUpBy(() => failure);
-          if (!isOver()) continue;
+          if (mayRun) continue;
           time.named(failure);
           throw error;
         }
       }
     } finally {
-      retries?.end();
-      reservation.release();
+      claim?.release();
     }
+  }
+
+  /**
+   * Waits for the run that follows a lost one. Resolves with false if the time is over.
+   *
+   * @throws {TransactionError} with code `lockTimeout` or `cancelled`.
+   */
+  async #awaitRun(lostRuns: number, claim: Claim | undefined, time: CallTime): Promise<boolean> {
+    const { config, runtime } = this.deps;
+    const isOver = (): boolean => time.waitLeftMs === 0 || time.isTooLateToAsk;
+    // Where the leaders keep no claims, only this pause keeps the transactions of different clients apart.
+    if (lostRuns > 1 && !isOver()) {
+      const policy = { backoffInitialMs: config.retryInitialMs, backoffMaxMs: config.retryMaxMs };
+      const delayMs = Math.min(time.remainingMs, backoffMs(lostRuns - 1, policy, runtime.random));
+      await runtime.timers.sleep(delayMs, time.options.signal).catch(() => {});
+    }
+    time.throwIfCancelled();
+    if (isOver()) return false;
+    const outcome = await claim?.take(time).catch((cause: unknown) => {
+      throw Object.assign(time.explain(cause), { attempts: lostRuns });
+    });
+    return outcome !== 'late' && !isOver();
   }
 
   async begin(options: BeginOptions = {}): Promise<Transaction<Data> & WholeCollectionCalls> {
@@ -352,7 +366,7 @@ export class TransactionRunner<Data> {
   /** All steps of a closure's run share `time`. */
   async #begin(
     options: BeginOptions,
-    { attempt, isRepeatable, mayPresume, reservation }: Run,
+    run: Run,
     time: CallTime,
   ): Promise<WholeTransaction<Data> & WholeCollectionCalls> {
     const deps = this.deps;
@@ -361,11 +375,8 @@ export class TransactionRunner<Data> {
       const beginning = {
         start: await time.timestamp(deps.timestamps),
         startMs,
-        attempt,
-        call: reservation === undefined ? undefined : time,
-        isRepeatable,
-        mayPresume,
-        reservation,
+        ...run,
+        call: run === byHand ? undefined : time,
       };
       const transaction = new WholeTransaction(this.home, beginning, options, this.#codec, deps);
       this.#hold.follow(transaction);

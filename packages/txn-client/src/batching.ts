@@ -1,7 +1,7 @@
 import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
 
 /** The most items of one request, and roughly the most bytes: what a store takes at once, with room to spare. */
-const maxBatchItems = 256;
+export const maxBatchItems = 256;
 const maxBatchBytes = 1024 * 1024;
 /** Stores take so many keys in a step with the features `wideCommits` and `widerCommits`. */
 export const maxWideItems = 1_024;

@@ -1,7 +1,7 @@
 import { RegionRefusalError } from '@flotilla/client';
 import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { leaderTimestamp, type TransactionFate } from '@flotilla/txn-format';
+import { describedKey, leaderTimestamp, type TransactionFate } from '@flotilla/txn-format';
 import { batchLimitOf, maxWideItems } from './batching.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
@@ -17,12 +17,11 @@ import {
   sizeOf,
 } from './prewriter.ts';
 import { type GroupRequest, without } from './region-requests.ts';
-import { maxReservedKeys, type Reservation } from './reservation.ts';
 import type { CommittedKey } from './secondary-commits.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 
-/** Checks, as of a commit timestamp, what the transaction has read. `round` counts the timestamps, from 1. */
-export type Validation = (commit: bigint, round: number, time: CallTime) => Promise<void>;
+/** Checks, as of a commit timestamp, what the transaction has read. */
+export type Validation = (commit: bigint, time: CallTime) => Promise<void>;
 
 /** The mutations of a transaction, in batches that each fit into a request. */
 type Groups = readonly (readonly RoutableMutation[])[];
@@ -36,6 +35,8 @@ const { TinyKv } = tinykvpb;
 export class Committer {
   /** `undefined` unless a prewrite has met a conflict. */
   leftByConflict: LeftByConflict | undefined;
+  /** After a conflict, the only keys that have locks; `undefined` if any key may have one. */
+  lockedKeys: Uint8Array[] | undefined;
   /** The commit timestamp, once `run` has resolved. */
   committedAt = 0n;
   readonly #plan: CommitPlan;
@@ -56,23 +57,17 @@ export class Committer {
    */
   async run(time: CallTime): Promise<void> {
     const { leaderTimestamps, requests, timestamps } = this.#deps;
-    const { commitsAtStart, hasSnapshot, isPresuming, isSecondTry, mutations, start } = this.#plan;
+    const { claim, commitsAtStart, hasSnapshot, isPresuming, isSecondTry, mutations, start } = this.#plan;
     const maxItems = batchLimitOf(mutations, this.#deps.clusterVersion);
     const batching = requests.batchByRegion(mutations, sizeOf, time, maxItems);
     const groups = batching instanceof Promise ? await batching : batching;
     const { isAsync, mayCommitAtOnce } = this.#shortcuts(groups.length);
-    const reservation = this.#reservationFor(groups);
-    const reserving = reservation?.beforePrewrite(groups, start, time);
-    const loss = reserving && (await reserving);
-    if (loss !== undefined) {
-      this.leftByConflict = 'nothing';
-      throw loss;
-    }
     this.#plan.keepAlive();
     // Whoever has a snapshot from before this commit was called must not see it; in one go, nobody could tell which came first.
     // With an earliest commit, however early, readers may push the transaction ahead instead of waiting for it.
     const isComputed = isAsync || mayCommitAtOnce;
-    let minCommitTs = start + 1n;
+    // But a claim's run is not pushed: with readers all the time, it would check its reads again and again.
+    let minCommitTs = claim !== undefined && this.#validate !== undefined ? 0n : start + 1n;
     // A store that would ignore presumptions refuses this value.
     if (isPresuming || !hasSnapshot) minCommitTs = leaderTimestamp;
     else if (isComputed && !commitsAtStart)
@@ -80,10 +75,9 @@ export class Committer {
     const prewriter = new Prewriter(this.#plan, { isAsync, mayCommitAtOnce, minCommitTs }, this.#deps, time);
     try {
       await prewriter.run(groups);
-      reservation?.afterPrewrite(false);
     } catch (error) {
-      reservation?.afterPrewrite(prewriter.leftByConflict !== undefined);
       this.leftByConflict = prewriter.leftByConflict;
+      this.lockedKeys = prewriter.lockedKeys;
       // After a lost answer, another's lock proves nothing: it may have been taken after this transaction's commit.
       // Without a lost answer, the request that has failed has left a key unlocked, unless an earlier try had locked that key.
       const isCertain =
@@ -104,13 +98,6 @@ export class Committer {
     else if (result.hasLocks) this.#commitRest(groups, result.committedAt);
   }
 
-  /** Within one region a conflict leaves no locks behind. A closure that waits for anything would hold reserved keys for too long. */
-  #reservationFor(groups: Groups): Reservation | undefined {
-    const { commitsAtStart, isRepeatable, mayHaveLocks, mutations, reservation } = this.#plan;
-    const isQuick = commitsAtStart && isRepeatable && !mayHaveLocks && mutations.length <= maxReservedKeys;
-    return isQuick && groups.length > 1 ? reservation : undefined;
-  }
-
   #shortcuts(groups: number): Omit<PrewriteMode, 'minCommitTs'> {
     const { config } = this.#deps;
     const { mutations } = this.#plan;
@@ -127,7 +114,7 @@ export class Committer {
    */
   async #commitPrimary(groups: Groups, time: CallTime, mayBeCommitted: boolean): Promise<void> {
     const { requests, timestamps } = this.#deps;
-    const { primary, start } = this.#plan;
+    const { givesWay, primary, start } = this.#plan;
     const isPrimary = ({ mutation }: RoutableMutation) => compareKeys(mutation.key, primary) === 0;
     const first = groups.find((group) => group.some(isPrimary)) as readonly RoutableMutation[];
     const ordered = [...first.filter(isPrimary), ...first.filter((one) => !isPrimary(one))];
@@ -136,9 +123,9 @@ export class Committer {
       hasLostAnswer = true;
     };
     try {
-      for (let round = 1; ; round += 1) {
+      while (true) {
         const commit = await time.timestamp(timestamps);
-        await this.#validate?.(commit, round, time);
+        await this.#validate?.(commit, time);
         const request = { ...this.#commitRequest(commit), onUnknownOutcome };
         // The node may have gone back to a release that would refuse more keys, and the others can follow in the background.
         const deciding = ordered.slice(0, maxWideItems);
@@ -151,7 +138,8 @@ export class Committer {
         if (response.error.commitTsExpired === undefined) throw refusalOf(response.error);
         // A reader has pushed the transaction ahead of its snapshot, so that no earlier copy of the commit can succeed either.
         hasLostAnswer = false;
-        const text = 'readers kept pushing the commit timestamp ahead';
+        const text = `readers of ${describedKey(primary)} kept pushing the commit timestamp ahead`;
+        if (givesWay && this.#validate !== undefined) throw new TransactionError('conflict', text, { key: primary });
         const pushed = new TransactionError('lockTimeout', text, { other: start });
         time.heldUpBy(() => pushed);
         if (time.waitLeftMs === 0 || time.isTooLateToAsk) throw time.named(pushed);

@@ -12,10 +12,7 @@ export interface TransactionConfig {
   /** The pause before the third run; doubles with each further run, and is shortened by up to half by chance. */
   readonly retryInitialMs: number;
   readonly retryMaxMs: number;
-  /**
-   * After this many failed attempts, the next run of a closure first locks the keys that the last run wrote, so that
-   * other transactions wait instead of winning again.
-   */
+  /** After this many lost runs, a closure waits in line for the keys that it has used, and has them to itself in its next run. */
   readonly lockAheadAfter: number;
   /** How long a transaction is taken for alive without a sign of its client. Others wait for a client that has died this long. */
   readonly lockTtlMs: number;
@@ -33,10 +30,7 @@ export interface TransactionConfig {
   readonly onePhaseCommit: boolean;
   /** Whether leaders fetch timestamps in the client's place, which saves calls a round trip; true unless given. */
   readonly leaderTimestamps?: boolean | undefined;
-  /**
-   * While this many percent of a client's transactions over several regions meet conflicts, they reserve their keys first; 10 unless given.
-   * 0 means always, and more than 100 never.
-   */
+  /** @deprecated Ignored. */
   readonly reserveAtConflictPercent?: number | undefined;
   /** Pairs that one request of a scan asks for. */
   readonly scanPagePairs: number;
@@ -53,7 +47,7 @@ export const defaultTransactionConfig: TransactionConfig = Object.freeze({
   maxAttempts: 100,
   retryInitialMs: 2,
   retryMaxMs: 500,
-  lockAheadAfter: 4,
+  lockAheadAfter: 1,
   lockTtlMs: 3_000,
   maxKeyBytes: 8 * 1024,
   maxValueBytes: 6 * 1024 * 1024,

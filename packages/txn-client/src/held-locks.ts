@@ -129,15 +129,15 @@ export class HeldLocks {
     this.#stage = 'givenUp';
   }
 
-  /** Rolls the locks back in the cluster, once. */
-  async rollBack(hasConflict: boolean): Promise<void> {
+  /** Rolls the locks back in the cluster, once. `lockedKeys` are given where it is certain that no other key has a lock, or will get one. */
+  async rollBack(hasConflict: boolean, lockedKeys?: readonly Uint8Array[]): Promise<void> {
     this.stopRenewal();
     const stage = this.#stage;
     const primary = this.#primary;
     this.#stage = 'givenUp';
     if (primary === undefined || stage === 'givenUp') return;
     const isPrewritten = stage === 'prewritten';
-    const keys = isPrewritten ? this.keys() : [...this.#forUpdate.values()];
+    const keys = isPrewritten ? (lockedKeys ?? this.keys()) : [...this.#forUpdate.values()];
     await undo({ start: this.#start, primary, keys, isPrewritten, hasConflict }, this.#deps);
   }
 

@@ -3,6 +3,7 @@ export { admit } from './admit.ts';
 export { type BeginOptions, checkBeginOptions, checkMs, checkSignal, type LockOptions } from './begin-options.ts';
 export type { BytePair } from './byte-pair.ts';
 export { CallTime } from './call-time.ts';
+export { Claim, type ClaimOutcome } from './claim.ts';
 export type {
   ClientDependencies,
   CommitBasis,
@@ -18,7 +19,6 @@ export {
   type TransactionConfig,
   TransactionConfigError,
 } from './config.ts';
-export { Contention } from './contention.ts';
 export {
   codecOf,
   type DataCodec,
@@ -29,6 +29,7 @@ export {
 } from './data-codec.ts';
 export type { Fence, FenceHolder } from './fences.ts';
 export { FirstReads } from './first-reads.ts';
+export { Contention, Reservation, Retries } from './former-remedies.ts';
 export { HeartBeats } from './heart-beats.ts';
 export { historyStart } from './history-start.ts';
 export { LeaderTimestamps, type WriteId, type WriteName } from './leader-timestamps.ts';
@@ -41,9 +42,7 @@ export { maxPresumedValueBytes, PresumptionError } from './presumptions.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 export { RegionRequests } from './region-requests.ts';
 export { requireFeature } from './required-feature.ts';
-export { Reservation } from './reservation.ts';
 export { isRestoring } from './restore-mark.ts';
-export { Retries } from './retries.ts';
 export { type RetryPermit, RetryQueue } from './retry-queue.ts';
 export { SecondaryCommits } from './secondary-commits.ts';
 export { SnapshotHold } from './snapshot-hold.ts';

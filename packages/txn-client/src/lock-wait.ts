@@ -5,8 +5,9 @@ import { isShortlyBefore } from '@flotilla/txn-format';
 import { admit } from './admit.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
+import { deadlockAt, lockedBy } from './contention-errors.ts';
 import type { Locks } from './lock-resolver.ts';
-import { TransactionError, toTransactionError } from './transaction-error.ts';
+import { type TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** A chain of waits that is longer is followed no further now; whoever is last in it asks again. */
 const maxChainLength = 64;
@@ -27,7 +28,7 @@ export interface WaitingTransaction {
   readonly start: bigint;
   /** `undefined` while it has locked nothing: then nobody can wait for it. */
   readonly primary: Uint8Array | undefined;
-  /** Whether the transaction has failed meanwhile, which ends the wait. */
+  /** @deprecated Ignored. */
   readonly hasLost?: () => boolean;
 }
 
@@ -133,15 +134,12 @@ async function makeWay(
       isOurs = false;
     }
     do {
-      if (waiter.hasLost?.() === true) return;
       time.throwIfCancelled();
       const fate = await deps.resolver.fateOf(lock, 0n, time);
       if (fate.type !== 'alive') return await deps.resolver.resolve(locks, fate, time);
       if (time.waitLeftMs === 0) throw lockTimeout(lock, deps, time);
       const isCircle = await isInCircle();
-      if (isCircle && isOurs) {
-        throw new TransactionError('deadlock', 'transactions wait for each other in a circle', { key, other });
-      }
+      if (isCircle && isOurs) throw deadlockAt(key, other);
       isOurs = isCircle;
     } while (!(await awaitUnlock(lock, deps, time)));
   } finally {
@@ -155,12 +153,8 @@ async function makeWay(
 /** The error of a call that has waited for a lock as long as it may. */
 export function lockTimeout(lock: kvrpcpb.LockInfo, deps: ClientDependencies, time: CallTime): TransactionError {
   const { key, lockVersion: other } = lock;
-  const waitedMs = time.spentMs;
-  const who = deps.isOwn(other)
-    ? 'another transaction of this client, which goes on (was one begun inside the closure of the other?)'
-    : 'a transaction that goes on';
-  const text = `a key is locked by ${who}; waited for ${Math.round(waitedMs)} ms`;
-  return time.named(new TransactionError('lockTimeout', text, { key, other, waitedMs }));
+  const who = deps.isOwn(other) ? 'another transaction of this client, which goes on' : 'a transaction that goes on';
+  return time.named(lockedBy(who, key, other, time.spentMs));
 }
 
 /** Whether a transaction waits for another, over any number of others. */

@@ -2,15 +2,16 @@ import { DamagedDataError, InvalidArgumentError } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import { isShortlyBefore, laterOf, leaderTimestamp, timestampAfter } from '@flotilla/txn-format';
-import { BatchWaits } from './batch-waits.ts';
-import { maxWideItems } from './batching.ts';
+import { laterOf, leaderTimestamp, timestampAfter } from '@flotilla/txn-format';
+import { maxBatchItems, maxWideItems } from './batching.ts';
 import type { CallTime } from './call-time.ts';
+import type { Claim } from './claim.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
-import { byTransaction } from './lock-resolver.ts';
+import { lostTo } from './contention-errors.ts';
+import { byTransaction, type Locks } from './lock-resolver.ts';
+import { yieldTo } from './lock-wait.ts';
 import { PresumptionError } from './presumptions.ts';
 import { type GroupAnswer, type Routable, without } from './region-requests.ts';
-import type { Reservation } from './reservation.ts';
 import { eachBatch } from './side-by-side.ts';
 import { IndexMismatchError, TransactionError, toTransactionError } from './transaction-error.ts';
 
@@ -35,14 +36,14 @@ export interface CommitPlan {
   readonly hasSnapshot: boolean;
   /** Whether mutations presume the states of their keys. */
   readonly isPresuming: boolean;
-  /** Whether the transaction is run again after a conflict. */
-  readonly isRepeatable: boolean;
+  /** Whether a conflict is followed by another run. Then the transaction does not wait for one that goes first. */
+  readonly givesWay: boolean;
   /** Whether keys may be locked already: for update, or by an earlier try of the commit. */
   readonly mayHaveLocks: boolean;
   /** Whether the commit was tried before. That try may have prewritten any of the keys. */
   readonly isSecondTry: boolean;
-  /** That of the call which runs the transaction, if there is one. */
-  readonly reservation: Reservation | undefined;
+  /** The claim under which the transaction runs again, if it does. */
+  readonly claim: Claim | undefined;
   /** How long the transaction is to live from its start, as of now, in milliseconds. */
   readonly ttlMs: () => number;
   /** Begins the heart-beats. */
@@ -71,7 +72,19 @@ export interface PrewriteResult {
  */
 export type LeftByConflict = 'nothing' | 'locks';
 
-/** Prewrites a transaction: locks its keys, with their mutations, in all regions at once. */
+/** The keys of a batch that are not locked yet, and the locks of others that were in their way. */
+interface Blocked {
+  readonly open: readonly RoutableMutation[];
+  readonly locks: readonly Locks[];
+  readonly mayHaveLocks: boolean;
+}
+
+/**
+ * Prewrites a transaction: locks its keys, with their mutations, in all regions at once.
+ *
+ * Invariant: the transaction waits for one lock at a time, and only when all its requests are answered. A store records one wait for each
+ * transaction, so a second would hide a deadlock. And no wait keeps the locks of a transaction that has lost in another region.
+ */
 export class Prewriter {
   /** `undefined` while no request has met a conflict. */
   leftByConflict: LeftByConflict | undefined;
@@ -82,8 +95,9 @@ export class Prewriter {
   readonly #plan: CommitPlan;
   readonly #mode: PrewriteMode;
   readonly #deps: ClientDependencies;
-  readonly #waits: BatchWaits;
   #minCommitTs: bigint;
+  /** The batches that stores have confirmed. */
+  readonly #locked: (readonly RoutableMutation[])[] = [];
   #latest = 0n;
   #isAllAsync = true;
   #committedAt: bigint | undefined;
@@ -94,17 +108,25 @@ export class Prewriter {
     this.#mode = mode;
     this.#minCommitTs = mode.minCommitTs;
     this.#deps = deps;
-    this.#waits = new BatchWaits(deps);
   }
 
   /** @throws {TransactionError} with code `conflict`, `deadlock`, `lockTimeout` or `snapshotExpired`; or what a request failed of. */
-  run(groups: readonly (readonly RoutableMutation[])[]): Promise<void> {
-    if (groups.length === 1) return this.#prewrite(groups[0] as readonly RoutableMutation[]);
-    const prewriteBatch = async (group: readonly RoutableMutation[]): Promise<void> => {
-      await this.#prewrite(group);
-      this.time = this.time.renewed();
-    };
-    return eachBatch(groups, prewriteBatch, { choose: mostCertain, sizeOf });
+  async run(groups: readonly (readonly RoutableMutation[])[]): Promise<void> {
+    const { primary, start } = this.#plan;
+    for (let open = groups; open.length > 0; ) {
+      const blocked: Blocked[] = [];
+      const prewriteBatch = async (group: readonly RoutableMutation[]): Promise<void> => {
+        const rest = await this.#prewrite(group);
+        if (rest !== undefined) blocked.push(rest);
+        else if (groups.length > 1) this.time = this.time.renewed();
+      };
+      if (open.length === 1) await prewriteBatch(open[0] as readonly RoutableMutation[]);
+      else await eachBatch(open, prewriteBatch, { choose: mostCertain, sizeOf });
+      const [first] = blocked;
+      for (const locks of first?.locks ?? [])
+        await yieldTo(locks, { start, primary: first?.mayHaveLocks ? primary : undefined }, this.#deps, this.time);
+      open = blocked.map((batch) => batch.open);
+    }
   }
 
   /** The outcome, once `run` has resolved. */
@@ -114,11 +136,23 @@ export class Prewriter {
     return { committedAt: isCommitted ? this.#latest : undefined, hasLocks: true };
   }
 
-  async #prewrite(group: readonly RoutableMutation[]): Promise<void> {
+  /** After a conflict, the only keys that have locks; `undefined` if any key may have one. */
+  get lockedKeys(): Uint8Array[] | undefined {
+    if (this.leftByConflict === undefined || this.hasLostAnswer || this.#plan.mayHaveLocks) return undefined;
+    return this.#locked.flat().map(({ mutation }) => mutation.key);
+  }
+
+  /** Resolves with `undefined` once all keys of the batch are locked. */
+  async #prewrite(group: readonly RoutableMutation[]): Promise<Blocked | undefined> {
     const { time } = this;
-    const { requests } = this.#deps;
+    const { claim, start } = this.#plan;
+    const { requests, resolver } = this.#deps;
     const { kvPrewrite: method } = tinykvpb.TinyKv;
-    const build = (items: readonly RoutableMutation[], context: kvrpcpb.Context) => this.#request(items, context, time);
+    let regionId = 0;
+    const build = (items: readonly RoutableMutation[], context: kvrpcpb.Context) => {
+      ({ regionId } = context);
+      return this.#request(items, context, time);
+    };
     const onUnknownOutcome = (): void => {
       this.hasLostAnswer = true;
     };
@@ -151,14 +185,27 @@ export class Prewriter {
         continue;
       }
       if (response.errors.length > 0) {
-        await this.#makeWay(response.errors, this.#mayHaveLocksBeside(items), time);
+        const mayHaveLocks = this.#mayHaveLocksBeside(items);
+        const locks = this.#locksIn(response.errors, mayHaveLocks);
+        if (!locks.every(([{ lockVersion }]) => resolver.hasEnded(lockVersion))) return { open, locks, mayHaveLocks };
+        // The locks of a transaction that has ended are only removed, which the batches of a large prewrite do side by side.
+        for (const ended of locks) await yieldTo(ended, { start, primary: undefined }, this.#deps, time);
         continue;
       }
+      this.#locked.push(items);
+      if (this.#endsClaim) claim?.noteEnded(regionId);
       if (response.onePcCommitTs > 0n) this.#committedAt = response.onePcCommitTs;
       else if (response.minCommitTs > 0n) this.#latest = laterOf(this.#latest, response.minCommitTs);
       else this.#isAllAsync = false;
       open = without(open, items);
     }
+    return undefined;
+  }
+
+  /** Whether a region's locks take the place of the claim there. The first of several batches would end the claim for all of them. */
+  get #endsClaim(): boolean {
+    const { claim, mutations } = this.#plan;
+    return claim?.endsWithLocks === true && mutations.length <= maxBatchItems;
   }
 
   /** Fetches the timestamp that a leader has not. */
@@ -185,11 +232,11 @@ export class Prewriter {
   #giveUp(error: TransactionError, mayHaveLocks: boolean): TransactionError {
     this.hasLostAnswer ||= this.#plan.isSecondTry;
     if (!this.hasLostAnswer) this.leftByConflict = mayHaveLocks ? 'locks' : 'nothing';
-    return this.#waits.lose(error);
+    return error;
   }
 
   #request(items: readonly RoutableMutation[], context: kvrpcpb.Context, time: CallTime): kvrpcpb.PrewriteRequest {
-    const { commitsAtStart, hasSnapshot, mutations, primary, start, ttlMs } = this.#plan;
+    const { claim, commitsAtStart, givesWay, hasSnapshot, mutations, primary, start, ttlMs } = this.#plan;
     const { isAsync, mayCommitAtOnce } = this.#mode;
     const sent: kvrpcpb.Mutation[] = [];
     for (const { mutation } of items) sent.push(mutation);
@@ -216,48 +263,44 @@ export class Prewriter {
       secondaries,
       tryOnePc: mayCommitAtOnce && items.length === mutations.length,
       // A wait until the deadline would leave the outcome unknown.
-      waitMs: commitsAtStart || !hasSnapshot ? Math.floor(Math.min(this.#deps.maxWaitMs, time.waitLeftMs / 2)) : 0,
+      waitMs: commitsAtStart || givesWay ? Math.floor(Math.min(this.#deps.maxWaitMs, time.waitLeftMs / 2)) : 0,
       hasNoSnapshot: hasSnapshot ? undefined : true,
       isRepeated: hasSnapshot ? undefined : this.hasLostAnswer,
+      claimId: claim?.id,
+      endsClaim: this.#endsClaim || undefined,
+      givesWay: givesWay || undefined,
     });
   }
 
-  /** Waits for the locks that block the prewrite, unless there is another error, which waiting would not clear. */
-  async #makeWay(errors: readonly kvrpcpb.KeyError[], mayHaveLocks: boolean, time: CallTime): Promise<void> {
+  /** The locks that block a prewrite. Throws if there is another error, which waiting would not clear. */
+  #locksIn(errors: readonly kvrpcpb.KeyError[], mayHaveLocks: boolean): Locks[] {
+    const { givesWay, hasSnapshot, start } = this.#plan;
+    const { leaderTimestamps, resolver } = this.#deps;
     const misfit = errors.find(({ isNotAsPresumed }) => isNotAsPresumed === true)?.conflict;
+    const lost = errors.find(({ conflict, isNotAsPresumed }) => conflict !== undefined && isNotAsPresumed !== true);
+    // A store of an earlier release does not say who goes first.
+    const taken = errors.find(({ locked, takenKey }) => {
+      if (locked !== undefined && resolver.hasEnded(locked.lockVersion)) return false;
+      return takenKey !== undefined || (givesWay && locked !== undefined && locked.lockVersion > start);
+    });
+    const takenError = taken && lostTo((taken.takenKey ?? taken.locked?.key) as Uint8Array, taken.locked?.lockVersion);
     const [{ indexedCollection }] = errors as readonly [kvrpcpb.KeyError];
     // Without a snapshot the transaction waits for nobody. Its caller goes on with one that has.
-    if (!this.#plan.hasSnapshot && !indexedCollection) {
-      if (errors.some(({ abort }) => abort !== '')) this.#deps.leaderTimestamps.dropWriteIds();
-      throw this.#giveUp(new PresumptionError(misfit?.key), mayHaveLocks);
+    if (!hasSnapshot && !indexedCollection) {
+      if (errors.some(({ abort }) => abort !== '')) leaderTimestamps.dropWriteIds();
+      throw this.#giveUp(takenError ?? (lost ? refusalOf(lost) : new PresumptionError(misfit?.key)), mayHaveLocks);
     }
-    const lost = errors.find(({ conflict, isNotAsPresumed }) => conflict !== undefined && isNotAsPresumed !== true);
-    if (lost === undefined && misfit !== undefined) throw this.#giveUp(new PresumptionError(misfit.key), mayHaveLocks);
     if (lost !== undefined) {
       this.leftByConflict = mayHaveLocks ? 'locks' : 'nothing';
-      throw this.#waits.lose(refusalOf(lost));
+      throw refusalOf(lost);
     }
+    if (misfit !== undefined) throw this.#giveUp(takenError ?? new PresumptionError(misfit.key), mayHaveLocks);
     for (const error of errors) {
       if (error.retryable !== '') throw new LockLostError(error.retryable);
-      if (error.locked === undefined) throw refusalOf(error);
+      if (error.locked === undefined && error.takenKey === undefined) throw refusalOf(error);
     }
-    const { commitsAtStart, isRepeatable, primary, reservation, start } = this.#plan;
-    // The commit of a later transaction will be a conflict. Waiting for it would only keep others from this transaction's keys.
-    // Under contention such waits form long chains, so a transaction also gives way to an earlier one, and waits with its next reservation.
-    const mayReserve = reservation?.isWanted === true && !this.#plan.mayHaveLocks;
-    const goesFirst = (other: bigint) => other > start || (mayReserve && isShortlyBefore(other, start));
-    const first = errors.find(({ locked }) => locked !== undefined && goesFirst(locked.lockVersion))?.locked;
-    if (first !== undefined && mayHaveLocks && commitsAtStart && isRepeatable && !this.hasLostAnswer) {
-      const { key, lockVersion: other } = first;
-      this.leftByConflict = 'locks';
-      throw this.#waits.lose(
-        new TransactionError('conflict', 'another transaction was first with a key', { key, other }),
-      );
-    }
-    const waiter = { start, primary: mayHaveLocks ? primary : undefined };
-    for (const locks of byTransaction(errors.flatMap(({ locked }) => locked ?? []))) {
-      await this.#waits.yieldTo(locks, waiter, time);
-    }
+    if (takenError !== undefined) throw this.#giveUp(takenError, mayHaveLocks);
+    return byTransaction(errors.flatMap(({ locked }) => locked ?? []));
   }
 }
 
@@ -277,8 +320,8 @@ export function refusalOf({ abort, conflict, indexedCollection, retryable }: kvr
   if (indexedCollection) return new IndexMismatchError(indexedCollection, abort);
   if (conflict !== undefined) {
     const { conflictTs: other, key, startTs } = conflict;
-    const text = other === startTs ? 'others have undone this transaction' : 'another transaction was first with a key';
-    return new TransactionError('conflict', text, { key, other });
+    if (other !== startTs) return lostTo(key, other);
+    return new TransactionError('conflict', 'others have undone this transaction', { key, other });
   }
   if (abort !== '') return new TransactionError('snapshotExpired', abort);
   return new TransactionError('conflict', retryable || 'others have undone this transaction');

@@ -3,18 +3,13 @@ import { compareKeys, keyText, successorOf } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
+import type { ReadRange } from './claimed-keys.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
+import { lostTo } from './contention-errors.ts';
 import { refusalOf } from './prewriter.ts';
 import { type PlacedKey, routable, without } from './region-requests.ts';
 import { eachBatch } from './side-by-side.ts';
-import { type ByteRange, SnapshotReader } from './snapshot-reader.ts';
-import { TransactionError } from './transaction-error.ts';
-
-/** Keys that were read, whether or not they were there; an absent end is open. */
-interface ReadRange {
-  readonly start: Uint8Array;
-  readonly end: Uint8Array | undefined;
-}
+import type { ByteRange } from './snapshot-reader.ts';
 
 /** How far a scan has come. The scan keeps this up to date, since a caller may commit without ending the scan. */
 export interface ScanProgress {
@@ -22,6 +17,16 @@ export interface ScanProgress {
   /** The last key that the caller was given. */
   last: Uint8Array | undefined;
   isWhole: boolean;
+}
+
+/** A transaction that checks its reads. */
+export interface Validator {
+  readonly start: bigint;
+  readonly commit: bigint;
+  /** Whether it goes before the transaction with this start, which is about to write what was read. */
+  readonly goesBefore: (other: bigint) => boolean;
+  /** Whether it gives way without asking if that transaction lives. */
+  readonly givesWay: boolean;
 }
 
 const maxRangesUnderWay = 32;
@@ -42,31 +47,42 @@ export class ReadSet {
     this.#scans.push(scan);
   }
 
+  get keys(): Uint8Array[] {
+    return [...this.#keys.values()].map(({ key }) => key);
+  }
+
+  /** The ranges as far as they were read. */
+  get ranges(): ReadRange[] {
+    return this.#scans.flatMap((scan) => readRangeOf(scan) ?? []);
+  }
+
+  /** The ranges as they were asked for. */
+  get askedRanges(): ReadRange[] {
+    return this.#scans.map(({ range }) => range);
+  }
+
   /**
-   * Checks that everything read at `start` is unchanged at `commit`, and that no write to it can still commit before
-   * `commit`.
+   * Checks that everything read at `start` is unchanged at `commit`, and that no write to it can still commit before `commit`.
+   *
+   * The check waits for no lock: the transaction holds locks itself, for which the other one may be waiting. Either the other's commit is
+   * pushed behind `commit`, or this transaction has a conflict.
    *
    * @throws {TransactionError} with code `conflict`.
    */
-  async validate(
-    start: bigint,
-    { commit, round }: { readonly commit: bigint; readonly round: number },
-    deps: ClientDependencies,
-    time: CallTime,
-  ): Promise<void> {
-    const reader = new SnapshotReader(commit, deps);
+  async validate(validator: Validator, deps: ClientDependencies, time: CallTime): Promise<void> {
+    const { commit, givesWay, goesBefore, start } = validator;
+    const { resolver } = deps;
+    const passLocks: bigint[] = [];
     const check = async (error: kvrpcpb.KeyError | undefined, step: CallTime): Promise<boolean> => {
       if (error === undefined) return true;
       const { locked } = error;
       if (locked === undefined) throw refusalOf(error);
-      // Two that check each other's keys would push each other on for ever: from the second time on, the older one goes first.
-      if (round > 1 && locked.lockVersion < start) {
-        throw new TransactionError('conflict', 'an older transaction is about to change what was read', {
-          key: locked.key,
-          other: locked.lockVersion,
-        });
-      }
-      await reader.settle([error], step);
+      const { key, lockVersion: other } = locked;
+      if (givesWay && !resolver.hasEnded(other)) throw lostTo(key, other);
+      const fate = await resolver.fateOf(locked, goesBefore(other) ? commit : 0n, step);
+      if (fate.type !== 'alive') await resolver.resolve([locked], fate, step);
+      else if (fate.mayPass) passLocks.push(other);
+      else throw lostTo(key, other);
       return false;
     };
     const keys = [...this.#keys.values()].map(routable);
@@ -76,11 +92,10 @@ export class ReadSet {
       const step = time.renewed();
       for (let open = group; open.length > 0; ) {
         const build = (items: readonly PlacedKey[], context: kvrpcpb.Context) => {
-          const { passLocks } = reader;
           return kvrpcpb.ValidateReadsRequest.create({
             ...base,
             context,
-            passLocks,
+            passLocks: [...passLocks],
             keys: items.map(({ key }) => key),
           });
         };
@@ -95,7 +110,7 @@ export class ReadSet {
       for (let step = time.renewed(); compareKeys(from, end) < 0; ) {
         const build = (context: kvrpcpb.Context) => {
           const ranges = [{ startKey: userKeyOf(from) ?? range.start, endKey: range.end ?? noKey }];
-          return kvrpcpb.ValidateReadsRequest.create({ ...base, context, passLocks: reader.passLocks, ranges });
+          return kvrpcpb.ValidateReadsRequest.create({ ...base, context, passLocks: [...passLocks], ranges });
         };
         const { kvValidateReads } = Transactions;
         const { requests } = deps;
@@ -106,8 +121,7 @@ export class ReadSet {
         step = time.renewed();
       }
     };
-    const scanned = this.#scans.flatMap((scan) => readRangeOf(scan) ?? []);
-    await Promise.all([eachBatch(groups, checkKeys), runBounded(scanned, maxRangesUnderWay, checkRange)]);
+    await Promise.all([eachBatch(groups, checkKeys), runBounded(this.ranges, maxRangesUnderWay, checkRange)]);
   }
 }
 

@@ -1,23 +1,25 @@
 import type { AdmittedCall } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { assert, optionCheck } from '@flotilla/runtime';
+import { optionCheck } from '@flotilla/runtime';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import type { BytePair } from './byte-pair.ts';
 import { CallTime } from './call-time.ts';
+import type { Claim } from './claim.ts';
+import type { UsedKeys } from './claimed-keys.ts';
 import type { ClientDependencies, CommitBasis, KeptSchemaVersions } from './client-dependencies.ts';
 import { Committer } from './committer.ts';
+import { lostTo } from './contention-errors.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
+import type { Reservation } from './former-remedies.ts';
 import { FoundKeys } from './found-keys.ts';
 import { HeldLocks } from './held-locks.ts';
-import { lockAhead } from './lock-ahead.ts';
-import { yieldTo } from './lock-wait.ts';
+import { KeyWait } from './key-wait.ts';
 import { PresumedReader, PresumptionError, Presumptions } from './presumptions.ts';
 import { refusalOf } from './prewriter.ts';
-import { ReadSet } from './read-set.ts';
+import { ReadSet, type Validator } from './read-set.ts';
 import { ownScanOptions, type Pair, type ScanOptions, ViewReader } from './read-view.ts';
 import { requireFeature } from './required-feature.ts';
-import type { Reservation } from './reservation.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import type { EntryAccess, Transaction } from './transaction-calls.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
@@ -39,7 +41,9 @@ export interface Beginning {
   readonly isRepeatable: boolean;
   /** Whether the upkeep of indexes may presume what it would have to read. A further run has to follow a conflict then. */
   readonly mayPresume?: boolean | undefined;
-  /** That of the one call. */
+  /** The claim under which the transaction runs again. */
+  readonly claim?: Claim | undefined;
+  /** @deprecated Ignored. */
   readonly reservation?: Reservation | undefined;
   /** @deprecated Ignored. */
   readonly admitted?: AdmittedCall | undefined;
@@ -92,7 +96,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #beforeCommit: Set<() => Promise<void>> | undefined;
   /** Made at the first read of a snapshot. */
   #reader: ViewReader<Data> | undefined;
-  /** The timestamp of the snapshot: the start timestamp, unless keys were locked ahead. */
+  /** The timestamp of the snapshot, which is the start timestamp. */
   #version: bigint;
   /** The last `getForUpdate`. Such calls run one after another: the first decides the start timestamp and the primary key. */
   #locking: Promise<unknown> | undefined;
@@ -100,14 +104,16 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #calls = 0;
   readonly #call: CallTime | undefined;
   readonly #isRepeatable: boolean;
-  readonly #reservation: Reservation | undefined;
+  readonly #claim: Claim | undefined;
+  /** The key that `getForUpdate` did not get. */
+  #wanted: Uint8Array | undefined;
   #state: TransactionState = { type: 'active' };
 
   constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, deps: ClientDependencies) {
     this.attempt = begin.attempt;
     this.#call = begin.call;
     this.#isRepeatable = begin.isRepeatable;
-    this.#reservation = begin.reservation;
+    this.#claim = begin.claim;
     this.#version = begin.start;
     this.#hasSnapshot = begin.hasNoSnapshot !== true;
     this.#found = begin.mayPresume === true ? new FoundKeys() : undefined;
@@ -244,16 +250,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return own === undefined ? value : own.value;
   }
 
-  /** Locks keys before anything is read, and moves the snapshot behind what was written to them. */
+  /** @deprecated Use `getForUpdate`. Kept for programs written against 0.5. */
   async lockAhead(keys: readonly Uint8Array[]): Promise<void> {
-    this.#use();
-    assert(!this.hasRead, 'keys are locked ahead before anything is read', { start: this.#locks.start });
-    for (const key of keys) this.#locks.addForUpdate(key);
-    const locker = { start: this.#locks.start, ttlMs: () => this.#locks.ttlMs() };
-    const time = this.#time();
-    await this.#guard(() => lockAhead(keys, locker, this.#deps, time), time);
-    this.#locks.keepAlive();
-    this.#version = await this.#guard(() => time.renewed().timestamp(this.#deps.timestamps), time);
+    for (const key of keys) await this.#readForUpdate(key, {}, false);
   }
 
   async commit(): Promise<void> {
@@ -273,6 +272,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       return;
     }
     if (time.remainingMs === 0) throw time.explain(time.late('the time was over before its commit could begin'));
+    const givesWay = this.#isRepeatable || !this.#hasSnapshot;
+    // The leaders would say the same, but only after the transaction had locked keys in other regions.
+    const isFree = givesWay && locks.isOpen && !locks.hasKeysForUpdate;
+    const taken = isFree ? this.#firstClaimedKey() : undefined;
+    if (taken !== undefined) throw this.#fail(lostTo(taken));
     const commitsAtStart = this.#hasSnapshot && this.#call !== undefined && this.#deps.timestamps.isJustGiven(start);
     this.#enter({ type: 'committing' });
     const isSecondTry = !locks.isOpen;
@@ -283,8 +287,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const validate =
       reads === undefined && this.#indexRefusals === 0
         ? undefined
-        : async (commit: bigint, round: number, step: CallTime) =>
-            reads?.validate(start, { commit, round }, this.#deps, step);
+        : async (commit: bigint, step: CallTime) => reads?.validate(this.#validator(commit), this.#deps, step);
     const plan = {
       start,
       primary,
@@ -292,10 +295,10 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       commitsAtStart,
       hasSnapshot: this.#hasSnapshot,
       isPresuming: this.#isPresuming,
-      isRepeatable: this.#isRepeatable,
+      givesWay,
       isSecondTry,
       mayHaveLocks,
-      reservation: this.#reservation,
+      claim: this.#claim,
       keepAlive: () => locks.keepAlive(),
       ttlMs: () => locks.ttlMs(),
     };
@@ -316,7 +319,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       this.#enter({ type: 'failed', error });
       // Others need not wait for the rollback by hand. What may be committed is left alone.
       if (error.code === 'outcomeUnknown' || committer.leftByConflict === 'nothing') locks.abandon();
-      else this.#deps.inBackground(() => locks.rollBack(committer.leftByConflict === 'locks'));
+      else this.#deps.inBackground(() => locks.rollBack(committer.leftByConflict === 'locks', committer.lockedKeys));
       throw error;
     }
     locks.stopRenewal();
@@ -344,6 +347,14 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** The keys that the transaction has written or locked, in ascending order. */
   get ownKeys(): readonly Uint8Array[] {
     return this.#locks.keys();
+  }
+
+  /** What the next run has to have to itself, after this one has lost. */
+  get usedKeys(): UsedKeys {
+    const written = this.#wanted === undefined ? this.ownKeys : [...this.ownKeys, this.#wanted];
+    // A scan that stops early may stop elsewhere each time. If the part that was read did not suffice, the whole range is claimed.
+    const ranges = this.#claim === undefined ? this.#checked?.ranges : this.#checked?.askedRanges;
+    return { written, read: this.#checked?.keys, ranges };
   }
 
   get hasRead(): boolean {
@@ -379,6 +390,23 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   get #isPresuming(): boolean {
     return (this.#presumptions?.size ?? 0) > 0;
+  }
+
+  /** The first written key that another transaction of this client has to itself. */
+  #firstClaimedKey(): Uint8Array | undefined {
+    const line = this.#deps.resolver.claims;
+    if (line.size === 0) return undefined;
+    const isOther = ({ owner }: { readonly owner: number }): boolean => owner !== this.#claim?.id;
+    for (const [name, { key }] of this.#writes.byKey) if (line.holdersOf(name).some(isOther)) return key;
+    return undefined;
+  }
+
+  /** A claim's run goes before others. A first run gives way to all, and of two that cannot run again the earlier goes first. */
+  #validator(commit: bigint): Validator {
+    const { start } = this.#locks;
+    const isClaimed = this.#claim !== undefined;
+    const goesBefore = (other: bigint): boolean => isClaimed || other > start;
+    return { start, commit, goesBefore, givesWay: this.#isRepeatable && !isClaimed };
   }
 
   #newReader(): SnapshotReader {
@@ -550,27 +578,32 @@ export class ClientTransaction<Data> implements Transaction<Data> {
    */
   async #lock(key: Uint8Array, isFirst: boolean, time: CallTime): Promise<Uint8Array | undefined> {
     let hasLostAnswer = false;
+    const wait = new KeyWait(key, this.#locks, this.#claim, this.#deps);
     try {
-      return await this.#acquire(key, isFirst, time, () => {
+      return await this.#acquire(wait, isFirst, time, () => {
         hasLostAnswer = true;
       });
     } catch (cause) {
+      if (cause instanceof TransactionError && cause.isRetryable) this.#wanted = key;
       if (!hasLostAnswer) throw cause;
       const error = time.explain(cause);
       const text = `the answer to a request for a lock was lost (${error.message})`;
       throw this.#fail(error.code === 'lockTimeout' ? new TransactionError('conflict', text, { key, cause }) : error);
+    } finally {
+      wait.end();
     }
   }
 
   /** A transaction that has done nothing yet begins anew where that helps. */
   async #acquire(
-    key: Uint8Array,
+    wait: KeyWait,
     isFirst: boolean,
     time: CallTime,
     onUnknownOutcome: () => void,
   ): Promise<Uint8Array | undefined> {
     const { inBackground, requests } = this.#deps;
     const { kvPessimisticLock } = flotillapb.Transactions;
+    const { key } = wait;
     while (true) {
       if (isFirst) await this.#beginAnew(time);
       this.#checkActive();
@@ -578,6 +611,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       const build = (context: kvrpcpb.Context) => {
         return kvrpcpb.PessimisticLockRequest.create({
           context,
+          ...wait.fieldsFor(context),
           keys: [key],
           primaryLock: primary ?? key,
           startVersion: start,
@@ -589,6 +623,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       const answer = await requests.single('lock', key, kvPessimisticLock, build, time.options, onUnknownOutcome);
       const [error] = answer.errors;
       if (error === undefined) {
+        wait.noteLocked();
         const isTooLate = this.#state.type !== 'active' || !this.#locks.isOpen;
         if (isTooLate && !this.#locks.isLockedForUpdate(key)) {
           // The transaction has ended or tried to commit meanwhile, without knowing of this lock.
@@ -603,11 +638,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         const [value] = answer.values;
         return value?.isFound === true ? value.value : undefined;
       }
-      if (error.locked === undefined) {
+      if (error.locked === undefined && error.takenKey === undefined) {
         if (isFirst && !this.hasRead && error.conflict !== undefined) continue;
         throw refusalOf(error);
       }
-      await yieldTo([error.locked], { start, primary }, this.#deps, time);
+      await wait.behind(error.locked, time);
     }
   }
 

@@ -20,12 +20,13 @@ function queueUp(...names: string[]) {
   return { enter, leave: (name: string) => permits[name]!.release(), ranWithin };
 }
 
-test('a retry runs once all its keys are free, and holds nobody up while it waits', async () => {
-  const { leave, ranWithin } = queueUp('ab', 'bc', 'cd');
+test('a retry runs once all its keys are free, and is not overtaken while it waits', async () => {
+  const { leave, ranWithin } = queueUp('ab', 'bc', 'cd', 'e');
+  expect(await ranWithin(1)).toEqual(['ab', 'e']);
   leave('ab');
-  expect(await ranWithin(1)).toEqual(['ab', 'cd']);
-  leave('cd');
   expect(await ranWithin(1)).toEqual(['bc']);
+  leave('bc');
+  expect(await ranWithin(1)).toEqual(['cd']);
 });
 
 test('the oldest retry goes first, also after it has lost again', async () => {
@@ -34,16 +35,6 @@ test('the oldest retry goes first, also after it has lost again', async () => {
   expect(await ranWithin(1)).toEqual(['ab', 'ab']);
   leave('ab');
   expect(await ranWithin(1)).toEqual(['bc']);
-});
-
-test('the oldest retry is not overtaken while one of its keys is free', async () => {
-  const { leave, ranWithin } = queueUp('a', 'ab', 'b', 'ac');
-  leave('a');
-  expect(await ranWithin(1)).toEqual(['a', 'b']);
-  leave('b');
-  expect(await ranWithin(1)).toEqual(['ab']);
-  leave('ab');
-  expect(await ranWithin(1)).toEqual(['ac']);
 });
 
 test('keys that are held too long pass to the next retry alone, and their late release frees nothing', async () => {

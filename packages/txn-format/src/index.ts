@@ -13,6 +13,7 @@ export {
   timestampIn,
   timestampOf,
 } from '@flotilla/protocol';
+export { type ClaimedKeys, ClaimLine, type ClaimPlace, type NamedRange } from './claim-line.ts';
 export {
   clearingRule,
   type Decision,
@@ -83,6 +84,7 @@ export {
 export { type KeyCommit, packCommits, unpackCommits } from './packed-commits.ts';
 export { queueCollectionPrefix } from './queue-name.ts';
 export {
+  describedKey,
   readableTextOf,
   shownEntryKey,
   shownKey,

@@ -6,6 +6,7 @@ import { type TuplePart, tuplePartsOf, tuplePartText } from './tuple-part.ts';
 
 /** Control and format characters, and those for private use or without a meaning. */
 const unreadable = /[\p{Cc}\p{Cf}\p{Co}\p{Cn}]/gu;
+const maxDescribedLength = 200;
 /** The letter before a raw key in the cluster. */
 const rawLetter = 'r'.charCodeAt(0);
 /** A key of the cluster in a sentence of the scheduler: plain text, of which this matches only a raw key's letter, or hexadecimal digits. */
@@ -47,6 +48,26 @@ export function shownTransactionalKey(key: Uint8Array): string {
   if (indexed !== undefined) return `${shownKey(Buffer.from(indexed))} (indexes)`;
   const lockName = lockNameOfFence(key);
   return lockName === undefined ? shownKey(key) : `${shownKey(lockName)} (fence)`;
+}
+
+/** A transactional key in a sentence, such as `the key ["room", 7] of the collection "bookings"`. A long key is cut off. */
+export function describedKey(key: Uint8Array): string {
+  const cut = (text: string): string =>
+    text.length > maxDescribedLength ? `${text.slice(0, maxDescribedLength)}…` : text;
+  const quoted = (bytes: Uint8Array): string => {
+    const text = readableTextOf(bytes);
+    return cut(text === undefined ? hexOf(bytes) : JSON.stringify(text));
+  };
+  const entry = splitEntryKey(key);
+  if (entry !== undefined) {
+    const tuple = tupleTextOf(entry.key);
+    const shown = tuple === undefined ? quoted(entry.key) : cut(tuple);
+    return `the key ${shown} of the collection ${quoted(Buffer.from(entry.name))}`;
+  }
+  const indexed = collectionOfIndexRange(key, key);
+  if (indexed !== undefined) return `an index of the collection ${quoted(Buffer.from(indexed))}`;
+  const lockName = lockNameOfFence(key);
+  return lockName === undefined ? `the key ${quoted(key)}` : `the fence of the lock ${quoted(lockName)}`;
 }
 
 /**

@@ -264,7 +264,7 @@ test.each(['alice', 'bob'])(
   async (name) => {
     const user = name === 'alice' ? alice : bob;
     const now = await root.now();
-    const { kvAwaitUnlock: _waits, kvReserveKeys: _waitsAlso, ...transactional } = flotillapb.Transactions;
+    const { kvAwaitUnlock: _waits, kvClaimKeys: _waitsAlso, ...transactional } = flotillapb.Transactions;
     const { campaign: _waitsToo, ...election } = v3electionpb.Election;
     const services = [
       TinyKv,

@@ -30,7 +30,7 @@ const raftstore: { readonly [Name in keyof RaftStoreConfig]?: Choices } = {
   soleReadBurstMs: { tiny: [60_000] },
 };
 
-const transaction: { readonly [Name in keyof TransactionLimits]: Choices } = {
+const transaction: { readonly [Name in Exclude<keyof TransactionLimits, 'reservedBytes'>]: Choices } = {
   knownKeys: { off: 0, tiny: [1, 2, 6] },
   knownLocks: { tiny: [1, 2] },
   knownKeysPerCommit: { tiny: [1, 2], isRare: true },
@@ -63,7 +63,6 @@ const transaction: { readonly [Name in keyof TransactionLimits]: Choices } = {
   allFeedBytes: { tiny: [1_000] },
   backlogRecords: { tiny: [2, 12] },
   backlogLogBytes: { off: 0, tiny: [2_000], isRare: true },
-  reservedBytes: { off: 0, tiny: [300] },
   readsPerConfirmation: { off: 0, tiny: [1, 2], isRare: true },
   writesPerGroup: { tiny: [1, 2], loadsDisk: true },
   rowBytesPerStep: { off: 0, tiny: [3_000, 8_000], isRare: true },

@@ -54,8 +54,6 @@ export class Life {
         // Each way to commit has its turn.
         onePhaseCommit: this.#random.fraction() < 0.5,
         maxAsyncCommitKeys: this.#random.fraction() < 0.5 ? 0 : 256,
-        // The few transactions of a life would never count as contended.
-        reserveAtConflictPercent: this.#random.fraction() < 0.5 ? 0 : undefined,
       },
     });
   }

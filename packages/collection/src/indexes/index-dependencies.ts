@@ -10,7 +10,7 @@ export interface IndexDependencies extends ClientDependencies {
     options: Options & { readonly attempts?: number },
     weight?: number,
   ) => Promise<Result>;
-  /** Runs a part of a call in the call's time. Retries wait in a queue of their own, since the caller may hold a permit of the client's queue. */
+  /** Runs a part of a call in the call's time. */
   readonly transactAside: <Result>(
     body: (tx: ClientTransaction<unknown>) => Promise<Result>,
     time: CallTime,

@@ -9,6 +9,7 @@ import type { Decision } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import type { StoredRange } from '../entries/collection-shape.ts';
 import { type EntryWrite, type WrittenEntry, writeEntry } from '../entries/entry-calls.ts';
+import type { EntryChange } from '../entries/entry-change.ts';
 import { visitEntries } from '../entries/entry-ranges.ts';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { withinTime } from '../entries/timed-call.ts';
@@ -110,6 +111,28 @@ export async function clearAnyEntries(
     start = step.last && successorOf(step.last.key);
   }
   return count;
+}
+
+/** Changes an entry in a transaction, and resolves with the stored value beside the outcome. */
+export async function changeInTransaction(
+  deps: IndexDependencies,
+  key: Uint8Array,
+  change: EntryChange,
+  time: CallTime,
+): Promise<WrittenEntry & { readonly value: Uint8Array | undefined }> {
+  const { isWritten, tx, value } = await deps.transactAside(
+    async (tx) => {
+      const entries = tx.entries();
+      const [pair] = await (await entries.reader()).readPairs([key]);
+      const value = await change(pair);
+      const isWritten = value !== undefined || pair !== undefined;
+      if (isWritten) entries.write(key, value);
+      return { tx, value, isWritten };
+    },
+    time,
+    { attempts: Number.MAX_SAFE_INTEGER },
+  );
+  return { ...outcomeOf({}, isWritten ? tx.committed : undefined), value };
 }
 
 /** Applies the rule that a leader has for the write. */

@@ -1,6 +1,7 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { expiryRule, laterOf, leaderTimestamp, type Rule, ruleOf, timestampAfter } from '@flotilla/txn-format';
+import type { KeyClaims } from '../key-claims.ts';
 import { retryableError } from '../key-error.ts';
 import type { HeldKeys } from '../latches.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
@@ -45,6 +46,7 @@ const noTimestamps = errorpb.Error.create({
  */
 export class EntryWriter {
   readonly #steps: RegionSteps;
+  readonly #claims: KeyClaims | undefined;
   /** The writes of this turn, by region. */
   readonly #gathering = new Map<string, Group>();
   /** The writes that wait for a latch, by region and key. */
@@ -52,8 +54,9 @@ export class EntryWriter {
   /** The repetitions that are under way, by region and write. */
   readonly #repetitions = new Map<string, Promise<Response>>();
 
-  constructor(steps: RegionSteps) {
+  constructor(steps: RegionSteps, claims?: KeyClaims) {
     this.#steps = steps;
+    this.#claims = claims;
   }
 
   write(request: kvrpcpb.WriteEntryRequest): Promise<Response> {
@@ -64,11 +67,20 @@ export class EntryWriter {
     const isNamed = startTs === leaderTimestamp;
     // The step of a repetition fetches timestamps in any case.
     if (isRepeated) return this.#repeat(isNamed ? { ...request, startTs: nameTs } : request);
-    if (!isNamed) return this.#begin(request, startTs, startTs);
+    if (!isNamed) return this.#beginInTurn(request, startTs, startTs);
     return this.#steps.freshTimestamp().then((fresh) => {
       if (fresh === undefined) return create({ error: retryableError(noTimestamps.message) });
-      return this.#begin(request, nameTs, laterOf(fresh, nameTs));
+      return this.#beginInTurn(request, nameTs, laterOf(fresh, nameTs));
     });
+  }
+
+  /** Begins a write once the transaction that has its key to itself has ended. */
+  #beginInTurn(request: kvrpcpb.WriteEntryRequest, start: bigint, calledAt: bigint): Promise<Response> {
+    const waiting = this.#claims?.hasAny(request) ? this.#claims.behindHolders(request, [request.key]) : undefined;
+    if (waiting === undefined) return this.#begin(request, start, calledAt);
+    return waiting.then((regionError) =>
+      regionError ? create({ regionError }) : this.#begin(request, start, calledAt),
+    );
   }
 
   /**
@@ -80,7 +92,7 @@ export class EntryWriter {
     const name = `${groupNameOf(contextOf(request), true)} ${startTs} ${op} ${hasCondition} ${keyText(key)}`;
     const answer =
       this.#repetitions.get(name) ??
-      this.#begin(request, startTs, startTs).finally(() => this.#repetitions.delete(name));
+      this.#beginInTurn(request, startTs, startTs).finally(() => this.#repetitions.delete(name));
     this.#repetitions.set(name, answer);
     return answer;
   }
@@ -249,9 +261,10 @@ export class EntryWriter {
     const maxReadTs = this.#steps.maxReadTs.value;
     const mayBeAppliedUpTo = knowledge.mayBeAppliedUpTo(view);
     const mayCompute = (from: bigint): boolean => knowsReads && maxReadTs <= from + maxComputedLead;
+    const isClaimed = (name: string): boolean => this.#claims?.isHeld(view.regionId, name) === true;
     let stepRows: StepRows | undefined;
     const rows = (): StepRows => {
-      stepRows ??= new StepRows(scope, held, limits.rowBytesPerStep);
+      stepRows ??= new StepRows(scope, held, limits.rowBytesPerStep, isClaimed);
       return stepRows;
     };
     const nowMs = this.#steps.nowMs();

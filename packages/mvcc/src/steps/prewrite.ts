@@ -101,8 +101,9 @@ export function lockToAwait(
 ): kvrpcpb.LockInfo | undefined {
   if (errors.length === 0 || waitMs === 0) return undefined;
   const mayWait = errors.every(
-    ({ locked }) =>
+    ({ locked, takenKey }) =>
       locked !== undefined &&
+      takenKey === undefined &&
       isShortlyBefore(locked.lockVersion, startVersion) &&
       scope.records(locked.key).lock?.kind !== 'pessimistic',
   );
@@ -161,11 +162,17 @@ function examine(
   if (start <= scope.safePoint && scope.safePoint > 0n) return failure(collectedError(start, scope.safePoint));
   const records = scope.records(key);
   const { lock } = records;
+  // Either way the transaction's commit will be later than the key's newest.
+  const seenUpTo = request.hasNoSnapshot === true ? laterOf(start, request.minCommitTs - 1n) : start;
   if (mutation.pessimistic) {
     if (lock?.start !== start) return failure(retryableError('the pessimistic lock is lost'));
     if (lock.kind === 'pessimistic') return { type: 'step', step: { records, mutation, held: lock } };
   }
-  if (lock !== undefined && lock.start !== start) return failure(lockedError(key, lock));
+  if (lock !== undefined && lock.start !== start) {
+    // Such a lock ends in a conflict unless it is rolled back, and a wait for it would keep others from the keys that the transaction has locked.
+    const isTaken = request.givesWay === true && (lock.start > start || lock.min > seenUpTo);
+    return failure(isTaken ? { ...lockedError(key, lock), takenKey: key } : lockedError(key, lock));
+  }
   if (lock !== undefined) {
     const isAsync = lock.secondaries !== undefined;
     return { type: 'unchanged', unchanged: { commit: lock.min, isCommitted: false, isAsync } };
@@ -176,8 +183,6 @@ function examine(
     return { type: 'unchanged', unchanged: { commit: fate.commit, isCommitted: true, isAsync: false } };
   }
   const { commit } = records.newest;
-  // Either way the transaction's commit will be later than the key's newest.
-  const seenUpTo = request.hasNoSnapshot === true ? laterOf(start, request.minCommitTs - 1n) : start;
   if (commit > seenUpTo) return failure(conflictError(key, primaryLock, start, commit));
   if (mutation.presumed !== undefined && !isAsPresumed(records, mutation.presumed, facts.nowMs)) {
     return failure({ ...conflictError(key, primaryLock, start, commit), isNotAsPresumed: true });

@@ -92,6 +92,7 @@ const tables = [
     kvValidateReads: storeCall(transaction.validateReads),
     kvCheckSecondaryLocks: storeCall(transaction.checkSecondaryLocks),
     kvAwaitUnlock: storeCall(transaction.awaitUnlock),
+    kvClaimKeys: storeCall(transaction.claimKeys),
     kvReserveKeys: storeCall(transaction.reserveKeys),
     kvTxnWait: storeCall(transaction.txnWait),
     kvGc: storeCall(transaction.gc, admin),

@@ -14,7 +14,7 @@ const maxSecondaries = 65_536;
 const maxSecondaryBytes = 1024 * 1024;
 /** A lock's ttl counts from its transaction's start, and the garbage collector ends a transaction that is older than an hour. */
 const maxLockTtlMs = 24 * 3_600_000;
-/** Clients reserve up to 64 keys. */
+/** Clients of the releases 0.4 and 0.5 reserve up to 64 keys. */
 const maxReservedKeys = 256;
 const maxPassedLocks = 16_384;
 /** Each may take a pass over the region. Clients send one at a time. */
@@ -64,6 +64,9 @@ const writtenKey: Rule<Uint8Array> = { ...key, demandsOf: (one) => writesKeys(ar
 const anyKeys = list<Uint8Array, unknown>(maxKeys, key);
 const writtenKeys: Rule<readonly Uint8Array[]> = { ...anyKeys, demandsOf: (keys) => writesKeys(area, keys) };
 const reservedKeys = { context, keys: { ...writtenKeys, ...list<Uint8Array, unknown>(maxReservedKeys, key) } };
+
+/** What a writer says of claims. Only its client knows the id of a claim. */
+const claimFields = { claimId: compared, endsClaim: flag, givesWay: flag };
 
 /** A key that was copied from a lock. Earlier versions stored locks that name impossible keys, and the handler answers for those. */
 const keyFromLock = bound;
@@ -157,6 +160,7 @@ export const transactionFields = {
     }),
     ...{ startVersion: timestamp, minCommitTs: timestampOrLeaders, forUpdateTs: timestamp, maxCommitTs: compared },
     ...{ lockTtl, useAsyncCommit: flag, tryOnePc: flag, waitMs: boundedByHandler },
+    ...claimFields,
     hasNoSnapshot: flag,
     isRepeated: flag,
   }),
@@ -200,6 +204,7 @@ export const transactionFields = {
   pessimisticLock: message<kvrpcpb.PessimisticLockRequest>({
     ...{ context, keys: writtenKeys, startVersion: timestamp, forUpdateTs: timestamp, lockTtl },
     primaryLock: primaryOf(({ keys }) => keys.length),
+    ...claimFields,
     // The store stops reading the values when they are too large together.
     returnValues: { demandsOf: (isSet, { keys }) => (isSet ? readsKeys(area, keys) : []) },
   }),
@@ -247,7 +252,16 @@ export const transactionFields = {
     waitMs: boundedByHandler,
   }),
 
-  /** The answer tells no more than the conflict of a prewrite would. */
+  /** A claim keeps writers waiting, as a lock does. So it needs the permission to write, also for what the transaction only reads. */
+  claimKeys: message<kvrpcpb.ClaimKeysRequest>({
+    ...{ context, claimId: compared, part: compared, age: compared, releases: flag, renews: flag },
+    ...{ writtenKeys, readKeys: writtenKeys, waitMs: boundedByHandler, lockWaitMs: boundedByHandler },
+    ranges: list<kvrpcpb.ReadRange, unknown>(maxRanges, {
+      ...message<kvrpcpb.ReadRange, unknown>({ startKey: bound, endKey: bound }),
+      demandsOf: ({ endKey, startKey }) => writesRange(area, startKey, endKey),
+    }),
+  }),
+
   reserveKeys: message<kvrpcpb.ReserveKeysRequest>({
     ...{ ...reservedKeys, startVersion: compared, waitMs: boundedByHandler, releases: flag },
     further: also(list(maxReservedKeys, message<kvrpcpb.RegionKeys, unknown>(reservedKeys)), (parts) => {

@@ -141,7 +141,10 @@ function serveResolutionCalls(serve: Serve, store: TransactionStore, config: Ser
   );
   serve(Transactions.kvScanLocks, (request) => store.scanLocks(request));
   serve(Transactions.kvAwaitUnlock, (request) => store.awaitUnlock(withShortWait(request)));
-  serve(Transactions.kvReserveKeys, (request) => store.reserveKeys(withShortWait(request)));
+  serve(Transactions.kvReserveKeys, (request) => store.reserveKeys(request));
+  serve(Transactions.kvClaimKeys, (request) =>
+    store.claimKeys({ ...withShortWait(request), lockWaitMs: Math.min(request.lockWaitMs, maxWaitMs) }),
+  );
   serve(Transactions.kvTxnWait, (request) => store.txnWait(request));
 }
 

@@ -15,7 +15,7 @@ const silent = [
   ...[TinyKv.kvCommit, TinyKv.kvBatchRollback, TinyKv.kvCheckTxnStatus, TinyKv.kvResolveLock],
   ...[TinyKv.rawGet, TinyKv.rawPut, TinyKv.rawScan, TinyKv.rawDelete],
   ...[Transactions.kvTxnHeartBeat, Transactions.kvPessimisticRollback, Transactions.kvCheckSecondaryLocks],
-  ...[Transactions.kvAwaitUnlock, Transactions.kvTxnWait],
+  ...[Transactions.kvAwaitUnlock, Transactions.kvClaimKeys, Transactions.kvTxnWait],
   ...[Transactions.kvGc, Transactions.kvScanLocks, Transactions.kvFenceEntries, Transactions.kvReadClock],
   ...[Transactions.kvReadChanges, Transactions.kvAwaitChange],
 ];
@@ -24,7 +24,6 @@ const notes = new Map<string, Note<never, never>>([
   ...silent.map(({ path }) => [path, () => {}] as const),
   noteOf(TinyKv.kvPrewrite, (floor, _request, { errors }) => noteConflicts(floor, errors)),
   noteOf(Transactions.kvValidateReads, (floor, _request, { error }) => noteConflicts(floor, error ? [error] : [])),
-  noteOf(Transactions.kvReserveKeys, (floor, _request, { commitVersion }) => floor.noteRead(commitVersion)),
   noteOf(TinyKv.kvGet, (floor, { key, version }, { commitTs = 0n, error, followed }) => {
     for (const pair of followed?.pairs ?? []) floor.noteEntry(pair.key, pair.commitTs ?? 0n);
     if (commitTs > 0n) floor.noteEntry(key, commitTs);

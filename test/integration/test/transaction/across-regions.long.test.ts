@@ -1,4 +1,3 @@
-import type { StoreChannels } from '@flotilla/client';
 import { createSeededRandom } from '@flotilla/runtime';
 import { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
@@ -116,77 +115,5 @@ test.each([0, 1])(
     const startMs = cluster.world.nowMs;
     await cluster.run(Promise.all(writers));
     expect(cluster.world.nowMs - startMs).toBeLessThan(2_500);
-  },
-);
-
-/** Eight callers of two clients write the same few keys in two regions. Returns how many requests of two kinds they have sent. */
-async function contend(rounds: number, reserveAtConflictPercent: number, hasEarlierStores = false) {
-  await using cluster = await TestCluster.start(1);
-  await cluster.orders.split(clusterKeyOf(Buffer.from('m')));
-  await cluster.sleep(1_000);
-  if (hasEarlierStores) cluster.scheduler.putStore({ id: 99, address: 'old:7410', state: 0, hasCollections: true });
-  const sent = { rollbacks: 0, reservations: 0 };
-  const counting = intercepting('KvBatchRollback', (send) => {
-    sent.rollbacks += 1;
-    return send();
-  });
-  const reserving = intercepting('KvReserveKeys', async (send) => {
-    sent.reservations += 1;
-    return hasEarlierStores ? { type: 'refused', isInvalid: false, cause: new Error('the call is unknown') } : send();
-  });
-  const plan = { through: (inner: StoreChannels) => counting(reserving(inner)), config: { reserveAtConflictPercent } };
-  const clients = ['one', 'other'].map((name) => clientOf(cluster, name, plan));
-  const random = createSeededRandom(1);
-  const keyIn = (letters: string) => letters.charAt(random.integer(0, letters.length));
-  const writers = [...clients, ...clients, ...clients, ...clients].map(async (db) => {
-    for (let round = 0; round < rounds; round += 1) await write(db, [keyIn('ab'), keyIn('yz')], 'value');
-  });
-  await cluster.run(Promise.all(writers));
-  return sent;
-}
-
-test('writers that reserve their keys roll nothing back', async () => {
-  expect((await contend(4, 101)).rollbacks).toBeGreaterThan(0);
-  expect((await contend(4, 0)).rollbacks).toBe(0);
-});
-
-test('a client begins to reserve keys once it has met many conflicts', async () => {
-  expect((await contend(1, 25)).reservations).toBe(0);
-  expect((await contend(8, 5)).reservations).toBeGreaterThan(0);
-});
-
-test('stores of an earlier version are not asked for reservations again and again', async () => {
-  expect((await contend(4, 0, true)).reservations).toBeLessThanOrEqual(8);
-});
-
-test('one request reserves the keys of all regions that a store leads', async () => {
-  expect((await contend(4, 0)).reservations).toBe(4 * 8);
-});
-
-test('a client whose callers all begin at once reserves keys before its first prewrite is answered', async () => {
-  await using cluster = await twoRegions();
-  let prewrites = 0;
-  const through = intercepting('KvPrewrite', (send, count) => {
-    prewrites = count;
-    return cluster.clock.timers.sleep(100).then(send);
-  });
-  const db = clientOf(cluster, 'writer', { through });
-  await cluster.run(db.transaction((tx) => tx.getMany(['a', 'z'])));
-  const written = Promise.all(Array.from({ length: 20 }, () => write(db, [...'abcdefghstuvwxyz'], 'value')));
-  await cluster.sleep(90);
-  expect(prewrites).toBeLessThanOrEqual(2 * 5);
-  await cluster.run(written);
-});
-
-test.each([
-  { reserveAtConflictPercent: 0, attempts: 2 },
-  { reserveAtConflictPercent: 101, attempts: 1 },
-])(
-  'behind a slow commit, a closure that reserves from $reserveAtConflictPercent % on runs $attempts times',
-  async ({ attempts, ...config }) => {
-    await using cluster = await twoRegions();
-    const slowly = intercepting('KvCommit', (send) => cluster.clock.timers.sleep(500).then(send));
-    await cluster.run(write(clientOf(cluster, 'first', { through: slowly }), ['a', 'z'], 'first'));
-    expect(await cluster.run(write(clientOf(cluster, 'second', { config }), ['b', 'z'], 'second'))).toBe(attempts);
   },
 );

@@ -1,7 +1,7 @@
 import { TestCluster } from '@flotilla/test-harness';
 import { expect, test } from 'vitest';
 
-test('a transaction that waits for the one around it is told so', async () => {
+test('a transaction that waits for the one around it is told of its own client', async () => {
   await using cluster = await TestCluster.start(1);
   const db = cluster.createTransactionClient('client');
   const nested = db.transaction(async (tx) => {
@@ -10,6 +10,6 @@ test('a transaction that waits for the one around it is told so', async () => {
   });
   await expect(cluster.run(nested)).rejects.toMatchObject({
     code: 'lockTimeout',
-    message: expect.stringContaining('begun inside the closure of the other'),
+    message: expect.stringContaining('the key "account" is locked by another transaction of this client'),
   });
 });

@@ -103,8 +103,7 @@ export class CollectionUsers implements SimulationExtension {
     this.#clients = [1, 2].map((number) =>
       cluster.createTransactionClient(`collection user ${number}`, {
         ...options,
-        // One client reserves the keys of each batch over several regions.
-        config: { ...options.config, reserveAtConflictPercent: number === 1 ? 0 : undefined, scanAheadAfterPairs: 1 },
+        config: { ...options.config, scanAheadAfterPairs: 1 },
         ...this.#options.planOf?.(cluster, number),
       }),
     );

@@ -63,7 +63,6 @@ export class SimulatedStage implements Stage, WallClocks {
       lockTtlMs,
       scanPagePairs: oneOf(random, [2, 1_024]),
       leaderTimestamps: random.fraction() < 0.9,
-      reserveAtConflictPercent: random.fraction() < 0.3 ? 0 : undefined,
     };
     const routing = { retryMaxMs: 300, ...(this.#callsAtOnce !== undefined && { callsAtOnce: this.#callsAtOnce }) };
     const database = this.#cluster.createTransactionClient(name, { runtime, config, routing, through: this.through });

@@ -1,0 +1,20 @@
+// The errors of transactions that meet each other. Each names the key as its user wrote it.
+import { describedKey } from '@flotilla/txn-format';
+import { TransactionError } from './transaction-error.ts';
+
+/** Another transaction has written a key, or is about to. `other` is its start or its commit, if that is known. */
+export function lostTo(key: Uint8Array, other?: bigint): TransactionError {
+  return new TransactionError('conflict', `another transaction was first with ${describedKey(key)}`, { key, other });
+}
+
+/** The wait for the lock of `other` would close a circle. */
+export function deadlockAt(key: Uint8Array, other: bigint): TransactionError {
+  const text = `transactions wait for each other in a circle, this one for ${describedKey(key)}`;
+  return new TransactionError('deadlock', text, { key, other });
+}
+
+/** A key was kept from a call for as long as the call could wait. `by` completes "is locked by". */
+export function lockedBy(by: string, key: Uint8Array, other: bigint | undefined, waitedMs: number): TransactionError {
+  const text = `${describedKey(key)} is locked by ${by}; waited for ${Math.round(waitedMs)} ms`;
+  return new TransactionError('lockTimeout', text, { key, other, waitedMs });
+}

@@ -1,0 +1,82 @@
+import type { kvrpcpb } from '@flotilla/protocol';
+import type { CallTime } from './call-time.ts';
+import { Claim } from './claim.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
+import { lockedBy } from './contention-errors.ts';
+import type { HeldLocks } from './held-locks.ts';
+import { lockTimeout, yieldTo } from './lock-wait.ts';
+import { TransactionError } from './transaction-error.ts';
+
+/**
+ * The wait of one `getForUpdate` for its key. A transaction that holds nothing waits in line, so that a release wakes only the oldest. Any other
+ * waits for the lock itself, since it has to look for a deadlock.
+ */
+export class KeyWait {
+  readonly key: Uint8Array;
+  readonly #locks: Pick<HeldLocks, 'primary' | 'start'>;
+  readonly #ofRun: Claim | undefined;
+  readonly #deps: ClientDependencies;
+  readonly #age: bigint;
+  /** The claim of this key alone, from the first wait on. */
+  #own: Claim | undefined;
+  #waitsInLine: boolean;
+  #regionId = 0;
+
+  /** `ofRun` is the claim under which the transaction runs again, if it does. */
+  constructor(
+    key: Uint8Array,
+    locks: Pick<HeldLocks, 'primary' | 'start'>,
+    ofRun: Claim | undefined,
+    deps: ClientDependencies,
+  ) {
+    this.key = key;
+    this.#locks = locks;
+    this.#ofRun = ofRun;
+    this.#deps = deps;
+    this.#age = locks.start;
+    this.#waitsInLine = locks.primary === undefined && ofRun?.id === undefined;
+  }
+
+  /** What a request for the lock says of claims. */
+  fieldsFor({ regionId }: kvrpcpb.Context): Partial<kvrpcpb.PessimisticLockRequest> {
+    this.#regionId = regionId;
+    const own = this.#own?.id;
+    return {
+      claimId: own ?? this.#ofRun?.id,
+      endsClaim: own !== undefined || undefined,
+      givesWay: this.#waitsInLine || undefined,
+    };
+  }
+
+  /**
+   * Resolves when the lock is to be asked for again. Without `lock`, another claim has the key.
+   *
+   * @throws {TransactionError} with code `lockTimeout`, `deadlock` or `cancelled`.
+   */
+  async behind(lock: kvrpcpb.LockInfo | undefined, time: CallTime): Promise<void> {
+    if (this.#waitsInLine) {
+      this.#own ??= new Claim(this.#age, this.#deps).add({ written: [this.key] });
+      const outcome = await this.#own.take(time).catch((error: unknown) => {
+        // The deadline has cut a request off behind other claims.
+        if (error instanceof TransactionError && error.code === 'conflict') return 'late';
+        throw error;
+      });
+      if (outcome === 'held') return;
+      if (outcome === 'late' && lock !== undefined) throw lockTimeout(lock, this.#deps, time);
+      if (outcome === 'late') throw time.named(lockedBy('older transactions', this.key, undefined, time.spentMs));
+      this.#own.release();
+      this.#waitsInLine = false;
+    }
+    const { primary, start } = this.#locks;
+    if (lock !== undefined) await yieldTo([lock], { start, primary }, this.#deps, time);
+  }
+
+  /** Notes that the lock has taken the place of the claim. */
+  noteLocked(): void {
+    this.#own?.noteEnded(this.#regionId);
+  }
+
+  end(): void {
+    this.#own?.release();
+  }
+}
