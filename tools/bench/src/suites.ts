@@ -13,6 +13,7 @@ import { runIdleRegionsSuite } from './idle-regions/suite.ts';
 import { runIndexesSuite } from './indexes/suite.ts';
 import { runLargeSuite } from './large/suite.ts';
 import { runLatencySuite } from './latency/suite.ts';
+import { runOrdersSuite } from './orders/suite.ts';
 import { runOverviewSuite } from './overview/suite.ts';
 import { runPathSuite } from './path/suite.ts';
 import { runPausesSuite } from './pauses/suite.ts';
@@ -43,6 +44,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['indexes', runIndexesSuite],
   ['large', runLargeSuite],
   ['latency', runLatencySuite],
+  ['orders', runOrdersSuite],
   ['overview', runOverviewSuite],
   ['path', runPathSuite],
   ['pauses', runPausesSuite],

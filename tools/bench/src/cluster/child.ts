@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { BenchReply, BenchRequest } from './message.ts';
-import { type ProcessUsage, readProcessUsage, readWakeUps } from './process-usage.ts';
+import { type ProcessUsage, readFamilyCpuSeconds, readProcessUsage, readWakeUps } from './process-usage.ts';
 
 /** A process of the benchmark that has ended by itself, or was asked for what it cannot do. */
 export class ChildError extends Error {
@@ -23,6 +23,8 @@ export interface ChildPlan {
   readonly logPath: string;
   /** How it takes requests: as Node's messages, as lines of JSON on its standard streams, or not at all. */
   readonly channel: 'messages' | 'lines' | 'none';
+  /** Whom it runs as; the user of this process unless given. */
+  readonly user?: { readonly uid: number; readonly gid: number } | undefined;
 }
 
 /** The directory with `process`, and with the modules that its programs import. */
@@ -60,6 +62,7 @@ export class Child {
     const hasLines = plan.channel === 'lines';
     const streams = [hasLines ? 'pipe' : 'ignore', hasLines ? 'pipe' : log, log] as const;
     this.#child = spawn(plan.command, [...plan.args], {
+      ...plan.user,
       detached: true,
       stdio: [...streams, ...(plan.channel === 'messages' ? (['ipc'] as const) : [])],
       env: Object.fromEntries(inherited),
@@ -87,6 +90,11 @@ export class Child {
 
   get usage(): ProcessUsage | undefined {
     return this.#child.pid === undefined ? undefined : readProcessUsage(this.#child.pid);
+  }
+
+  /** The CPU time of the process and of all that it has started. */
+  get familyCpuSeconds(): number {
+    return this.#child.pid === undefined ? 0 : readFamilyCpuSeconds(this.#child.pid);
   }
 
   /** How often each thread has gone to sleep, by the thread's id. */

@@ -36,6 +36,27 @@ export interface LoadResult {
   readonly timeline: readonly Slot[];
 }
 
+/** One round of one system in the orders suite. */
+export interface TerminalsPlan {
+  readonly terminals: number;
+  readonly seconds: number;
+  /** Decides the requests, which are the same for all systems. */
+  readonly seed: number;
+}
+
+/** What the terminals have seen in a round. */
+export interface TerminalsResult {
+  readonly commits: number;
+  /** The time until the last transaction has ended. */
+  readonly seconds: number;
+  /** The runs of the transactions' bodies. */
+  readonly runs: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  /** The transaction and the cause of each failure. */
+  readonly failures: readonly string[];
+}
+
 /** The cluster that the load generator connects to. */
 export type LoadTarget =
   | { readonly type: 'etcd'; readonly addresses: readonly string[] }
@@ -56,6 +77,9 @@ export type BenchRequest =
   /** Has the driver of the large suite begin a phase, and asks how far that phase has come. */
   | { readonly type: 'beginPhase'; readonly plan: PhasePlan }
   | { readonly type: 'progress' }
+  /** Has the driver of the orders suite run a round, and check the consistency conditions. */
+  | { readonly type: 'runTerminals'; readonly plan: TerminalsPlan }
+  | { readonly type: 'checkOrders' }
   | { readonly type: 'stop' };
 
 /** A reply from a process to the benchmark. */
@@ -72,4 +96,6 @@ export type BenchReply =
   /** The changes that the watchers of a process have read, all together. */
   | { readonly type: 'watched'; readonly changes: number }
   | { readonly type: 'progress'; readonly progress: PhaseProgress }
+  | { readonly type: 'terminalsEnded'; readonly result: TerminalsResult }
+  | { readonly type: 'ordersChecked'; readonly faults: readonly string[] }
   | { readonly type: 'failed'; readonly reason: string };

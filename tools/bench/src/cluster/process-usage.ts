@@ -26,6 +26,19 @@ export function readProcessUsage(pid: number): ProcessUsage | undefined {
   });
 }
 
+/** The CPU time of a process and of its descendants, the ended ones too; 0 where there is no `/proc`, or the process is gone. */
+export function readFamilyCpuSeconds(pid: number): number {
+  const read = (file: string): string => unlessGone(() => readFileSync(`/proc/${pid}/${file}`, 'utf8')) ?? '';
+  // Fields 14 to 17: the process's own times, and those of the children that it has waited for.
+  const ticks = fieldsOf(read('stat')).slice(11, 15);
+  const children = read(`task/${pid}/children`).match(/\d+/g) ?? [];
+  const seconds = [
+    ...ticks.map((count) => Number(count) / ticksPerSecond),
+    ...children.map((child) => readFamilyCpuSeconds(Number(child))),
+  ];
+  return seconds.reduce((sum, part) => sum + part, 0);
+}
+
 /** How often each thread of a process has gone to sleep, by the thread's id; empty where there is no `/proc`, or the process is gone. */
 export function readWakeUps(pid: number): Map<string, number> {
   const wakeUps = new Map<string, number>();
@@ -48,9 +61,14 @@ function unlessGone<Result>(read: () => Result): Result | undefined {
   }
 }
 
-/** Reads `/proc/PID/stat` and `/proc/PID/status`. A name with spaces or brackets ends at the last bracket. Source: proc(5). */
+/** The fields of `/proc/PID/stat` from the third on. A name with spaces or brackets ends at the last bracket. */
+function fieldsOf(stat: string): string[] {
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+}
+
+/** Reads `/proc/PID/stat` and `/proc/PID/status`. Source: proc(5). */
 export function parseProcessUsage(stat: string, status: string): ProcessUsage {
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  const fields = fieldsOf(stat);
   // Fields 14 and 15, of which the first two are cut off.
   const ticks = Number(fields[11]) + Number(fields[12]);
   const bytesOf = (field: string): number =>

@@ -13,10 +13,14 @@ export interface NodePlan {
   /** Names the process, its log and its data directory. */
   readonly name: string;
   readonly listen: string;
-  /** The address of a running node; without it the node founds a cluster, or returns to the one of its data. */
+  /** The address of its probes and metrics; a free one unless given. */
+  readonly http?: string | undefined;
+  /** The address of a running node, or those of all founders; without it the node founds a cluster, or returns to the one of its data. */
   readonly join?: string | undefined;
   /** Whether regions never split by size. */
   readonly hasFixedRegions?: boolean;
+  /** The size of the parts into which a region is split when it is half as large again. */
+  readonly regionBytes?: number | undefined;
   readonly certs?: string | undefined;
   /** Flags for Node itself. */
   readonly nodeArgs?: readonly string[];
@@ -39,14 +43,17 @@ export function shippedCommand(name: 'flotilla-node' | 'flotilla-etcd', programs
  * @throws {ChildError} if the node ends before that.
  */
 export async function startShippedNode(workshop: Workshop, plan: NodePlan): Promise<Child> {
-  const { certs, name, nodeArgs = [] } = plan;
-  const probes = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const { certs, name, nodeArgs = [], regionBytes } = plan;
+  const probes = plan.http ?? `127.0.0.1:${(await freePorts(1))[0]}`;
   const size = String(unreachedRegionBytes);
   const args = [
     ...[...nodeArgs, shippedCommand('flotilla-node', plan.programs), '--data-dir', workshop.directoryOf(name)],
     ...['--listen', plan.listen, '--http', probes, '--scheduler-listen', '127.0.0.1:0', '--log-level', 'warn'],
     ...(plan.join === undefined ? [] : ['--join', plan.join]),
     ...(plan.hasFixedRegions === true ? ['--region-max-bytes', size, '--region-split-bytes', size] : []),
+    ...(regionBytes === undefined
+      ? []
+      : ['--region-max-bytes', String(1.5 * regionBytes), '--region-split-bytes', String(regionBytes)]),
     ...(certs === undefined ? [] : ['--certs', certs]),
   ];
   const logPath = workshop.logPath(name);

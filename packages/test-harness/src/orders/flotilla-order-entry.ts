@@ -1,0 +1,192 @@
+import type { IndexedCollection, IndexingClient, WholeCollectionCalls } from '@flotilla/transaction';
+import { findInconsistencies, type OrdersState } from './consistency.ts';
+import type { OrdersLedger } from './ledger.ts';
+import type { OrderEntry } from './order-entry.ts';
+import { type CustomerChoice, type Inputs, middleOf, present, recentOrders, stockAfter } from './requests.ts';
+import {
+  initialRows,
+  type Keys,
+  lineDataLength,
+  type OrdersSize,
+  type PaymentRow,
+  type Row,
+  type Table,
+  upTo,
+  type Values,
+} from './tables.ts';
+
+/** The calls that the application needs of a `Database`, or of a client of transactions. */
+export type OrdersDatabase = Pick<IndexingClient<unknown>, 'collection' | 'transaction' | 'snapshot'>;
+
+const rowsPerBatch = 500;
+/** Loading and checking may share the machine with other work. */
+const patience = { timeoutMs: 120_000 };
+
+/** The application on collections, as a user writes it from the manual: with snapshot isolation, and with independent reads sent together. */
+export class FlotillaOrderEntry implements OrderEntry {
+  runs = 0;
+  readonly tables: { readonly [Name in Table]: IndexedCollection<Values[Name], Keys[Name]> };
+  readonly history: IndexedCollection<PaymentRow>;
+  readonly #database: OrdersDatabase;
+  readonly #size: OrdersSize;
+
+  constructor(database: OrdersDatabase, size: OrdersSize) {
+    const table = <Name extends Table>(name: Name) =>
+      database.collection<Values[Name], Keys[Name]>(name, { keys: 'tuple' });
+    this.#database = database;
+    this.#size = size;
+    this.history = database.collection<PaymentRow>('history');
+    this.tables = {
+      item: table('item'),
+      warehouse: table('warehouse'),
+      stock: table('stock'),
+      district: table('district'),
+      customer: table('customer'),
+      orders: table('orders'),
+      undelivered: table('undelivered'),
+      line: table('line'),
+    };
+  }
+
+  async load(): Promise<void> {
+    await this.tables.customer.createIndex('name', { on: ['w', 'd', 'last', 'first'] });
+    await this.tables.orders.createIndex('customer', { on: ['w', 'd', 'c'] });
+    const batches = new Map<Table, Row<Table>[]>();
+    for (const row of initialRows(this.#size)) {
+      const batch = batches.get(row.table) ?? [];
+      batches.set(row.table, batch);
+      if (batch.push(row) === rowsPerBatch) await this.#write(row.table, batch.splice(0));
+    }
+    for (const [table, batch] of batches) if (batch.length > 0) await this.#write(table, batch);
+  }
+
+  newOrder({ c, d, lines, w }: Inputs['newOrder']): Promise<void> {
+    const { customer, district, item, line, orders, stock, undelivered, warehouse } = this.tables;
+    return this.#transact(async (tx) => {
+      const [found, items, stocks] = await Promise.all([
+        tx.in(district).get([w, d]),
+        tx.in(item).getMany(lines.map(({ i }) => [i])),
+        tx.in(stock).getMany(lines.map((ordered) => [ordered.w, ordered.i])),
+        tx.in(warehouse).get([w]),
+        tx.in(customer).get([w, d, c]),
+      ]);
+      const counter = present(found, 'a district');
+      const o = counter.next;
+      tx.in(district).put([w, d], { ...counter, next: o + 1 });
+      tx.in(orders).put([w, d, o], { w, d, c, lines: lines.length, carrier: 0 });
+      tx.in(undelivered).put([w, d, o], {});
+      lines.forEach(({ i, quantity, w: supplier }, at) => {
+        const { data, quantity: before, ytd } = present(stocks[at], 'a stock');
+        const amount = quantity * present(items[at], 'an item').price;
+        tx.in(stock).put([supplier, i], { quantity: stockAfter(before, quantity), ytd: ytd + quantity, data });
+        tx.in(line).put([w, d, o, at + 1], { i, amount, delivered: false, data: data.slice(0, lineDataLength) });
+      });
+    });
+  }
+
+  payment({ amount, customer: choice, cw, d, w }: Inputs['payment']): Promise<void> {
+    const { customer, district, warehouse } = this.tables;
+    const credited = <Account extends { ytd: number }>(account: Account) => ({ ...account, ytd: account.ytd + amount });
+    return this.#transact(async (tx) => {
+      const [ofWarehouse, ofDistrict, { key, value }] = await Promise.all([
+        tx.in(warehouse).get([w]),
+        tx.in(district).get([w, d]),
+        this.#findCustomer(tx, cw, d, choice),
+      ]);
+      tx.in(warehouse).put([w], credited(present(ofWarehouse, 'a warehouse')));
+      tx.in(district).put([w, d], credited(present(ofDistrict, 'a district')));
+      tx.in(customer).put(key, { ...value, balance: value.balance - amount, payments: value.payments + 1 });
+      tx.in(this.history).add({ w, d, cw, c: key[2], amount });
+    });
+  }
+
+  orderStatus({ customer, d, w }: Inputs['orderStatus']): Promise<Row<'line'>[]> {
+    const { line, orders } = this.tables;
+    return this.#transact(async (tx) => {
+      const { key } = await this.#findCustomer(tx, w, d, customer);
+      const [latest] = await listOf(tx.in(orders).by('customer').scan({ equals: key, reverse: true, limit: 1 }));
+      return listOf(tx.in(line).scan({ prefix: present(latest, "a customer's order").key }));
+    });
+  }
+
+  delivery({ carrier, w }: Inputs['delivery']): Promise<unknown> {
+    return this.#transact((tx) => Promise.all(upTo(this.#size.districts).map((d) => this.#deliver(tx, w, d, carrier))));
+  }
+
+  stockLevel({ d, threshold, w }: Inputs['stockLevel']): Promise<number> {
+    const { district, line, stock } = this.tables;
+    return this.#transact(async (tx) => {
+      const { next } = present(await tx.in(district).get([w, d]), 'a district');
+      const lines = await listOf(tx.in(line).scan({ start: [w, d, next - recentOrders], end: [w, d, next] }));
+      const items = new Set(lines.map(({ value }) => value.i));
+      const stocks = await tx.in(stock).getMany(Array.from(items, (i) => [w, i]));
+      return stocks.filter((one) => present(one, 'a stock').quantity < threshold).length;
+    });
+  }
+
+  /** Each index also has to have as many rows as its table. */
+  async check(ledger?: OrdersLedger): Promise<string[]> {
+    const { history, tables } = this;
+    const snapshot = await this.#database.snapshot(patience);
+    const state: OrdersState = {
+      rows: (table) => snapshot.in(tables[table]).scan(),
+      async *history() {
+        for await (const { value } of snapshot.in(history).scan()) yield value;
+      },
+    };
+    const faults = await findInconsistencies(state, this.#size, ledger);
+    const indexed = { name: snapshot.in(tables.customer), customer: snapshot.in(tables.orders) };
+    for (const [index, view] of Object.entries(indexed)) {
+      const [rows, entries] = [await view.by(index).count(), await view.count()];
+      if (rows !== entries) faults.push(`the index ${index} has ${rows} rows for ${entries} entries`);
+    }
+    return faults;
+  }
+
+  #transact<Result>(body: (tx: WholeCollectionCalls) => Promise<Result>): Promise<Result> {
+    return this.#database.transaction((tx) => {
+      this.runs += 1;
+      return body(tx);
+    });
+  }
+
+  async #write<Name extends Table>(table: Name, rows: readonly Row<Name>[]): Promise<void> {
+    const puts = rows.map(({ key, value }) => ({ type: 'put' as const, key, value }));
+    await this.tables[table].batch(puts, patience);
+  }
+
+  async #findCustomer(
+    tx: WholeCollectionCalls,
+    w: number,
+    d: number,
+    choice: CustomerChoice,
+  ): Promise<Row<'customer'>> {
+    const customers = tx.in(this.tables.customer);
+    const found =
+      'c' in choice
+        ? await customers.getEntry([w, d, choice.c])
+        : middleOf(await listOf(customers.by('name').scan({ equals: [w, d, choice.last] })));
+    return present(found, 'a customer');
+  }
+
+  async #deliver(tx: WholeCollectionCalls, w: number, d: number, carrier: number): Promise<void> {
+    const { customer, line, orders, undelivered } = this.tables;
+    const [oldest] = await listOf(tx.in(undelivered).scan({ prefix: [w, d], limit: 1 }));
+    if (oldest === undefined) return;
+    const { key } = oldest;
+    const [found, lines] = await Promise.all([tx.in(orders).get(key), listOf(tx.in(line).scan({ prefix: key }))]);
+    const order = present(found, 'an undelivered order');
+    const buyer = present(await tx.in(customer).get([w, d, order.c]), 'a customer');
+    const total = lines.reduce((sum, { value }) => sum + value.amount, 0);
+    tx.in(undelivered).delete(key);
+    tx.in(orders).put(key, { ...order, carrier });
+    for (const one of lines) tx.in(line).put(one.key, { ...one.value, delivered: true });
+    tx.in(customer).put([w, d, order.c], { ...buyer, balance: buyer.balance + total });
+  }
+}
+
+async function listOf<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const list: Item[] = [];
+  for await (const item of items) list.push(item);
+  return list;
+}

@@ -1,0 +1,42 @@
+import { createSeededRandom } from '@flotilla/runtime';
+import {
+  drawRequest,
+  type OrderEntry,
+  type OrdersLedger,
+  type OrdersSize,
+  serveRequest,
+} from '@flotilla/test-harness/orders';
+import type { TerminalsPlan, TerminalsResult } from '../cluster/message.ts';
+import { percentile, Samples } from '../cluster/statistics.ts';
+
+/** Each terminal begins its next transaction when the last has ended. The times are those of all transactions, failed ones too. */
+export async function runTerminals(
+  application: OrderEntry,
+  size: OrdersSize,
+  ledger: OrdersLedger,
+  { seconds, seed, terminals }: TerminalsPlan,
+): Promise<TerminalsResult> {
+  const [beganMs, runsBefore] = [performance.now(), application.runs];
+  const times = new Samples();
+  const failures: string[] = [];
+  const work = async (terminal: number): Promise<void> => {
+    const random = createSeededRandom(seed).fork(`terminal ${terminal}`);
+    while (performance.now() < beganMs + 1_000 * seconds) {
+      const request = drawRequest(random, terminal, size);
+      const askedMs = performance.now();
+      const error = await serveRequest(application, request, ledger);
+      times.add(performance.now() - askedMs);
+      if (error !== undefined) failures.push(`${request.type} ${error.code ?? error.message}`);
+    }
+  };
+  await Promise.all(Array.from({ length: terminals }, (_, terminal) => work(terminal)));
+  const sorted = times.sorted();
+  return {
+    commits: times.count - failures.length,
+    seconds: (performance.now() - beganMs) / 1_000,
+    runs: application.runs - runsBefore,
+    p50Ms: percentile(sorted, 0.5),
+    p99Ms: percentile(sorted, 0.99),
+    failures,
+  };
+}
