@@ -30,7 +30,7 @@ const raftstore: { readonly [Name in keyof RaftStoreConfig]?: Choices } = {
   soleReadBurstMs: { tiny: [60_000] },
 };
 
-const transaction: { readonly [Name in Exclude<keyof TransactionLimits, 'reservedBytes'>]: Choices } = {
+const transaction: { readonly [Name in keyof Omit<TransactionLimits, 'reservedBytes'>]: Choices } = {
   knownKeys: { off: 0, tiny: [1, 2, 6] },
   knownLocks: { tiny: [1, 2] },
   knownKeysPerCommit: { tiny: [1, 2], isRare: true },
