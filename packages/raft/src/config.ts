@@ -67,6 +67,11 @@ export interface RaftConfig {
    * become candidates and split the votes, which costs another election timeout.
    */
   readonly yieldPreVotes?: boolean | undefined;
+  /**
+   * A round of heartbeats for reads goes only to the quorum that has answered first since the last periodic heartbeat. That halves the
+   * messages of a busy group of three. If a member of that quorum falls silent, reads may wait until the next periodic heartbeat.
+   */
+  readonly thriftyReads?: boolean | undefined;
   /** Storage work goes out as messages instead of through `Ready` and `advance`. */
   readonly asyncStorageWrites: boolean;
   /**

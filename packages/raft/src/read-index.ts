@@ -17,6 +17,9 @@ interface RoundedRead extends ConfirmedRead {
   readonly round: number;
 }
 
+/** With this many rounds unanswered, the quickest quorum is quick no longer. */
+const maxOpenRounds = 3;
+
 const noReads: readonly ConfirmedRead[] = Object.freeze([]);
 
 /**
@@ -36,6 +39,10 @@ export class ReadIndexQueue implements AckedIndexer {
   /** Reads that came before the leader had committed an entry of its own term. */
   #early: PendingRead[] = [];
   #acked: Map<number, number> | undefined;
+  /** The first round since the last periodic heartbeat that went to all members; 0 for none. */
+  #racedRound = 0;
+  /** The members whose answers first made a quorum for `#racedRound`. No read is confirmed by this list: it only spares messages. */
+  #quickest: readonly number[] | undefined;
 
   constructor(self: number) {
     this.#self = self;
@@ -60,6 +67,7 @@ export class ReadIndexQueue implements AckedIndexer {
     this.#round = 0;
     this.#roundDue = false;
     this.#acked = undefined;
+    this.forgetQuickest();
     if (this.#reads.length > 0) this.#reads = [];
     if (this.#early.length > 0) this.#early = [];
   }
@@ -88,6 +96,38 @@ export class ReadIndexQueue implements AckedIndexer {
     this.#roundDue = false;
     this.#ack(this.#self, this.#round);
     return encodeRound(this.#round);
+  }
+
+  /** The members that are enough to ask in the round that has just begun; `undefined` if all are to be asked. */
+  chooseQuorum(tracker: ProgressTracker): readonly number[] | undefined {
+    const quickest = this.#quickest;
+    if (quickest !== undefined) {
+      const isQuorum = tracker.quorumOf({ ackedIndex: (id) => Number(quickest.includes(id)) }) > 0;
+      if (isQuorum && this.#round - tracker.quorumOf(this) <= maxOpenRounds) return quickest;
+      this.forgetQuickest();
+    }
+    this.#racedRound ||= this.#round;
+    return undefined;
+  }
+
+  /** Takes note of the quickest quorum, if the latest answer has completed it. */
+  noteQuickest(tracker: ProgressTracker): void {
+    const raced = this.#racedRound;
+    if (raced === 0 || this.#quickest !== undefined || tracker.quorumOf(this) < raced) return;
+    this.#quickest = tracker.members.map(({ id }) => id).filter((id) => this.ackedIndex(id) >= raced);
+  }
+
+  /** Has the next round go to all members. */
+  forgetQuickest(): void {
+    this.#racedRound = 0;
+    this.#quickest = undefined;
+  }
+
+  /** Asks the other members at once for the reads that wait for one which cannot be reached. */
+  noteUnreachable(id: number): void {
+    if (this.#quickest?.includes(id) !== true) return;
+    this.forgetQuickest();
+    this.#roundDue ||= this.#reads.length > 0;
   }
 
   /** The context that any heartbeat carries meanwhile, in case the round's own was lost. */

@@ -145,6 +145,7 @@ function raftConfig(
     withholdRemovals: true,
     handOverWithoutQuorum: true,
     yieldPreVotes: true,
+    thriftyReads: true,
     asyncStorageWrites: true,
     batchAppends: true,
   };

@@ -65,6 +65,7 @@ export function tickLeader(raft: RaftState): void {
 /** Leader: sends a heartbeat to every member. */
 export function heartbeat(raft: RaftState): void {
   raft.heartbeatElapsed = 0;
+  raft.reads.forgetQuickest();
   broadcastHeartbeat(raft, raft.config.numberHeartbeats ? raft.reads.beginRound() : raft.reads.heartbeatContext());
 }
 
@@ -107,6 +108,7 @@ function stepFromMember(raft: RaftState, progress: Progress, message: Message): 
     case 'MsgUnreachable':
       // Appends that were sent ahead may be lost: find out what arrived before sending more.
       if (progress.state === 'replicate') progress.becomeProbe();
+      raft.reads.noteUnreachable(progress.id);
       return;
     case 'MsgSnapStatus':
       handleSnapshotStatus(progress, message.reject);

@@ -43,6 +43,7 @@ export function beginPostponedReads(raft: RaftState): void {
 export function recordReadAck(raft: RaftState, message: Message): void {
   if (message.context === undefined || message.context.length === 0) return;
   raft.reads.recordAck(message.from, message.context);
+  raft.reads.noteQuickest(raft.tracker);
   answerConfirmedReads(raft);
 }
 
@@ -54,7 +55,12 @@ export function answerConfirmedReads(raft: RaftState): void {
 /** Leader: begins the round of heartbeats for the reads that came since the last Ready. */
 export function beginReadRound(raft: RaftState): void {
   if (!raft.reads.roundDue) return;
-  broadcastHeartbeat(raft, raft.reads.beginRound());
+  const context = raft.reads.beginRound();
+  broadcastHeartbeat(
+    raft,
+    context,
+    raft.config.thriftyReads === true ? raft.reads.chooseQuorum(raft.tracker) : undefined,
+  );
   // A sole voter's quorum is itself.
   answerConfirmedReads(raft);
 }

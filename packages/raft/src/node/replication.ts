@@ -71,10 +71,10 @@ export function broadcastNewEntries(raft: RaftState): void {
   for (const progress of raft.tracker.members) if (progress.id !== raft.id) trySendAppend(raft, progress, false);
 }
 
-/** Sends a heartbeat to every other member; `context` is echoed. */
-export function broadcastHeartbeat(raft: RaftState, context: Uint8Array | undefined): void {
+/** Sends a heartbeat to every other member, or to those among `only`; `context` is echoed. */
+export function broadcastHeartbeat(raft: RaftState, context: Uint8Array | undefined, only?: readonly number[]): void {
   for (const progress of raft.tracker.members) {
-    if (progress.id === raft.id) continue;
+    if (progress.id === raft.id || only?.includes(progress.id) === false) continue;
     const message = draftMessage('MsgHeartbeat', progress.id);
     // Not beyond what is known to match: behind that, the follower may hold other entries.
     message.commit = Math.min(progress.match, commitFor(raft, progress));

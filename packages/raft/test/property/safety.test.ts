@@ -25,6 +25,7 @@ const options: Arbitrary<SimulationOptions> = record({
   spares: integer({ min: 0, max: 2 }),
   asyncStorageWrites: boolean(),
   batchAppends: boolean(),
+  thriftyReads: boolean(),
   preVote: boolean(),
   checkQuorum: boolean(),
   stepDownOnRemoval: boolean(),

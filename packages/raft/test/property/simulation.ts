@@ -39,6 +39,7 @@ export interface SimulationOptions {
   readonly spares: number;
   readonly asyncStorageWrites: boolean;
   readonly batchAppends: boolean;
+  readonly thriftyReads?: boolean;
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
   readonly stepDownOnRemoval: boolean;
