@@ -66,7 +66,7 @@ export const defaultTransactionLimits = {
   backlogLogBytes: 8 * mib,
   /** @deprecated Ignored. */
   reservedBytes: 16 * mib,
-  /** The gets that pass without a quorum after a confirmation of their snapshot; 0 turns `ConfirmedSnapshots` off. */
+  /** The requests that read without a quorum after a confirmation of their snapshot; 0 turns `ConfirmedSnapshots` off. */
   readsPerConfirmation: 64,
   /** Single writes to collections that share a raft command. */
   writesPerGroup: 256,

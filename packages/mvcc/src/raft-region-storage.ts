@@ -1,5 +1,11 @@
 import { type errorpb, type kvrpcpb, raft_cmdpb } from '@flotilla/protocol';
-import { dataDamaged, type RaftStore, type RaftStoreHandle, type RegionSnapshot } from '@flotilla/raftstore';
+import {
+  dataDamaged,
+  type LeaderView,
+  type RaftStore,
+  type RaftStoreHandle,
+  type RegionSnapshot,
+} from '@flotilla/raftstore';
 import { successorOf } from '@flotilla/region';
 import { poll, retryPolicies, type Timers, TransientMap } from '@flotilla/runtime';
 import { clusterKeyOf } from '@flotilla/txn-format';
@@ -48,6 +54,7 @@ export function createRaftRegionStorage(
       appliedIndex,
       keysWrittenSince,
       meter,
+      snapshot: (range) => snapshotOf(outcome.view, range),
     };
     return { type: 'done', value };
   };
@@ -158,10 +165,20 @@ function headerOf(
   return raft_cmdpb.RaftRequestHeader.create({ regionId, regionEpoch, peer, term, mayUseReserve, hasRecords });
 }
 
+function snapshotOf(view: LeaderView, range: kvrpcpb.ReadRange | undefined): RecordSnapshot | undefined {
+  const { endKey, startKey } = boundsOf(range);
+  const snapshot = view.openSnapshot?.(startKey, endKey);
+  return snapshot && toRecordSnapshot(snapshot as Required<RegionSnapshot>);
+}
+
 function snapRequest(range: kvrpcpb.ReadRange | undefined): raft_cmdpb.Request {
+  return raft_cmdpb.Request.create({ cmdType: CmdType.Snap, snap: boundsOf(range) });
+}
+
+/** A range of users' keys as keys of the cluster; an open bound is `undefined`. */
+function boundsOf(range: kvrpcpb.ReadRange | undefined) {
   const startKey = range && clusterKeyOf(range.startKey);
-  const endKey = range?.endKey.length ? clusterKeyOf(range.endKey) : undefined;
-  return raft_cmdpb.Request.create({ cmdType: CmdType.Snap, snap: { startKey, endKey } });
+  return { startKey, endKey: range?.endKey.length ? clusterKeyOf(range.endKey) : undefined };
 }
 
 function toRequest({ family: cf, key, value }: RecordChange): raft_cmdpb.Request {

@@ -27,6 +27,8 @@ export interface RegionView extends RecordReader {
    */
   readonly keysWrittenSince?: LeaderView['keysWrittenSince'];
   readonly meter?: LeaderView['meter'];
+  /** The same data for longer, as far as `range` goes; `undefined` when too many snapshots are open. No quorum is asked. */
+  readonly snapshot?: ((range?: kvrpcpb.ReadRange) => RecordSnapshot | undefined) | undefined;
 }
 
 /** One region as any of its replicas has applied it, valid until the caller's next `await`. */

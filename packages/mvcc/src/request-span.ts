@@ -23,6 +23,11 @@ export function spanOfRequest(keys: readonly Uint8Array[], drawn: Uint8Array): K
   return [clusterKeyOf(first.subarray(0, sampledKeyBytes)), clusterKeyOf(last.subarray(0, sampledKeyBytes))];
 }
 
+/** Each get of a request counts for its own key. A cut between gets costs them no round trip, since regions are read side by side. */
+export function spanOfGet(_gets: readonly kvrpcpb.GetRequest[], { key }: kvrpcpb.GetRequest): KeySpan {
+  return spanOfRequest([], key);
+}
+
 /** A scan counts where it starts: most scans end at their limit, long before their range does. */
 export function spanOfScan(_ranges: readonly kvrpcpb.ReadRange[], { startKey }: kvrpcpb.ReadRange): KeySpan {
   return spanOfRequest([], startKey);

@@ -38,6 +38,11 @@ export class SchedulerTime {
     return Math.max(maxAskingMs, 2 * this.#tripMs);
   }
 
+  /** The latest timestamp that the store has had from the scheduler. */
+  get reached(): bigint {
+    return this.#reached;
+  }
+
   /** Whether the scheduler has certainly reached a timestamp. */
   hasReached(timestamp: bigint): boolean {
     return timestamp <= this.#reached;

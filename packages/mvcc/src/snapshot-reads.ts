@@ -1,20 +1,49 @@
-import { kvrpcpb } from '@flotilla/protocol';
+import { DamageError } from '@flotilla/engine';
+import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
-import { expiryOf, leaderTimestamp, timeOf } from '@flotilla/txn-format';
+import { expiryOf, laterOf, leaderTimestamp, timeOf } from '@flotilla/txn-format';
+import { AnswerRoom } from './answer-room.ts';
+import { CommitWait } from './commit-wait.ts';
 import { ConfirmedSnapshots } from './confirmed-snapshots.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
 import { followRow, followRows, readAsLeader } from './indexes/followed-rows.ts';
+import type { TransactionLimits } from './limits.ts';
 import type { LeaderMemory } from './memory/region-knowledge.ts';
 import { enterRegion } from './region-door.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
-import type { RecordSnapshot, RegionView } from './region-storage.ts';
-import type { RequestScope } from './request-scope.ts';
+import type { RecordSnapshot, RegionOutcome, RegionView } from './region-storage.ts';
+import { distinctKeys, type RequestScope } from './request-scope.ts';
+import { spanOfGet, spanOfScan } from './request-span.ts';
 import { readFarBack, readKey, snapshotRefusal } from './steps/read.ts';
 import { scanRegion } from './steps/scan.ts';
 
+/** The reads of one request in one region. */
+interface Reads {
+  readonly context: kvrpcpb.Context;
+  readonly gets: readonly kvrpcpb.WholeGetRequest[];
+  readonly scans: readonly kvrpcpb.WholeScanRequest[];
+  /** The scans of a batch share the bytes that a single scan may have. */
+  readonly limits: TransactionLimits;
+  /** Only a batch has one. */
+  readonly room?: AnswerRoom;
+  /** Whether the scans return expired entries too, and leave them to the sweeper. */
+  readonly seesExpired?: boolean;
+}
+
+/** The answers to `Reads`, or the region's refusal of them all. */
+interface Answers {
+  readonly regionError?: errorpb.Error | undefined;
+  readonly gets: readonly kvrpcpb.GetResponse[];
+  readonly scans: readonly kvrpcpb.WholeScanResponse[];
+}
+
+const none: readonly never[] = [];
+
 /**
- * Answers gets and scans. An entry of a collection that has expired is left out. Its expiry is committed before the answer leaves,
- * so that a later leader whose clock is behind does not bring the entry back.
+ * Answers gets and scans. The reads of one request share their region's door, confirmation and view; a single read is a request with one.
+ *
+ * An entry of a collection that has expired is left out. Its expiry is committed before the answer leaves, so that a later leader whose
+ * clock is behind does not bring the entry back.
  */
 export class SnapshotReads {
   readonly #steps: RegionSteps;
@@ -28,86 +57,222 @@ export class SnapshotReads {
   }
 
   async get(request: kvrpcpb.WholeGetRequest): Promise<kvrpcpb.GetResponse> {
-    const steps = this.#steps;
-    const { create } = kvrpcpb.GetResponse;
-    const context = contextOf(request);
-    let seen = steps.enter(request, { keys: [request.key] });
-    if (seen.type === 'refused') return create({ regionError: seen.error });
-    steps.maxReadTs.raise(request.version);
-    const before = steps.maxReadTs.beforeKey(request.key, request.version);
-    if (before !== undefined) {
-      await before;
-      seen = steps.storage.view(context);
-    }
-    if (seen.type === 'refused') return create({ regionError: seen.error });
-    const needsNoQuorum = request.isUnconfirmed === true || seen.value.confirmAtOnce?.() === true;
-    const confirming = needsNoQuorum ? undefined : this.#confirmed.confirm(context, seen.value, request.version);
-    if (confirming !== undefined) {
-      const regionError = await confirming;
-      if (regionError !== undefined) return create({ regionError });
-      seen = steps.storage.view(context);
-    }
-    const prepared = steps.prepared(context, seen);
-    const view = steps.withSafePoint(prepared instanceof Promise ? await prepared : prepared);
-    if (view.type === 'refused') return create({ regionError: view.error });
-    const response =
-      readKey(request, steps.scopeOf(view.value)) ??
-      (await steps.withSnapshot(request, create, (snapshot, safePoint) => readFarBack(request, snapshot, safePoint)));
-    if (!isEntryKey(request.key) || !this.#hasExpired(response.value, request))
-      return request.withEntry === true ? this.#withEntry(request, response) : response;
-    const refusal = await this.#writer.expire(context, [request.key]);
-    return create(refusal === undefined ? { notFound: true } : { regionError: refusal });
+    const { limits } = this.#steps;
+    const { gets, regionError } = await this.#read({
+      context: contextOf(request),
+      gets: [request],
+      scans: none,
+      limits,
+    });
+    return gets[0] ?? kvrpcpb.GetResponse.create({ regionError });
   }
 
   /** With `seesExpired` the scan returns expired entries too, and leaves them to the sweeper. */
   async scan(request: kvrpcpb.WholeScanRequest, seesExpired = false): Promise<kvrpcpb.WholeScanResponse> {
     if (request.version === leaderTimestamp) return this.#scanNow(request);
+    const { limits } = this.#steps;
+    const context = contextOf(request);
+    const { regionError, scans } = await this.#read({ context, gets: none, scans: [request], limits, seesExpired });
+    return scans[0] ?? kvrpcpb.ScanResponse.create({ regionError });
+  }
+
+  async batch(request: kvrpcpb.BatchReadRequest): Promise<kvrpcpb.BatchReadResponse> {
+    const { create } = kvrpcpb.BatchReadResponse;
+    const regions = [request, ...request.further];
+    const { bytesPerScan } = this.#steps.limits;
+    const room = new AnswerRoom(2 * bytesPerScan);
+    const scanCount = regions.reduce((sum, { scans }) => sum + scans.length, 0);
+    const limits =
+      scanCount > 1 ? { ...this.#steps.limits, bytesPerScan: Math.ceil(bytesPerScan / scanCount) } : this.#steps.limits;
+    const answers = await Promise.all(
+      regions.map((region, at) => {
+        const gets = region.gets.map((get) => complete(kvrpcpb.GetRequest, get));
+        const scans = region.scans.map((scan) => complete(kvrpcpb.ScanRequest, scan));
+        const reading = this.#read({ context: contextOf(region), gets, scans, limits, room });
+        return at === 0 ? reading : reading.catch(withoutDamage);
+      }),
+    );
+    const { regionError } = answers[0] as Answers;
+    if (regionError !== undefined) return create({ regionError });
+    return create({ regions: answers.map(({ gets, scans }) => ({ gets, scans })) });
+  }
+
+  /** Takes the reads through the door, and waits until the region's data have all that their snapshots show. */
+  async #read(reads: Reads): Promise<Answers> {
+    const steps = this.#steps;
+    const { context, gets, scans } = reads;
+    let seen = enterRegion(steps.storage, context, { keys: gets.map(({ key }) => key), ranges: scans });
+    if (seen.type === 'refused') return refusal(seen.error);
+    if (gets.length > 0) seen.value.meter?.noteRequest('read', gets, spanOfGet);
+    if (scans.length > 0) seen.value.meter?.noteRequest('scan', scans, spanOfScan);
+    const waiting = this.#awaitSnapshots(reads, seen.value);
+    if (waiting !== undefined) {
+      const regionError = await waiting;
+      if (regionError !== undefined) return refusal(regionError);
+      seen = steps.storage.view(context);
+    }
+    const prepared = steps.prepared(context, seen);
+    if (prepared instanceof Promise) await prepared;
+    const view = prepared instanceof Promise ? this.#view(context) : steps.withSafePoint(prepared);
+    if (view.type === 'refused') return refusal(view.error);
+    const wait = new CommitWait(steps, context);
+    if (scans.length === 0) return await this.#getAll(reads, view.value, wait);
+    const [got, ...pages] = await Promise.all([
+      this.#getAll(reads, view.value, wait),
+      ...scans.map((scan) => this.#scanPastCommits(scan, reads, view.value, wait)),
+    ]);
+    const regionError = got.regionError ?? pages.find((page) => page.regionError !== undefined)?.regionError;
+    if (regionError !== undefined) return refusal(regionError);
+    const firstLeftOut = pages.findIndex((page) => reads.room?.takesScan(page) === false);
+    return { gets: got.gets, scans: firstLeftOut < 0 ? pages : pages.slice(0, firstLeftOut) };
+  }
+
+  /**
+   * Keeps later commits out of the reads' snapshots. Waits for the writes under way that they must see, and for a quorum to confirm the
+   * leader. Returns `undefined` if there is nothing to wait for.
+   */
+  #awaitSnapshots(
+    { context, gets, room, scans }: Reads,
+    view: RegionView,
+  ): Promise<errorpb.Error | undefined> | undefined {
+    const { maxReadTs } = this.#steps;
+    const writes: Promise<unknown>[] = [];
+    let latest = 0n;
+    const note = (version: bigint, write: Promise<unknown> | undefined): void => {
+      maxReadTs.raise(version);
+      latest = laterOf(latest, version);
+      if (write !== undefined) writes.push(write);
+    };
+    for (const { key, version } of gets) note(version, maxReadTs.beforeKey(key, version));
+    for (const { endKey, startKey, version } of scans) note(version, maxReadTs.beforeRange(startKey, endKey, version));
+    const needsNoQuorum = (room === undefined && gets[0]?.isUnconfirmed === true) || view.confirmAtOnce?.() === true;
+    const confirming = needsNoQuorum ? undefined : this.#confirmed.confirm(context, view, latest);
+    return writes.length === 0 ? confirming : Promise.all([confirming, ...writes]).then(([error]) => error);
+  }
+
+  /** Reads all keys from one view, unless one of them has to wait. */
+  async #getAll({ context, gets, room }: Reads, view: RegionView, wait: CommitWait): Promise<Answers> {
+    const steps = this.#steps;
+    const answers: kvrpcpb.GetResponse[] = [];
+    const expired: Uint8Array[] = [];
+    let scope = steps.scopeOf(view);
+    for (const request of gets) {
+      let response = readKey(request, scope);
+      if (
+        response === undefined ||
+        (response.error !== undefined && CommitWait.isWorthwhile(request, response.error))
+      ) {
+        response = await this.#getLater(request, context, response, wait);
+        if (response.regionError !== undefined) return refusal(response.regionError);
+        const later = this.#view(context);
+        if (later.type === 'refused') return refusal(later.error);
+        scope = steps.scopeOf(later.value);
+      }
+      if (!isEntryKey(request.key) || !this.#hasExpired(response.value, request)) {
+        if (request.withEntry === true) response = this.#withEntry(request, context, response);
+      } else {
+        expired.push(request.key);
+        response = kvrpcpb.GetResponse.create({ notFound: true });
+      }
+      if (room?.takesGet(request.key, response) === false) break;
+      answers.push(response);
+    }
+    const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, distinctKeys(expired));
+    return regionError === undefined ? { gets: answers, scans: none } : refusal(regionError);
+  }
+
+  /** Reads a key that a commit under way has locked, as `blocked` tells, or else one that has many versions after the snapshot. */
+  async #getLater(
+    request: kvrpcpb.WholeGetRequest,
+    context: kvrpcpb.Context,
+    blocked: kvrpcpb.GetResponse | undefined,
+    wait: CommitWait,
+  ): Promise<kvrpcpb.GetResponse> {
+    const steps = this.#steps;
+    const { create } = kvrpcpb.GetResponse;
+    if (blocked?.error?.locked !== undefined) {
+      if (!(await wait.outlast(request, blocked.error.locked))) return blocked;
+      const view = this.#view(context);
+      if (view.type === 'refused') return create({ regionError: view.error });
+      const response = readKey(request, steps.scopeOf(view.value));
+      if (response !== undefined) return response;
+    }
+    return steps.withSnapshot({ context }, create, (snapshot, safePoint) => readFarBack(request, snapshot, safePoint));
+  }
+
+  /** Scans once more if only commits under way were in the way, and those have ended in time. */
+  async #scanPastCommits(
+    request: kvrpcpb.WholeScanRequest,
+    reads: Reads,
+    view: RegionView,
+    wait: CommitWait,
+  ): Promise<kvrpcpb.WholeScanResponse> {
+    const response = await this.#scanView(request, reads, view);
+    const errors = response.pairs.filter(({ error }) => error !== undefined).flatMap(({ error }) => error ?? []);
+    if (errors.length === 0 || !errors.every((error) => CommitWait.isWorthwhile(request, error))) return response;
+    for (const { locked } of errors) if (!(await wait.outlast(request, locked as kvrpcpb.LockInfo))) return response;
+    const later = this.#view(reads.context);
+    if (later.type === 'refused') return kvrpcpb.ScanResponse.create({ regionError: later.error });
+    return this.#scanView(request, reads, later.value);
+  }
+
+  async #scanView(
+    request: kvrpcpb.WholeScanRequest,
+    { context, limits, seesExpired = false }: Reads,
+    view: RegionView,
+  ): Promise<kvrpcpb.WholeScanResponse> {
     const steps = this.#steps;
     const { create } = kvrpcpb.ScanResponse;
-    const { endKey, startKey, version } = request;
-    const context = contextOf(request);
-    const entered = steps.enter(request, { ranges: [request] });
-    if (entered.type === 'refused') return create({ regionError: entered.error });
-    steps.maxReadTs.raise(version);
-    await steps.maxReadTs.beforeRange(startKey, endKey, version);
-    const view = steps.storage.view(context);
-    const memoryBefore = view.type === 'done' ? steps.knowledge.memory(view.value) : undefined;
-    const recorder = memoryBefore?.tombstones.record();
-    const locks = memoryBefore?.locked.beginReading();
+    const { version } = request;
+    const memory = steps.knowledge.memory(view);
+    const { tombstones } = memory;
+    const recorder = tombstones.record();
+    const locks = memory.locked.beginReading();
     const hasHistoryFamily = steps.knowledge.features.allows('historyFamily');
     const expired: Uint8Array[] = [];
     const isExpired = (key: Uint8Array, value: Uint8Array): boolean => {
       return !seesExpired && isEntryKey(key) && this.#hasExpired(value, request) && expired.push(key) > 0;
     };
-    const read = async (snapshot: RecordSnapshot, safePoint: bigint, memory: LeaderMemory) => {
+    const read = async (snapshot: RecordSnapshot, safePoint: bigint, now: LeaderMemory) => {
       const error = snapshotRefusal(version, safePoint);
       if (error !== undefined) return create({ pairs: [kvrpcpb.KvPair.create({ error })] });
-      const mayBeLocked = memory === memoryBefore ? locks?.mayBeLocked : undefined;
-      const help = {
-        limits: steps.limits,
-        tombstones: memory.tombstones,
-        recorder,
-        isExpired,
-        mayBeLocked,
-        hasHistoryFamily,
-      };
-      return scanRegion(snapshot, request, help);
+      const mayBeLocked = now === memory ? locks?.mayBeLocked : undefined;
+      const help = { limits, tombstones: now.tombstones, recorder, isExpired, mayBeLocked, hasHistoryFamily };
+      return await scanRegion(snapshot, request, help);
     };
-    const response = await steps.withSnapshot(request, create, read, request).finally(() => {
+    let snapshot: RecordSnapshot | undefined;
+    let response: kvrpcpb.WholeScanResponse;
+    try {
+      // The leader is confirmed, so its view will do. A storage whose view gives no snapshot is asked for one, or for its refusal.
+      snapshot = view.snapshot?.(request);
+      response = await (snapshot === undefined
+        ? steps.withSnapshot({ context }, create, read, request)
+        : read(snapshot, steps.knowledge.safePoint(view), memory));
+    } finally {
       recorder?.end();
       locks?.end();
-    });
-    if (memoryBefore?.tombstones.takeLearned() === true && hasHistoryFamily) this.#saveTombstoneRuns(context);
+      await snapshot?.close();
+    }
+    if (tombstones.takeLearned() && hasHistoryFamily) this.#saveTombstoneRuns(context);
     const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, expired);
     if (regionError !== undefined) return create({ regionError });
     const { withCatalog = false, withEntries = false } = request;
     if ((!withCatalog && !withEntries) || response.regionError !== undefined) return response;
-    return { ...response, followed: followRows(steps, request, response, readAsLeader(steps, context, version)) };
+    const readEntry = readAsLeader(steps, context, version);
+    return { ...response, followed: followRows({ hits: steps.hits, limits }, request, response, readEntry) };
   }
 
-  #withEntry(request: kvrpcpb.WholeGetRequest, row: kvrpcpb.GetResponse): kvrpcpb.GetResponse {
+  #view(context: kvrpcpb.Context): RegionOutcome<RegionView> {
+    return this.#steps.withSafePoint(this.#steps.storage.view(context));
+  }
+
+  #withEntry(
+    request: kvrpcpb.WholeGetRequest,
+    context: kvrpcpb.Context,
+    row: kvrpcpb.GetResponse,
+  ): kvrpcpb.GetResponse {
     if (row.error !== undefined || row.regionError !== undefined) return row;
-    const read = readAsLeader(this.#steps, contextOf(request), request.version);
+    const read = readAsLeader(this.#steps, context, request.version);
     return { ...row, followed: followRow(this.#steps, request.key, row, read) };
   }
 
@@ -147,4 +312,14 @@ export class SnapshotReads {
       .change({ context }, create, { keys: [], decide, isFinal: () => true })
       .catch((error: unknown) => runtime.logger.debug('runs of deleted keys were not saved', { error }));
   }
+}
+
+function refusal(regionError: errorpb.Error): Answers {
+  return { regionError, gets: none, scans: none };
+}
+
+/** Leaves a further region of a batch unanswered if it has met damage. The client then asks that region by itself, and is told. */
+function withoutDamage(error: unknown): Answers {
+  if (error instanceof DamageError) return { gets: none, scans: none };
+  throw error;
 }

@@ -62,7 +62,7 @@ export function createShortcutHits() {
     logBacklogs: 0,
     /** Claims that have joined the line of a region in `KeyClaims`. */
     reservations: 0,
-    /** Gets that `ConfirmedSnapshots` spared a quorum of their own. */
+    /** Reads that `ConfirmedSnapshots` spared a quorum of their own. */
     confirmedSnapshots: 0,
     /** Entries and catalogs that lookups got with their rows. */
     followedRows: 0,

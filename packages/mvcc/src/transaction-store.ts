@@ -163,6 +163,12 @@ export class TransactionStore {
     return this.#reads.scan(complete(kvrpcpb.ScanRequest, request));
   }
 
+  async batchRead(request: kvrpcpb.BatchReadRequest): Promise<kvrpcpb.BatchReadResponse> {
+    const response = await this.#reads.batch(request);
+    for (const { gets } of response.regions) for (const { error } of gets) this.#counts.failed(error);
+    return response;
+  }
+
   async prewrite(given: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {
     const asked = complete(kvrpcpb.PrewriteRequest, given);
     let request = asked;

@@ -1,6 +1,7 @@
 import { dataKey, type Engine, type StoredFamily } from '@flotilla/engine';
 import { type errorpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import { isInitialized, type RegionTree } from '@flotilla/region';
+import type { RegionSnapshot } from './command-result.ts';
 import type { RequestMeter } from './load/replica-cost.ts';
 import { mergeUnderWay } from './merge/merge-plan.ts';
 import { checkCommand } from './peer/command-check.ts';
@@ -24,6 +25,8 @@ export interface LeaderView {
   readonly keysWrittenSince?: KeysWrittenSince | undefined;
   /** Takes note of the requests that are served from views, so that the scheduler can balance them. */
   readonly meter?: RequestMeter | undefined;
+  /** The same data for longer, for reads between the two keys. The caller closes the snapshot. `undefined` when too many are open. */
+  readonly openSnapshot?: ((startKey?: Uint8Array, endKey?: Uint8Array) => RegionSnapshot | undefined) | undefined;
 }
 
 /** The view, or the region's reason for having none. */
@@ -60,6 +63,7 @@ export function viewAsLeader(
   { kvEngine, regions, storeId }: ViewedStore,
   confirmAtOnce: () => boolean,
   keysWrittenSince: KeysWrittenSince,
+  openSnapshot: LeaderView['openSnapshot'],
 ): LeaderViewOutcome {
   const { appliedIndex, leader, leadership, meta, region, term } = peer;
   const isLeader = peer.isLeader && isInitialized(region);
@@ -73,5 +77,8 @@ export function viewAsLeader(
   }
   const get = (family: StoredFamily, key: Uint8Array) => kvEngine.getSync(dataKey(family, key));
   const meter = peer.flow.cost;
-  return { type: 'leading', view: { region, term, get, confirmAtOnce, appliedIndex, keysWrittenSince, meter } };
+  return {
+    type: 'leading',
+    view: { region, term, get, confirmAtOnce, appliedIndex, keysWrittenSince, meter, openSnapshot },
+  };
 }

@@ -176,7 +176,10 @@ export class RunningStore implements RaftStore {
     if (peer === undefined) {
       return { type: 'refused', error: this.#damageRefusal(header.regionId) ?? regionNotFound(header.regionId) };
     }
-    return viewAsLeader(peer, header, this.#wiring.host, () => this.#soleReads.admits(peer), this.#keysWrittenSince);
+    const confirmAtOnce = () => this.#soleReads.admits(peer);
+    const openSnapshot = (startKey?: Uint8Array, endKey?: Uint8Array) =>
+      peer.context.regionSnapshots.open(peer.region, peer.flow, startKey, endKey);
+    return viewAsLeader(peer, header, this.#wiring.host, confirmAtOnce, this.#keysWrittenSince, openSnapshot);
   }
 
   replicaView(header: raft_cmdpb.RaftRequestHeader): ReplicaViewOutcome {

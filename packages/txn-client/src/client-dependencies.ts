@@ -37,6 +37,8 @@ export interface CommitBasis {
   readonly presumptions: PresumedStates | undefined;
   /** Whether the transaction may have read a key and found it. */
   readonly mayHaveFound?: ((key: Uint8Array) => boolean) | undefined;
+  /** An entry as the snapshot has it, if the transaction has read the entry and still has it. */
+  readonly foundEntry?: ((key: Uint8Array) => BytePair | undefined) | undefined;
   /** @deprecated Always false. */
   readonly hasPresumedRows: boolean;
 }

@@ -4,6 +4,7 @@ import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
+import { FoundEntries } from './found-entries.ts';
 import type { FoundKeys } from './found-keys.ts';
 import { MergedScan } from './merged-scan.ts';
 import type { ReadSet } from './read-set.ts';
@@ -79,11 +80,14 @@ export class ViewReader<Data> implements ReadView<Data> {
   readonly #reader: SnapshotReader;
   readonly #codec: DataCodec<Data>;
   readonly #options: ViewOptions;
+  /** Only a reader with writes commits, and so keeps them. */
+  readonly #entries: FoundEntries | undefined;
 
   constructor(reader: SnapshotReader, codec: DataCodec<Data>, options: ViewOptions) {
     this.#reader = reader;
     this.#codec = codec;
     this.#options = options;
+    this.#entries = options.writes && new FoundEntries();
   }
 
   async get(data: DataInput, options?: unknown): Promise<Data | undefined> {
@@ -157,6 +161,11 @@ export class ViewReader<Data> implements ReadView<Data> {
     return this.#reader.firstKey;
   }
 
+  /** An entry as the snapshot has it, if this reader has read the entry and still has it. */
+  foundEntry(key: Uint8Array): BytePair | undefined {
+    return this.#entries?.get(key);
+  }
+
   /** Reads keys as they are stored. */
   async readPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
     const { found, reads, time: timeOfCall, writes } = this.#options;
@@ -170,6 +179,7 @@ export class ViewReader<Data> implements ReadView<Data> {
       else {
         reads?.addKey(key);
         found?.add(key);
+        this.#entries?.add(pair);
         pairs[position] = pair;
       }
     }
@@ -178,6 +188,7 @@ export class ViewReader<Data> implements ReadView<Data> {
     await runBounded(lookups, maxReadsUnderWay, async (lookup) => {
       const pair = await this.#readPair(lookup, time.renewed());
       if (pair !== undefined) found?.add(lookup.key);
+      if (pair !== undefined && lookup.own === undefined) this.#entries?.add(pair);
       pairs[lookup.position] = pair;
     });
     return pairs;

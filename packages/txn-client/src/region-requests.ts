@@ -73,6 +73,11 @@ export class RegionRequests {
     return new RegionRequests(this.#caller, this.#directory, detour);
   }
 
+  /** Whether some requests go elsewhere than to leaders. */
+  get hasDetour(): boolean {
+    return this.#detour !== undefined;
+  }
+
   get admission(): Admission {
     return this.#caller.admission;
   }
@@ -164,6 +169,12 @@ export class RegionRequests {
   /** The region of a key of the cluster, if the client has it in its cache. */
   knownRegionOf(key: Uint8Array): metapb.Region | undefined {
     return this.#directory.cache.find(key)?.region;
+  }
+
+  /** The region of a key of the cluster with its leader, if the client has both in its cache. */
+  knownLeaderOf(key: Uint8Array): { readonly region: metapb.Region; readonly leader: metapb.Peer } | undefined {
+    const { leader, region } = this.#directory.cache.find(key) ?? {};
+    return region && leader && { region, leader };
   }
 
   /** The region of a key of the cluster, as far as the client knows. */

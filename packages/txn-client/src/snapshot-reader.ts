@@ -1,5 +1,4 @@
-import { weightOfRange } from '@flotilla/client/routing';
-import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
+import { kvrpcpb, type metapb } from '@flotilla/protocol';
 import { compareKeys, isReservedKey, isReservedRange, keyBefore, keyText, successorOf } from '@flotilla/region';
 import { nextTurn } from '@flotilla/runtime';
 import {
@@ -18,6 +17,7 @@ import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
 import { asLockWait, awaitUnlock, lockTimeout } from './lock-wait.ts';
 import { requireFeature } from './required-feature.ts';
 import { TransactionError } from './transaction-error.ts';
+import { TurnReads } from './turn-reads.ts';
 
 /** Which keys a scan passes; an absent bound is open. */
 export interface ByteRange {
@@ -55,7 +55,6 @@ interface ScanAnswer {
   readonly response: kvrpcpb.WholeScanResponse;
 }
 
-const { TinyKv } = tinykvpb;
 const defaultScanAheadAfterPairs = 1_024;
 
 /**
@@ -68,6 +67,7 @@ export class SnapshotReader {
   /** The key of the first get. */
   firstKey: Uint8Array | undefined;
   readonly #deps: ClientDependencies;
+  readonly #reads: TurnReads;
   readonly #version: bigint;
   readonly #isOfPast: true | undefined;
   readonly #pastLeadMs: number | undefined;
@@ -84,6 +84,7 @@ export class SnapshotReader {
     this.#isOfPast = isOfPast;
     this.#version = version;
     this.#deps = deps;
+    this.#reads = new TurnReads(deps);
   }
 
   /**
@@ -138,25 +139,22 @@ export class SnapshotReader {
     const coming = this.#coming?.get(name);
     if (coming !== undefined && this.#coming?.delete(name)) return coming;
     this.firstKey ??= key;
-    if (isReservedKey(key)) await requireFeature(this.#deps.clusterVersion, 'collections', time);
+    const requiring = isReservedKey(key) ? requireFeature(this.#deps.clusterVersion, 'collections', time) : undefined;
+    if (requiring !== undefined) await requiring;
     let passed: Set<bigint> | undefined;
-    const withEntry = this.leadsToEntry(key) || undefined;
-    const build = (context: kvrpcpb.Context) => {
-      const passLocks = [...(passed ?? [])];
-      const [isOfPast, pastLeadMs] = [this.#isOfPast, this.#pastLeadMs];
-      return kvrpcpb.GetRequest.create({
-        context,
-        key,
-        version: this.version,
-        passLocks,
-        isOfPast,
-        pastLeadMs,
-        withEntry,
-      });
-    };
+    const clusterKey = clusterKeyOf(key);
     try {
       while (true) {
-        const answer = await this.#deps.requests.single('get', key, TinyKv.kvGet, build, time.options);
+        const request = kvrpcpb.GetRequest.create({
+          key,
+          version: this.version,
+          passLocks: [...(passed ?? [])],
+          isOfPast: this.#isOfPast,
+          pastLeadMs: this.#pastLeadMs,
+          withEntry: this.leadsToEntry(key) || undefined,
+          waitMs: passed === undefined ? this.#storeWaitMs(time) : undefined,
+        });
+        const { response: answer } = await this.#reads.get(clusterKey, request, time);
         const { commitTs, error, notFound, startTs, value } = answer;
         this.#keepFollowed(answer);
         if (error === undefined) return notFound ? undefined : { key, value, commitTs, startTs };
@@ -325,8 +323,9 @@ export class SnapshotReader {
           return false;
         },
       );
-    for (let answer = ahead && (await ahead); ; answer = undefined) {
-      const { region, response } = answer ?? (await this.#askForPage(page, time));
+    let answer = (ahead && (await ahead)) ?? (await this.#askForPage(page, time));
+    for (; ; answer = await this.#askForPage(page, time, true)) {
+      const { region, response } = answer;
       const errors = response.pairs.filter(({ error }) => error !== undefined).flatMap(({ error }) => error ?? []);
       if (errors.length === 0 || !(await isSettled(errors))) {
         const { isCut, pairs, resumeKey } = response;
@@ -337,31 +336,39 @@ export class SnapshotReader {
     }
   }
 
+  /**
+   * How long a store may let a read wait for a commit under way. Most of the call's time is left for the questions about a lock that stays.
+   * A read that has asked those does not wait in the store again.
+   */
+  #storeWaitMs(time: CallTime, mostMs = Number.POSITIVE_INFINITY): number {
+    return Math.floor(Math.min(this.#deps.maxWaitMs, Math.min(mostMs, time.waitLeftMs) / 4));
+  }
+
   /** Asks the region in which the page begins. */
-  async #askForPage({ end, limit, passed, range, start }: ScanPage, time: CallTime): Promise<ScanAnswer> {
+  async #askForPage(
+    { end, limit, passed, range, start }: ScanPage,
+    time: CallTime,
+    isRepeated = false,
+  ): Promise<ScanAnswer> {
     const { isReverse: reverse } = range;
-    const build = (context: kvrpcpb.Context) => {
-      return kvrpcpb.ScanRequest.create({
-        context,
-        // Bounds of regions are keys of the cluster, and need not stand for a user's key. The store reads no further than its region.
-        startKey: pooledUserKeyOf(start) ?? range.start,
-        endKey: pooledUserKeyOf(end) ?? range.end ?? noKey,
-        limit,
-        version: this.version,
-        passLocks: [...passed],
-        reverse,
-        mayStop: true,
-        keysOnly: range.keysOnly === true,
-        withEntries: range.withEntries,
-        withCatalog: range.withCatalog,
-        isOfPast: this.#isOfPast,
-        pastLeadMs: this.#pastLeadMs,
-      });
-    };
-    const { requests } = this.#deps;
-    const weight = weightOfRange(limit);
+    const request = kvrpcpb.ScanRequest.create({
+      // Bounds of regions are keys of the cluster, and need not stand for a user's key. The store reads no further than its region.
+      startKey: pooledUserKeyOf(start) ?? range.start,
+      endKey: pooledUserKeyOf(end) ?? range.end ?? noKey,
+      limit,
+      version: this.version,
+      passLocks: [...passed],
+      reverse,
+      mayStop: true,
+      keysOnly: range.keysOnly === true,
+      withEntries: range.withEntries,
+      withCatalog: range.withCatalog,
+      isOfPast: this.#isOfPast,
+      pastLeadMs: this.#pastLeadMs,
+      waitMs: isRepeated ? undefined : this.#storeWaitMs(time, range.maxLockWaitMs),
+    });
     for (let routed = reverse ? keyBefore(end) : start; ; ) {
-      const answer = await requests.byClusterKey('scan', routed, TinyKv.kvScan, build, time.options, undefined, weight);
+      const answer = await this.#reads.scan(routed, request, time);
       routed = answer.region.endKey;
       if (!reverse || routed.length === 0 || compareKeys(routed, end) >= 0) return answer;
     }

@@ -509,6 +509,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       reader: this.#newReader(),
       presumptions: mayPresume ? this.#presumed : undefined,
       mayHaveFound: (key) => this.#found?.mayHave(key) === true,
+      foundEntry: (key) => this.#reader?.foundEntry(key),
       hasPresumedRows: false,
     };
   }

@@ -83,6 +83,7 @@ export {
 } from './key-encoding.ts';
 export { type KeyCommit, packCommits, unpackCommits } from './packed-commits.ts';
 export { queueCollectionPrefix } from './queue-name.ts';
+export { maxBatchGets, maxBatchScans } from './read-batch.ts';
 export {
   describedKey,
   readableTextOf,

@@ -1,4 +1,4 @@
-import { type kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { flotillapb, type kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { maxTimestamp } from '@flotilla/transaction';
 
 const { kvBatchRollback, kvGet, kvPrewrite } = tinykvpb.TinyKv;
@@ -20,6 +20,8 @@ export class TxnAnswers {
   /** Notes a request as it is sent; returns the function that takes its answer. */
   expect(path: string, request: unknown): (response: unknown) => void {
     if (path === kvPrewrite.path) return this.#expectPrewrite(request as kvrpcpb.PrewriteRequest);
+    if (path === flotillapb.Transactions.kvBatchRead.path)
+      return this.#expectBatch(request as kvrpcpb.BatchReadRequest);
     return (response) => {
       const { error, regionError } = response as kvrpcpb.BatchRollbackResponse;
       if (error !== undefined || regionError !== undefined) return;
@@ -31,6 +33,15 @@ export class TxnAnswers {
       } else if (path === kvBatchRollback.path) {
         const { keys, startVersion } = request as kvrpcpb.BatchRollbackRequest;
         for (const key of keys) this.#rolledBack.add(`${startVersion} on ${textOf(key)}`);
+      }
+    };
+  }
+
+  #expectBatch(request: kvrpcpb.BatchReadRequest): (response: unknown) => void {
+    const asked = [request, ...request.further];
+    return (response) => {
+      for (const [at, { gets }] of (response as kvrpcpb.BatchReadResponse).regions.entries()) {
+        for (const [place, get] of gets.entries()) this.expect(kvGet.path, asked[at]?.gets[place])(get);
       }
     };
   }

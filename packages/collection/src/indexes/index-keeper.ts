@@ -172,7 +172,7 @@ export class IndexKeeper implements IndexUpkeep {
   async #formerRows(
     indexes: readonly IndexRows[],
     own: readonly BufferedWrite[],
-    { mayHaveFound, presumptions, reader }: CommitBasis,
+    { foundEntry, mayHaveFound, presumptions, reader }: CommitBasis,
     time: CallTime,
   ): Promise<(RowChange['before'][] | undefined)[]> {
     const [{ key: firstKey }] = own as readonly [BufferedWrite];
@@ -185,6 +185,8 @@ export class IndexKeeper implements IndexUpkeep {
     const formerRows = own.map(({ key, value }, at) => {
       const presumed = presumptions?.get(key);
       if (presumed !== undefined) return rowsOf(presumed.pair);
+      const found = foundEntry?.(key);
+      if (found !== undefined) return rowsOf(found);
       expectsNew ??= this.expectsNewEntry(firstKey);
       const seemsNew = value !== undefined && expectsNew && mayHaveFound?.(key) !== true;
       if (presumptions !== undefined && seemsNew) presumptions.add(key, undefined);

@@ -54,6 +54,8 @@ const firstVersions = {
   leaderRows: 5,
   /** An earlier store would ignore the wish, and send the changes without them. */
   'the previous values of a watch': 5,
+  /** One request carries many gets and scans. An earlier store lacks the call. */
+  batchReads: 6,
 } as const;
 
 /** Something that a cluster may use only from some version on. */

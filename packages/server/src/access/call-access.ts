@@ -1,6 +1,7 @@
 // Every call that a port serves: who may make it, and a rule for each field of its request. A call or a field without a rule does not compile.
 import { flotillapb, healthpb, type MethodDefinition, schedulerpb, tinykvpb } from '@flotilla/protocol';
 import type { Demand } from '@flotilla/security';
+import { batchReadFields } from './batch-read-fields.ts';
 import { clusterFields as cluster } from './cluster-fields.ts';
 import { type Fields, type MessageRule, message } from './field-rules.ts';
 import { nearbyFields } from './nearby-fields.ts';
@@ -100,6 +101,7 @@ const tables = [
     kvWriteEntry: storeCall(transaction.writeEntry),
     kvFenceEntries: storeCall(transaction.fenceEntries),
     kvReadNearby: storeCall(nearbyFields.read),
+    kvBatchRead: storeCall(batchReadFields),
     kvWatermark: storeCall(nearbyFields.watermark, 'node'),
     kvReadClock: storeCall(transaction.readClock),
     kvVisitEntries: storeCall(transaction.visitEntries),
@@ -181,7 +183,7 @@ export const largeAnswers: ReadonlySet<string> = new Set(
     ...[tinykvpb.TinyKv.rawGet, tinykvpb.TinyKv.rawScan, tinykvpb.TinyKv.kvGet, tinykvpb.TinyKv.kvScan],
     ...[flotillapb.Machines.call, flotillapb.Admin.storeStatus, flotillapb.Operators.listRegions],
     schedulerpb.Scheduler.scanRegions,
-    flotillapb.Transactions.kvReadNearby,
+    ...[flotillapb.Transactions.kvReadNearby, flotillapb.Transactions.kvBatchRead],
     ...[flotillapb.Transactions.kvReadChanges, flotillapb.Transactions.kvPessimisticLock],
     flotillapb.Commits.readCommits,
     // A failed condition is answered with the value.

@@ -8,6 +8,7 @@ type Telling = Partial<
   Pick<kvrpcpb.GetResponse, 'error'> &
     Pick<kvrpcpb.PrewriteResponse, 'errors'> &
     Pick<kvrpcpb.ScanResponse, 'pairs'> &
+    Pick<kvrpcpb.BatchReadResponse, 'regions'> &
     Pick<kvrpcpb.TxnWaitResponse, 'holder'>
 >;
 
@@ -17,7 +18,11 @@ export function withoutForeignKeys<Response extends object>(
   { waiter }: Partial<kvrpcpb.TxnWaitRequest>,
   rights: KeyRights,
 ): Response {
-  const { error, errors, holder, pairs } = response as Telling;
+  const { error, errors, holder, pairs, regions } = response as Telling;
+  if (regions !== undefined) {
+    const each = (answers: readonly object[]) => answers.map((one) => withoutForeignKeys(one, {}, rights));
+    return { ...response, regions: regions.map(({ gets, scans }) => ({ gets: each(gets), scans: each(scans) })) };
+  }
   if (error !== undefined) return { ...response, error: disguised(error, rights) };
   if (errors?.length) return { ...response, errors: errors.map((one) => disguised(one, rights)) };
   if (pairs?.some((pair) => pair.error !== undefined)) {

@@ -3,7 +3,19 @@
 import { type flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { indexCatalogKey, isEntryKey, isReservedRange, splitEntryKey } from '@flotilla/region';
 import { leaderTimestamp, maxTimestamp } from '@flotilla/transaction/store';
-import { also, bound, boundedByHandler, compared, flag, list, message, type Rule, upTo, valid } from './field-rules.ts';
+import {
+  also,
+  bound,
+  boundedByHandler,
+  compared,
+  type Fields,
+  flag,
+  list,
+  message,
+  type Rule,
+  upTo,
+  valid,
+} from './field-rules.ts';
 import { readsKeys, readsRange, writesKeys, writesRange } from './key-demand.ts';
 import { context, key, usesTransactions, value } from './store-fields.ts';
 
@@ -127,28 +139,36 @@ const followsRows = flag;
 
 const entryOps = new Set<number>(Object.values(EntryOp));
 
+/** The fields of a get, which a batch of reads has too. */
+export const getFields: Fields<kvrpcpb.GetRequest> = {
+  context,
+  key: readKey,
+  version: timestampOrLatest,
+  passLocks,
+  isUnconfirmed: flag,
+  isOfPast: flag,
+  pastLeadMs: compared,
+  withEntry: followsRows,
+  waitMs: boundedByHandler,
+};
+
+/** The same for a scan. */
+export const scanFields: Fields<kvrpcpb.ScanRequest> = {
+  isOfPast: flag,
+  pastLeadMs: compared,
+  ...{ context, startKey: rangeStart, endKey: bound, limit, passLocks },
+  version: orElse(leaderTimestamp, timestampOrLatest),
+  ...{ reverse: flag, mayStop: flag, keysOnly: flag },
+  withEntries: followsRows,
+  withCatalog: followsRows,
+  waitMs: boundedByHandler,
+};
+
 /** The rule of each request. */
 export const transactionFields = {
-  get: message<kvrpcpb.GetRequest>({
-    context,
-    key: readKey,
-    version: timestampOrLatest,
-    passLocks,
-    isUnconfirmed: flag,
-    isOfPast: flag,
-    pastLeadMs: compared,
-    withEntry: followsRows,
-  }),
+  get: message(getFields),
 
-  scan: message<kvrpcpb.ScanRequest>({
-    isOfPast: flag,
-    pastLeadMs: compared,
-    ...{ context, startKey: rangeStart, endKey: bound, limit, passLocks },
-    version: orElse(leaderTimestamp, timestampOrLatest),
-    ...{ reverse: flag, mayStop: flag, keysOnly: flag },
-    withEntries: followsRows,
-    withCatalog: followsRows,
-  }),
+  scan: message(scanFields),
 
   prewrite: message<kvrpcpb.PrewriteRequest>({
     context,

@@ -5,25 +5,30 @@ import type { CommandResult } from '@flotilla/raftstore';
 import { withOwnBytes } from '@flotilla/runtime';
 
 const { kvCommit, kvGet, kvPrewrite, kvScan, rawScan } = tinykvpb.TinyKv;
-const { kvReadNearby, kvWriteEntry } = flotillapb.Transactions;
+const { kvBatchRead, kvReadNearby, kvWriteEntry } = flotillapb.Transactions;
 
 /** The fields in which the answers of `frequentPaths` may share bytes with the store. */
 type SharingFields = Partial<
   Pick<kvrpcpb.PrewriteResponse, 'errors'> &
     Pick<kvrpcpb.ScanResponse, 'pairs'> &
+    Pick<kvrpcpb.BatchReadResponse, 'regions'> &
     Pick<kvrpcpb.WriteEntryResponse, 'error' | 'present' | 'regionError'>
 >;
 
 const frequentPaths = new Set(
-  [kvCommit, kvGet, kvPrewrite, kvScan, rawScan, kvReadNearby, kvWriteEntry].map(({ path }) => path),
+  [kvCommit, kvGet, kvPrewrite, kvScan, rawScan, kvBatchRead, kvReadNearby, kvWriteEntry].map(({ path }) => path),
 );
 
 /** The answer of the method at `path`, with bytes of its own. */
 export function ownAnswer(path: string, answer: unknown): unknown {
-  if (!frequentPaths.has(path)) return withOwnBytes(answer);
-  const { error, errors, pairs, present, regionError } = answer as SharingFields;
-  const hasErrors = regionError || error || errors?.length || pairs?.some((pair) => pair.error !== undefined);
-  return hasErrors || present ? withOwnBytes(answer) : answer;
+  return frequentPaths.has(path) && !sharesBytes(answer as SharingFields) ? answer : withOwnBytes(answer);
+}
+
+function sharesBytes({ error, errors, pairs, present, regionError, regions }: SharingFields): boolean {
+  if (regionError || error || errors?.length || present) return true;
+  if (regions !== undefined)
+    return regions.some(({ gets, scans }) => gets.some(sharesBytes) || scans.some(sharesBytes));
+  return pairs?.some((pair) => pair.error !== undefined) === true;
 }
 
 /** The result of a command, with bytes of its own. */

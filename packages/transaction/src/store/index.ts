@@ -37,5 +37,5 @@ export {
   type Write,
   type WriteKind,
 } from '@flotilla/mvcc';
-export { laterOf, leaderTimestamp, maxTimestamp } from '@flotilla/txn-format';
+export { laterOf, leaderTimestamp, maxBatchGets, maxBatchScans, maxTimestamp } from '@flotilla/txn-format';
 export { maxRecordKeyBytes, type OpenTransactionStoreOptions, openTransactionStore } from './open-transaction-store.ts';

@@ -32,6 +32,14 @@ const notes = new Map<string, Note<never, never>>([
   noteOf(TinyKv.kvScan, (floor, { limit, version }, response) => {
     if (limit > 0) noteSnapshot(floor, response.version ?? version);
   }),
+  noteOf(Transactions.kvBatchRead, (floor, request, { regions }) => {
+    for (const [at, reads] of [request, ...request.further].entries()) {
+      const { gets = [], scans = [] } = regions[at] ?? {};
+      for (const [place, get] of gets.entries()) noteAnswer(floor, TinyKv.kvGet, reads.gets[place] as never, get);
+      for (const [place, scan] of scans.entries())
+        noteAnswer(floor, TinyKv.kvScan, reads.scans[place] as never, scan as never);
+    }
+  }),
   noteOf(Transactions.kvPessimisticLock, (floor, { forUpdateTs }, { errors }) => {
     floor.noteRead(forUpdateTs);
     noteConflicts(floor, errors);

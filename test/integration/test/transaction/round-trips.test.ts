@@ -184,7 +184,8 @@ describe.each(['best', 'worst'] as const)('in the %s placement', (placement) => 
         onJob = resolve;
         void queue.add('job');
       });
-    expect(await cluster.roundTripsOf(addAndRun, 7)).toBeCloseTo(toHandler, 1);
+    // A worker that is just looking for jobs by itself may be quicker than its watch.
+    expect(await cluster.roundTripsOf(addAndRun, 7)).toBeLessThan(toHandler + 0.05);
     // After a handler has ended, the worker needs several round trips to record that, and the next job waits for the rest of them.
     await cluster.sleep(20 * roundTripMs);
     await cluster.run(addAndRun());

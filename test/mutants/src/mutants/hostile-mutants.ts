@@ -25,7 +25,7 @@ export const hostileMutants: readonly Mutant[] = [
     edits: [
       {
         module: fields,
-        find: 'key: readKey,\n        version: timestampOrLatest',
+        find: 'key: readKey,\n    version: timestampOrLatest',
         replace: 'key: readKey, version: compared',
       },
     ],

@@ -110,9 +110,9 @@ function writesCatalog(path: string, request: unknown): boolean {
   return (request as kvrpcpb.PrewriteRequest).mutations.some(({ key }) => compareKeys(key, catalog) === 0);
 }
 
-/** Release 0.4 lacks nearby reads, and takes no timestamp that stands for the leader's. */
+/** Release 0.4 lacks nearby reads and batches of reads, and takes no timestamp that stands for the leader's. */
 function refusalByEarlier(path: string, request: object): AttemptOutcome<never> | undefined {
-  if (path === flotillapb.Transactions.kvReadNearby.path)
+  if (path === flotillapb.Transactions.kvReadNearby.path || path === flotillapb.Transactions.kvBatchRead.path)
     return { type: 'refused', isInvalid: false, cause: Object.assign(new Error('unknown'), { code: unimplemented }) };
   if (!Object.values(request).includes(leaderTimestamp)) return undefined;
   const cause = Object.assign(new Error('no timestamp of the scheduler'), { code: 'invalidArgument' });

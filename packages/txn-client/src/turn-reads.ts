@@ -1,0 +1,221 @@
+// The gets and short scans that a snapshot's reader makes in one turn of the event loop travel together: one request to each store, with a
+// part for each region that the store leads. A read without company travels as the plain `KvGet` or `KvScan` that it is.
+//
+// Invariant: each read ends as it would have ended alone. What a store leaves unanswered is asked again, and after a refusal that one
+// read may have caused, each read goes by itself.
+import { type RegionAnswer, weightOf, weightOfRange } from '@flotilla/client/routing';
+import { flotillapb, kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
+import { isKeyInRegion } from '@flotilla/region';
+import { isUnimplemented } from '@flotilla/scheduler-client';
+import { leaderTimestamp, maxBatchGets, maxBatchScans } from '@flotilla/txn-format';
+import type { CallTime } from './call-time.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
+import type { Routable } from './region-requests.ts';
+import { toTransactionError } from './transaction-error.ts';
+
+/** A read that waits for its answer. Its request has no context. */
+interface Pending<Type, Request, Response> extends Routable {
+  readonly type: Type;
+  readonly request: Request;
+  readonly time: CallTime;
+  readonly resolve: (answer: RegionAnswer<Response> | Promise<RegionAnswer<Response>>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+type Get = Pending<'get', kvrpcpb.GetRequest, kvrpcpb.GetResponse>;
+type Scan = Pending<'scan', kvrpcpb.ScanRequest, kvrpcpb.WholeScanResponse>;
+type Read = Get | Scan;
+
+/** The reads of a request in one region. */
+interface Part {
+  readonly context: kvrpcpb.Context;
+  readonly region: metapb.Region;
+  readonly gets: Get[];
+  readonly scans: Scan[];
+}
+
+/** A longer page is worth a request of its own, and would keep the other reads waiting. */
+const maxSharedPairs = 256;
+/** Reads share a request, and so its deadline, only if their own deadlines are this close. */
+const deadlineSlackMs = 50;
+/** The failures of a request that may be due to one of its reads, or to a store that lacks the call. */
+const refusals = new Set(['rejected', 'invalidArgument', 'damaged']);
+
+const { kvGet, kvScan } = tinykvpb.TinyKv;
+const { kvBatchRead } = flotillapb.Transactions;
+
+/** Sends the reads of one snapshot. */
+export class TurnReads {
+  readonly #deps: ClientDependencies;
+  #gathered: Read[] = [];
+
+  constructor(deps: ClientDependencies) {
+    this.#deps = deps;
+  }
+
+  get(clusterKey: Uint8Array, request: kvrpcpb.GetRequest, time: CallTime): Promise<RegionAnswer<kvrpcpb.GetResponse>> {
+    return new Promise((resolve, reject) => this.#add({ type: 'get', clusterKey, request, time, resolve, reject }));
+  }
+
+  /** Scans in the region of `clusterKey`. */
+  scan(
+    clusterKey: Uint8Array,
+    request: kvrpcpb.ScanRequest,
+    time: CallTime,
+  ): Promise<RegionAnswer<kvrpcpb.WholeScanResponse>> {
+    return new Promise((resolve, reject) => this.#add({ type: 'scan', clusterKey, request, time, resolve, reject }));
+  }
+
+  #add(read: Read): void {
+    const { requests, runtime } = this.#deps;
+    const isApart =
+      read.type === 'scan' && (read.request.limit > maxSharedPairs || read.request.version === leaderTimestamp);
+    if (isApart || requests.hasDetour) this.#sendAlone(read);
+    else if (this.#gathered.push(read) === 1) runtime.timers.defer(() => this.#flush());
+  }
+
+  #flush(): void {
+    let reads = this.#gathered;
+    this.#gathered = [];
+    if (reads.length === 1 || !this.#deps.clusterVersion.allows('batchReads')) {
+      for (const read of reads) this.#sendAlone(read);
+      return;
+    }
+    while (reads.length > 0) {
+      const [{ time }] = reads as [Read];
+      this.#sendByStore(reads.filter((read) => endsWith(read.time, time)));
+      reads = reads.filter((read) => !endsWith(read.time, time));
+    }
+  }
+
+  #sendByStore(reads: readonly Read[]): void {
+    const byStore = new Map<number, Read[]>();
+    const unplaced: Read[] = [];
+    for (const read of reads) {
+      const storeId = this.#deps.requests.knownLeaderOf(read.clusterKey)?.leader.storeId;
+      if (storeId === undefined) unplaced.push(read);
+      else if (byStore.get(storeId)?.push(read) === undefined) byStore.set(storeId, [read]);
+    }
+    for (const ofStore of byStore.values()) this.#sendAll(ofStore);
+    if (unplaced.length > 0) void this.#sendByRegion(unplaced);
+  }
+
+  /** Gives each region a request of its own, whose retries find the region's leader. */
+  async #sendByRegion(reads: readonly Read[]): Promise<void> {
+    const [{ time }] = reads as [Read];
+    let batches: readonly (readonly Read[])[];
+    try {
+      batches = await this.#deps.requests.batchByRegion(reads, () => 0, time);
+    } catch {
+      // Each read meets the failure by itself, unless its region is known.
+      batches = reads.map((read) => [read]);
+    }
+    for (const batch of batches) this.#sendAll(batch);
+  }
+
+  /** Sends reads in as few requests as a store's limits allow. */
+  #sendAll(reads: readonly Read[]): void {
+    let batch: Read[] = [];
+    let scans = 0;
+    for (const read of reads) {
+      if (read.type === 'scan' ? scans === maxBatchScans : batch.length - scans === maxBatchGets) {
+        void this.#send(batch);
+        batch = [];
+        scans = 0;
+      }
+      batch.push(read);
+      if (read.type === 'scan') scans += 1;
+    }
+    void this.#send(batch);
+  }
+
+  /** Sends reads to the leader of the first one's region. Which others go along is looked at again for each attempt. */
+  async #send(reads: readonly Read[]): Promise<void> {
+    const [first] = reads as [Read];
+    if (reads.length === 1) return this.#sendAlone(first);
+    const { clusterVersion, requests } = this.#deps;
+    let parts: readonly Part[] = [];
+    let rest: Read[] = [];
+    const build = (context: kvrpcpb.Context, region: metapb.Region) => {
+      ({ parts, rest } = this.#partsOf(reads, context, region));
+      const [own, ...further] = parts.map((part) => ({
+        context: part.context,
+        gets: part.gets.map(({ request }) => request),
+        scans: part.scans.map(({ request }) => request),
+      }));
+      return kvrpcpb.BatchReadRequest.create({ ...own, further });
+    };
+    const weight = weightOf(reads.reduce((keys, read) => keys + (read.type === 'get' ? 1 : read.request.limit / 8), 0));
+    try {
+      const { options } = first.time;
+      const asked = requests.byClusterKey(first.type, first.clusterKey, kvBatchRead, build, options, undefined, weight);
+      const { regions } = (await asked).response;
+      for (const [at, { gets, region, scans }] of parts.entries()) {
+        rest.push(...answer(gets, regions[at]?.gets, region), ...answer(scans, regions[at]?.scans, region));
+      }
+    } catch (error) {
+      if (isUnimplemented(error)) clusterVersion.forget();
+      const isRefused = refusals.has(toTransactionError(error).code);
+      for (const read of reads) {
+        if (isRefused) this.#sendAlone(read);
+        else read.reject(error);
+      }
+      return;
+    }
+    if (rest.length === reads.length) for (const read of rest) this.#sendAlone(read);
+    else if (rest.length > 0) await this.#sendByRegion(rest);
+  }
+
+  /** Sorts reads into the part of the region that is asked, those of other regions with a leader on the same store, and the rest. */
+  #partsOf(reads: readonly Read[], context: kvrpcpb.Context, region: metapb.Region) {
+    const parts: Part[] = [{ context, region, gets: [], scans: [] }];
+    const rest: Read[] = [];
+    for (const read of reads) {
+      let part = parts.find((one) => isKeyInRegion(read.clusterKey, one.region));
+      const known = part === undefined ? this.#deps.requests.knownLeaderOf(read.clusterKey) : undefined;
+      if (known !== undefined && known.leader.storeId === context.peer?.storeId) {
+        const { id: regionId, regionEpoch } = known.region;
+        part = {
+          context: { ...context, regionId, regionEpoch, peer: known.leader },
+          region: known.region,
+          gets: [],
+          scans: [],
+        };
+        parts.push(part);
+      }
+      if (part === undefined) rest.push(read);
+      else if (read.type === 'get') part.gets.push(read);
+      else part.scans.push(read);
+    }
+    return { parts, rest };
+  }
+
+  #sendAlone(read: Read): void {
+    const { requests } = this.#deps;
+    const { clusterKey, time } = read;
+    if (read.type === 'get') {
+      const build = (context: kvrpcpb.Context) => ({ ...read.request, context });
+      read.resolve(requests.byClusterKey('get', clusterKey, kvGet, build, time.options));
+      return;
+    }
+    const build = (context: kvrpcpb.Context) => ({ ...read.request, context });
+    const weight = weightOfRange(read.request.limit);
+    read.resolve(requests.byClusterKey('scan', clusterKey, kvScan, build, time.options, undefined, weight));
+  }
+}
+
+/** Gives reads their answers, and returns the reads that have none. */
+function answer<One extends Read>(
+  reads: readonly One[],
+  responses: readonly (kvrpcpb.GetResponse | kvrpcpb.ScanResponse)[] | undefined = [],
+  region: metapb.Region,
+): readonly One[] {
+  for (const [at, response] of responses.entries()) reads[at]?.resolve({ region, response } as never);
+  return reads.slice(responses.length);
+}
+
+/** Whether two calls are cancelled together, and have about the same deadline. */
+function endsWith({ options: one }: CallTime, { options: other }: CallTime): boolean {
+  const apartMs = Math.abs((one.sinceMs ?? 0) - (other.sinceMs ?? 0));
+  return one.signal === other.signal && one.timeoutMs === other.timeoutMs && apartMs <= deadlineSlackMs;
+}
