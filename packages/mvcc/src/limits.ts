@@ -29,6 +29,8 @@ export const defaultTransactionLimits = {
   deletionsPerSurvey: 256,
   /** The versions of a key that a request reads one by one. Older ones are searched for without holding up the thread. */
   walkedVersions: 128,
+  /** The commits that a store remembers from its searches through long histories, for the repetitions of other writes to the same keys. */
+  passedCommits: 65_536,
   /** The most records in the first page that a scan reads from the database. */
   firstPageRecords: 1_024,
   /** A page of records ends once it is as large as this. */

@@ -117,7 +117,7 @@ export class RequestScope implements Histories {
   }
 
   commitAmongOlder(clusterKey: Uint8Array, start: bigint, upTo: bigint): bigint {
-    const question = { id: this.#searchId(clusterKey, start), clusterKey, start, upTo };
+    const question = { keyId: this.#keyId(clusterKey), clusterKey, start, upTo };
     const commit = this.#shared.searches.answer(question);
     if (commit !== undefined) {
       this.#shared.hits.commitSearches += 1;
@@ -129,7 +129,7 @@ export class RequestScope implements Histories {
   }
 
   noteCommitAmongOlder(clusterKey: Uint8Array, start: bigint): void {
-    this.#shared.searches.forget(this.#searchId(clusterKey, start));
+    this.#shared.searches.forget(this.#keyId(clusterKey), start);
   }
 
   /** A key's state, if the leader has that in memory. */
@@ -140,8 +140,8 @@ export class RequestScope implements Histories {
     return state;
   }
 
-  #searchId(clusterKey: Uint8Array, start: bigint): string {
-    return `${this.#view.regionId} ${this.#view.term} ${start} ${keyText(clusterKey)}`;
+  #keyId(clusterKey: Uint8Array): string {
+    return `${this.#view.regionId} ${this.#view.term} ${keyText(clusterKey)}`;
   }
 }
 

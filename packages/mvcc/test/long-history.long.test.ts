@@ -1,6 +1,8 @@
 import { MemoryEngine } from '@flotilla/engine';
 import { kvrpcpb } from '@flotilla/protocol';
+import { collectionPrefix } from '@flotilla/region';
 import { createSeededRandom, SimulatedWorld } from '@flotilla/runtime';
+import { storedValue } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
 import { createEngineRegionStorage, type RegionStorage, TransactionStore } from '../src/index.ts';
 
@@ -112,6 +114,38 @@ test("an old transaction's fate is searched for beside the thread, and only once
   for (let start = 3_010n; start < 3_410n; start += 2n) await commit('hot', Op.Put, '', start, start + 1n);
   expect(await commitOf('hot', 5n)).toBe(3_000n);
 });
+
+test.each(['ascending', 'descending'])(
+  'repetitions of writes to one key, %s, read each version about once',
+  async (order) => {
+    const { readsOf, refresh, store } = countingStore();
+    await refresh();
+    const key = Buffer.concat([collectionPrefix('counters'), Buffer.from('hot')]);
+    const request = {
+      key,
+      op: kvrpcpb.EntryOp.IncrementEntry,
+      increment: 1,
+      value: storedValue(new Uint8Array(0), undefined),
+    };
+    const increment = (startTs: bigint, isRepeated: boolean) =>
+      store.entries.write(kvrpcpb.WriteEntryRequest.create({ ...request, startTs, isRepeated }));
+    const count = 2_000;
+    const starts = Array.from({ length: count }, (_, at) => BigInt(10 + at));
+    if (order === 'descending') starts.reverse();
+    // The first copies of every other write were lost.
+    const applied = starts.filter((start) => start % 2n === 0n);
+    await store.get(kvrpcpb.GetRequest.create({ key, version: 10_000n }));
+    const firsts = await Promise.all(applied.map((start) => increment(start, false)));
+    const { paged, single } = await readsOf(async () => {
+      const answers = await Promise.all(starts.map((start) => increment(start, true)));
+      expect(answers.filter((_, at) => starts[at]! % 2n === 0n)).toEqual(firsts);
+      expect(new Set(answers.map(({ number }) => number))).toEqual(new Set(starts.map((_, at) => at + 1)));
+    });
+    expect(paged).toBeLessThan(2 * count);
+    // Each step walks the newest versions, and an increment that was applied is told its number.
+    expect(single).toBeLessThan(4 * count);
+  },
+);
 
 test.each([1, 3, 128])('random histories read as a model does, with %i versions walked', async (walked) => {
   for (let seed = 1; seed <= (process.env['FLOTILLA_SOAK'] === '0' ? 4 : 12); seed += 1) {

@@ -27,7 +27,7 @@ function createRegion() {
       indexesOf: () => expect.unreachable('a read checks no catalog'),
     },
     features: featuresOf(true),
-    searches: new CommitSearches(),
+    searches: new CommitSearches({ passedCommits: 0 }),
     limits,
     hits: createShortcutHits(),
   };

@@ -44,6 +44,7 @@ const transaction: { readonly [Name in keyof Omit<TransactionLimits, 'reservedBy
   writesBesideScan: { tiny: [0, 2] },
   deletionsPerSurvey: { off: Number.POSITIVE_INFINITY, tiny: [1, 2] },
   walkedVersions: { tiny: [1, 3] },
+  passedCommits: { off: 0, tiny: [6, 12] },
   firstPageRecords: { tiny: [1, 3], loadsDisk: true },
   pageBytes: { tiny: [100, 400], loadsDisk: true },
   keysPerScan: { tiny: [1, 4], loadsDisk: true },

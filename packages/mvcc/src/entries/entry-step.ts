@@ -70,6 +70,8 @@ export class EntryStep {
   readonly #written = new Map<string, { readonly records: KeyRecords; readonly entry: StoredEntry | undefined }>();
   /** The keys at which a repetition was given up, or a write was left to a later step. Invariant: the step changes nothing else of such a key. */
   readonly #closed = new Set<string>();
+  /** The records of keys as they were before the step. The repetitions of a key share them, and so one walk through its versions. */
+  readonly #before = new Map<string, KeyRecords>();
   #presentBytes = 0;
 
   constructor(scope: RequestScope, facts: StepFacts) {
@@ -155,12 +157,13 @@ export class EntryStep {
   }
 
   /** The answer to a write that was decided before. */
-  #knownOutcomeOf({ isIncrement, isRepeated, key, start }: EntryWrite): kvrpcpb.WriteEntryResponse | undefined {
+  #knownOutcomeOf({ isIncrement, isRepeated, key, name, start }: EntryWrite): kvrpcpb.WriteEntryResponse | undefined {
     if (start === 0n) return undefined;
     const { safePoint } = this.#scope;
     if (start <= safePoint) return create({ error: collectedError(start, safePoint) });
     if (!isRepeated && start > this.#facts.mayBeAppliedUpTo) return undefined;
-    const records = this.#scope.records(key);
+    const records = this.#before.get(name) ?? this.#scope.records(key, name);
+    this.#before.set(name, records);
     const fate = records.fateOf(start);
     if (fate.type === 'unknown') return undefined;
     if (fate.type === 'rolledBack') return create({ error: retryableError('the write was given up') });

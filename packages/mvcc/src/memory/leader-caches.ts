@@ -18,11 +18,12 @@ export interface CachedWrite {
 /** Owns what a store remembers of the records of the regions that it leads, and keeps all of it true across writes. */
 export class LeaderCaches {
   readonly known: KnownKeys;
-  readonly searches: CommitSearches = new CommitSearches();
+  readonly searches: CommitSearches;
   readonly #knowledge: RegionKnowledge;
 
   constructor(knowledge: RegionKnowledge, limits: TransactionLimits, clock: Clock) {
     this.known = new KnownKeys(limits, clock);
+    this.searches = new CommitSearches(limits);
     this.#knowledge = knowledge;
   }
 

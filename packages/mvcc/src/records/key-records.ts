@@ -56,6 +56,8 @@ export class KeyRecords {
   readonly #reader: RecordReader;
   readonly #histories: Histories;
   #lock: Lock | undefined | 'unread';
+  /** The newest commits by their starts, as far as `fateOf` has read them, and the commit that it would read next. */
+  #walk: { readonly commits: Map<bigint, bigint>; count: number; next: bigint } | undefined;
 
   /** `known` saves reading the lock, the head, and mostly the newest write record. */
   constructor(key: Uint8Array, name: string, reader: RecordReader, histories: Histories, known: KnownKey | undefined) {
@@ -291,6 +293,7 @@ export class KeyRecords {
     isExpiry = false,
   ): void {
     this.#assertFreeFor(start);
+    this.#walk = undefined;
     const { newest } = this;
     // A computed commit timestamp may be the start of another transaction that was rolled back here.
     const hidesRollback = newest.rollback >= commit && this.writeAt(commit)?.kind === 'rollback';
@@ -325,14 +328,17 @@ export class KeyRecords {
 
   /** The commit timestamp of the transaction that began at `start`; 0 for none. */
   #commitOf(start: bigint): bigint {
-    let walked = 0;
-    for (const { at, write } of this.#writes(start)) {
-      if (write.start === start) return at;
-      walked += 1;
-      if (walked < this.#histories.maxWalkedVersions || write.previous <= start) continue;
-      return this.#histories.commitAmongOlder(this.clusterKey, start, write.previous);
+    this.#walk ??= { commits: new Map(), count: 0, next: this.newest.commit };
+    const walk = this.#walk;
+    while (walk.next > start && !walk.commits.has(start)) {
+      if (walk.count >= this.#histories.maxWalkedVersions)
+        return this.#histories.commitAmongOlder(this.clusterKey, start, walk.next);
+      const write = this.writeAt(walk.next);
+      if (write !== undefined && !walk.commits.has(write.start)) walk.commits.set(write.start, walk.next);
+      walk.count += 1;
+      walk.next = write?.previous ?? 0n;
     }
-    return 0n;
+    return walk.commits.get(start) ?? 0n;
   }
 
   /** Records that are no rollbacks with a commit after `after`, newest first. */

@@ -32,26 +32,6 @@ export function readerOf(snapshot: RecordSnapshot): RecordReader {
   return { get: (family, key) => snapshot.getSync(family, key) };
 }
 
-/** The commit timestamp of the transaction that began at `start`, if it lies after `after` and up to `upTo`; else 0. */
-export async function seekCommit(
-  snapshot: RecordSnapshot,
-  clusterKey: Uint8Array,
-  { after, start, upTo }: { readonly start: bigint; readonly after: bigint; readonly upTo: bigint },
-): Promise<bigint> {
-  const head = decodeHead(await snapshot.get('write', clusterKey));
-  if (head.write && head.commit > after && head.commit <= upTo && decodeWrite(head.write).start === start)
-    return head.commit;
-  // The oldest first: a commit is mostly the first record after its start.
-  const range = { start: versionKeyOf(clusterKey, upTo), end: versionKeyOf(clusterKey, after), isReverse: true };
-  const found = await findVersion(
-    snapshot,
-    head,
-    range,
-    ({ write }) => write.start === start && write.kind !== 'rollback',
-  );
-  return found?.at ?? 0n;
-}
-
 /** The value that a put has written. */
 export async function valueIn(
   snapshot: RecordSnapshot,
