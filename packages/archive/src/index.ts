@@ -22,6 +22,5 @@ export { type RestoreBackupOptions, restoreBackup, resumedSource } from './resto
 export type { RestoreSource } from './restore/restore-source.ts';
 export { isForWholeCluster, type SchedulerSettings } from './restore/scheduler-settings.ts';
 export { MemoryTarget, type TargetCall } from './target/memory-target.ts';
-export type { WarningKind } from './write/archive-warnings.ts';
 export { ArchiveWriter, type WriterSurroundings } from './write/archive-writer.ts';
 export { Ledger } from './write/ledger.ts';

@@ -77,6 +77,7 @@ export async function openLocalDatabase(
   };
   const startArchive = async (options: LocalArchiveOptions, isChecked: boolean): Promise<void> => {
     try {
+      if (directory !== undefined) await (await import('./unused-copy.ts')).noteOpenedCopy(directory);
       const { LocalArchive } = await import('./local-archive.ts');
       archive = await LocalArchive.begin(store, { runtime, schedulerClient, localStore }, options);
       if (!isChecked || (await archive.whenStarted()) !== 'trial') return;

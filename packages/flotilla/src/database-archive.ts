@@ -119,10 +119,11 @@ export class DatabaseArchive {
   async startInCluster(reach: ClusterReach, signal: AbortSignal | undefined, close: Close): Promise<Close> {
     try {
       using calls = new ArchiveCalls(reach);
-      const { isFresh, takeOver } = this.claiming;
+      const { isFresh, isUnused, takeOver } = this.claiming;
       const status = await calls.start(this.settings, { isUnattended: true, allowsOutage: !isFresh, takeOver, signal });
       if (status === undefined) return close;
-      if (isFresh && this.restoresIfEmpty) await calls.flush({ timeoutMs: maxCloseMs, signal });
+      // On a disk that does not last, a write is safe only once the new chain has its full backup.
+      if (isUnused && this.restoresIfEmpty) await calls.flush({ timeoutMs: maxCloseMs, signal });
       return this.completedBefore(reach, close);
     } catch (error) {
       await close();

@@ -33,6 +33,7 @@ export async function openNode(
 ): Promise<Database> {
   const { advertise, certs, http, insecure = false, join, listen } = options;
   const { resolveStorageNodeConfig, startStorageNode } = await loadUnbundled('@flotilla/storage-node');
+  const { archiveWarningCodes } = await import('@flotilla/archive/calls');
   const config = resolveStorageNodeConfig({
     ...{ dataDir, listen, advertise, certs, insecure },
     join: Array.isArray(join) ? join.join(',') || undefined : join,
@@ -47,8 +48,7 @@ export async function openNode(
     signal: wait.signal,
     onWait: (waitsFor) => wait.begin(waitsFor),
     onArchiveWarning: (text, kind) => {
-      const code = kind === 'behind' ? 'FLOTILLA_ARCHIVE_BEHIND' : 'FLOTILLA_ARCHIVE_NOTE';
-      process.emitWarning(text, { type: 'FlotillaWarning', code });
+      process.emitWarning(text, { type: 'FlotillaWarning', code: archiveWarningCodes[kind] });
     },
   });
   if (wait.signal.aborted) await node.close();

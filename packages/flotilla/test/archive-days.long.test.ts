@@ -1,9 +1,11 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { ArchiveCalls } from '@flotilla/archive/calls';
+import { restoreNames } from '@flotilla/engine';
 import { ProcessUnderTest } from '@flotilla/test-harness';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { type Database, type OpenOptions, open, restore } from '../src/index.ts';
@@ -200,7 +202,7 @@ test('a restore that was killed while it moved its database is not opened, and i
   expect(await countOf(await openAt(at('half'), { archive: { url: archive, restore: 'ifEmpty' } }))).toBe(1);
 });
 
-test('a start that was killed leaves a copy that catches up, and no report of lost writes', async () => {
+test('a start that was killed leaves a copy that catches up unless it has served since, and no report of lost writes', async () => {
   const { archive, at } = await place();
   const options = { archive: { url: archive, restore: 'ifEmpty' } } as const;
   const warnings = warningTexts();
@@ -210,9 +212,34 @@ test('a start that was killed leaves a copy that catches up, and no report of lo
   await startProgram(
     `import { open } from 'flotilla'; ${dying} await open('${at('killed')}', ${JSON.stringify(options)});`,
   ).ended;
+  await cp(at('killed'), at('served'), { recursive: true });
   expect(await addOrder(at('second'), options)).toBe(2);
   expect(await addOrder(at('killed'), options)).toBe(3);
   expect(warnings.filter((text) => !/has taken over/.test(text))).toEqual([]);
+
+  // Release 0.5 serves, and leaves the note of the unused copy where it is.
+  const notePath = join(at('served'), restoreNames.unused);
+  const note = await readFile(notePath);
+  const earlier = await openAt(at('served'));
+  await earlier.collection('orders').put('only here', 1);
+  await earlier.close();
+  await writeFile(notePath, note);
+  await openAt(at('served'), options).then(
+    (db) => db.close(),
+    (error) => expect(error).toMatchObject({ name: 'BackupError' }),
+  );
+  expect(await (await openAt(at('served'))).collection('orders').get('only here')).toBe(1);
+});
+
+test('a node on a restored copy serves only once the archive has its full backup', async () => {
+  const { archive, at } = await place();
+  warningTexts();
+  await addOrder(at('first'), { archive });
+  await restore(archive, at('copy'));
+  const flush = vi.spyOn(ArchiveCalls.prototype, 'flush');
+  onTestFinished(() => flush.mockRestore());
+  await openAt(at('copy'), { listen: '127.0.0.1:0', archive: { url: archive, restore: 'ifEmpty' } });
+  expect(flush.mock.settledResults[0]?.value?.fullBackupMs).toBeGreaterThan(0);
 });
 
 test('a restore that is killed at its first request guards its directory, and keeps its moment', async () => {

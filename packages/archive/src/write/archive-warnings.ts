@@ -5,7 +5,7 @@ import { StandingError } from '../claim/standing.ts';
 import type { Failure, Progress } from './progress.ts';
 
 /** `behind` means that writes do not reach the archive. A `note` tells anything else that the operator has to know. */
-export type WarningKind = 'behind' | 'note';
+type WarningKind = 'behind' | 'note';
 
 /** Hears what the operator of an archive has to know. */
 export type Warn = (text: string, kind: WarningKind) => void;
