@@ -142,6 +142,8 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
   opened.push({ close: members.follow(host) });
   opened.push(relayToStores(member, clusterAddresses, runtime));
   if (runtime.certificates !== undefined) opened.push(followUsers(member, access, runtime));
+  // The next leader is elected while this port still serves, and callers learn here where to go.
+  opened.push({ close: () => member.handOver() });
   return {
     member,
     listen,

@@ -304,7 +304,7 @@ function runOf(
 
 /**
  * Transfers leadership first, so that the cluster need not wait for an election; a store that has failed cannot, and is not given. Then
- * closes the servers, then their dependencies.
+ * closes the servers, then their dependencies. The scheduler goes before the regions, whose new leaders need its timestamps at once.
  */
 async function stop(
   { config, runtime, cleanup, host, probe }: StartContext & { readonly host: SchedulerHost },
@@ -314,9 +314,11 @@ async function stop(
   probe.phase = 'stopping';
   if (store !== undefined && config.shutdownTimeoutMs > 0) {
     using deadline = new Deadline(runtime, { timeoutMs: config.shutdownTimeoutMs });
+    store.announceStop?.();
     // This node may be the last, or the only one.
     await archive.finish(config.shutdownTimeoutMs / 3);
-    await Promise.all([store.transferLeadershipAway(deadline.signal), host.member?.handOver()]);
+    await host.member?.handOver();
+    await store.transferLeadershipAway(deadline.signal);
   }
   await cleanup.run();
 }

@@ -70,9 +70,7 @@ test('a database grows from one process to three nodes, and outlasts the first',
   await checkStage(first);
   expect(listeningPorts()).toBe(1);
   await expect(first.ready({ replicas: 3, timeoutMs: 500 })).rejects.toMatchObject({ code: 'deadlineExceeded' });
-  // The three nodes share one thread. While that is starved, the elections after the first node's close take some ten seconds.
-  const joining = { listen: anyPort, join: listen, timeoutMs: 60_000 };
-  const second = closedAfterTest(await open(await temporaryDirectory(), joining));
+  const second = closedAfterTest(await open(await temporaryDirectory(), { listen: anyPort, join: listen }));
   closedAfterTest(await open(await temporaryDirectory(), { listen: anyPort, join: [listen] }));
   await first.ready({ replicas: 3 });
   await using remote = await connect(listen);

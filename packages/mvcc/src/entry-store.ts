@@ -91,6 +91,11 @@ export class EntryStore {
     return this.feeds.subscribe(request, user) ?? this.#changes.awaitChange(request);
   }
 
+  /** Has the callers of `awaitChange` ask again. */
+  endWaits(): void {
+    this.#changes.endWaits();
+  }
+
   /** Takes in that a restore has written records into a region, so that what the leader remembers of it no longer holds. */
   noteRestored(regionId: number): void {
     this.#steps.caches.forget(regionId);

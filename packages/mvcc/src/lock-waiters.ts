@@ -38,7 +38,7 @@ export class LockWaiters {
     for (const end of [...(this.#waiting.get(keyText(clusterKey)) ?? [])]) end();
   }
 
-  close(): void {
+  wakeAll(): void {
     for (const waiting of [...this.#waiting.values()]) for (const end of [...waiting]) end();
   }
 }

@@ -136,11 +136,21 @@ export class TransactionStore {
   close(): void {
     this.#isClosed = true;
     this.#claims.close();
-    this.#steps.waiters.close();
+    this.#steps.waiters.wakeAll();
     this.entries.close();
     this.nearby.close();
     this.#backgroundScans.close();
     this.#arbiter?.close();
+  }
+
+  /**
+   * Takes in that some regions are no longer led here. Their locks now end at another store, so all calls that wait here are answered, and their
+   * clients ask again.
+   */
+  noteLeadershipLost(regionIds: readonly number[]): void {
+    for (const regionId of regionIds) this.#claims.forget(regionId);
+    this.#steps.waiters.wakeAll();
+    this.entries.endWaits();
   }
 
   figures(): TransactionFigures {

@@ -109,6 +109,11 @@ export class RawNode {
     return this.#raft.ownRemovalIndex > 0;
   }
 
+  /** The member that this leader is handing leadership to; 0 is none. */
+  get transferee(): number {
+    return this.#raft.transferee;
+  }
+
   /** Lets one tick pass. On an idle node, the increment of a counter or two. */
   tick(): void {
     tick(this.#raft);
@@ -122,6 +127,11 @@ export class RawNode {
     const raft = this.#raft;
     raft.electionElapsed = raft.role === 'leader' ? 0 : silentTicks;
     if (raft.role === 'leader') heartbeat(raft);
+  }
+
+  /** Has a leader send its heartbeats now. */
+  ping(): void {
+    if (this.isLeader) heartbeat(this.#raft);
   }
 
   /** Has a follower count its leader as silent for an election timeout, unless the silence has been longer already. */

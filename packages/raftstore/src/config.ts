@@ -117,7 +117,7 @@ export interface RaftStoreConfig {
   readonly maxLeaderMissingMs: number;
   /** A member that its leader has not heard of for so long is reported to the scheduler as down. */
   readonly maxPeerDownMs: number;
-  /** Leadership is not handed to a peer whose log ends further behind: proposals would wait too long for it. */
+  /** Leadership is not handed to a peer whose log ends further behind, or that has more entries yet to apply: calls would wait too long for it. */
   readonly maxTransferLagEntries: number;
   /**
    * Takes a change of membership although the voters it leaves may be no quorum; for an operator who knows better. Without
@@ -230,7 +230,7 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   maxInflightMessages: 256,
   maxLeaderMissingMs: 10_000,
   maxPeerDownMs: 600_000,
-  maxTransferLagEntries: 1024,
+  maxTransferLagEntries: 128,
   allowUnsafeMemberChanges: false,
   minFreeDiskBytes: 128 * mib,
   diskCheckIntervalMs: 1_000,

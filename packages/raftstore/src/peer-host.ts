@@ -132,11 +132,11 @@ export function createPeerHost(services: StoreServices, options: PeerHostOptions
 }
 
 function send(
-  { metrics }: StoreServices,
+  { metrics, stopping }: StoreServices,
   { raftWorker, transport }: PeerHostOptions,
   message: raft_serverpb.RaftMessage,
 ): void {
-  if (transport.send(message) === 'accepted') {
+  if (transport.send(stopping.mark(message)) === 'accepted') {
     metrics.raftMessagesSent += 1;
     return;
   }

@@ -53,6 +53,8 @@ export interface RaftStore extends Required<RaftStoreHandle> {
    * lease relies on followers waiting.
    */
   suspect(storeId: number): void;
+  /** Says that this store is about to close. From now on other stores hand it no leadership, and its replicas campaign last. */
+  announceStop?(): void;
 }
 
 /** Which region to split, and where. */

@@ -240,6 +240,10 @@ export class RunningStore implements RaftStore {
     return this.#wiring.diskHealth.trouble;
   }
 
+  announceStop(): void {
+    if (this.health.value.status === 'serving') this.#wiring.announceStop();
+  }
+
   transferLeadershipAway(signal: AbortSignal): Promise<void> {
     const { config, runtime } = this.#options;
     return drainLeaders({
@@ -247,7 +251,7 @@ export class RunningStore implements RaftStore {
       transfer: (peer, toPeerId) => this.#transfer(peer, toPeerId),
       changes: this.leadershipChanges,
       timers: runtime.timers,
-      retryMs: config.tickIntervalMs * config.electionTicks,
+      config,
       signal,
     });
   }

@@ -56,7 +56,7 @@ export interface RaftStoreHandle {
   status(regionId?: number): readonly flotillapb.RegionStatus[];
   /** Leadership of this store's peers as it changes, one array per batch. */
   readonly leadershipChanges: Observable<readonly LeadershipChange[]>;
-  /** Hands leadership of every region to another store where one can take it; resolves when done or when the signal aborts. */
+  /** Hands leadership of every region to another store where one can take it; resolves when those are elected, or when the signal aborts. */
   transferLeadershipAway(signal: AbortSignal): Promise<void>;
   /** Answers what is pending, ends the workers, closes nothing that was passed in. */
   close(): Promise<void>;

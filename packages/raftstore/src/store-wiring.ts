@@ -36,6 +36,7 @@ import type { SnapshotDirectory } from './snapshot/snapshot-directory.ts';
 import { SnapshotManager } from './snapshot/snapshot-manager.ts';
 import { countingTransport } from './snapshot/snapshot-traffic.ts';
 import { PendingVotes } from './split/pending-votes.ts';
+import { StoppingStores } from './stopping-stores.ts';
 import { RaftStoreError } from './store-error.ts';
 import type { StoreLineage } from './store-lineage.ts';
 import type { StoreVersion } from './store-version.ts';
@@ -168,6 +169,7 @@ export class StoreWiring {
   deliver(message: raft_serverpb.RaftMessage): SendOutcome {
     this.metrics.raftMessagesReceived += 1;
     const fromStoreId = message.fromPeer?.storeId ?? 0;
+    this.host.stopping.hear(message);
     if (message.extra?.type === raft_serverpb.ExtraMessageType.StoreAlive) {
       this.#liveness.alive(fromStoreId, message.extra.incarnation);
       return 'accepted';
@@ -182,6 +184,11 @@ export class StoreWiring {
     const final = outcome === 'notFound' ? this.storeMailbox.send({ type: 'storeRaftMessage', message }) : outcome;
     if (final !== 'accepted') this.metrics.raftMessagesDropped += 1;
     return final;
+  }
+
+  /** Tells the stores that share a region with this one that it is about to stop. */
+  announceStop(): void {
+    for (const message of this.host.stopping.announce(this.#neighbours())) this.host.send(message);
   }
 
   /** Sends a peer one of the store's own commands, and resolves with the result. */
@@ -484,6 +491,7 @@ export class StoreWiring {
       metrics: this.metrics,
       snapshots: this.snapshots,
       liveness: this.#liveness,
+      stopping: new StoppingStores(this.#storeId),
       consistency: this.consistency,
       disk: this.disk,
       diskHealth: this.diskHealth,

@@ -5,8 +5,11 @@ import { metapb, schedulerpb } from '@flotilla/protocol';
 import { firstValueFrom } from 'rxjs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
+import { leaderHint } from '../src/leader-hint.ts';
 import { resolveGrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';
 import { GrpcSchedulerClient } from '../src/remote/grpc-scheduler-client.ts';
+import { SchedulerConnection } from '../src/remote/scheduler-connection.ts';
+import { SchedulerError } from '../src/scheduler-error.ts';
 import { clusterId, connectTo, deadAddress, FakeScheduler, runtime } from './fake-scheduler.ts';
 
 const { Scheduler, ErrorType } = schedulerpb;
@@ -247,4 +250,19 @@ describe('region heartbeats', () => {
     expect((await answer).regionId).toBe(2);
     expect(client.heartbeatCounts).toEqual({ sent: 2, dropped: 0, refused: 1 });
   });
+});
+
+test('a call goes at once to the leader that a refusal names, but pauses where members name each other', async () => {
+  const connection = new SchedulerConnection(['a:1', 'b:1'], runtime, resolveGrpcSchedulerClientConfig({}));
+  onTestFinished(() => connection.close());
+  const events: string[] = [];
+  vi.spyOn(connection, 'pause').mockImplementation(async (pauses) => void events.push(`pause ${pauses}`));
+  const hints = ['b:1', 'a:1', undefined, 'b:1'];
+  await connection.repeat(undefined, async () => {
+    events.push('attempt');
+    if (hints.length === 0) return;
+    const cause = Object.assign(new Error('refused'), { metadata: leaderHint(hints.shift()) });
+    throw new SchedulerError('unavailable', 'this member does not lead', { cause });
+  });
+  expect(events).toEqual(['attempt', 'attempt', 'pause 1', 'attempt', 'pause 2', 'attempt', 'attempt']);
 });

@@ -36,6 +36,7 @@ import { SchedulingControl } from './scheduling-control.ts';
 import { SerialRunner } from './serial-runner.ts';
 import { configuredSettings } from './settings/configured-settings.ts';
 import { PlacementStore } from './settings/placement-store.ts';
+import { copyState } from './state-copy.ts';
 import type { StateReader, StateStorage } from './state-storage.ts';
 import { checkStore, StoreRegistry, type StoreView, updatedByHeartbeat } from './store-registry.ts';
 import { type MemberPlaces, obstacleToRemoval } from './store-removal.ts';
@@ -188,10 +189,11 @@ export class SchedulerCore {
     const config = resolveSchedulerConfig(options.config);
     const writer = new DurableWriter(engine, runtime.logger);
     const clusterId = await openClusterIdentity(engine, writer, runtime, layoutVersionOf(engine));
-    const ids = await IdAllocator.open(engine, writer, config.idBatchSize);
-    const timestamps = await TimestampOracle.open(engine, writer, runtime, config.timestampWindowMs);
+    const state = await copyState(engine);
+    const ids = await IdAllocator.open(state, writer, config.idBatchSize);
+    const timestamps = await TimestampOracle.open(state, writer, runtime, config.timestampWindowMs);
     const core = new SchedulerCore(options, config, { clusterId, ids, timestamps, writer });
-    await core.#load(engine);
+    await core.#load(state);
     if (options.looksAfterRegions !== false) core.#lookAfterRegions();
     return core;
   }

@@ -10,6 +10,7 @@ async function startMembers() {
   const { timers } = world.createRuntime('world');
   const members: SchedulerMember[] = [];
   const disks = [new MemoryDisk(), new MemoryDisk(), new MemoryDisk()];
+  const engines = disks.map((disk) => new MemoryEngine(disk));
   const sick = new Set<number>();
   const network: MemberNetwork = {
     async send(address, clusterId, messages) {
@@ -18,11 +19,11 @@ async function startMembers() {
       return true;
     },
   };
-  for (const [at, disk] of disks.entries()) {
+  for (const [at, engine] of engines.entries()) {
     const address = `m${at}:1`;
     const [first] = members;
     const invitation: Invitation | undefined = first && (await answer(world, first.addMember('m', address, false)));
-    const own = { name: 'm', address, engine: new MemoryEngine(disk), runtime: world.createRuntime(address) };
+    const own = { name: 'm', address, engine, runtime: world.createRuntime(address) };
     members.push(await SchedulerMember.open({ ...own, network, invitation, isDiskSick: () => sick.has(at) }));
     await world.advance(500);
   }
@@ -33,7 +34,7 @@ async function startMembers() {
     disks[at]!.faults = { sync: () => timers.sleep(ms).then(() => undefined) };
   };
   expect(leader()).toBe(0);
-  return { leader, members, sick, slow, world };
+  return { engines, leader, members, sick, slow, timers, world };
 }
 
 const forEver = 1e9;
@@ -79,4 +80,24 @@ test('the leader tells for how long a follower has stored nothing', async () => 
   await world.advance(3_000);
   const behind = members[0]!.describeMembers().map(({ behindMs = 0 }) => behindMs > 2_000);
   expect(behind).toEqual([false, false, true]);
+});
+
+test('an heir serves after one read of its database, however long a busy process takes for each', async () => {
+  const { engines, leader, members, timers, world } = await startMembers();
+  const readMs = 100;
+  for (const engine of engines) {
+    const [get, scan, iterate] = [engine.get.bind(engine), engine.scan.bind(engine), engine.iterate.bind(engine)];
+    engine.get = (...args) => timers.sleep(readMs).then(() => get(...args));
+    engine.scan = (...args) => timers.sleep(readMs).then(() => scan(...args));
+    engine.iterate = async function* (...args) {
+      await timers.sleep(readMs);
+      yield* iterate(...args);
+    };
+  }
+  const beganMs = world.nowMs;
+  await answer(world, members[0]!.handOver());
+  await answer(world, Promise.all(members.map((member) => member.whenLeaderChanged())));
+  expect(leader()).toBeGreaterThan(0);
+  await answer(world, members[leader()]!.core!.timestamps.allocate());
+  expect(world.nowMs - beganMs).toBeLessThan(1.5 * readMs);
 });

@@ -4,6 +4,7 @@ import { Connection } from '@flotilla/rpc/client';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import type { Invitation, SchedulerMember } from '@flotilla/scheduler';
 import { GrpcSchedulerClient, OperatorClient } from '@flotilla/scheduler-client';
+import type { ServiceError } from '@grpc/grpc-js';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { MemberRaft } from '../../scheduler/src/member/member-raft.ts';
 import { eventually } from '../../test-harness/test/until.ts';
@@ -85,6 +86,29 @@ describe('members of a scheduler', () => {
     });
     await people.removeMember(lost.member.memberId);
     expect(await people.listMembers()).toHaveLength(2);
+  });
+
+  test('answer each call during a hand-over with the new leader, or with its address', async () => {
+    const { processes, people } = await startThree();
+    const former = leaderOf(processes);
+    const before = await former.member.core!.timestamps.allocate();
+    const request = { header: { clusterId: people.clusterId }, count: 1 };
+    const patience = { connectTimeoutMs: 60_000, keepaliveTimeMs: 60_000, keepaliveTimeoutMs: 60_000 };
+    const [atFormer, ...atOthers] = [former, ...processes.filter((each) => each !== former)].map(
+      ({ address }) => new Connection({ address, clusterId: undefined, ...patience, channelOptions: {}, runtime }),
+    );
+    for (const connection of [atFormer!, ...atOthers]) {
+      onTestFinished(() => connection.close());
+      await connection.ready();
+    }
+    const handingOver = former.member.handOver();
+    const refused = await atFormer!.call(schedulerpb.Scheduler.allocTimestamps, request, {});
+    const [hint] = (refused as { cause: ServiceError }).cause.metadata.get('flotilla-scheduler-leader');
+    const atHeir = atOthers.find(({ address }) => address === hint);
+    const served = await atHeir?.call(schedulerpb.Scheduler.allocTimestamps, request, {});
+    expect(served?.type === 'answered' && served.response.timestamp?.physical).toBeGreaterThan(before.physical);
+    await handingOver;
+    expect(former.member.leader?.memberId).toBe(leaderOf(processes).member.memberId);
   });
 
   test('are found through a process whose member was removed', async () => {

@@ -82,8 +82,13 @@ export class ChangeReads {
     });
   }
 
-  close(): void {
+  /** Has the callers of `awaitChange` ask again. */
+  endWaits(): void {
     for (const end of [...this.#waits]) end(maxTimestamp);
+  }
+
+  close(): void {
+    this.endWaits();
     this.#budget.close();
   }
 

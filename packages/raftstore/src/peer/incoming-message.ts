@@ -62,6 +62,8 @@ export function handleRaftMessage(
   }
   if (message.isDamaged) peer.damagedMembers.add(fromPeer.id);
   else peer.damagedMembers.delete(fromPeer.id);
+  if (message.isBehind === true) peer.membersBehind.add(fromPeer.id);
+  else peer.membersBehind.delete(fromPeer.id);
   if (peer.isResuming) {
     if (!takeReplacement(peer, message)) return;
   } else if (message.message.msgType === eraftpb.MessageType.MsgSnapshot && !claimRange(peer, message.message)) {

@@ -27,10 +27,12 @@ export function transferLeader(peer: Replica, target: metapb.Peer, reply: Reply)
   return undefined;
 }
 
-/** The voter that could lead soonest: alive, in no need of a snapshot, and with most of the log. */
+/** The voter that could lead soonest: alive, in no need of a snapshot, not behind in applying, and with most of the log. */
 export function bestSuccessor(peer: Replica): number | undefined {
   let best: ProgressStatus | undefined;
-  for (const progress of successorsOf(peer)) {
+  const successors = successorsOf(peer);
+  const ready = successors.filter(({ id }) => !peer.membersBehind.has(id));
+  for (const progress of ready.length > 0 ? ready : successors) {
     if (best === undefined || progress.match > best.match) best = progress;
   }
   return best?.id;
@@ -65,7 +67,7 @@ function ableVotersOf(peer: Replica): ProgressStatus[] {
   return peer.node.status().progress.filter((progress) => {
     const member = findPeer(peer.region, progress.id);
     if (member === undefined || member.id === peer.meta.id || !mayLead(member)) return false;
-    if (isOnFullDisk(peer, member.id)) return false;
+    if (isOnFullDisk(peer, member.id) || peer.context.stopping.has(member.storeId)) return false;
     return isAlive(peer, progress) && !needsSnapshot(peer, progress) && !peer.damagedMembers.has(progress.id);
   });
 }
@@ -82,6 +84,11 @@ function checkTarget(peer: Replica, targetId: number): errorpb.Error | undefined
   if (needsSnapshot(peer, progress)) return serverIsBusy(`peer ${targetId} needs a snapshot first`);
   if (peer.damagedMembers.has(targetId)) return serverIsBusy(`peer ${targetId} is damaged and has to be rebuilt first`);
   if (isOnSickDisk(peer, targetId)) return serverIsBusy(`peer ${targetId} is on a disk that hangs or is slow`);
+  const { stopping } = peer.context;
+  if (stopping.has(member.storeId)) return serverIsBusy(`peer ${targetId} is on a store that stops`);
+  // A successor that lags still serves sooner than one that has to be elected.
+  if (stopping.isStopping) return undefined;
+  if (peer.membersBehind.has(targetId)) return serverIsBusy(`peer ${targetId} has many entries yet to apply`);
   const lag = peer.node.lastIndex - progress.match;
   if (lag <= peer.context.config.maxTransferLagEntries) return undefined;
   return serverIsBusy(`peer ${targetId} is ${lag} entries behind`);

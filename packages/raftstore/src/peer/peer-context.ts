@@ -22,6 +22,7 @@ import type { SchedulerMessage } from '../scheduler-worker/message.ts';
 import type { SnapshotManager } from '../snapshot/snapshot-manager.ts';
 import type { RegionSize } from '../split/region-size.ts';
 import type { SplitCheckTask } from '../split-check-worker/message.ts';
+import type { StoppingStores } from '../stopping-stores.ts';
 import type { SnapshotInstall } from './snapshot-install.ts';
 
 /** A new region that a split has made. */
@@ -58,6 +59,7 @@ export interface StoreServices {
   readonly feeds: ChangeFeeds;
   /** Which of the stores are alive that this one has hibernating regions with. */
   readonly liveness: StoreLiveness;
+  readonly stopping: StoppingStores;
 }
 
 /** All that a peer may use of its store. */

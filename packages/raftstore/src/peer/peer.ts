@@ -105,6 +105,7 @@ export class Peer implements AppliedReplica {
   /** Other members that the scheduler has told of, before the region lists them here. */
   readonly introduced = new Map<number, metapb.Peer>();
   readonly damagedMembers = new Set<number>();
+  readonly membersBehind = new Set<number>();
   /** The latest conf_ver in messages received while the region was unknown here. This peer is a member as of that conf_ver. */
   introducedConfVer = 0;
   introducedStart: RegionStart | undefined;
@@ -292,7 +293,7 @@ export class Peer implements AppliedReplica {
   /** A base tick has passed. */
   tick(): void {
     if (this.isDestroying) return;
-    this.node.setReluctant(this.context.diskHealth.isSick);
+    this.node.setReluctant(this.context.diskHealth.isSick || this.context.stopping.isStopping);
     // A region that is neither old nor new must not be led from here.
     if (!this.isResuming) this.node.tick();
     this.#followContact();
@@ -359,6 +360,7 @@ export class Peer implements AppliedReplica {
       diskFull: tellsOfFullDisk(this),
       deletesFollow: tellsOfDeletes(this, message),
       isUnanswered: this.leaderContact.tellsOfSilence(message) || undefined,
+      isBehind: this.node.commit - this.appliedIndex > this.context.config.maxTransferLagEntries || undefined,
     };
     if (message.type === 'MsgSnap') this.context.snapshots.send(raftMessage);
     else this.context.send(raftMessage);

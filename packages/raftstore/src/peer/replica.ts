@@ -60,6 +60,8 @@ export interface Replica {
   readonly isDamaged: boolean;
   /** The other members whose last message said that their data are damaged. */
   readonly damagedMembers: Set<number>;
+  /** The other members whose last message said that they have many committed entries yet to apply, as after a restart. */
+  readonly membersBehind: Set<number>;
   readonly node: RawNode;
   readonly storage: PeerStorage;
   readonly proposals: ProposalQueue;

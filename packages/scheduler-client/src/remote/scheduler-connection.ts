@@ -207,18 +207,23 @@ export class SchedulerConnection {
     return this.repeat(options.signal, (waitForReady) => this.call(method, request, { ...options, waitForReady }));
   }
 
-  /** Makes attempts, with growing pauses, for as long as another is worth it. */
+  /** Makes attempts, with growing pauses, for as long as another is worth it. A leader that a refusal names is asked at once, but not twice in a row. */
   async repeat<Result>(
     signal: AbortSignal | undefined,
     attempt: (isRepeated: boolean) => Promise<Result>,
   ): Promise<Result> {
     const startMs = this.#runtime.clock.monotonicMs();
+    let pauses = 0;
+    let isFollowingHint = false;
     for (let failures = 1; ; failures += 1) {
       try {
         return await attempt(failures > 1);
       } catch (error) {
         if (!this.isWorthAnother(error, failures, startMs)) throw error;
-        await this.pause(failures, signal);
+        isFollowingHint = !isFollowingHint && memberRefusal(error)?.leader !== undefined;
+        if (isFollowingHint) continue;
+        pauses += 1;
+        await this.pause(pauses, signal);
       }
     }
   }

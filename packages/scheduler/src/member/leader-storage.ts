@@ -26,8 +26,9 @@ export class LeaderStorage implements StateStorage {
 
   readonly isLeading = (): boolean => this.#failure === undefined && this.#raft.isLeading(this.term);
 
-  get(key: Uint8Array): Promise<Uint8Array | undefined> {
-    return this.#engine.get(key);
+  /** Without a turn of the event loop, since the cluster waits for its new leader. */
+  async get(key: Uint8Array): Promise<Uint8Array | undefined> {
+    return this.#engine.getSync(key);
   }
 
   scan(options: ScanOptions): Promise<KeyValue[]> {

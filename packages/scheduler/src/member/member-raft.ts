@@ -93,6 +93,10 @@ export class MemberRaft {
   #isEager = true;
   #ticksWithoutLeader = 0;
   #ticksUntilHandOver = 0;
+  /** How much longer the election that this member has last heard of is expected to end soon. */
+  #electionTicksLeft = 0;
+  /** The last term in which this member was elected. */
+  #electedTerm = 0;
   /** The member that leadership was last offered to because of the disk. */
   #lastHeir: number;
   #changedAtMs = Number.NEGATIVE_INFINITY;
@@ -144,6 +148,12 @@ export class MemberRaft {
     return this.#node.hasLeader ? this.#node.leader : 0;
   }
 
+  /** Whether leadership is being handed over, or votes are being cast. Each ends within an election timeout. */
+  get isChangingLeader(): boolean {
+    const { hasLeader, transferee } = this.#node;
+    return !this.#isStopped && (transferee !== 0 || (!hasLeader && this.#electionTicksLeft > 0));
+  }
+
   status(): Status {
     return this.#node.status();
   }
@@ -173,7 +183,11 @@ export class MemberRaft {
 
   /** Takes in a message of another member. */
   receive(message: Message): void {
-    this.#step((node) => node.step(message));
+    this.#step((node) => {
+      node.step(message);
+      const isOfElection = message.type === 'MsgVote' || message.type === 'MsgTimeoutNow';
+      if (isOfElection && !node.hasLeader) this.#electionTicksLeft = memberTiming.electionTicks;
+    });
   }
 
   /**
@@ -233,6 +247,7 @@ export class MemberRaft {
   /** Leaves ticks out while nobody can be elected. Nobody who leads relies on a member that votes sooner. */
   #tick(): void {
     this.#watchDisk();
+    this.#electionTicksLeft = Math.max(0, this.#electionTicksLeft - 1);
     this.#ticksWithoutLeader = this.#node.hasLeader ? 0 : this.#ticksWithoutLeader + 1;
     const patience = Math.min(mostPatience, 1 + Math.floor(this.#ticksWithoutLeader / patienceTicks));
     if (this.#ticksWithoutLeader % patience === 0) this.#step((node) => node.tick());
@@ -273,6 +288,11 @@ export class MemberRaft {
     if (this.#isEager && this.#applied.index >= node.commit) {
       this.#isEager = false;
       if (this.#isSoleVoter) node.campaign();
+    }
+    if (node.isLeader && node.term !== this.#electedTerm) {
+      this.#electedTerm = node.term;
+      // Timestamps need the lease, which begins with the first heartbeats.
+      node.ping();
     }
     const outgoing = new Map<number, Message[]>();
     while (node.hasReady()) {

@@ -63,6 +63,8 @@ const aliveMs = 3000;
 /** A member that has lacked a committed change for this long would not take over in time. */
 const stuckMs = 1_000;
 const leadStepMs = 10_000;
+/** The longest that calls wait here for the next leader. */
+const successionMs = memberTiming.tickIntervalMs * memberTiming.electionTicks;
 const defaultDiskStallMs = 1_000;
 
 /**
@@ -95,6 +97,8 @@ export class SchedulerMember {
   #isClosed = false;
   #hasToldRemoval = false;
   #ending: Promise<unknown> = Promise.resolve();
+  /** The wait for the next leader, which all calls share. */
+  #succession: Promise<void> | undefined;
 
   private constructor(options: SchedulerMemberOptions, log: MemberLog, members: MemberTable) {
     this.#options = options;
@@ -240,6 +244,23 @@ export class SchedulerMember {
     });
   }
 
+  /**
+   * Resolves when a change of leader that is about to end has ended, or after an election timeout; `undefined` while there is none. A call
+   * that waits for this is then served, or learns where. A refusal would send its caller from member to member, with growing pauses.
+   */
+  whenLeaderChanged(): Promise<void> | undefined {
+    const isOver = (): boolean => {
+      const isOpening = this.#core === undefined && this.#raft.leader === this.#memberId;
+      return this.#isClosed || this.#failure !== undefined || !(isOpening || this.#raft.isChangingLeader);
+    };
+    if (isOver()) return undefined;
+    const plan = { policy: retryPolicies.inProcess, timeoutMs: successionMs };
+    this.#succession ??= poll(this.#options.runtime, plan, isOver).then(() => {
+      this.#succession = undefined;
+    });
+    return this.#succession;
+  }
+
   /** Takes in messages of another member of the cluster. */
   receive(clusterId: number, messages: readonly Message[]): void {
     if (clusterId !== this.clusterId) return;
@@ -344,18 +365,16 @@ export class SchedulerMember {
     if (this.#failure === undefined) this.#cores.complete();
   }
 
-  /** Asks another member to lead, if this one does; resolves when it does, or does not in time. */
+  /** Asks another member to lead, if this one does. Resolves when that member is elected, which may need this one's vote, or is not in time. */
   async handOver(): Promise<void> {
     const { progress, role } = this.#raft.status();
     const alive = progress.filter((each) => each.id !== this.#memberId && !each.isLearner && isAlive(each));
+    // A member that has only just stopped still counts as alive.
+    alive.sort((one, other) => other.match - one.match || one.inactiveTicks - other.inactiveTicks);
     const heir = alive.find(({ id }) => this.#raft.behindMsOf(id) < stuckMs) ?? alive[0];
     if (role !== 'leader' || heir === undefined) return;
     this.#transferLead(heir.id);
-    const plan = {
-      policy: retryPolicies.inProcess,
-      timeoutMs: memberTiming.tickIntervalMs * memberTiming.electionTicks,
-    };
-    await poll(this.#options.runtime, plan, () => this.#raft.status().role !== 'leader');
+    await poll(this.#options.runtime, { policy: retryPolicies.inProcess }, () => !this.#raft.isChangingLeader);
   }
 
   /** The heir gets the release of the timestamps with the log, and so gives out its own without a wait. */

@@ -68,7 +68,8 @@ const systemTime = { clock: systemClock, timers: createSystemTimers() };
 
 /**
  * All services of a scheduler that has members, on any process of the cluster. The leading member serves; any other process ends calls
- * with `UNAVAILABLE` and names the one that leads, so that every address of the cluster leads to its scheduler.
+ * with `UNAVAILABLE` and names the one that leads, so that every address of the cluster leads to its scheduler. While the leader
+ * changes, calls wait for the next one.
  */
 export function createMemberServices(options: MemberServicesOptions): GrpcService[] {
   const { askElsewhere = async () => undefined, context, cores, isLeftOut = () => false, member, onStranger } = options;
@@ -78,19 +79,20 @@ export function createMemberServices(options: MemberServicesOptions): GrpcServic
     return own === undefined || own.isRemoved || isLeftOut() ? ((await askElsewhere()) ?? own) : own;
   };
   const named = (core: SchedulerCore) => ({ core, context, onStranger, member: { name: '', clientUrls: [] } });
+  const leadership = { cores, known, whenLeaderChanged: () => member()?.whenLeaderChanged() };
   return [
     servedByLeader(
       Scheduler,
-      { cores, known, create: (core) => createSchedulerService(named(core)) },
+      { ...leadership, create: (core) => createSchedulerService(named(core)) },
       {
         getMembers: serveMembers(options, known),
       },
     ),
-    servedByLeader(Operators, { cores, known, create: (core) => createOperatorService({ core, context }) }),
-    servedByLeader(Scheduling, { cores, known, create: (core) => createSchedulingService({ core, context }) }),
+    servedByLeader(Operators, { ...leadership, create: (core) => createOperatorService({ core, context }) }),
+    servedByLeader(Scheduling, { ...leadership, create: (core) => createSchedulingService({ core, context }) }),
     servedByLeader(
       Members,
-      { cores, known, create: (core) => createMembersService(core, member, context) },
+      { ...leadership, create: (core) => createMembersService(core, member, context) },
       {
         deliver: serveClientStream(Members.deliver, context, async (requests) =>
           takeDelivery(await joinPieces(requests), options),
@@ -111,6 +113,7 @@ export function createMemberServices(options: MemberServicesOptions): GrpcServic
 interface LeaderOptions {
   readonly cores: Observable<SchedulerCore | undefined>;
   readonly known: () => Promise<KnownMembers | undefined>;
+  readonly whenLeaderChanged: () => Promise<void> | undefined;
   readonly create: (core: SchedulerCore) => GrpcService;
 }
 
@@ -119,7 +122,7 @@ type Handler = (call: unknown, callback?: unknown) => void;
 /** A service that is made anew for each scheduler that leads here; `own` methods are served always. */
 function servedByLeader(
   methods: object,
-  { cores, create, known }: LeaderOptions,
+  { cores, create, known, whenLeaderChanged }: LeaderOptions,
   own: GrpcService['implementation'] = {},
 ): GrpcService {
   let current: GrpcService | undefined;
@@ -135,12 +138,21 @@ function servedByLeader(
     const leader = () => leaderHintOf(known());
     if (!method.requestStream && !method.responseStream) {
       const refuse = async (): Promise<never> => Promise.reject(refusalOf(await leader()));
-      return [name, unaryHandlerOf((bytes, call) => (answerOf(current?.implementation[name]) ?? refuse)(bytes, call))];
+      const serving = () => answerOf(current?.implementation[name]) ?? refuse;
+      const handler = unaryHandlerOf(
+        (bytes, call) => whenLeaderChanged()?.then(() => serving()(bytes, call)) ?? serving()(bytes, call),
+      );
+      return [name, handler];
     }
     const refuse = refuseBy(method, leader);
+    const serving = () => (current?.implementation[name] ?? refuse) as Handler;
     const handler: Handler = (call, callback) => {
-      const serving = current?.implementation[name] as Handler | undefined;
-      (serving ?? (refuse as Handler))(call, callback);
+      const change = whenLeaderChanged();
+      if (change === undefined) return serving()(call, callback);
+      const stream = call as ServerDuplexStream<Buffer, unknown>;
+      // Without a listener, the error of a call whose caller is gone would end the process.
+      stream.on('error', () => {});
+      void change.then(() => stream.cancelled || serving()(call, callback));
     };
     return [name, handler];
   });

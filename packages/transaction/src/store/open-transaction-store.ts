@@ -60,7 +60,25 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
   };
   store.leadershipChanges.subscribe({ next: review, complete });
   store.regionChanges?.subscribe(review);
+  onLeadershipLost(store, (regionIds) => transactions.noteLeadershipLost(regionIds));
   return transactions;
+}
+
+/** Calls `listener` with the regions that the store has ceased to lead, once for each batch of changes. */
+function onLeadershipLost(store: OpenTransactionStoreOptions['store'], listener: (regionIds: number[]) => void): void {
+  const led = new Set(
+    store
+      .status()
+      .flatMap(({ leader, peer, region }) => (region && leader && leader.id === peer?.id ? [region.id] : [])),
+  );
+  store.leadershipChanges.subscribe((changes) => {
+    const lost: number[] = [];
+    for (const { isLocal, regionId } of changes) {
+      if (isLocal) led.add(regionId);
+      else if (led.delete(regionId)) lost.push(regionId);
+    }
+    if (lost.length > 0) listener(lost);
+  });
 }
 
 /** Changes of regions come in bursts, and one look at all regions serves a burst. */
