@@ -104,9 +104,9 @@ export class ChaosRun {
   }
 
   #startClients(cluster: ProcessCluster): ReturnType<typeof WorkloadProcess.start> {
-    const { seed, historyPath } = this.#options;
+    const { seed, historyPath, terminals } = this.#options;
     return WorkloadProcess.start(
-      { schedulerAddress: cluster.schedulerAddress, seed, clients, rate, historyPath },
+      { schedulerAddress: cluster.schedulerAddress, seed, clients, rate, terminals, historyPath },
       { launcher: this.#world.clientLauncher, onOddity: (text) => this.#blame('client', text) },
     );
   }
@@ -187,7 +187,7 @@ export class ChaosRun {
     const isWhole = !isCutShort();
     if (isWhole) await reshaping.end();
     this.#say(isWhole ? 'reading everything once more, waiting for rest, and comparing replicas' : 'ending');
-    const complaint = await workload.finish(isWhole);
+    const { complaint, orders } = await workload.finish(isWhole);
     if (complaint !== undefined) this.#blame('recovery', complaint);
     const unrest = isWhole
       ? await awaitRest(cluster, reshaping, Math.max(1, restByMs - wallMs()), this.#signal)
@@ -213,6 +213,7 @@ export class ChaosRun {
       originMs,
       isRead: isWhole && complaint === undefined,
       replicas,
+      orders,
       historyPath,
     };
   }

@@ -5,6 +5,8 @@ import { allFaultKinds, type FaultKind, faultKinds, isFaultKind } from './fault/
 export interface ChaosOptions {
   readonly minutes: number;
   readonly nodes: number;
+  /** Terminals of the order-entry application. */
+  readonly terminals: number;
   /** A whole number below 2^32. */
   readonly seed: number;
   readonly faults: readonly FaultKind[];
@@ -40,6 +42,7 @@ The subcommands archive, busy, everything, large-requests, life, partitions and 
 
   --minutes M        how long there are faults, 0.1 to 120 (2)
   --nodes N          storage nodes, 3 to 5; replicas move only among 4 or more (4)
+  --terminals N      terminals of the order-entry application, 1 to 256 (4)
   --seed S           draws the faults and what the clients do (a new one, which is printed)
   --faults LIST      kinds of faults, by commas (all that this machine allows)
   --history FILE     where the history goes, as NDJSON (a file in the temporary directory)
@@ -62,6 +65,7 @@ export function parseOptions(args: readonly string[], defaults: OptionDefaults):
       options: {
         minutes: { type: 'string', default: '2' },
         nodes: { type: 'string', default: '4' },
+        terminals: { type: 'string', default: '4' },
         seed: { type: 'string', default: String(defaults.seed) },
         faults: { type: 'string', default: allFaultKinds.join(',') },
         history: { type: 'string' },
@@ -85,6 +89,7 @@ export function parseOptions(args: readonly string[], defaults: OptionDefaults):
   };
   const minutes = number('minutes', 0.1, most.minutes, false);
   const nodes = number('nodes', 3, 5, true);
+  const terminals = number('terminals', 1, 256, true);
   const seed = number('seed', 0, most.seed, true);
   const faults = parseFaults(String(values['faults']), complaints);
   if (complaints.length > 0) return { type: 'invalid', complaints };
@@ -92,7 +97,7 @@ export function parseOptions(args: readonly string[], defaults: OptionDefaults):
   const summaryPath = values['summary-file'] as string | undefined;
   return {
     type: 'run',
-    options: { minutes, nodes, seed, faults, historyPath, summaryPath, isKept: values['keep'] === true },
+    options: { minutes, nodes, terminals, seed, faults, historyPath, summaryPath, isKept: values['keep'] === true },
   };
 }
 

@@ -19,6 +19,7 @@ it('runs two minutes of four nodes with every fault unless told otherwise', () =
   expect(options()).toEqual({
     minutes: 2,
     nodes: 4,
+    terminals: 4,
     seed: 99,
     faults: allFaultKinds,
     isKept: false,

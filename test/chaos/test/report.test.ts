@@ -22,6 +22,7 @@ const clean: RunRecord = {
   originMs: 5_000,
   isRead: true,
   replicas: { checker: 'replica hashes', outcome: 'valid', steps: 3 },
+  orders: { acknowledged: 9, failed: 2, unknown: 1, faults: [] },
   historyPath: 'a-history',
 };
 
@@ -59,11 +60,11 @@ function endingWith(value: string | null, elements: number[]): Operation[] {
 
 it('passes what is clean, and tells what there was', () => {
   const { passed, failed, lines } = reportRun(clean, endingWith('a', [1, 2]));
-  expect({ passed, failed }).toEqual({ passed: 16, failed: 0 });
+  expect({ passed, failed }).toEqual({ passed: 17, failed: 0 });
   expect(lines).toContain('operations   6 checked: 4 ok, 1 failed, 1 unknown');
   expect(lines).toContain('regions      4');
   expect(lines).toContain('history      a-history');
-  expect(lines.at(-1)).toBe('16 passed, 0 failed');
+  expect(lines.at(-1)).toBe('17 passed, 0 failed');
 });
 
 it('tells the longest time without an acknowledged write', () => {
@@ -85,7 +86,7 @@ it.each([
   expect(lines.filter((line) => line.startsWith('FAIL'))).toEqual(names.map((name) => `FAIL ${name}`));
   expect(failed).toBe(names.length);
   expect(lines.filter((line) => line.includes('process '))).not.toEqual([]);
-  expect(lines.at(-1)).toBe(`${16 - names.length} passed, ${names.length} failed`);
+  expect(lines.at(-1)).toBe(`${17 - names.length} passed, ${names.length} failed`);
 });
 
 it.each(['processViolations', 'recoveryViolations', 'clientViolations'] as const)('fails for %s', (which) => {
@@ -94,13 +95,20 @@ it.each(['processViolations', 'recoveryViolations', 'clientViolations'] as const
   expect(lines).toEqual(expect.arrayContaining(['       one', '       thing', '       another']));
 });
 
+it('fails for a broken consistency condition of order entry', () => {
+  const orders = { ...clean.orders, faults: ['a sum is wrong'] };
+  const { failed, lines } = reportRun({ ...clean, orders }, endingWith('a', [1]));
+  expect(failed).toBe(1);
+  expect(lines).toEqual(expect.arrayContaining(['orders       9 ok, 2 failed, 1 unknown', '       a sum is wrong']));
+});
+
 it('does not judge last reads that were never made', () => {
   const operations = history((recorder) => recorder.invoke(1, 'put', 'r', 'a').ok());
   const { passed, failed, lines } = reportRun(
     { ...clean, isRead: false, replicas: undefined, unrest: undefined },
     operations,
   );
-  expect({ passed, failed }).toEqual({ passed: 12, failed: 0 });
+  expect({ passed, failed }).toEqual({ passed: 13, failed: 0 });
   expect(lines.join()).not.toContain('final values');
 });
 

@@ -31,7 +31,7 @@ test('a short run ends with a verdict, its history, and a summary', async () => 
   const { code, output } = await run.ended;
   const text = output.toString();
   expect(text).toContain('seed 1: the same plan again with --seed 1 --nodes 4');
-  expect(text).toMatch(/\n15 passed, 0 failed\n$/);
+  expect(text).toMatch(/\n16 passed, 0 failed\n$/);
   expect(code).toBe(0);
   const [, checked = ''] = /^operations +([\d,]+) checked/m.exec(text) ?? [];
   const operations = pairEvents(parseHistory(readFileSync(history, 'utf8')));
@@ -64,7 +64,7 @@ test('Ctrl-C ends everything, with the verdict so far', async () => {
   expect(processesNaming(directory).length).toBeGreaterThanOrEqual(3);
   const { code, output } = await run.stop('SIGINT');
   const text = output.toString();
-  expect(text).toMatch(/\n12 passed, 0 failed\n$/);
+  expect(text).toMatch(/\n13 passed, 0 failed\n$/);
   expect(text).toMatch(/^ {2}kill-node /m);
   expect(code).toBe(0);
   expect(processesNaming(directory)).toEqual([]);

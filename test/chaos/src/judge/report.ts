@@ -34,6 +34,7 @@ export function reportRun(record: RunRecord, operations: readonly Operation[]): 
       ...record.notices.map((notice) => `note         ${notice}`),
       `operations   ${describeOperations(operations)}`,
       `collection   ${describeOperations(operations.filter(isOfCollection))}`,
+      `orders       ${record.orders.acknowledged} ok, ${record.orders.failed} failed, ${record.orders.unknown} unknown`,
       `regions      ${record.regions ?? 'nobody could be asked'}`,
       `merges       ${record.reshapes.merges}`,
       `moves        ${record.reshapes.moves ?? 'none: replicas can move only among four nodes or more'}`,
@@ -68,6 +69,7 @@ function checksOf(record: RunRecord, operations: readonly Operation[], acked: nu
   return [
     proof,
     ...judged,
+    { name: 'the consistency conditions of order entry', complaints: record.orders.faults },
     { name: 'processes end only when something is wrong', complaints: record.processViolations },
     { name: 'the cluster recovers from each fault', complaints: record.recoveryViolations },
     { name: 'clients answer as they promise', complaints: record.clientViolations },

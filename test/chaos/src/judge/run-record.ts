@@ -1,5 +1,6 @@
 import type { Verdict } from '@flotilla/test-harness';
 import type { Reshapes } from '../reshaping.ts';
+import type { OrdersRecord } from '../workload/message.ts';
 import type { FaultWindow } from './unavailability.ts';
 
 /** The actions and findings of a run, beside its history. */
@@ -25,5 +26,6 @@ export interface RunRecord {
   readonly isRead: boolean;
   /** Whether replicas are equal in the end; undefined for a run that was ended early. */
   readonly replicas: Verdict | undefined;
+  readonly orders: OrdersRecord;
   readonly historyPath: string;
 }

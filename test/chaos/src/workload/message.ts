@@ -1,3 +1,5 @@
+import type { OrdersOutcome } from '@flotilla/test-harness/orders';
+
 /** The options of the workload. */
 export interface WorkloadOptions {
   readonly schedulerAddress: string;
@@ -6,6 +8,8 @@ export interface WorkloadOptions {
   readonly clients: number;
   /** Operations of all clients in a second, when nothing is in the way. */
   readonly rate: number;
+  /** Terminals of the order-entry application. */
+  readonly terminals: number;
   readonly historyPath: string;
 }
 
@@ -24,6 +28,18 @@ export interface WorkloadProgress {
   readonly ackedAtMs: number;
 }
 
+/** The transactions of the order-entry application by their outcome, and the consistency conditions that were broken. */
+export interface OrdersRecord extends Readonly<Record<OrdersOutcome, number>> {
+  readonly faults: readonly string[];
+}
+
+/** How the workload has ended. */
+export interface WorkloadEnd {
+  /** Why the last reads are not in the history though they were asked for. */
+  readonly complaint: string | undefined;
+  readonly orders: OrdersRecord;
+}
+
 /** A message from the workload to the run. */
 export type WorkloadReport =
   /** The origin of the history's times, by `wallMs`. */
@@ -31,8 +47,8 @@ export type WorkloadReport =
   | { readonly type: 'progress'; readonly progress: WorkloadProgress }
   /** A client said something that its contract does not allow. */
   | { readonly type: 'oddity'; readonly text: string }
-  /** The history is complete; `complaint` says why the last reads are not in it though they were asked for. */
-  | { readonly type: 'finished'; readonly complaint: string | undefined };
+  /** The history is complete. */
+  | { readonly type: 'finished'; readonly end: WorkloadEnd };
 
 /** Milliseconds since the Unix epoch that never go back and that all processes of a machine share. */
 export function wallMs(): number {

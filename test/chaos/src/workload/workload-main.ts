@@ -25,8 +25,9 @@ async function take(order: WorkloadOrder): Promise<void> {
     return;
   }
   const running = await workload;
-  const complaint = await running?.finish(order.readsAll);
-  if (running !== undefined) report({ type: 'progress', progress: running.progress });
+  if (running === undefined) throw new Error('the clients were never started');
+  const end = await running.finish(order.readsAll);
+  report({ type: 'progress', progress: running.progress });
   // Ends the process once it has left.
-  process.send?.({ type: 'finished', complaint } satisfies WorkloadReport, () => process.exit(0));
+  process.send?.({ type: 'finished', end } satisfies WorkloadReport, () => process.exit(0));
 }

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { WorkloadOptions, WorkloadOrder, WorkloadProgress, WorkloadReport } from './message.ts';
+import type { WorkloadEnd, WorkloadOptions, WorkloadOrder, WorkloadProgress, WorkloadReport } from './message.ts';
 
 const program = fileURLToPath(new URL('./workload-main.js', import.meta.url));
 
@@ -17,7 +17,7 @@ export class WorkloadProcess {
   readonly #onOddity: (text: string) => void;
   readonly #ended: Promise<string>;
   #started: (originMs: number) => void = () => {};
-  #finished: (complaint: string | undefined) => void = () => {};
+  #finished: (end: WorkloadEnd) => void = () => {};
   #progress: WorkloadProgress = { ok: 0, failed: 0, unknown: 0, ackedAtMs: 0 };
 
   private constructor({ launcher, onOddity }: WorkloadPlacement) {
@@ -50,9 +50,9 @@ export class WorkloadProcess {
     return this.#progress;
   }
 
-  /** Has the clients stop and complete the history; resolves with why the last reads are missing, if they are. */
-  async finish(readsAll: boolean): Promise<string | undefined> {
-    const finished = new Promise<string | undefined>((resolve) => {
+  /** Has the clients stop and complete the history. */
+  async finish(readsAll: boolean): Promise<WorkloadEnd> {
+    const finished = new Promise<WorkloadEnd>((resolve) => {
       this.#finished = resolve;
     });
     this.#send({ type: 'finish', readsAll });
@@ -88,7 +88,7 @@ export class WorkloadProcess {
         this.#onOddity(report.text);
         return;
       case 'finished':
-        this.#finished(report.complaint);
+        this.#finished(report.end);
         return;
     }
   }

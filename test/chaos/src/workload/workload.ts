@@ -7,7 +7,14 @@ import { formatHistory, HistoryRecorder } from '@flotilla/test-harness';
 import { createTransactionClient, type TransactionClient } from '@flotilla/transaction';
 import { CollectionClients } from './collection-clients.ts';
 import { elementKey, registerKeys, registerPrefix, registersAtOnce, setPrefix } from './key-space.ts';
-import { type WorkloadOptions, type WorkloadProgress, type WorkloadReport, wallMs } from './message.ts';
+import {
+  type WorkloadEnd,
+  type WorkloadOptions,
+  type WorkloadProgress,
+  type WorkloadReport,
+  wallMs,
+} from './message.ts';
+import { OrderTerminals } from './order-terminals.ts';
 import { finalProcess, firstTransactor, patientReader, registerScanner, setReader } from './process-number.ts';
 import { RecordedClient, type Recording, Tally } from './recorded-client.ts';
 import { RecordedTransactions } from './recorded-transactions.ts';
@@ -50,6 +57,7 @@ export class Workload {
   readonly #transactionClient: TransactionClient<string>;
   readonly #transactions: RecordedTransactions;
   readonly #collection: CollectionClients;
+  readonly #orders: OrderTerminals;
   readonly #history: HistoryRecorder;
   readonly #tally = new Tally();
   readonly #stopping = new AbortController();
@@ -85,6 +93,7 @@ export class Workload {
     this.#transactionClient = createTransactionClient({ schedulerClient: scheduler, runtime, encoding: 'text' });
     this.#transactions = new RecordedTransactions(this.#transactionClient, recording, this.#tally);
     this.#collection = new CollectionClients(scheduler, runtime, recording, this.#stopping.signal);
+    this.#orders = new OrderTerminals(scheduler, runtime, recording.onOddity);
   }
 
   /** Connects, and starts the clients. */
@@ -95,6 +104,7 @@ export class Workload {
   ): Promise<Workload> {
     const scheduler = await GrpcSchedulerClient.connect({ endpoints: [options.schedulerAddress], runtime });
     const workload = new Workload(options, runtime, report, await open(options.historyPath, 'w'), scheduler);
+    await workload.#orders.start(options.terminals, workload.#stopping.signal);
     report({ type: 'started', originMs: workload.#startedAtMs });
     const clients = Array.from({ length: options.clients }, (_, process) => workload.#clientLoop(process));
     const others = [workload.#scanLoop(), workload.#setLoop(), workload.#patientLoop(), workload.#flushLoop()];
@@ -108,9 +118,10 @@ export class Workload {
   }
 
   /** Stops the clients, reads everything once more when asked to, and completes the history. */
-  async finish(readsAll: boolean): Promise<string | undefined> {
+  async finish(readsAll: boolean): Promise<WorkloadEnd> {
     this.#stopping.abort();
-    const complaints = await Promise.all([
+    const [orders, ...complaints] = await Promise.all([
+      this.#orders.finish(readsAll ? finalLimitMs : undefined),
       this.#loops.then(() => (readsAll ? this.#readAll() : undefined)),
       this.#collection.finish(readsAll ? finalLimitMs : undefined),
     ]);
@@ -118,7 +129,7 @@ export class Workload {
     await this.#file.close();
     for (const client of [...this.#clients, this.#transactionClient]) await client.close();
     await this.#scheduler.close();
-    return complaints.find((complaint) => complaint !== undefined);
+    return { complaint: complaints.find((complaint) => complaint !== undefined), orders };
   }
 
   async #clientLoop(process: number): Promise<void> {
