@@ -14,6 +14,7 @@ import { TxnAnswers } from '../txn-answers.ts';
 import { Life } from '../txn-life.ts';
 import { ViolationError } from '../violation-error.ts';
 import type { Caller } from './caller.ts';
+import { checkProgress } from './check-progress.ts';
 import { Collector } from './collector.ts';
 import { DistantOracle } from './distant-oracle.ts';
 import { GoingBack } from './going-back.ts';
@@ -146,6 +147,9 @@ class EverythingUsers implements SimulationExtension {
       workload.scene.history.outages.push({ need: 'calm', fromMs: 0, toMs: patience.soonMs });
     Object.assign(this.counts, workload.judge({ ...patience, hasTrueClocks }));
     this.#oracle.check(workload.scene.history.changes);
+    // Release 0.4 lacks the rule for contention.
+    if (this.#goingBack === undefined && !plan.active.has('slowDisk'))
+      Object.assign(this.counts, await checkProgress(cluster, this.#stage));
     await cluster.run(Promise.all(this.#stage.clients.map((client) => client.close())), limitMs);
   }
 
