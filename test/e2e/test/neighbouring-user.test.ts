@@ -259,6 +259,34 @@ function messagesOf(codec: Codec<unknown>, now: bigint, depth = 3): fc.Arbitrary
   return fc.record(Object.fromEntries(entries)).map((given) => codec.create(given) as Record<string, unknown>);
 }
 
+test('a user keeps writers only from keys that the user may write', async () => {
+  await flotilla('role grant shop read transactions --prefix prices/');
+  const context = await alice.contextOf(clusterKeyOf(bytes('shop/a')));
+  const claim = async (fields: Partial<kvrpcpb.ClaimKeysRequest>) =>
+    (await alice.call(flotillapb.Transactions.kvClaimKeys, { context, claimId: 1, ...fields })).code;
+  const range = (prefix: string) => ({ startKey: bytes(`${prefix}/`), endKey: bytes(`${prefix}0`) });
+  expect(await claim({ readKeys: [bytes('shop/claimed')], ranges: [range('shop/claimed')] })).toBe(0);
+  expect(await claim({ writtenKeys: [bytes('prices/a')] })).toBe(denied);
+  expect(await claim({ readKeys: [bytes('prices/a')] })).toBe(denied);
+  expect(await claim({ ranges: [range('prices')] })).toBe(denied);
+  const count = () =>
+    alice.transactions.transaction(
+      async (tx) => {
+        const [, sold] = await tx.getMany(['prices/a', 'shop/sold']);
+        tx.put('shop/sold', String(Number(sold ?? 0) + 1));
+        return Number(sold ?? 0);
+      },
+      { isolation: 'serializable' },
+    );
+  await waitUntil('the grant holds', () =>
+    count().then(
+      () => true,
+      () => false,
+    ),
+  );
+  expect((await Promise.all([count(), count(), count()])).sort()).toEqual([1, 2, 3]);
+});
+
 test.each(['alice', 'bob'])(
   'no call of %s reads or changes a foreign key, over gRPC, frames, commands or JSON',
   async (name) => {
