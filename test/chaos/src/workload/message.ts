@@ -1,4 +1,4 @@
-import type { OrdersOutcome } from '@flotilla/test-harness/orders';
+import type { OrdersOutcome } from '@flotilla/orders';
 
 /** The options of the workload. */
 export interface WorkloadOptions {

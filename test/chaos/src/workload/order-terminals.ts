@@ -1,6 +1,6 @@
+import { drawRequest, FlotillaOrderEntry, OrdersLedger, serveRequest } from '@flotilla/orders';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { drawRequest, FlotillaOrderEntry, OrdersLedger, serveRequest } from '@flotilla/test-harness/orders';
 import { createTransactionClient, TransactionError } from '@flotilla/transaction';
 import { type OrdersRecord, wallMs } from './message.ts';
 

@@ -1,4 +1,4 @@
-import { OrdersLedger, type OrdersSize } from '@flotilla/test-harness/orders';
+import { OrdersLedger, type OrdersSize } from '@flotilla/orders';
 import { serveRequests } from '../cluster/serve-requests.ts';
 import { type OrdersTarget, reachTarget } from './target.ts';
 import { runTerminals } from './terminals.ts';

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { mostLines, type OrdersSize } from '@flotilla/test-harness/orders';
+import { mostLines, type OrdersSize } from '@flotilla/orders';
 import { UsageError } from '../cluster/options.ts';
 import { wholeNumbers } from '../whole-numbers.ts';
 

@@ -17,7 +17,7 @@ import {
   type Table,
   type TableRow,
   upTo,
-} from '@flotilla/test-harness/orders';
+} from '@flotilla/orders';
 import type { Query, SqlConnection } from './sql-connections.ts';
 
 const schema: Record<Table, { readonly key: readonly string[]; readonly others: readonly string[] }> = {

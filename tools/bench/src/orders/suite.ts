@@ -1,5 +1,5 @@
 import { cpus } from 'node:os';
-import { upTo } from '@flotilla/test-harness/orders';
+import { upTo } from '@flotilla/orders';
 import { runInWorkshop } from '../cluster/workshop-run.ts';
 import { type OrdersOptions, parseOrdersOptions, systemTitles } from './options.ts';
 import { findPostgres, versionOfPostgres } from './postgres-servers.ts';

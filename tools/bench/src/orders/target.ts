@@ -1,9 +1,4 @@
-import {
-  FlotillaOrderEntry,
-  type OrderEntry,
-  type OrdersDatabase,
-  type OrdersSize,
-} from '@flotilla/test-harness/orders';
+import { FlotillaOrderEntry, type OrderEntry, type OrdersDatabase, type OrdersSize } from '@flotilla/orders';
 import { connect, type Database, open } from 'flotilla';
 import { connectPostgres, openSqlite, type PostgresLogin } from './sql-connections.ts';
 import { SqlOrderEntry } from './sql-order-entry.ts';

@@ -1,11 +1,5 @@
+import { drawRequest, type OrderEntry, type OrdersLedger, type OrdersSize, serveRequest } from '@flotilla/orders';
 import { createSeededRandom } from '@flotilla/runtime';
-import {
-  drawRequest,
-  type OrderEntry,
-  type OrdersLedger,
-  type OrdersSize,
-  serveRequest,
-} from '@flotilla/test-harness/orders';
 import type { TerminalsPlan, TerminalsResult } from '../cluster/message.ts';
 import { percentile, Samples } from '../cluster/statistics.ts';
 

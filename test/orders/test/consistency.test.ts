@@ -1,12 +1,12 @@
 import { createSeededRandom } from '@flotilla/runtime';
+import { TestCluster } from '@flotilla/test-harness';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestCluster } from '../../src/cluster/test-cluster.ts';
-import { findInconsistencies, type OrdersState } from '../../src/orders/consistency.ts';
-import { FlotillaOrderEntry } from '../../src/orders/flotilla-order-entry.ts';
-import { OrdersLedger, type OrdersOutcome } from '../../src/orders/ledger.ts';
-import { serveRequest } from '../../src/orders/order-entry.ts';
-import { drawRequest, type OrdersRequest } from '../../src/orders/requests.ts';
-import type { PaymentRow, Row, Table } from '../../src/orders/tables.ts';
+import { findInconsistencies, type OrdersState } from '../src/consistency.ts';
+import { FlotillaOrderEntry } from '../src/flotilla-order-entry.ts';
+import { OrdersLedger, type OrdersOutcome } from '../src/ledger.ts';
+import { serveRequest } from '../src/order-entry.ts';
+import { drawRequest, type OrdersRequest } from '../src/requests.ts';
+import type { PaymentRow, Row, Table } from '../src/tables.ts';
 
 type Tables = { [Name in Table]: Row<Name>[] } & { history: PaymentRow[] };
 
