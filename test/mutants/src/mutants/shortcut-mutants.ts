@@ -39,6 +39,14 @@ export const shortcutMutants: readonly Mutant[] = [
     edits: [{ module: 'mvcc/memory/commit-searches', find: '{ upTo, commit }', replace: '{ upTo, commit: 0n }' }],
   },
   {
+    id: 'passed-commits-answer-too-much',
+    description: 'the commits that a search has passed answer a question about other parts of the history too',
+    profile: 'collections',
+    edits: [
+      { module: 'mvcc/memory/commit-searches', find: 'passed.after <= start && upTo <= passed.upTo', replace: 'true' },
+    ],
+  },
+  {
     id: 'earlier-locks-not-loaded',
     description: 'a leader takes the keys that were locked before it read its locks for free',
     profile: 'transactions',
