@@ -1,6 +1,6 @@
 // Which keys of a request a split by load should keep together.
 import type { kvrpcpb } from '@flotilla/protocol';
-import { type KeySpan, sampledKeyBytes } from '@flotilla/raftstore';
+import { type KeySpan, type RequestMeter, sampledKeyBytes } from '@flotilla/raftstore';
 import { collectionPrefix, compareKeys, isEntryKey, splitEntryKey } from '@flotilla/region';
 import { clusterKeyOf, queueCollectionPrefix } from '@flotilla/txn-format';
 
@@ -8,17 +8,34 @@ import { clusterKeyOf, queueCollectionPrefix } from '@flotilla/txn-format';
  * The span of the users' keys that belong together with `drawn`, as keys of the cluster.
  *
  * A queue counts as one key, since each of its steps is a transaction across its records. The rows of indexes and the queues lie apart from
- * the entries that they are written with. Counting them with those entries would keep every application that has them in one region.
+ * the entries that they are written with, so their load counts where they lie. `notePrewrite` counts what it costs to part them.
  */
 export function spanOfRequest(keys: readonly Uint8Array[], drawn: Uint8Array): KeySpan {
   const apart = placeApart(drawn);
-  let first = apart ?? drawn;
-  let last = first;
-  for (const key of apart === undefined ? keys : []) {
-    const isBefore = compareKeys(key, first) < 0;
-    if ((!isBefore && compareKeys(key, last) <= 0) || placeApart(key) !== undefined) continue;
-    if (isBefore) first = key;
-    else last = key;
+  if (apart !== undefined) return spanOfKeys(apart, []);
+  return spanOfKeys(
+    drawn,
+    keys.filter((key) => placeApart(key) === undefined),
+  );
+}
+
+/** Tells the meter what a region boundary among the keys of a prewrite adds, or among those of its whole transaction if it names them. */
+export function notePrewrite(meter: RequestMeter | undefined, request: kvrpcpb.WholePrewriteRequest): void {
+  const { mutations, primaryLock, secondaries, tryOnePc } = request;
+  meter?.noteCommit?.(tryOnePc ? 'transaction' : 'part', mutations.length, () => {
+    const [first, ...others] = mutations.map(({ key }) => key);
+    return spanOfKeys(first as Uint8Array, others);
+  });
+  if (!tryOnePc) meter?.noteCommit?.('transaction', 1 + secondaries.length, () => spanOfKeys(primaryLock, secondaries));
+}
+
+/** The span of some users' keys, as keys of the cluster. */
+export function spanOfKeys(one: Uint8Array, others: readonly Uint8Array[]): KeySpan {
+  let first = one;
+  let last = one;
+  for (const key of others) {
+    if (compareKeys(key, first) < 0) first = key;
+    else if (compareKeys(key, last) > 0) last = key;
   }
   return [clusterKeyOf(first.subarray(0, sampledKeyBytes)), clusterKeyOf(last.subarray(0, sampledKeyBytes))];
 }

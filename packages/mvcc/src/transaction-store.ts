@@ -18,6 +18,7 @@ import { NearbyReads, type WatermarkSource } from './nearby/nearby-reads.ts';
 import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RecordSnapshot, RegionStorage, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
+import { notePrewrite } from './request-span.ts';
 import type { SchedulerTime } from './scheduler-time.ts';
 import { SnapshotReads } from './snapshot-reads.ts';
 import { commit, commitEach, resolveKey } from './steps/commit.ts';
@@ -198,6 +199,7 @@ export class TransactionStore {
         if (request.maxCommitTs > 0n) this.#steps.knowledge.doubtReadsFrom(request.maxCommitTs);
       },
       decide: (scope, view) => {
+        notePrewrite(view.meter, request);
         const facts = this.#factsFor(request, view);
         const outcome = prewrite(withExpiries(request, facts.nowMs), scope, facts);
         computed = outcome.computed;

@@ -15,7 +15,8 @@ export { type DiskRoom, type DiskSpace, NodeDiskSpace } from './disk/disk-space.
 export { initialIndex } from './initial-state.ts';
 export { type LatencySummary, latencyBoundsMs } from './latency-histogram.ts';
 export type { LeaderView, LeaderViewOutcome } from './leader-view.ts';
-export { type KeySpan, type RequestKind, type RequestMeter, sampledKeyBytes } from './load/replica-cost.ts';
+export type { KeySpan } from './load/key-sampler.ts';
+export { type CommitExtent, type RequestKind, type RequestMeter, sampledKeyBytes } from './load/replica-cost.ts';
 export type { ReplicaSubscription } from './machine/machine-replica.ts';
 export type {
   MachineBatch,

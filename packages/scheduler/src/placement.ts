@@ -66,7 +66,7 @@ export class Placement {
   /** When regions were split last, monotonic. */
   readonly #splitAtMs = new Map<number, number>();
   #locations: StoreLocations | undefined;
-  /** Those of them that were split for their load. They may merge as soon as they are cold. */
+  /** Those of them that were split for their load. They may merge as soon as they are cold, or the split does not pay. */
   readonly #splitForLoad = new Set<number>();
 
   constructor(options: PlacementOptions) {
@@ -117,6 +117,7 @@ export class Placement {
       load: loadSettingsOf(settings).balanceByLoad && this.#knowsLoad(all) ? this.load : undefined,
       namespaceOf: (region) => this.#namespaceOf(region),
       isSplitRecent: (regionId) => this.#isSplitRecent(regionId, settings),
+      isSplitForLoad: (regionId) => this.#splitForLoad.has(regionId),
       isHeld,
     };
   }

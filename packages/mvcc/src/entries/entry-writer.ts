@@ -264,7 +264,7 @@ export class EntryWriter {
     const isClaimed = (name: string): boolean => this.#claims?.isHeld(view.regionId, name) === true;
     let stepRows: StepRows | undefined;
     const rows = (): StepRows => {
-      stepRows ??= new StepRows(scope, held, limits.rowBytesPerStep, isClaimed);
+      stepRows ??= new StepRows(scope, held, limits.rowBytesPerStep, isClaimed, view.meter);
       return stepRows;
     };
     const nowMs = this.#steps.nowMs();

@@ -1,6 +1,7 @@
 // A leader whose region holds a collection's catalog, an entry and the entry's rows commits the rows together with a single write. The
 // records are those that a transaction of one request would leave. The leader decides only the plain case. Whatever needs a wait, a look
 // at another entry or a message for the user is left to a transaction of the client.
+import type { RequestMeter } from '@flotilla/raftstore';
 import { compareKeys } from '@flotilla/region';
 import {
   addChangedRows,
@@ -14,6 +15,7 @@ import {
 import type { HeldKeys } from '../latches.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import type { RequestScope } from '../request-scope.ts';
+import { spanOfKeys } from '../request-span.ts';
 
 /** A change of a row, whose key is latched and not locked. A deletion has no value. */
 export interface RowWrite {
@@ -38,16 +40,24 @@ export class StepRows {
   readonly #held: HeldKeys;
   readonly #maxBytes: number;
   readonly #isClaimed: (name: string) => boolean;
+  readonly #meter: RequestMeter | undefined;
   /** The `keyText` of the rows that the step has planned. */
   readonly #planned = new Set<string>();
   /** The bytes of each entry once for each index, and those of the rows. They bound both the step's work and its raft entry. */
   #bytes = 0;
 
-  constructor(scope: RequestScope, held: HeldKeys, maxBytes: number, isClaimed: (name: string) => boolean) {
+  constructor(
+    scope: RequestScope,
+    held: HeldKeys,
+    maxBytes: number,
+    isClaimed: (name: string) => boolean,
+    meter: RequestMeter | undefined,
+  ) {
     this.#isClaimed = isClaimed;
     this.#scope = scope;
     this.#held = held;
     this.#maxBytes = maxBytes;
+    this.#meter = meter;
   }
 
   /** Plans the change of an entry from one stored value to another, and latches the rows. `undefined` stands for an absent entry. */
@@ -71,6 +81,8 @@ export class StepRows {
       if (obstacle !== undefined) return obstacle;
     }
     for (const { records } of writes) this.#planned.add(records.name);
+    const rowKeys = () => writes.map(({ records }) => records.key);
+    this.#meter?.noteCommit?.('transaction', 1 + writes.length, () => spanOfKeys(key, rowKeys()));
     return writes;
   }
 

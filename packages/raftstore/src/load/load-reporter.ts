@@ -40,19 +40,21 @@ export class LoadReporter {
     let unlistedCost = 0;
     for (const { flow, isLeader, region } of peers) {
       const cost = Math.round(flow.cost.cost * this.#scale);
-      const { samples } = flow.cost;
+      const { partings, samples } = flow.cost;
       const version = region.regionEpoch?.version ?? 0;
       const isSteady = flow.cost.restart(version, isLeader);
       total += cost;
       if (cost < leastListed * intervalMs) unlistedCost += cost;
-      else if (isSteady) steady.push({ regionId: region.id, version, isLeader, cost, samples });
+      else if (isSteady) steady.push({ regionId: region.id, version, isLeader, cost, samples, partings });
     }
     steady.sort((left, right) => right.cost - left.cost);
     for (const { cost } of steady.splice(mostListed)) unlistedCost += cost;
     const sampled = steady
       .filter(({ cost, isLeader }) => isLeader && cost >= leastSampled * intervalMs)
       .slice(0, mostSampled);
-    const replicas = steady.map((replica) => (sampled.includes(replica) ? replica : { ...replica, samples: [] }));
+    const replicas = steady.map((replica) =>
+      sampled.includes(replica) ? replica : { ...replica, samples: [], partings: [] },
+    );
     return { intervalMs, cpuMicros: this.#takeCpuMicros(), cost: total, replicas, unlistedCost };
   }
 

@@ -3,6 +3,7 @@
 // The cost is counted and not timed: one thread serves all regions in shared batches, and a simulation has no CPU time. The scheduler
 // divides the CPU time of a store among its replicas in proportion to their costs, so only the ratios of the prices have to be right.
 import type { schedulerpb } from '@flotilla/protocol';
+import { KeySampler, type KeySpan } from './key-sampler.ts';
 
 /** The prices of work, in microseconds of a typical processor. */
 const prices = {
@@ -27,51 +28,43 @@ const prices = {
 /** What a request does with its keys. */
 export type RequestKind = 'read' | 'write' | 'scan';
 
-/** The first and the last key of the cluster that a request uses together. Regions may begin at both. */
-export type KeySpan = readonly [first: Uint8Array, last: Uint8Array];
+/**
+ * What the keys of a commit are. A region boundary among those of a whole `transaction` turns one write into two prewrites and two
+ * commits, and has each key written twice. One among those of a `part`, which has two phases already, adds a prewrite and a commit.
+ */
+export type CommitExtent = 'transaction' | 'part';
 
 /** Takes note of the requests that a region's leader serves. */
 export interface RequestMeter {
   /**
    * `spanOf` is called only for the few requests that are sampled, with one of the keys, drawn evenly.
-   * It returns `undefined` if the keys say nothing of where the load lies.
+   * It returns `undefined` if the keys say nothing of where the load lies. Of a read it gets the drawn key alone, since a read
+   * of several regions holds up nobody.
    */
   noteRequest<Key>(
     kind: RequestKind,
     keys: readonly Key[],
     spanOf: (keys: readonly Key[], drawn: Key) => KeySpan | undefined,
   ): void;
+  /** Takes note of keys that are committed together. They may reach beyond the region. Adds nothing to the replica's cost. */
+  noteCommit?(extent: CommitExtent, keyCount: number, spanOf: () => KeySpan): void;
 }
 
 /** Samples are cut to this length, so that long keys do not blow up a heartbeat. */
 export const sampledKeyBytes = 256;
 
-/** At this many samples, neighbours are paired and one of each pair stays. */
-const mostSamples = 64;
-/** The mean cost between two samples at the start of an interval. It doubles whenever the samples are thinned. */
-const firstStride = 1000;
-const noKey = new Uint8Array(0);
-const noSamples: readonly schedulerpb.KeySample[] = [];
-
 /** The cost of one replica since the store's last heartbeat, with a sample of its requests in which each counts by its cost. */
 export class ReplicaCost implements RequestMeter {
   #cost = 0;
-  #samples: schedulerpb.KeySample[] | undefined;
-  readonly #firstStride: number;
-  #stride: number;
-  /** The cost of the requests since the last sample, and the cost at which the next one is due. */
-  #unsampled = 0;
-  #dueAt: number;
-  /** The state of a generator of its own, so that sampling draws nothing from the random numbers of the store. */
-  #seed = 1;
+  readonly #requests: KeySampler;
+  readonly #partings: KeySampler;
   #version = 0;
   #wasLeader = false;
 
   /** `scale` is the factor by which costs are reported: the higher it is, the more requests are sampled. */
   constructor(scale = 1) {
-    this.#firstStride = firstStride / scale;
-    this.#stride = this.#firstStride;
-    this.#dueAt = this.#firstStride;
+    this.#requests = new KeySampler(scale);
+    this.#partings = new KeySampler(scale);
   }
 
   noteRequest<Key>(
@@ -82,14 +75,16 @@ export class ReplicaCost implements RequestMeter {
     const keyPrice = kind === 'read' ? prices.keyRead : kind === 'write' ? prices.keyWritten : prices.scan;
     const cost = prices.request + keys.length * keyPrice;
     this.#cost += cost;
-    this.#unsampled += cost;
-    if (this.#unsampled < this.#dueAt) return;
-    const drawn = keys[Math.floor(this.#fraction() * keys.length)];
-    const span = drawn === undefined ? undefined : spanOf(keys, drawn);
-    if (span !== undefined) this.#keep(span, this.#unsampled);
-    this.#unsampled = 0;
-    // Even gaps would always meet the same request of a load that repeats itself.
-    this.#dueAt = 2 * this.#stride * this.#fraction();
+    if (!this.#requests.count(cost)) return;
+    const drawn = this.#requests.draw(keys);
+    this.#requests.take(drawn === undefined ? undefined : spanOf(kind === 'write' ? keys : [drawn], drawn));
+  }
+
+  noteCommit(extent: CommitExtent, keyCount: number, spanOf: () => KeySpan): void {
+    if (keyCount < 2) return;
+    const write = prices.request + prices.append;
+    const added = extent === 'part' ? 2 * write : 3 * write + keyCount * prices.keyWritten;
+    if (this.#partings.count(added)) this.#partings.take(spanOf());
   }
 
   noteMessage(hasEntries: boolean): void {
@@ -114,7 +109,12 @@ export class ReplicaCost implements RequestMeter {
   }
 
   get samples(): readonly schedulerpb.KeySample[] {
-    return this.#samples ?? noSamples;
+    return this.#requests.samples;
+  }
+
+  /** A sample of the commits, in which each counts by what a region boundary among its keys adds. */
+  get partings(): readonly schedulerpb.KeySample[] {
+    return this.#partings.samples;
   }
 
   /** Begins the next interval. Returns whether the replica had the same range and role when the last one began. */
@@ -123,34 +123,8 @@ export class ReplicaCost implements RequestMeter {
     this.#version = version;
     this.#wasLeader = isLeader;
     this.#cost = 0;
-    this.#samples = undefined;
-    this.#stride = this.#firstStride;
-    this.#unsampled = 0;
-    this.#dueAt = this.#firstStride;
+    this.#requests.restart();
+    this.#partings.restart();
     return isSteady;
-  }
-
-  #keep([first, last]: KeySpan, cost: number): void {
-    // Copies, since a key may be a window on a large message.
-    const firstKey = new Uint8Array(first);
-    const lastKey = Buffer.compare(first, last) === 0 ? noKey : new Uint8Array(last);
-    this.#samples ??= [];
-    this.#samples.push({ firstKey, lastKey, cost });
-    if (this.#samples.length < mostSamples) return;
-    const thinned: schedulerpb.KeySample[] = [];
-    for (let at = 0; at < mostSamples; at += 2) {
-      const earlier = this.#samples[at] as schedulerpb.KeySample;
-      const later = this.#samples[at + 1] as schedulerpb.KeySample;
-      const both = earlier.cost + later.cost;
-      thinned.push({ ...(this.#fraction() * both < earlier.cost ? earlier : later), cost: both });
-    }
-    this.#samples = thinned;
-    this.#stride *= 2;
-  }
-
-  /** Park and Miller's minimal standard generator. */
-  #fraction(): number {
-    this.#seed = (this.#seed * 48_271) % 2_147_483_647;
-    return this.#seed / 2_147_483_647;
   }
 }

@@ -1,7 +1,8 @@
 import type { raft_cmdpb } from '@flotilla/protocol';
 import { withoutVersion } from '@flotilla/region';
 import type { Operation } from '../apply/command.ts';
-import { type KeySpan, sampledKeyBytes } from '../load/replica-cost.ts';
+import type { KeySpan } from '../load/key-sampler.ts';
+import { sampledKeyBytes } from '../load/replica-cost.ts';
 import type { Replica } from './replica.ts';
 
 /**

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { type KeySpan, ReplicaCost } from '../../src/load/replica-cost.ts';
+import type { KeySpan } from '../../src/load/key-sampler.ts';
+import { ReplicaCost } from '../../src/load/replica-cost.ts';
 
 const spanOf = (_keys: readonly number[], drawn: number): KeySpan => [Uint8Array.of(drawn), Uint8Array.of(drawn)];
 
@@ -23,4 +24,12 @@ test('an interval in which the range or the role has changed is not steady', () 
   meter.restart(1, true);
   const steady = [meter.restart(1, true), meter.restart(2, true), meter.restart(2, false), meter.restart(2, false)];
   expect(steady).toEqual([true, false, false, true]);
+});
+
+test('a read of many keys counts at one of them, and a write at all', () => {
+  const meter = new ReplicaCost(1000);
+  const endsOf = (keys: readonly number[]): KeySpan => [Uint8Array.of(keys[0]!), Uint8Array.of(keys.at(-1)!)];
+  meter.noteRequest('read', [1, 2, 3], endsOf);
+  meter.noteRequest('write', [1, 2, 3], endsOf);
+  expect(meter.samples.map(({ lastKey }) => [...lastKey])).toEqual([[], [3]]);
 });

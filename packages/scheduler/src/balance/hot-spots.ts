@@ -31,6 +31,11 @@ const obstacles: Readonly<Record<CutObstacle | 'oneStore' | 'machine' | 'switche
     cause: 'most of its transactions use the same keys together',
     advice: 'A split would slow them down. Let fewer transactions share keys.',
   },
+  crossingCommits: {
+    cause: 'many of its transactions write keys together that a split would part',
+    advice:
+      'Their commits would take two phases, which costs more than these nodes could gain. Keep such keys close together, or add nodes.',
+  },
   oneStore: { cause: 'there is no other store to take a part', advice: 'Add nodes.' },
   machine: {
     cause: "it holds the locks, the configuration, the services and the keys of etcd's clients, which stay together",

@@ -7,7 +7,7 @@
 //   5. a region is split if a quarter of it could be moved
 //
 // A move always leaves its target clearly less busy than its source was, so no move is followed by its reverse. Splits come last because
-// each region has its own batches, and smaller batches make a call dearer.
+// each region has its own batches, and smaller batches make a call dearer. Before all that, a split that does not pay is undone.
 
 import { isJoint } from '@flotilla/region';
 import { describeCores } from '@flotilla/scheduler-client';
@@ -28,6 +28,7 @@ import { hasRoomFor } from '../view/score.ts';
 import { may } from '../view/store-standing.ts';
 import { canReplace } from './balance-region.ts';
 import { type LoadedReplica, type LoadedStore, loadedStores } from './store-loads.ts';
+import { undoSplit } from './undo-split.ts';
 
 /** After a move the target has at most this share of what the source had. */
 const clearlyLess = 0.9;
@@ -82,6 +83,8 @@ export function spreadLoad(view: ClusterView, load: LoadView, notes: Notes): Ope
     );
     return undefined;
   }
+  const merge = undoSplit(view, load, notes);
+  if (merge !== undefined) return merge;
   const stores = [...loadedStores(view, load).values()].sort((left, right) => strainOf(left) - strainOf(right));
   const sources = stores.filter(({ isTooBusy, store }) => isTooBusy && load.isBusyNow(store.id)).reverse();
   if (sources.length === 0) notes(() => 'no store is clearly busier than the others');

@@ -23,7 +23,25 @@ export function checkMerge(region: RegionView, view: ClusterView, notes: Notes):
     notes(() => `region ${target.region.id}, which it would merge into, is too large`);
     return undefined;
   }
-  return planMerge(region, target, view, notes);
+  return planMerge(region, target, `it is small enough to merge into region ${target.region.id}`, view, notes);
+}
+
+/** Merges a region into a given neighbour, however busy both are. */
+export function planBusyMerge(
+  region: RegionView,
+  target: RegionView,
+  reason: string,
+  view: ClusterView,
+  notes: Notes,
+): OperatorPlan | undefined {
+  const objection =
+    stateObjection(region, view) ??
+    stateObjection(target, view) ??
+    placeObjection(region, target, view) ??
+    (sizeInMiB(target) > view.settings.maxMergeTargetMiB ? 'is too large' : undefined);
+  if (objection === undefined) return planMerge(region, target, reason, view, notes);
+  notes(() => `regions ${region.region.id} and ${target.region.id} do not merge now, as one ${objection}`);
+  return undefined;
 }
 
 function sizeObjection(region: RegionView, { settings }: ClusterView): string | undefined {
@@ -32,8 +50,17 @@ function sizeObjection(region: RegionView, { settings }: ClusterView): string | 
   return region.approximateKeys > settings.maxMergeRegionKeys ? 'has keys enough' : undefined;
 }
 
-/** The reason why a region can be neither the source nor the target of a merge, if there is one. */
+/** The reason why a region neither merges for its size nor takes in such a neighbour, if there is one. */
 function mergeObjection(region: RegionView, view: ClusterView): string | undefined {
+  const { id } = region.region;
+  const objection = stateObjection(region, view);
+  if (objection !== undefined) return objection;
+  if (view.heat.isHot(id)) return 'is hot';
+  return view.load?.isWarm(id) === true ? 'has had load in the last minutes' : undefined;
+}
+
+/** The reason why a region can be neither the source nor the target of any merge, if there is one. */
+function stateObjection(region: RegionView, view: ClusterView): string | undefined {
   const { id, peers } = region.region;
   if (region.neverMerges === true) return 'has keys that stay in a region of their own';
   if (view.isSplitRecent(id)) return 'may have been split a short while ago';
@@ -42,8 +69,6 @@ function mergeObjection(region: RegionView, view: ClusterView): string | undefin
   if (!isHealthy(region)) return 'has a replica that lags or is down';
   if (isJoint(region.region) || peers.some(({ role }) => role !== Voter)) return 'has a member that is no full voter';
   if (peers.length !== view.settings.maxReplicas) return `has ${peers.length} replicas`;
-  if (view.heat.isHot(id)) return 'is hot';
-  if (view.load?.isWarm(id) === true) return 'has had load in the last minutes';
   const unable = peers.find(({ storeId }) => view.stores.get(storeId)?.canMerge === false);
   return unable === undefined ? undefined : `has a replica on store ${unable.storeId}, which cannot merge regions yet`;
 }
@@ -83,13 +108,18 @@ function nearestMoves(leaving: readonly number[], wanted: readonly number[], vie
   return moves;
 }
 
-function planMerge(region: RegionView, target: RegionView, view: ClusterView, notes: Notes): OperatorPlan | undefined {
+function planMerge(
+  region: RegionView,
+  target: RegionView,
+  reason: string,
+  view: ClusterView,
+  notes: Notes,
+): OperatorPlan | undefined {
   const here = region.region.peers.map(({ storeId }) => storeId);
   const there = target.region.peers.map(({ storeId }) => storeId);
   const wanted = there.filter((storeId) => !here.includes(storeId));
   const leaving = here.filter((storeId) => !there.includes(storeId));
   const moves = nearestMoves(leaving, wanted, view);
-  const reason = `it is small enough to merge into region ${target.region.id}`;
   const motive = { source: 'merge-checker', reason, kind: 'merge' } as const;
   const preparation = planMoves(region, moves, motive, view);
   if (preparation === undefined) {

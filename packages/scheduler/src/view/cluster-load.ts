@@ -8,6 +8,7 @@ import type { Clock } from '@flotilla/runtime';
 import { loadSettingsOf, type PlacementSettings } from '../settings/placement-settings.ts';
 import type { LoadView } from './cluster-view.ts';
 import { findCut, type LoadCut } from './load-cut.ts';
+import { affordableShareOf, findUnpaidBoundary, type SplitPart } from './split-price.ts';
 
 /** The cores that a node uses without any request. */
 export const idleCores: number = 0.02;
@@ -60,13 +61,20 @@ interface ReplicaLoad {
   readonly expiresAtMs: number;
 }
 
+/** The samples of one report of a leader. */
+interface Sampled {
+  readonly samples: readonly schedulerpb.KeySample[];
+  readonly partings: readonly schedulerpb.KeySample[];
+  readonly intervalMs: number;
+}
+
 interface RegionLoad {
   readonly version: number;
   /** By store. */
   readonly replicas: Map<number, ReplicaLoad>;
   /** The last figure of a leader, which outlasts a change of leader. */
   leaderCores: number | undefined;
-  readonly sampled: { readonly samples: readonly schedulerpb.KeySample[]; readonly intervalMs: number }[];
+  readonly sampled: Sampled[];
   cut: LoadCut | undefined;
 }
 
@@ -184,8 +192,16 @@ export class ClusterLoad implements LoadView {
     known.cut ??= findCut(
       known.sampled.flatMap(({ samples }) => samples),
       region,
+      { partings: known.sampled.flatMap(({ partings }) => partings), affordableShare: this.#affordableShare },
     );
     return known.cut;
+  }
+
+  unpaidBoundaryOf(parts: readonly metapb.Region[]): number | undefined {
+    return findUnpaidBoundary(
+      parts.map((part) => this.#splitPartOf(part)),
+      this.#affordableShare,
+    );
   }
 
   isWarm(regionId: number): boolean {
@@ -195,6 +211,21 @@ export class ClusterLoad implements LoadView {
 
   get #windowMs(): number {
     return loadSettingsOf(this.#settings()).loadWindowSec * 1000;
+  }
+
+  get #affordableShare(): number {
+    const sinceMs = this.#clock.monotonicMs() - pauseWindows * this.#windowMs;
+    const heard = [...this.#stores.values()].filter(({ reports }) => reports.some(({ atMs }) => atMs >= sinceMs));
+    return affordableShareOf(heard.length, this.#settings().maxReplicas);
+  }
+
+  #splitPartOf(range: metapb.Region): SplitPart {
+    const known = this.#regions.get(range.id);
+    const cores = known?.leaderCores ?? 0;
+    const sampled = known === undefined || this.isSampling(range) ? [] : known.sampled;
+    const total = sampled.flatMap(({ samples }) => samples).reduce((sum, { cost }) => sum + cost, 0);
+    const partings = total === 0 ? [] : sampled.flatMap((report) => report.partings);
+    return { range, cores, partings: partings.map((one) => ({ ...one, cost: (cores * one.cost) / total })) };
   }
 
   /** Returns the store's rate of CPU time to cost. */
@@ -222,7 +253,7 @@ export class ClusterLoad implements LoadView {
   }
 
   #observeReplica(storeId: number, reported: schedulerpb.ReplicaLoad, cores: number, intervalMs: number): void {
-    const { isLeader, regionId, samples, version } = reported;
+    const { isLeader, partings = [], regionId, samples, version } = reported;
     const known = this.#regions.get(regionId);
     if (known !== undefined && known.version > version) return;
     const region = known?.version === version ? known : this.#begin(regionId, version);
@@ -243,7 +274,7 @@ export class ClusterLoad implements LoadView {
     region.leaderCores = mean;
     if (mean >= warmShare * loadSettingsOf(this.#settings()).busyCores) this.#noteWarm(regionId);
     region.cut = undefined;
-    region.sampled.push({ samples, intervalMs });
+    region.sampled.push({ samples, partings, intervalMs });
     const keptMs = 2 * sampledShare * this.#windowMs;
     while (region.sampled.length > 2 && coveredMsOf(region.sampled.slice(1)) >= keptMs) region.sampled.shift();
   }

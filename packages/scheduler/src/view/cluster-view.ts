@@ -104,6 +104,8 @@ export interface LoadView {
   isSampling(region: metapb.Region): boolean;
   /** Where a split would halve the region's load, or why nowhere; `undefined` while there are too few samples. */
   cutOf(region: metapb.Region): LoadCut | undefined;
+  /** If the splits between some adjacent regions cost more than they spread: the position of the region behind the dearest boundary. */
+  unpaidBoundaryOf?(parts: readonly metapb.Region[]): number | undefined;
   /** Whether the region has had too much load in the last minutes to merge. */
   isWarm(regionId: number): boolean;
 }
@@ -131,6 +133,8 @@ export interface ClusterView {
   namespaceOf(region: metapb.Region): string;
   /** Whether too little time has passed since a split of the region, or since the start, for it to merge. */
   isSplitRecent(regionId: number): boolean;
+  /** Whether the region's last split was made for its load, by this leader of the scheduler. */
+  isSplitForLoad?(regionId: number): boolean;
   /** Whether a person's order for the region stands: replicas are then neither added nor removed for their number. */
   isHeld(regionId: number): boolean;
 }

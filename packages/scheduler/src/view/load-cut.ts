@@ -4,12 +4,14 @@
 // parted, and counts half for each. A cut is of use only if
 //   - each side has a fair share of the load, which fails for one hot key;
 //   - each side had a share throughout the sampled time, which fails for ascending keys;
-//   - few parted requests have keys that come up again and again. Such transactions contend, and two phases would make each hold its locks longer.
+//   - few parted requests have keys that come up again and again. Such transactions contend, and two phases would make each hold its locks longer;
+//   - the commits that cross the cut add little beside what the cut can move elsewhere (`split-price.ts`).
 import type { schedulerpb } from '@flotilla/protocol';
 import { compareKeys, isStrictlyWithin, type KeyRange, keyText, mayBeBound } from '@flotilla/region';
+import { addedCostAt, noPrice, type SplitPrice } from './split-price.ts';
 
 /** Why no split spreads a region's load. */
-export type CutObstacle = 'oneKey' | 'movingKeys' | 'keysUsedTogether';
+export type CutObstacle = 'oneKey' | 'movingKeys' | 'keysUsedTogether' | 'crossingCommits';
 
 /** The key at which to split, or the obstacle with the key in the middle of the load. */
 export type LoadCut =
@@ -37,13 +39,18 @@ interface End {
 }
 
 /** Finds the best cut by samples in the order of time; `undefined` if they are too few. */
-export function findCut(samples: readonly schedulerpb.KeySample[], range: KeyRange): LoadCut | undefined {
+export function findCut(
+  samples: readonly schedulerpb.KeySample[],
+  range: KeyRange,
+  price: SplitPrice = noPrice,
+): LoadCut | undefined {
   if (samples.length < leastSamples) return undefined;
   const ends = endsOf(samples).sort((left, right) => compareKeys(left.key, right.key));
   const totals = Array.from({ length: periods }, () => 0);
   for (const { cost, period } of ends) totals[period] = (totals[period] ?? 0) + cost;
   const total = totals.reduce((sum, cost) => sum + cost);
   const lefts = totals.map(() => 0);
+  const addedAt = addedCostAt(price.partings, range);
   let left = 0;
   let parted = 0;
   let contended = 0;
@@ -54,9 +61,12 @@ export function findCut(samples: readonly schedulerpb.KeySample[], range: KeyRan
     const lighter = Math.min(left, total - left);
     const isNewKey = at > 0 && compareKeys((ends[at - 1] as End).key, key) < 0;
     if (isNewKey && lighter >= leastShare * total && isStrictlyWithin(key, range) && mayBeBound(key)) {
-      const score = lighter - parted / 4;
+      const added = addedAt(key);
+      const score = lighter - parted / 4 - added / 2;
       if (contended > mostContended * lighter) obstacle = 'keysUsedTogether';
       else if (!isLasting(lefts, totals)) obstacle = obstacle === 'oneKey' ? 'movingKeys' : obstacle;
+      else if (added > price.affordableShare * lighter)
+        obstacle = obstacle === 'keysUsedTogether' ? obstacle : 'crossingCommits';
       else if (best === undefined || score > best.score) {
         best = { cut: { type: 'cut', key, leftShare: left / total }, score };
       }
