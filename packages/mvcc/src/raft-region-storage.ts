@@ -40,7 +40,7 @@ export function createRaftRegionStorage(
   const view: RegionStorage['view'] = (context) => {
     const outcome = store.leaderView(headerOf(context, context.term));
     if (outcome.type === 'refused') return outcome;
-    const { appliedIndex, confirmAtOnce, get, keysWrittenSince, meter, region, term } = outcome.view;
+    const { announceApplied, appliedIndex, confirmAtOnce, get, keysWrittenSince, meter, region, term } = outcome.view;
     const { id: regionId, startKey, endKey, regionEpoch } = region;
     const version = regionEpoch?.version ?? 0;
     const value: RegionView = {
@@ -52,6 +52,7 @@ export function createRaftRegionStorage(
       get,
       confirmAtOnce,
       appliedIndex,
+      announceApplied,
       keysWrittenSince,
       meter,
       snapshot: (range) => snapshotOf(outcome.view, range),

@@ -27,6 +27,7 @@ export interface RegionView extends RecordReader {
    */
   readonly keysWrittenSince?: LeaderView['keysWrittenSince'];
   readonly meter?: LeaderView['meter'];
+  readonly announceApplied?: LeaderView['announceApplied'];
   /** The same data for longer, as far as `range` goes; `undefined` when too many snapshots are open. No quorum is asked. */
   readonly snapshot?: ((range?: kvrpcpb.ReadRange) => RecordSnapshot | undefined) | undefined;
 }

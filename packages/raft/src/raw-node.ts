@@ -10,7 +10,7 @@ import { applyConfChange } from './node/membership-change.ts';
 import { type RaftDeps, RaftState, type Role } from './node/raft-state.ts';
 import { acceptRead, beginReadRound, draftReadRequest, mayUseLease, readContext } from './node/reading.ts';
 import { type Ready, ReadyBuilder } from './node/ready.ts';
-import { sendDueAppends } from './node/replication.ts';
+import { announceCommit, sendDueAppends } from './node/replication.ts';
 import { step, tick } from './node/step.ts';
 import { becomeFollower } from './node/transition.ts';
 import type { ProposeOutcome, ReadOutcome, StepOutcome } from './outcome.ts';
@@ -156,6 +156,22 @@ export class RawNode {
   /** Proposes `data`, which the core then owns. An accepted proposal may still be lost. */
   propose(data: Uint8Array): ProposeOutcome {
     return this.#propose('normal', data) === 'ok' ? 'accepted' : 'proposalDropped';
+  }
+
+  /**
+   * As `propose`, for an entry that no follower needs to apply at once. With `batchAppends`, the leader sends no append only to tell
+   * of its commit: followers learn of that from the next entries or heartbeat, or after `announceCommit` or a read of theirs.
+   */
+  proposeQuietly(data: Uint8Array): ProposeOutcome {
+    const { announcedIndex } = this.#raft;
+    const outcome = this.propose(data);
+    this.#raft.announcedIndex = announcedIndex;
+    return outcome;
+  }
+
+  /** Leader: tells the followers of all that is committed now, because one of them waits for it. */
+  announceCommit(): void {
+    announceCommit(this.#raft);
   }
 
   /**

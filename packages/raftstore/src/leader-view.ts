@@ -21,6 +21,8 @@ export interface LeaderView {
   readonly confirmAtOnce?: (() => boolean) | undefined;
   /** Everything up to this entry of the log is applied. */
   readonly appliedIndex?: number | undefined;
+  /** Has the followers apply through `appliedIndex` soon. They learn of the commit of records only with the next message otherwise. */
+  readonly announceApplied?: (() => void) | undefined;
   /** See the function of this name in `written-keys.ts`. */
   readonly keysWrittenSince?: KeysWrittenSince | undefined;
   /** Takes note of the requests that are served from views, so that the scheduler can balance them. */
@@ -64,6 +66,7 @@ export function viewAsLeader(
   confirmAtOnce: () => boolean,
   keysWrittenSince: KeysWrittenSince,
   openSnapshot: LeaderView['openSnapshot'],
+  announceApplied: () => void,
 ): LeaderViewOutcome {
   const { appliedIndex, leader, leadership, meta, region, term } = peer;
   const isLeader = peer.isLeader && isInitialized(region);
@@ -79,6 +82,6 @@ export function viewAsLeader(
   const meter = peer.flow.cost;
   return {
     type: 'leading',
-    view: { region, term, get, confirmAtOnce, appliedIndex, keysWrittenSince, meter, openSnapshot },
+    view: { region, term, get, confirmAtOnce, appliedIndex, announceApplied, keysWrittenSince, meter, openSnapshot },
   };
 }

@@ -179,7 +179,16 @@ export class RunningStore implements RaftStore {
     const confirmAtOnce = () => this.#soleReads.admits(peer);
     const openSnapshot = (startKey?: Uint8Array, endKey?: Uint8Array) =>
       peer.context.regionSnapshots.open(peer.region, peer.flow, startKey, endKey);
-    return viewAsLeader(peer, header, this.#wiring.host, confirmAtOnce, this.#keysWrittenSince, openSnapshot);
+    const announceApplied = () => this.#wiring.raftWorker.tell(peer.regionId, { type: 'commitAwaited' });
+    return viewAsLeader(
+      peer,
+      header,
+      this.#wiring.host,
+      confirmAtOnce,
+      this.#keysWrittenSince,
+      openSnapshot,
+      announceApplied,
+    );
   }
 
   replicaView(header: raft_cmdpb.RaftRequestHeader): ReplicaViewOutcome {

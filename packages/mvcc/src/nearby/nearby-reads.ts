@@ -82,6 +82,7 @@ export class NearbyReads {
     if (after.type === 'refused') return create({ regionError: after.error });
     this.#counts.add('watermarks');
     const { appliedIndex: logIndex = 0 } = after.value;
+    after.value.announceApplied?.();
     const safePoint = steps.knowledge.safePoint(after.value);
     return create({ upTo: upTo.value, logIndex, safePoint, nowMs: steps.nowMs() });
   }

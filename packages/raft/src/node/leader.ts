@@ -5,12 +5,11 @@ import type { Progress } from '../tracker/progress.ts';
 import { propose } from './proposal.ts';
 import type { RaftState } from './raft-state.ts';
 import { acceptRead, beginPostponedReads, readContext, recordReadAck } from './reading.ts';
-import { advanceCommit, announce, broadcastHeartbeat, sendAppend, trySendAppend } from './replication.ts';
+import { advanceCommit, announce, broadcastHeartbeat, isOwedCommit, sendAppend, trySendAppend } from './replication.ts';
 import type { RoleMessage } from './role-message.ts';
 import { handleSnapshotStatus } from './snapshotting.ts';
 import { abortTransfer, handleTransfer, sendTimeoutNow } from './transfer.ts';
 import { becomeFollower } from './transition.ts';
-import { commitFor } from './withholding.ts';
 
 /** Leader: handles a message of the present term. */
 export function stepLeader(raft: RaftState, message: RoleMessage): StepOutcome {
@@ -102,7 +101,7 @@ function stepFromMember(raft: RaftState, progress: Progress, message: Message): 
       progress.recentActive = true;
       progress.activeTick = raft.ticks;
       progress.flowPaused = false;
-      if (progress.match < raft.log.lastIndex() || progress.state === 'probe') sendAppend(raft, progress);
+      if (progress.state === 'probe' || mayHaveMissedEntries(raft, progress)) sendAppend(raft, progress);
       recordReadAck(raft, message);
       return;
     case 'MsgUnreachable':
@@ -118,6 +117,16 @@ function stepFromMember(raft: RaftState, progress: Progress, message: Message): 
       return;
     default:
   }
+}
+
+/**
+ * Whether an append should find out what a member that has answered a heartbeat lacks. Each round of reads brings such an answer, mostly
+ * while the member is storing entries. An append of this very tick finds out the same, and the next periodic heartbeat follows a tick.
+ */
+function mayHaveMissedEntries(raft: RaftState, progress: Progress): boolean {
+  const lastIndex = raft.log.lastIndex();
+  if (progress.match >= lastIndex) return false;
+  return !raft.config.batchAppends || progress.next <= lastIndex || progress.appendTick < raft.ticks;
 }
 
 function handleRejection(raft: RaftState, progress: Progress, message: Message): void {
@@ -151,7 +160,7 @@ function handleAcknowledgement(raft: RaftState, progress: Progress, message: Mes
   if (advanceCommit(raft)) {
     beginPostponedReads(raft);
     announce(raft);
-  } else if (!isSelf && progress.canBumpCommit(commitFor(raft, progress))) {
+  } else if (!isSelf && isOwedCommit(raft, progress)) {
     if (raft.config.batchAppends) raft.appendsDue = true;
     else sendAppend(raft, progress);
   }

@@ -47,7 +47,8 @@ export function appendOwn(raft: RaftState, proposals: readonly Proposal[]): bool
     return false;
   }
   raft.uncommittedBytes += bytes;
-  acknowledgeOwn(raft, raft.log.append(entries));
+  raft.announcedIndex = raft.log.append(entries);
+  acknowledgeOwn(raft, raft.announcedIndex);
   return true;
 }
 

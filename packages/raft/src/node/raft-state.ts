@@ -77,6 +77,11 @@ export class RaftState {
   ownRemovalIndex = 0;
   /** With `batchAppends`: whether followers are owed entries or a commit index, to be sent with the next Ready. */
   appendsDue = false;
+  /**
+   * With `batchAppends`: followers are told of commits up to this index at once. They learn of later ones from the next entries or
+   * the next heartbeat.
+   */
+  announcedIndex = 0;
   /** Payload bytes of this leader's own proposals that are not yet applied. */
   uncommittedBytes = 0;
 

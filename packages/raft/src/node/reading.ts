@@ -4,7 +4,7 @@ import type { ReadOutcome } from '../outcome.ts';
 import type { PendingRead } from '../read-index.ts';
 import { send } from './outbox.ts';
 import type { RaftState } from './raft-state.ts';
-import { broadcastHeartbeat, hasCommittedInTerm } from './replication.ts';
+import { announceCommit, broadcastHeartbeat, hasCommittedInTerm } from './replication.ts';
 
 /** Leader: takes in a read of its own or of a follower. */
 export function acceptRead(raft: RaftState, read: PendingRead, isLeaseHeld = false): ReadOutcome {
@@ -88,6 +88,8 @@ function answerRead(raft: RaftState, read: PendingRead, index: number): void {
     raft.readStates.push({ index, context: read.context });
     return;
   }
+  // The follower has to apply through the index.
+  announceCommit(raft);
   const answer = draftMessage('MsgReadIndexResp', read.from);
   answer.index = index;
   answer.entries = [asEntry(read.context)];

@@ -36,6 +36,7 @@ export function trySendAppend(raft: RaftState, progress: Progress, sendIfEmpty: 
   send(raft, message);
   progress.recordSent(count, count > 0 ? payloadSize(message.entries) : 0);
   progress.recordSentCommit(message.commit);
+  progress.appendTick = raft.ticks;
   return true;
 }
 
@@ -51,8 +52,8 @@ export function announce(raft: RaftState): void {
 }
 
 /**
- * Sends the appends that were deferred to the next Ready: entries as far as the windows allow, else the commit index to members that lack
- * it.
+ * Sends the appends that were deferred to the next Ready: entries as far as the windows allow, else the commit index to members that are
+ * owed it.
  */
 export function sendDueAppends(raft: RaftState): void {
   if (!raft.appendsDue) return;
@@ -62,8 +63,21 @@ export function sendDueAppends(raft: RaftState): void {
     if (progress.id === raft.id) continue;
     let isSent = false;
     while (trySendAppend(raft, progress, false)) isSent = true;
-    if (!isSent && progress.canBumpCommit(commitFor(raft, progress))) sendAppend(raft, progress);
+    if (!isSent && isOwedCommit(raft, progress)) sendAppend(raft, progress);
   }
+}
+
+/** Whether a member lacks a commit index that is worth an append of its own, and the answer to that append. */
+export function isOwedCommit(raft: RaftState, progress: Progress): boolean {
+  const commit = commitFor(raft, progress);
+  return progress.canBumpCommit(raft.config.batchAppends ? Math.min(commit, raft.announcedIndex) : commit);
+}
+
+/** Leader: has the members told of the present commit index with the next Ready, also where the entries were proposed quietly. */
+export function announceCommit(raft: RaftState): void {
+  if (raft.role !== 'leader' || raft.announcedIndex >= raft.log.committed) return;
+  raft.announcedIndex = raft.log.committed;
+  raft.appendsDue ||= raft.config.batchAppends;
 }
 
 /** Sends new entries to every other member that has not been sent them. */

@@ -26,6 +26,8 @@ export class Progress {
   recentActive = false;
   /** The tick of the member's last message, or the tick at which this node began to lead or to track the member. */
   activeTick = 0;
+  /** The tick at which the last append was sent to the member. */
+  appendTick = 0;
   /** While probing, an append is on its way; while replicating, the window was full at the last send. */
   flowPaused = false;
   readonly inflights: Inflights;

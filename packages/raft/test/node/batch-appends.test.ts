@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { Message } from '../../src/message.ts';
 import { bytes, elect, message, nodeWithLog, type TestNode } from '../cluster.ts';
 
 const voters = [1, 2, 3];
@@ -76,4 +77,70 @@ describe('batched appends', () => {
     node.core.step(message('MsgHeartbeat', 2, 1, { term: 2 }));
     expect(node.drain().filter(({ type }) => type === 'MsgApp')).toEqual([]);
   });
+});
+
+describe('quiet proposals', () => {
+  const outline = (messages: readonly Message[]) => messages.map(({ type, to, commit }) => [type, to, commit]);
+
+  /** A leader that has committed the quiet entry 2, which both followers have stored. */
+  function afterQuietCommit(): TestNode {
+    const node = leader();
+    node.core.proposeQuietly(bytes('a'));
+    node.drain();
+    for (const from of [2, 3]) expect(node.receive(message('MsgAppResp', from, 1, { term: 1, index: 2 }))).toEqual([]);
+    expect(node.core.commit).toBe(2);
+    return node;
+  }
+
+  it('the next entries tell of the commit', () => {
+    const node = afterQuietCommit();
+    node.core.proposeQuietly(bytes('b'));
+    expect(outline(node.drain())).toEqual([
+      ['MsgApp', 2, 2],
+      ['MsgApp', 3, 2],
+    ]);
+  });
+
+  it('so does the next heartbeat', () => {
+    const node = afterQuietCommit();
+    node.core.resume(0);
+    expect(outline(node.drain())).toEqual([
+      ['MsgHeartbeat', 2, 2],
+      ['MsgHeartbeat', 3, 2],
+    ]);
+  });
+
+  it('the commit is announced on request, and once', () => {
+    const node = afterQuietCommit();
+    node.core.announceCommit();
+    expect(outline(node.drain())).toContainEqual(['MsgApp', 3, 2]);
+    node.core.announceCommit();
+    expect(node.drain()).toEqual([]);
+  });
+
+  it("a follower's read that needs no round of heartbeats brings the commit along", () => {
+    const node = afterQuietCommit();
+    const entries = [{ type: 'normal', term: 0, index: 0, data: bytes('read') }] as const;
+    node.core.stepReadRequest(message('MsgReadIndex', 3, 1, { entries }), true);
+    expect(outline(node.drain())).toContainEqual(['MsgApp', 3, 2]);
+  });
+
+  it('an ordinary entry before a quiet one is still announced', () => {
+    const node = leader();
+    node.core.propose(bytes('a'));
+    node.core.proposeQuietly(bytes('b'));
+    node.drain();
+    expect(outline(node.receive(message('MsgAppResp', 2, 1, { term: 1, index: 3 })))).toContainEqual(['MsgApp', 2, 3]);
+  });
+});
+
+it('the answer to a heartbeat brings no further append while one of the same tick is under way', () => {
+  const node = leader();
+  node.core.propose(bytes('a'));
+  node.drain();
+  const appendsAfterAnswer = () =>
+    node.receive(message('MsgHeartbeatResp', 2, 1, { term: 1 })).filter(({ type }) => type === 'MsgApp');
+  expect(appendsAfterAnswer()).toEqual([]);
+  node.core.tick();
+  expect(appendsAfterAnswer()).toMatchObject([{ to: 2, index: 2 }]);
 });

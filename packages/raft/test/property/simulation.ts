@@ -194,7 +194,8 @@ function performOnNode(node: SimulatedNode, action: NodeAction, nextProposal: ()
     case 'propose': {
       const data = new Uint8Array(4 + action.size);
       new DataView(data.buffer).setUint32(0, nextProposal());
-      core.propose(data);
+      if (action.size % 2 === 0) core.propose(data);
+      else core.proposeQuietly(data);
       break;
     }
     case 'change':

@@ -148,7 +148,9 @@ function propose(peer: Replica, request: raft_cmdpb.RaftCmdRequest, reply: Reply
   const data = raft_cmdpb.RaftCmdRequest.encode(request);
   const refusal = checkRoom(peer, data.length);
   if (refusal !== undefined) return refusal;
-  if (peer.node.propose(data) !== 'accepted') return proposalRefusal(peer);
+  // A follower reads the records of transactions only behind a watermark, and the leader announces its commit index with each.
+  const outcome = request.header?.hasRecords === true ? peer.node.proposeQuietly(data) : peer.node.propose(data);
+  if (outcome !== 'accepted') return proposalRefusal(peer);
   trackProposal(peer, request, reply);
   peer.sizeEstimate.noteDeletes(request.requests);
   return undefined;

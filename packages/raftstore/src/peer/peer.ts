@@ -270,6 +270,9 @@ export class Peer implements AppliedReplica {
       case 'gcSnapshot':
         this.#collectSnapshots(message.keys);
         return;
+      case 'commitAwaited':
+        this.node.announceCommit();
+        return;
       case 'comparisonDue':
         if (!this.isDestroying) beginComparison(this);
         return;

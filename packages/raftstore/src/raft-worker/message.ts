@@ -47,6 +47,8 @@ export type PeerMessage =
   | { readonly type: 'applied'; readonly result: ApplyResult }
   /** The append that `message` asked for is durable. */
   | { readonly type: 'logPersisted'; readonly peerId: number; readonly message: Message }
+  /** A follower waits to apply what this leader has applied. */
+  | { readonly type: 'commitAwaited' }
   /** It is the replica's turn to be compared with the others. */
   | { readonly type: 'comparisonDue' }
   /** The replicas have compared their data at an entry of the log; the hash is the majority's, or else this replica's. */

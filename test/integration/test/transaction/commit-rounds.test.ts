@@ -1,3 +1,4 @@
+import { eraftpb } from '@flotilla/protocol';
 import { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf, createTransactionClient } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
@@ -27,6 +28,25 @@ test.each([
     }),
   );
   expect(Math.floor((cluster.world.nowMs - startMs) / roundMs)).toBe(rounds);
+});
+
+test('a commit over two regions sends each follower two appends in each region, and none that only tells a commit index', async () => {
+  await using cluster = await TestCluster.start(3);
+  await cluster.orders.split(clusterKeyOf(Buffer.from('g')));
+  const client = clientOf(cluster, 'client');
+  await cluster.sleep(1_000);
+  const entryCounts: number[] = [];
+  cluster.network.filter = ({ message }) => {
+    if (message?.msgType === eraftpb.MessageType.MsgAppend) entryCounts.push(message.entries.length);
+    return true;
+  };
+  await cluster.run(
+    client.transaction(async (tx) => {
+      for (const key of ['a', 'z']) tx.put(key, 'x');
+    }),
+  );
+  await cluster.sleep(1_000);
+  expect(entryCounts).toEqual([1, 1, 1, 1, 1, 1, 1, 1]);
 });
 
 test.each([

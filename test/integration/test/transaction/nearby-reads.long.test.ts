@@ -1,5 +1,5 @@
 import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
-import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { flotillapb, kvrpcpb, raft_cmdpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import {
   ProtocolClient,
@@ -246,6 +246,23 @@ test.each(['no index', 'an index in its region', 'an index in another region'])(
     expect(missed).toEqual([]);
   },
 );
+
+test("a follower waits for no heartbeat to apply a watermark's entry, also where a lease confirms the watermark", async () => {
+  const { cluster, follower, writer } = await start({ config: { leaseReads: true } });
+  const asker = new ProtocolClient(cluster, 'asker');
+  const header = raft_cmdpb.RaftRequestHeader.create({
+    regionId: cluster.region.id,
+    regionEpoch: cluster.region.regionEpoch,
+  });
+  for (let value = 2; value < 7; value += 1) {
+    await cluster.run(writer.notes.put('a', value));
+    await cluster.sleep(5);
+    const outcome = await cluster.run(asker.send(clusterKeyOf(keyOf('notes', 'a')), kvWatermark, {}));
+    const logIndex = outcome.type === 'answered' ? outcome.response.logIndex : outcome;
+    await cluster.sleep(5);
+    expect(follower.store?.replicaView?.(header)).toMatchObject({ view: { appliedIndex: logIndex } });
+  }
+});
 
 test('a snapshot shows one moment of all regions, and nothing that is written after it was taken', async () => {
   const { cluster, connect, writer } = await start();
