@@ -192,6 +192,17 @@ export interface WholeCollectionFactory {
       readonly updateSchema: ValueSchema<NoInfer<Value>> | TypedSchema<NoInfer<Value>, UpdateInput>;
     },
   ): IndexedCollection<Value, KeyTypes[Keys], Input> & InputUpdate<Value, KeyTypes[Keys], UpdateInput>;
+  <Value, Key extends TupleKey, Input = Value, UpdateInput = Value>(
+    name: string,
+    options: SchemaOptions<Value, 'tuple', Input> & {
+      readonly keys: 'tuple';
+      readonly updateSchema: ValueSchema<NoInfer<Value>> | TypedSchema<NoInfer<Value>, UpdateInput>;
+    },
+  ): IndexedCollection<Value, Key, Input> & InputUpdate<Value, Key, UpdateInput>;
+  <Value, Key extends TupleKey, Input = Value>(
+    name: string,
+    options: SchemaOptions<Value, 'tuple', Input> & { readonly keys: 'tuple' },
+  ): IndexedCollection<Value, Key, Input>;
   <Value, Keys extends keyof KeyTypes = 'text', Input = Value>(
     name: string,
     options: SchemaOptions<Value, Keys, Input>,

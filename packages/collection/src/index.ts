@@ -70,8 +70,11 @@ export type {
   MigrationContext,
   MigrationProgress,
   MigrationResult,
+  MigrationStep,
   MigrationSteps,
+  WholeMigrationSteps,
 } from './migration/migration-calls.ts';
+export { type TakeBackOptions, takeBackStep } from './migration/step-take-back.ts';
 export type { RewriteOptions, RewriteResult } from './rewrite.ts';
 export { RoutedCollection } from './routed-collection.ts';
 export { structuredText } from './values/structured-value.ts';

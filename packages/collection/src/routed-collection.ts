@@ -21,6 +21,7 @@ import type { CollectionDependencies } from './collection-dependencies.ts';
 import { failingWith, preparedNow, scanOptions } from './collection-view.ts';
 import { admittedItems } from './entries/admitted-items.ts';
 import type { BatchWrite, Condition } from './entries/batch-write.ts';
+import { emptyBoundOf, warnOfClear } from './entries/clear-warning.ts';
 import { applyBatch, checkCondition, storedWrites } from './entries/collection-batch.ts';
 import { registerCollection } from './entries/collection-home.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
@@ -33,6 +34,7 @@ import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { nearbyReaderOf, readEntryNearby } from './entries/nearby-reads.ts';
 import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
+import { comparisons, hasEquals } from './entries/part-bounds.ts';
 import { freshReader, withinTime } from './entries/timed-call.ts';
 import type { UpdatePlace } from './entries/update-lines.ts';
 import { formatVersion, looksLikeVersion, parseVersion } from './entries/version.ts';
@@ -218,12 +220,28 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     return pager.read(pairs, (pair) => shape.entryOf(pair));
   }
 
-  count(range?: ReadOptions & KeyRange<Bound<Key>>, options?: ReadOptions): Promise<number> {
-    return this.#visit('count', range, options);
+  async count(range: ReadOptions & KeyRange<Bound<Key>> = {}, options?: ReadOptions): Promise<number> {
+    checkRange('count', range, known.count);
+    checkOptions('count', options, readOptions);
+    const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
+    const stored = this.#shape.storedRange(range);
+    return admit(this.#deps, limits, weightOfRange(undefined), () =>
+      visitEntries(this.#deps, stored, false, limits, nearbyReaderOf(this.#deps, this.#shape.prefix, limits)),
+    );
   }
 
-  clear(range?: Options & KeyRange<Bound<Key>>, options?: Options): Promise<number> {
-    return this.#visit('clear', range, options);
+  async clear(...args: [range?: Options & KeyRange<Bound<Key>>, options?: Options]): Promise<number> {
+    const [range = {}, options] = args;
+    checkRange('clear', range, known.clear);
+    checkOptions('clear', options, callOptions);
+    const { signal, timeoutMs } = { signal: range.signal, timeoutMs: range.timeoutMs, ...options };
+    const limits = { signal, timeoutMs };
+    const stored = this.#shape.storedRange(range);
+    const empty = args.length === 0 ? undefined : emptyBoundOf(args[0]);
+    return admit(this.#deps, limits, weightOfRange(undefined), async () => {
+      if (empty !== undefined) await warnOfClear(this.#deps, this.name, empty, limits);
+      return clearAnyEntries(this.#deps, stored, limits);
+    });
   }
 
   rewrite<Old>(
@@ -241,19 +259,19 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     try {
       checkRange('watch', range, known.watched);
       checkOptions('watch', options, known.watch);
-      const { after, end, key, prefix, start } = range as KeyRange<Bound<Key>> & { readonly key?: Key };
+      const bounds = range as KeyRange<Bound<Key>> & { readonly key?: Key };
+      const { after, end, key, prefix, start } = bounds;
       if (typeof after === 'string' && looksLikeVersion(after)) {
         throw invalid(
           'after: in the first argument this is a key; to resume behind a version, call watch(range, { after })',
         );
       }
-      if ('key' in range && [after, end, prefix, start].some((bound) => bound !== undefined)) {
+      const given = [after, end, prefix, start, ...comparisons.map((name) => bounds[name])];
+      if ('key' in range && (hasEquals(bounds) || given.some((bound) => bound !== undefined))) {
         throw invalid('key: cannot be combined with the bounds of a range');
       }
       const one = 'key' in range ? this.#shape.storedKey(key as Key) : undefined;
-      const stored = one
-        ? { start: one, end: successorOf(one), isReverse: false }
-        : this.#shape.storedRange({ after, end, prefix, start });
+      const stored = one ? { start: one, end: successorOf(one), isReverse: false } : this.#shape.storedRange(bounds);
       const { initial, previous, signal, timeoutMs } = range;
       return new CollectionWatch(this.#deps, this.#deps.feeds, this.#shape, stored, {
         initial,
@@ -446,22 +464,6 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       const items = scanEntries(deps, nearby, rest, { ...limits, limit: pager?.scanLimit ?? limits.limit }, itemOf);
       return admittedItems(items, (first) => admit(deps, limits, weightOfRange(range.limit), () => first(), reading));
     });
-  }
-
-  async #visit(
-    call: 'count' | 'clear',
-    range: ReadOptions & KeyRange<Bound<Key>> = {},
-    options: ReadOptions | undefined,
-  ): Promise<number> {
-    checkRange(call, range, known[call]);
-    checkOptions(call, options, call === 'count' ? readOptions : callOptions);
-    const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
-    const stored = this.#shape.storedRange(range);
-    return admit(this.#deps, limits, weightOfRange(undefined), () =>
-      call === 'clear'
-        ? clearAnyEntries(this.#deps, stored, { signal: limits.signal, timeoutMs: limits.timeoutMs })
-        : visitEntries(this.#deps, stored, false, limits, nearbyReaderOf(this.#deps, this.#shape.prefix, limits)),
-    );
   }
 }
 

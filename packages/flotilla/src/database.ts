@@ -16,7 +16,6 @@ import type {
   IndexingClient,
   MigrateOptions,
   MigrationResult,
-  MigrationSteps,
   Snapshot,
   SnapshotOptions,
   Transaction,
@@ -26,6 +25,7 @@ import type {
   WholeCollectionCalls,
   WholeCollectionFactory,
   WholeCollectionOptions,
+  WholeMigrationSteps,
   WholeQueueCalls,
   WholeQueueFactory,
 } from '@flotilla/transaction';
@@ -228,9 +228,9 @@ export class Database implements AsyncDisposable {
    * Runs the steps that the data have not been through, each once and in order, however many processes call this at once. The others
    * wait. A step that fails or is killed runs again in the next call.
    *
-   * @throws {TransactionError} with code `outdated` if the data have a later step than all of these; or what a step has thrown.
+   * @throws {TransactionError} with code `outdated` if the data have a later step than all of these that is not `compatible`; or what a step has thrown.
    */
-  migrate(steps: MigrationSteps, options?: MigrateOptions): Promise<MigrationResult> {
+  migrate(steps: WholeMigrationSteps, options?: MigrateOptions): Promise<MigrationResult> {
     return this.#transact().migrate(steps, options);
   }
 

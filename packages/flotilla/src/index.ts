@@ -29,6 +29,7 @@ export {
   type KeyRange,
   type ListedJob,
   type MigrateOptions,
+  type MigrationStep,
   type MigrationSteps,
   type NewJob,
   type Page,
@@ -46,6 +47,7 @@ export {
   type WholeIndexOptions,
   type WholeIndexRange,
   type WholeIndexScan,
+  type WholeMigrationSteps,
   type WholeQueue,
   type WorkOptions,
 } from '@flotilla/transaction';

@@ -44,7 +44,7 @@ export class FlotillaKeyv extends EventEmitter {
   /** Resolves with whether the key existed. */
   async delete(key: string): Promise<boolean> {
     // Unlike `delete`, clearing the range of one key counts what it removes.
-    return (await this.#collection.clear({ start: key, end: `${key}\0` })) > 0;
+    return (await this.#collection.clear({ ...(key !== '' && { start: key }), end: `${key}\0` })) > 0;
   }
 
   /** Deletes the keys of the namespace, or all keys without one. */

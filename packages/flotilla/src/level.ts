@@ -3,7 +3,7 @@ import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from 'a
 import { type AdaptedDatabase, checkDatabase } from './adapted-database.ts';
 import type { Database } from './database.ts';
 import { LevelIterator, type LevelIteratorOptions, type LevelView } from './level-iterator.ts';
-import { boundsOf, type LevelRange, limitOf } from './level-range.ts';
+import { type Bounds, boundsOf, type LevelRange, limitOf } from './level-range.ts';
 
 interface ReadOptions {
   readonly snapshot?: LevelSnapshot | null;
@@ -96,7 +96,7 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
     const limit = limitOf(options.limit);
     return this.#write(async () => {
       const view = await options.snapshot?.view;
-      if (view === undefined && limit === undefined) await this.#collection.clear(bounds);
+      if (view === undefined && limit === undefined) await this.#clearAll(bounds);
       else await this.#deleteAll((view ?? this.#collection).keys({ ...bounds, limit, reverse: options.reverse }));
     });
   }
@@ -107,6 +107,12 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
 
   protected _snapshot(options: object): AbstractSnapshot {
     return new LevelSnapshot(options, this.#takeView());
+  }
+
+  /** Level's open and empty bounds are meant, and a collection would warn of them. */
+  async #clearAll({ end, start }: Bounds): Promise<void> {
+    if (end?.length === 0) return;
+    await this.#collection.clear({ ...(start !== undefined && start.length > 0 && { start }), ...(end && { end }) });
   }
 
   #takeView(): Promise<LevelView> {

@@ -103,6 +103,10 @@ test.for([
   [{ 0: () => {} }, {}, "whole and above 0, got '0'"],
   [{ '01': () => {} }, {}, "whole and above 0, got '01'"],
   [{ 1: Promise.resolve() }, {}, 'step 1 must be a function'],
+  [{ 1: { compatible: true } }, {}, 'step 1 must be a function or { run, compatible }'],
+  [{ 1: { run: () => {}, compatibel: true } }, {}, "unknown option 'compatibel'"],
+  [{ 1: { run: () => {}, compatible: 1 } }, {}, 'a boolean or an earlier step'],
+  [{ 2: () => {} }, { startsAfter: 2 }, 'startsAfter: must be'],
   [{}, { leaseMs: 1 }, 'leaseMs: must be'],
   [{}, { name: '' }, 'name: must have'],
 ] as const)('migrate refuses wrong arguments (%#)', async ([steps, options, message]) => {

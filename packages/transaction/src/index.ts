@@ -32,6 +32,7 @@ export type {
   MigrationContext,
   MigrationProgress,
   MigrationResult,
+  MigrationStep,
   MigrationSteps,
   Page,
   PageOptions,
@@ -49,6 +50,7 @@ export type {
   WholeIndexRange,
   WholeIndexScan,
   WholeIndexValue,
+  WholeMigrationSteps,
 } from '@flotilla/collection';
 export {
   ConditionError,
@@ -63,7 +65,9 @@ export {
   indexFieldsOf,
   indexText,
   structuredText,
+  type TakeBackOptions,
   type TupleKey,
+  takeBackStep,
   textOfField,
 } from '@flotilla/collection';
 export type {

@@ -5,8 +5,8 @@ import type {
   MigrateOptions,
   MigrationCalls,
   MigrationResult,
-  MigrationSteps,
   WholeCollectionFactory,
+  WholeMigrationSteps,
 } from '@flotilla/collection';
 import {
   ChangeFeeds,
@@ -171,7 +171,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
     return listCollections(this.#entries, options);
   }
 
-  migrate(steps: MigrationSteps, options?: MigrateOptions): Promise<MigrationResult> {
+  migrate(steps: WholeMigrationSteps, options?: MigrateOptions): Promise<MigrationResult> {
     return migrate(this.#entries, steps, options);
   }
 

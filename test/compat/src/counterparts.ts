@@ -34,6 +34,26 @@ export class Counterparts {
     return candidates.sort((one, other) => likeness(other) - likeness(one))[0] ?? assignable();
   }
 
+  /** The variants into which `source` was divided, one for each value of its member `tag`; `undefined` unless each value has a new one. */
+  division(
+    source: Type,
+    targets: readonly Type[],
+    sources: readonly Type[],
+  ): { readonly tag: string; readonly variants: Type[] } | undefined {
+    if (!isStructured(source) || targets.includes(source)) return undefined;
+    for (const [tag, { type }] of this.#shapes.membersOf(source)) {
+      const values = alternativesOf(type);
+      if (values.length < 2) continue;
+      const variants = values.flatMap((value) => {
+        if (!value.isStringLiteralType()) return [];
+        const hasTag = (one: Type) => this.#shapes.tagsOf(one).includes(`${tag}=${value.value}`);
+        return sources.some(hasTag) ? [] : (targets.find(hasTag) ?? []);
+      });
+      if (variants.length === values.length) return { tag, variants };
+    }
+    return undefined;
+  }
+
   /** The share of members that two object types have in common. A member counts double if its type reads the same in both. */
   #likeness(one: Type, other: Type): number {
     const [members, others] = [this.#shapes.membersOf(one), this.#shapes.membersOf(other)];

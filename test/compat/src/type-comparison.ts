@@ -36,6 +36,8 @@ export interface Pair {
   readonly route: string;
   /** The generic types that are being taken apart around this pair. */
   readonly generics: readonly number[];
+  /** The member by whose values a released variant was divided. The current type has only one of those values. */
+  readonly dividedBy?: string | undefined;
 }
 
 /** An exported type: its qualified name, and its declared type in both versions. */
@@ -88,9 +90,17 @@ export class TypeComparison {
     return id !== undefined && this.#met.supplied.has(id) && !this.#met.received.has(id);
   }
 
-  #descend(from: Pair, step: string, released: Type, current: Type, flow = from.flow): void {
+  #descend(from: Pair, step: string, released: Type, current: Type, flow = from.flow, dividedBy?: string): void {
     if (released === current) return;
-    this.#waiting.push({ ...from, released, current, flow, place: from.place + step, route: from.route + step });
+    this.#waiting.push({
+      ...from,
+      released,
+      current,
+      flow,
+      dividedBy,
+      place: from.place + step,
+      route: from.route + step,
+    });
   }
 
   #complain(pair: Pair, step: string, change: string): void {
@@ -174,8 +184,22 @@ export class TypeComparison {
     }
   }
 
-  #compareUnions(pair: Pair): void {
+  /** Compares each released variant that was divided with its parts, and returns the other alternatives of both versions. */
+  #compareDivided(pair: Pair): [readonly Type[], readonly Type[]] {
     const [before, now] = [alternativesOf(pair.released), alternativesOf(pair.current)];
+    const compared = new Set<Type>();
+    for (const released of before) {
+      const { tag, variants = [] } = this.#counterparts.division(released, now, before) ?? {};
+      for (const variant of variants) {
+        this.#descend(pair, this.#shapes.describe(variant), released, variant, pair.flow, tag);
+        compared.add(released).add(variant);
+      }
+    }
+    return [before.filter((one) => !compared.has(one)), now.filter((one) => !compared.has(one))];
+  }
+
+  #compareUnions(pair: Pair): void {
+    const [before, now] = this.#compareDivided(pair);
     const [sources, targets] = directed(pair, before, now);
     const matched = new Set<Type>();
     for (const source of sources) {
@@ -269,6 +293,7 @@ export class TypeComparison {
     const isNarrowed = exported !== undefined && namingSymbolOf(exported.current) !== namingSymbolOf(pair.current);
     for (const [name, released] of before) {
       const current = now.get(name);
+      if (name === pair.dividedBy) continue;
       if (current === undefined && isNarrowed && !released.isOptional) continue;
       if (current === undefined || (current.isProtected && !released.isProtected)) {
         this.#complain(pair, `.${name}`, 'was removed');

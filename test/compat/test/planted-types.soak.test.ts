@@ -15,6 +15,7 @@ const klass = `export declare class C { #private; private p; constructor(a: stri
   export declare function f(c: C): void;`;
 const codes = "export type Code = 'a' | 'b'; export declare function f(): Code;";
 const variants = "export type V = { t: 'a'; x: number } | { t: 'b'; x: string }; export declare function f(): V;";
+const joined = "export declare function f(v: { t: 'a'; x: string } | { t: 'b' | 'c'; y: number }): void;";
 const generic =
   'export interface B<T> { get(): T; map<U>(f: (t: T) => U): B<U> } export declare function f(): B<string>;';
 const overloads = 'export declare function f(a: string): string; export declare function f(a: number): number;';
@@ -46,6 +47,8 @@ const plants: readonly Plant[] = [
   ['a removed parameter', klass, ', b?: number', '', 'C.m(b) was removed'],
   ['a removed code', codes, "'a' | 'b'", "'a' | 'c'", 'Code can no longer be "b"'],
   ['a removed variant', variants, "t: 'b'", "t: 'c'", 'V can no longer be {t=b}'],
+  ['a divided variant', joined, "'b' | 'c'", "'b'; y: number } | { t: 'c'"],
+  ['a divided variant that lacks a field', joined, "'b' | 'c'", "'b' } | { t: 'c'", 'f(v){t=b}.y was removed'],
   ['a removed field of a variant', variants, 'x: string', 'y: string', 'V{t=b}.x was removed'],
   [
     'a removed overload',

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { type Run, runs } from '../command-action.ts';
 import { directoryOption } from '../directory-option.ts';
 import { withEncoding } from '../encoding-options.ts';
+import { wholeNumber } from '../option-number.ts';
 import { collectionName, inOption } from './collection-option.ts';
 
 const watchHelp = `
@@ -9,7 +10,7 @@ Each line has a type and a version, and then the key and the value if there are
 any. The types are put, delete and expire; current, once the watch has caught
 up; and reset, when the history is gone and the present keys follow.`;
 
-/** Adds `watch` and `collection …`. */
+/** Adds `watch`, `collection …` and `migration …`. */
 export function addCollectionCommands(program: Command, run: Run): void {
   withEncoding(program.command('watch'))
     .description('print the changes of a collection as they happen, until Ctrl-C')
@@ -32,4 +33,13 @@ export function addCollectionCommands(program: Command, run: Run): void {
     .addOption(new Option('--from <keys>', 'which keys to copy').choices(['raw', 'transactions']).makeOptionMandatory())
     .option('--prefix <text>', 'only keys with this prefix; they keep the prefix')
     .action(runs(run, async () => (await import('./collection-import.ts')).importKeys, 'name'));
+  program
+    .command('migration')
+    .description('take back a step of migrate that has failed')
+    .command('take-back')
+    .description('forget an unfinished step, so that earlier programs start again; what the step has written stays')
+    .argument('<step>', 'the number of the step', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--name <name>', 'the name that the program gives to migrate, if any')
+    .option('--force', 'also a step that has not failed, because its process was killed')
+    .action(runs(run, async () => (await import('./migration-take-back.ts')).takeBack, 'step'));
 }

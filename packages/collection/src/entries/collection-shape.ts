@@ -17,6 +17,7 @@ import { revisedOutput } from '../values/value-revision.ts';
 import { isSchema, outputOf, type ValueSchema } from '../values/value-schema.ts';
 import type { Entry } from './entry.ts';
 import type { Bound, KeyRange } from './key-range.ts';
+import { compared, equalParts, type Span, spanOfParts, warnIfOutside } from './part-bounds.ts';
 import { formatVersion } from './version.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
@@ -41,7 +42,17 @@ export interface StoredRange extends ByteRange {
 }
 
 /** The names of the bounds of a range. */
-export const boundOptions = { prefix: true, start: true, after: true, end: true } as const;
+export const boundOptions = {
+  equals: true,
+  gt: true,
+  gte: true,
+  lt: true,
+  lte: true,
+  prefix: true,
+  start: true,
+  after: true,
+  end: true,
+} as const;
 
 const keyCodecs = {
   text: { encode: bytesOfText, decode: (key: Uint8Array) => textOf(key, 'key') },
@@ -63,6 +74,8 @@ export class CollectionShape<Value, Key> {
   readonly keyKind: keyof typeof keyCodecs;
   /** Whether only this program can read the values. */
   readonly hasOwnCodec: boolean;
+  /** Whether the values are JSON, which has no dates, bigints or bytes. */
+  readonly hasJsonValues: boolean;
   /** Whether any number may be stored, as its decimal text. Then a leader can add to it. */
   readonly hasPlainNumbers: boolean;
   readonly #prefix: Uint8Array;
@@ -95,6 +108,7 @@ export class CollectionShape<Value, Key> {
     this.hasTextKeys = keys === 'text';
     this.keyKind = keys;
     this.hasOwnCodec = typeof values !== 'string' && !isSchema(values);
+    this.hasJsonValues = values === 'json' || isSchema(values);
     this.#prefix = collectionPrefix(name);
     this.#keys = keyCodecs[keys];
     this.#values = contentCodecOf(values);
@@ -141,23 +155,39 @@ export class CollectionShape<Value, Key> {
   }
 
   /** The stored keys that lie within all bounds. The start may lie behind the end. */
-  storedRange({ after, end, prefix, start }: KeyRange<Bound<Key>>, isReverse = false): StoredRange {
-    const lows = [this.#prefix];
-    const highs = [prefixEnd(this.#prefix)];
-    if (prefix !== undefined) {
-      const first = this.storedKey(prefix, 'prefix');
-      lows.push(first);
-      // No part of a tuple begins with 0xff, but a longer last part goes on with it.
-      highs.push(this.#keys === keyCodecs.tuple ? Buffer.concat([first, Uint8Array.of(0xff)]) : prefixEnd(first));
-    }
-    if (start !== undefined) lows.push(this.storedKey(start, 'start'));
-    if (after !== undefined) lows.push(successorOf(this.storedKey(after, 'after')));
-    if (end !== undefined) highs.push(this.storedKey(end, 'end'));
+  storedRange(range: KeyRange<Bound<Key>>, isReverse = false): StoredRange {
+    const { after, end, prefix, start } = range;
+    const isTuple = this.keyKind === 'tuple';
+    const equal = equalParts(range, 'part');
+    let first: Span | undefined;
+    if (equal !== undefined) first = this.#spanOf('equals', isTuple ? equal : range.equals);
+    else if (prefix !== undefined && isTuple) first = this.#spanOf('prefix', prefix);
+    else if (prefix !== undefined) first = spanOfBeginning(this.storedKey(prefix, 'prefix'));
+    const within = compared(first ?? spanOfBeginning(this.#prefix), range, (name, part) => {
+      if (isTuple) return this.#spanOf(name, [...(equal ?? []), part]);
+      throw invalid(`unknown option ${shown(name)} for keys that are no tuples; their bounds are start, after and end`);
+    });
+    const keyOf = (name: string, bound: Bound<Key>): Uint8Array => {
+      const key = this.storedKey(bound, name);
+      if (isTuple && first !== undefined) warnIfOutside(first, name, key, () => `collection ${shown(this.name)}`);
+      return key;
+    };
+    const lows = [within.start];
+    const highs = [within.end];
+    if (start !== undefined) lows.push(keyOf('start', start));
+    if (after !== undefined) lows.push(successorOf(keyOf('after', after)));
+    if (end !== undefined) highs.push(keyOf('end', end));
     return {
       start: lows.sort(compareKeys).at(-1) as Uint8Array,
       end: highs.sort(compareKeys)[0] as Uint8Array,
       isReverse,
     };
+  }
+
+  /** One key, or the tuples with these first parts. */
+  #spanOf(field: string, bound: unknown): Span {
+    const key = this.storedKey(bound as Key, field);
+    return this.keyKind === 'tuple' ? spanOfParts(key) : { start: key, end: successorOf(key) };
   }
 
   keyOf(stored: Uint8Array): Key {
@@ -235,6 +265,10 @@ export class CollectionShape<Value, Key> {
     if (bytes > maxValueBytes) throw invalid(`value: ${bytes} bytes, the limit is ${maxValueBytes}`);
     return content;
   }
+}
+
+function spanOfBeginning(start: Uint8Array): Span {
+  return { start, end: prefixEnd(start) };
 }
 
 /** The pair of an entry, with what `decodeAsIndexed` has given for it. That value goes to one caller alone. */

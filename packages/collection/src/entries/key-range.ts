@@ -1,3 +1,5 @@
+import type { TuplePart } from '@flotilla/txn-format';
+
 /** The shorter tuples with which a tuple begins. */
 type Beginning<Key> = Key extends readonly [...infer Head, unknown]
   ? Readonly<Head> | Beginning<Head>
@@ -8,8 +10,22 @@ type Beginning<Key> = Key extends readonly [...infer Head, unknown]
 /** A bound of a range: a key, or the first parts of a tuple. */
 export type Bound<Key> = Key | Beginning<Key>;
 
-/** The keys that lie within all given bounds. */
-export interface KeyRange<Key = string> {
+/** Limits for the part that follows those of `equals`, or for the first part. They go by value, also in a `descending` field. */
+export interface Comparisons<Part> {
+  /** Greater than this. */
+  readonly gt?: Part | undefined;
+  /** At least this. */
+  readonly gte?: Part | undefined;
+  /** Less than this. */
+  readonly lt?: Part | undefined;
+  /** At most this. */
+  readonly lte?: Part | undefined;
+}
+
+/** The keys that lie within all given bounds. A key of text or bytes is one part for `equals`, and takes no comparisons. */
+export interface KeyRange<Key = string> extends Comparisons<TuplePart> {
+  /** The whole first parts. Unlike `prefix`, this is safe for what comes from a request: `undefined`, `{}` and `[]` are refused. */
+  readonly equals?: Key | TuplePart;
   /** The keys that begin with this. A tuple matches whole parts. */
   readonly prefix?: Key | undefined;
   /** The lowest key, included. */

@@ -1,6 +1,6 @@
 import type { CollectionCallOptions, ReadOptions } from '../call-options.ts';
 import type { Entry } from '../entries/entry.ts';
-
+import type { Comparisons } from '../entries/key-range.ts';
 import type { Page, PageOptions } from '../entries/pager.ts';
 
 import type { ElementPath, IndexPart, IndexPath, IndexWhere } from './index-paths.ts';
@@ -100,8 +100,8 @@ export interface IndexCheck<Key = string> {
 /** A bound may have fewer parts than the index has fields. After all fields it may have an entry's key, to page among equal fields. */
 export type WholeIndexBound<Key> = WholeIndexValue | readonly [...(IndexPart | null)[], Key];
 
-/** The entries of an index that lie within all given bounds. Low and high go by the order of the index, also for a `descending` field. */
-export interface WholeIndexRange<Key = string> {
+/** The entries of an index that lie within all given bounds. `start`, `after` and `end` go by the order of the index, and repeat the fields of `equals`. */
+export interface WholeIndexRange<Key = string> extends Comparisons<IndexPart | null> {
   /** The whole first fields. Unlike `prefix`, this is safe for what comes from a request: `undefined`, `{}` and `[]` are refused. */
   readonly equals?: WholeIndexValue;
   /** The first fields. An array matches whole fields, and a string by itself the beginning of the first field. */

@@ -4,21 +4,22 @@ import type { PairReader } from '@flotilla/txn-client';
 import type { IndexRows } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
+import {
+  compared,
+  equalParts,
+  partsIn,
+  type Span,
+  spanOfParts,
+  warnIfOutside,
+  warnOfBound,
+} from '../entries/part-bounds.ts';
 import type { WholeIndexRange } from './index-calls.ts';
 import { checkedFields } from './index-row.ts';
-
-/** No part of a row's key begins with this byte, so it ends the rows that go on with further parts. */
-const behindParts = Uint8Array.of(0xff);
 
 /** Whether an argument is an object of bounds, and not the fields to look for. */
 export function isRange(argument: unknown): argument is object {
   const isFields = Array.isArray(argument) || types.isDate(argument) || types.isUint8Array(argument);
   return typeof argument === 'object' && argument !== null && !isFields;
-}
-
-/** The fields in an argument, which may be a single one by itself. */
-export function fieldsIn(argument: unknown): readonly unknown[] {
-  return Array.isArray(argument) ? argument : [argument];
 }
 
 /**
@@ -27,13 +28,10 @@ export function fieldsIn(argument: unknown): readonly unknown[] {
  * @throws {TransactionError} with code `invalidArgument` for an `equals` that would select every entry.
  */
 export function withoutEquals<Key>(range: WholeIndexRange<Key>): WholeIndexRange<Key> {
-  if (!Object.hasOwn(range, 'equals')) return range;
-  const { after, end, equals, prefix, start } = range;
-  if (prefix !== undefined) throw invalid('equals: cannot be combined with prefix');
-  const fields = fieldsIn(equals);
-  if (equals === undefined || fields.length === 0)
-    throw invalid(`equals: expected a field or an array of fields, got ${shown(equals)}`);
-  return { after, end, prefix: fields as WholeIndexRange['prefix'], start };
+  const fields = equalParts(range, 'field');
+  if (fields === undefined) return range;
+  const { after, end, gt, gte, lt, lte, start } = range;
+  return { after, end, gt, gte, lt, lte, prefix: fields as WholeIndexRange['prefix'], start };
 }
 
 /**
@@ -45,13 +43,14 @@ export async function rowRange<Key>(
   reader: Pick<PairReader, 'readPairs'>,
   rows: IndexRows,
   shape: CollectionShape<unknown, Key>,
-  { after, end, prefix, start }: WholeIndexRange<Key>,
+  range: WholeIndexRange<Key>,
   isReverse: boolean,
   prefixField: string,
 ): Promise<StoredRange> {
+  const { after, end, prefix, start } = range;
   const { name, on, unique } = rows.index;
   const keyOf = (field: string, bound: unknown, mayHaveKey: boolean): Uint8Array => {
-    const parts = fieldsIn(bound);
+    const parts = partsIn(bound);
     if (parts.length <= on.length) return rows.keyOf(checkedFields(rows, field, parts));
     if (mayHaveKey && parts.length === on.length + 1) {
       const fields = checkedFields(rows, field, parts.slice(0, -1));
@@ -62,27 +61,47 @@ export async function rowRange<Key>(
   /** A bound with all fields of a unique index stands where their row is stored. */
   const placeOf = async (field: string, bound: unknown): Promise<Uint8Array> => {
     const key = keyOf(field, bound, true);
-    const parts = fieldsIn(bound).slice(0, on.length);
+    const parts = partsIn(bound).slice(0, on.length);
     const [, spare] = parts.length < on.length ? [] : rows.placesOf({ key, variant: rows.variantOf(parts) });
     return spare !== undefined && (await reader.readPairs([spare]))[0] !== undefined ? spare : key;
   };
-  const lows = [rows.prefix];
-  const highs = [prefixEnd(rows.prefix)];
-  if (typeof prefix === 'string') {
-    const first = rows.keyOfBeginning(prefix);
-    lows.push(first);
-    highs.push(prefixEnd(first));
-  } else if (prefix !== undefined) {
-    const first = keyOf(prefixField, prefix, false);
-    lows.push(first);
-    highs.push(Buffer.concat([first, behindParts]));
-  }
-  if (start !== undefined) lows.push(await placeOf('start', start));
+  const place = () => `index ${shown(name)} of collection ${shown(shape.name)}`;
+  const equal =
+    prefix === undefined || typeof prefix === 'string' ? undefined : spanOfParts(keyOf(prefixField, prefix, false));
+  const beginning = typeof prefix === 'string' ? rows.keyOfBeginning(prefix) : rows.prefix;
+  const first = equal === undefined ? [] : partsIn(prefix);
+  const spanOf = (field: string, part: unknown): Span => {
+    if (first.length === on.length) throw invalid(`${field}: equals has all fields of ${place()}, so none follows`);
+    const key = keyOf(field, [...first, part], false);
+    if (shape.hasJsonValues && part !== null && (typeof part === 'object' || typeof part === 'bigint')) {
+      const cause = `the values of collection ${shown(shape.name)} are JSON, so no field is like ${shown(part)}`;
+      throw invalid(`${field}: ${cause}; give a number or a string, as the field is stored`);
+    }
+    return spanOfParts(key);
+  };
+  const whole = equal ?? { start: beginning, end: prefixEnd(beginning) };
+  const within = compared(whole, range, spanOf, rows.kinds[first.length]?.descending);
+  const boundOf = async (field: string, bound: unknown): Promise<Uint8Array> => {
+    const key = await placeOf(field, bound);
+    if (equal !== undefined) warnIfOutside(equal, field, key, place);
+    return key;
+  };
+  const lows = [within.start];
+  const highs = [within.end];
+  if (start !== undefined) lows.push(await boundOf('start', start));
   if (after !== undefined) {
-    const key = await placeOf('after', after);
-    lows.push(!unique && fieldsIn(after).length === on.length ? Buffer.concat([key, behindParts]) : successorOf(key));
+    const key = await boundOf('after', after);
+    const parts = partsIn(after);
+    lows.push(!unique && parts.length === on.length ? spanOfParts(key).end : successorOf(key));
+    const last = parts.length > 1 && parts.at(-1) === Number.POSITIVE_INFINITY && rows.kinds[parts.length - 1];
+    if (last && (last.descending || !shape.hasJsonValues)) {
+      warnOfBound(
+        `In a range of ${place()}, after ends with Infinity, which skips no dates and nothing in a descending field. ` +
+          'To skip a value of the field before, write { gt: value }.',
+      );
+    }
   }
-  if (end !== undefined) highs.push(await placeOf('end', end));
+  if (end !== undefined) highs.push(await boundOf('end', end));
   return {
     start: lows.reduce((highest, low) => (compareKeys(low, highest) > 0 ? low : highest)),
     end: highs.reduce((lowest, high) => (compareKeys(high, lowest) < 0 ? high : lowest)),

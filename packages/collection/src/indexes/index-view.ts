@@ -17,10 +17,11 @@ import { admittedItems } from '../entries/admitted-items.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from '../entries/pager.ts';
+import { partsIn } from '../entries/part-bounds.ts';
 import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';
 import type { Index, WholeIndexRange, WholeIndexScan, WholeIndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
-import { fieldsIn, isRange, rowRange, withoutEquals } from './index-range.ts';
+import { isRange, rowRange, withoutEquals } from './index-range.ts';
 import { checkedFields } from './index-row.ts';
 import { type OwnRows, ownRowsOf } from './own-rows.ts';
 import type { KnownIndex, Lookup } from './unique-lookup.ts';
@@ -64,8 +65,7 @@ const firstPageRows = 32;
 const maxPageRows = 256;
 const countedPerPage = 1_024;
 
-const countOptions = { ...boundOptions, equals: true };
-const scanOptions = { ...countOptions, limit: true, reverse: true };
+const scanOptions = { ...boundOptions, limit: true, reverse: true };
 const pagedOptions = { ...scanOptions, ...pageOptions };
 
 /** The results of `namesOf`. Its arguments are constants, and joining them takes microseconds. */
@@ -211,7 +211,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     const { fields, range, reader, rows } = await this.#open(
       'count',
       givenIn('count', args),
-      countOptions,
+      boundOptions,
       args[1],
       (all) => ({ range: all, pairs: countedPerPage }),
     );
@@ -303,7 +303,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   }
 
   async #find(call: string, given: WholeIndexValue, options: Options | undefined): Promise<FoundEntry | undefined> {
-    const fields = fieldsIn(given);
+    const fields = partsIn(given);
     const bounds = { prefix: fields as WholeIndexValue };
     checkOptions(call, options, this.#source.options);
     const known = this.#source.knownIndexes?.get(this.#knownAs);
@@ -383,7 +383,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     if (isRange(given)) checkRange(call, given, names);
     const bounds: WholeIndexScan<Key> & ReadOptions = isRange(given)
       ? copyOfRange(given, names)
-      : { prefix: fieldsIn(given) as WholeIndexValue };
+      : { prefix: partsIn(given) as WholeIndexValue };
     const asked = withoutEquals(bounds);
     checkOptions(call, options, this.#source.options);
     const limit = checkedLimit(bounds);
@@ -400,7 +400,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     const range =
       planned?.rows === rows ? planned.range : await rowRange(reader, rows, shape, asked, isReverse, prefixField);
     // A string by itself is the beginning of a field, and any other prefix has whole fields.
-    const fields = asked.prefix === undefined || typeof asked.prefix === 'string' ? [] : fieldsIn(asked.prefix);
+    const fields = asked.prefix === undefined || typeof asked.prefix === 'string' ? [] : partsIn(asked.prefix);
     return { fields, limit, range, reader, rows, signal: limits.signal };
   }
 

@@ -9,6 +9,19 @@ export interface MigrationContext {
 /** The steps of a program by their numbers, which are whole and above 0. */
 export type MigrationSteps = { readonly [step: number]: (context: MigrationContext) => unknown };
 
+/** A step with options. */
+export interface MigrationStep {
+  readonly run: (context: MigrationContext) => unknown;
+  /**
+   * Says that programs without this step may go on beside it: while it runs, after it has failed, and when it is done.
+   * The number of an earlier step says so only of the programs that reach that step.
+   */
+  readonly compatible?: boolean | number | undefined;
+}
+
+/** `MigrationSteps` of which some may have options. */
+export type WholeMigrationSteps = { readonly [step: number]: MigrationSteps[number] | MigrationStep };
+
 /** What a call of `migrate` is doing: it is `waiting` for another process's step, `running` a step, or has recorded that one is `done`. */
 export interface MigrationProgress {
   readonly step: number;
@@ -21,6 +34,11 @@ export interface MigrateOptions extends CollectionCallOptions {
   readonly name?: string | undefined;
   /** Another process takes a step over when this one has been silent for so long; 10,000 unless given. */
   readonly leaseMs?: number | undefined;
+  /**
+   * The last step that was removed from the program. Data that have not been through it are refused, and so is a new database.
+   * 0 says that the program's first step needs no earlier one, whatever its number.
+   */
+  readonly startsAfter?: number | undefined;
   readonly onProgress?: ((progress: MigrationProgress) => void) | undefined;
 }
 
@@ -38,7 +56,7 @@ export interface MigrationCalls {
    * Runs the steps that the data have not been through, each once and in order, however many processes call this at once. The others
    * wait. A step that fails or is killed runs again in the next call.
    *
-   * @throws {TransactionError} with code `outdated` if the data have a later step than all of these; or what a step has thrown.
+   * @throws {TransactionError} with code `outdated` if the data have a later step than all of these that is not `compatible`; or what a step has thrown.
    */
-  migrate(steps: MigrationSteps, options?: MigrateOptions): Promise<MigrationResult>;
+  migrate(steps: WholeMigrationSteps, options?: MigrateOptions): Promise<MigrationResult>;
 }

@@ -1,6 +1,20 @@
 // The key `state` of the collection `migrations:NAME`, as JSON, and what follows from it for a program. Operators may correct it by hand.
 import { TransactionError } from '@flotilla/txn-client';
 import { invalid, shown } from '../call-options.ts';
+import { shellWord } from '../shell-word.ts';
+
+/** What the names of the collections with states begin with. */
+export const collectionPrefix = 'migrations:';
+/** The name of a migration that was given none. */
+export const defaultName = 'default';
+
+/** What decides whether a program fits the data. */
+export interface Program {
+  readonly name: string;
+  /** In rising order. */
+  readonly steps: readonly number[];
+  readonly startsAfter: number | undefined;
+}
 
 /** A step that has begun and is not done. */
 export interface BegunStep {
@@ -17,11 +31,16 @@ export interface Lease {
   readonly ms: number;
 }
 
+/** For each step beside which earlier programs may go on: the step that such a program has to reach, or 0. */
+export type Compatibility = { readonly [step: number]: number | undefined };
+
 /** How far the data have come. */
 export interface MigrationState {
   /** In rising order. */
   readonly done: readonly number[];
   readonly begun?: BegunStep | undefined;
+  /** Release 0.5 ignores this, and drops it with its writes. That only keeps more programs out. */
+  readonly compatible?: Compatibility | undefined;
 }
 
 /** Whether something can number a step. */
@@ -43,26 +62,75 @@ export function stateOf(collection: string, value: unknown): MigrationState {
   );
 }
 
+/** A state whose `compatible` has only steps that are done or begun, and is absent without any. */
+export function stateWith(
+  done: readonly number[],
+  begun: BegunStep | undefined,
+  marks: Compatibility | undefined,
+): MigrationState {
+  const steps = [...done, ...(begun ? [begun.step] : [])].filter((step) => marks?.[step] !== undefined);
+  const compatible = Object.fromEntries(steps.map((step) => [step, marks?.[step]]));
+  return { done, ...(begun && { begun }), ...(steps.length > 0 && { compatible }) };
+}
+
 /**
- * The step that has to run next; `undefined` if all are done. `steps` are the program's, in rising order. They may lack early ones that are done.
+ * The step that has to run next; `undefined` if all are done. The program's steps may lack early ones that are done, and late ones that are compatible.
  *
  * @throws {TransactionError} with code `outdated`, or `invalidArgument` if the order of the steps cannot be kept.
  */
-export function nextStep({ begun, done }: MigrationState, steps: readonly number[]): number | undefined {
+export function nextStep(state: MigrationState, { name, startsAfter = 0, steps }: Program): number | undefined {
+  const { begun, compatible, done } = state;
   const reached = begun?.step ?? done.at(-1) ?? 0;
-  const last = steps.at(-1) ?? 0;
-  const data =
-    begun === undefined ? `the data have been through step ${reached}` : `step ${reached} has begun on the data`;
-  if (reached > last) {
+  const last = steps.at(-1) ?? startsAfter;
+  const isInTheWay = (step: number): boolean => last < (compatible?.[step] ?? step);
+  const barrier = done.findLast(isInTheWay);
+  if (barrier !== undefined || (begun !== undefined && isInTheWay(begun.step))) {
     const own = last === 0 ? 'has no steps' : `ends with step ${last}`;
+    const data = barrier === undefined ? standing(state) + wayBack(state, name) : standing({ done: [barrier] });
     throw new TransactionError('outdated', `migrate: this program is older than the data: it ${own}, and ${data}`);
+  }
+  if (startsAfter > (done.at(-1) ?? 0)) {
+    throw invalid(
+      `migrate: this program starts after step ${startsAfter}, but ${standing(state)}; first run a release that has the removed steps`,
+    );
   }
   const next = steps.find((step) => !done.includes(step));
   if (next !== undefined && next < reached) {
-    throw invalid(`migrate: step ${next} has never run, but ${data}; give a new step a higher number than all others`);
+    throw invalid(
+      `migrate: step ${next} has never run, but ${standing(state)}; give a new step a higher number than all others`,
+    );
   }
-  if (begun !== undefined && next !== begun.step) {
-    throw invalid(`migrate: ${data} and is not done, but this program has no step ${reached}`);
+  if (begun !== undefined && begun.step <= last && next !== begun.step) {
+    throw invalid(`migrate: this program has no step ${reached}, but ${standing(state)}${wayBack(state, name)}`);
   }
   return next;
+}
+
+/** The warning for a step that may need removed ones. Numbers may have gaps, so only `startsAfter` can tell. */
+export function gapWarning(
+  { done }: MigrationState,
+  { startsAfter, steps }: Program,
+  step: number,
+): string | undefined {
+  if (startsAfter !== undefined || step !== steps[0] || step === (done.at(-1) ?? 0) + 1) return undefined;
+  return (
+    `The first step of migrate is ${step}, and ${standing({ done })}. If earlier steps were removed from the program, this database lacks their work, such as indexes. ` +
+    'Give the option startsAfter: the last removed step, or 0 if the first step needs none.'
+  );
+}
+
+/** Says how far the data have come. */
+export function standing({ begun, done }: MigrationState): string {
+  if (begun?.lease !== undefined) return `step ${begun.step} has begun on the data`;
+  if (begun !== undefined) return `step ${begun.step} has failed`;
+  return `the data have been through ${done.length === 0 ? 'no step' : `step ${done.at(-1)}`}`;
+}
+
+function wayBack({ begun }: MigrationState, name: string): string {
+  const flags = (name === defaultName ? '' : ` --name ${shellWord(name)}`) + (begun?.lease ? ' --force' : '');
+  const condition = begun?.lease ? 'If its process has ended, then to' : 'To';
+  return (
+    `. ${condition} go on without the step, undo those of its writes that this program cannot read, ` +
+    `and run \`flotilla migration take-back ${begun?.step}${flags}\`, with --data-dir for a directory`
+  );
 }

@@ -14,8 +14,19 @@ import { CollectionShape } from '../entries/collection-shape.ts';
 import { withWriteFence, writeFencesOf } from '../entries/write-fence.ts';
 import { LeaseWatch, leasePollMs, renewalsPerLease } from '../lease-watch.ts';
 import { RoutedCollection } from '../routed-collection.ts';
-import type { MigrateOptions, MigrationResult, MigrationSteps } from './migration-calls.ts';
-import { isStepNumber, type Lease, type MigrationState, nextStep, stateOf } from './migration-state.ts';
+import type { MigrateOptions, MigrationResult, MigrationStep, WholeMigrationSteps } from './migration-calls.ts';
+import {
+  collectionPrefix,
+  defaultName,
+  gapWarning,
+  isStepNumber,
+  type Lease,
+  type MigrationState,
+  nextStep,
+  type Program,
+  stateOf,
+  stateWith,
+} from './migration-state.ts';
 
 /** The state with the version of its key; `null` before the first step. */
 interface Stored {
@@ -23,7 +34,6 @@ interface Stored {
   readonly version: string | null;
 }
 
-const collectionPrefix = 'migrations:';
 const maxNameLength = maxCollectionNameLength - collectionPrefix.length;
 const leaseLimitsMs = { least: 100, usual: 10_000, most: 86_400_000 };
 /** Once under way, a call outlasts so many failures of a request. A step would run again if its end were not recorded. */
@@ -33,30 +43,43 @@ const passingCodes = new Set(['unavailable', 'outcomeUnknown', 'lockTimeout', 'c
 /** See `MigrationCalls.migrate`. */
 export async function migrate(
   deps: CollectionDependencies,
-  steps: MigrationSteps,
+  steps: WholeMigrationSteps,
   options: MigrateOptions = {},
 ): Promise<MigrationResult> {
-  checkOptions('migrate', options, { ...callOptions, name: true, leaseMs: true, onProgress: true });
-  const { leaseMs = leaseLimitsMs.usual, name = 'default', onProgress } = options;
+  checkOptions('migrate', options, { ...callOptions, name: true, leaseMs: true, startsAfter: true, onProgress: true });
+  const { leaseMs = leaseLimitsMs.usual, name = defaultName, onProgress, startsAfter } = options;
   if (typeof name !== 'string' || name === '' || name.length > maxNameLength)
     throw invalid(`name: must have 1 to ${maxNameLength} characters, got ${shown(name)}`);
   if (!(typeof leaseMs === 'number' && leaseMs >= leaseLimitsMs.least && leaseMs <= leaseLimitsMs.most))
     throw invalid(`leaseMs: must be a number from ${leaseLimitsMs.least} to a day, got ${shown(leaseMs)}`);
   if (onProgress !== undefined && typeof onProgress !== 'function')
     throw invalid(`onProgress: must be a function, got ${shown(onProgress)}`);
-  return new Migration(deps, collectionPrefix + name, checkedSteps(steps), leaseMs, options).run();
+  const checked = checkedSteps(steps);
+  const program = { name, startsAfter, steps: [...checked.keys()] };
+  const isBelowSteps = (step: number) => (step === 0 || isStepNumber(step)) && program.steps.every((own) => own > step);
+  if (startsAfter !== undefined && !isBelowSteps(startsAfter))
+    throw invalid(`startsAfter: must be 0 or a whole number below the first step, got ${shown(startsAfter)}`);
+  return new Migration(deps, collectionPrefix + name, checked, leaseMs, options).run(program);
 }
 
 /** The steps in rising order. */
-function checkedSteps(steps: MigrationSteps): Map<number, MigrationSteps[number]> {
+function checkedSteps(steps: WholeMigrationSteps): Map<number, MigrationStep> {
   if (Object.prototype.toString.call(steps) !== '[object Object]')
     throw invalid(`migrate: expected an object of steps such as { 1: async () => {} }, got ${shown(steps)}`);
   const numbered = Object.entries(steps).map(([text, work]) => {
     const step = Number(text);
     if (!isStepNumber(step) || String(step) !== text)
       throw invalid(`migrate: a step's number is whole and above 0, got ${shown(text)}`);
-    if (typeof work !== 'function') throw invalid(`migrate: step ${step} must be a function, got ${shown(work)}`);
-    return [step, work] as const;
+    const whole: MigrationStep = typeof work === 'function' ? { run: work } : work;
+    if (typeof whole?.run !== 'function')
+      throw invalid(`migrate: step ${step} must be a function or { run, compatible }, got ${shown(work)}`);
+    checkOptions(`migrate: step ${step}`, whole, { run: true, compatible: true });
+    const { compatible = false } = whole;
+    if (typeof compatible !== 'boolean' && !(isStepNumber(compatible) && compatible < step))
+      throw invalid(
+        `migrate: compatible of step ${step} must be a boolean or an earlier step, got ${shown(compatible)}`,
+      );
+    return [step, whole] as const;
   });
   return new Map(numbered.sort(([left], [right]) => left - right));
 }
@@ -67,7 +90,7 @@ class Migration {
   readonly #shape: CollectionShape<unknown, string>;
   readonly #stateKey: Uint8Array;
   readonly #records: RoutedCollection<unknown, string>;
-  readonly #steps: ReadonlyMap<number, MigrationSteps[number]>;
+  readonly #steps: ReadonlyMap<number, MigrationStep>;
   readonly #options: MigrateOptions;
   readonly #ran: number[] = [];
   readonly #watch: LeaseWatch;
@@ -78,7 +101,7 @@ class Migration {
   constructor(
     deps: CollectionDependencies,
     collection: string,
-    steps: ReadonlyMap<number, MigrationSteps[number]>,
+    steps: ReadonlyMap<number, MigrationStep>,
     leaseMs: number,
     options: MigrateOptions,
   ) {
@@ -92,15 +115,19 @@ class Migration {
     this.#options = options;
   }
 
-  async run(): Promise<MigrationResult> {
+  async run(program: Program): Promise<MigrationResult> {
     if (writeFencesOf(this.#deps).some(({ key }) => Buffer.compare(key, this.#stateKey) === 0))
       throw invalid('migrate: was called by one of its own steps, and would wait for itself');
     const { signal, timeoutMs } = this.#options;
     const read = () => this.#read({ signal, timeoutMs });
-    const steps = [...this.#steps.keys()];
+    let warning: string | undefined;
     for (let stored = await read().catch((error) => this.#explain(error)); ; stored = await this.#persist(read)) {
-      const step = nextStep(stored.state, steps);
+      const step = nextStep(stored.state, program);
       if (step === undefined) return { version: stored.state.done.at(-1) ?? 0, ran: this.#ran };
+      if (warning === undefined) {
+        warning = gapWarning(stored.state, program, step);
+        if (warning) process.emitWarning(warning, { type: 'FlotillaWarning', code: 'FLOTILLA_MIGRATION_GAP' });
+      }
       const lease = stored.state.begun?.lease;
       if (lease === undefined || (await this.#hasRunOut(lease, step, stored))) await this.#take(step, stored);
       // The next read tells of an abort.
@@ -120,21 +147,24 @@ class Migration {
   /** Runs a step and records its end, unless another process is quicker or takes it over. */
   async #take(step: number, seen: Stored): Promise<void> {
     const { done } = seen.state;
+    const said = this.#steps.get(step)?.compatible ?? false;
+    const compatible = { ...seen.state.compatible, [step]: said === false ? undefined : said === true ? 0 : said };
     const lease = { id: uuidText(nextUuid(this.#deps.runtime)), ms: this.#leaseMs };
     const isOwn = ({ state }: Stored): boolean => state.begun?.lease?.id === lease.id;
     const isUnchanged = ({ version }: Stored): boolean => version === seen.version;
-    if (!(await this.#replace(isUnchanged, { done, begun: { step, lease } }, isOwn))) return;
+    if (!(await this.#replace(isUnchanged, stateWith(done, { step, lease }, compatible), isOwn))) return;
     try {
       await this.#perform(step, lease);
     } catch (error) {
       // The error of a step that was taken over does not count: the caller waits for the other process. Where the state cannot tell, the error does.
       const seemsOwn = !(error instanceof TransactionError && error.code === 'fenced');
-      const release = this.#replace(isOwn, { done, begun: { step } }, () => seemsOwn);
+      const release = this.#replace(isOwn, stateWith(done, { step }, compatible), () => seemsOwn);
       if (await release.catch(() => seemsOwn)) throw error;
       return this.#noteLoss();
     }
     const isDone = ({ state }: Stored): boolean => state.done.includes(step);
-    if (!(await this.#replace(isOwn, { done: [...done, step] }, isDone))) return this.#noteLoss();
+    if (!(await this.#replace(isOwn, stateWith([...done, step], undefined, compatible), isDone)))
+      return this.#noteLoss();
     this.#ran.push(step);
     this.#options.onProgress?.({ step, state: 'done' });
   }
@@ -155,8 +185,8 @@ class Migration {
     void this.#beat(lease, ended.signal, () => stopping.abort(fencedError(step)));
     try {
       onProgress?.({ step, state: 'running' });
-      const work = this.#steps.get(step) as MigrationSteps[number];
-      await withWriteFence(this.#deps, this.#fenceOf(step, lease), () => work({ signal: stopping.signal }));
+      const work = this.#steps.get(step) as MigrationStep;
+      await withWriteFence(this.#deps, this.#fenceOf(step, lease), () => work.run({ signal: stopping.signal }));
     } finally {
       ended.abort();
       for (const remove of unlisten) remove?.();

@@ -1,11 +1,13 @@
 /**
  * What a watch gives. `current` says that the watch has caught up. `reset` says that the history is gone: the watcher forgets what it
- * knows, and gets the present entries as puts, and then `current`.
+ * knows, and gets the present entries as puts, and then `current`. Each type is a member of its own, or a change would not narrow by one check after another.
  */
 export type Change<Value, Key = string> =
   | { readonly type: 'put'; readonly key: Key; readonly value: Value; readonly version: string }
-  | { readonly type: 'delete' | 'expire'; readonly key: Key; readonly version: string }
-  | { readonly type: 'current' | 'reset'; readonly version: string };
+  | { readonly type: 'delete'; readonly key: Key; readonly version: string }
+  | { readonly type: 'expire'; readonly key: Key; readonly version: string }
+  | { readonly type: 'current'; readonly version: string }
+  | { readonly type: 'reset'; readonly version: string };
 
 /**
  * What a watch with `previous` gives. A put has no `previous` if its key was absent, or if it is one of the present entries. Every kind has
@@ -20,14 +22,28 @@ export type ChangeWithPrevious<Value, Key = string> =
       readonly version: string;
     }
   | {
-      readonly type: 'delete' | 'expire';
+      readonly type: 'delete';
       readonly key: Key;
       readonly value?: undefined;
       readonly previous: Value;
       readonly version: string;
     }
   | {
-      readonly type: 'current' | 'reset';
+      readonly type: 'expire';
+      readonly key: Key;
+      readonly value?: undefined;
+      readonly previous: Value;
+      readonly version: string;
+    }
+  | {
+      readonly type: 'current';
+      readonly key?: undefined;
+      readonly value?: undefined;
+      readonly previous?: undefined;
+      readonly version: string;
+    }
+  | {
+      readonly type: 'reset';
       readonly key?: undefined;
       readonly value?: undefined;
       readonly previous?: undefined;

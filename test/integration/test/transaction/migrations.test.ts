@@ -1,6 +1,6 @@
 import { TestCluster, userOf } from '@flotilla/test-harness';
 import type { MigrationProgress } from '@flotilla/transaction';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { intercepting, lostAnswer } from './faulty-channels.ts';
 import { never, pass, processOf } from './queue-processes.ts';
 
@@ -18,7 +18,11 @@ test('of processes that start at once, one runs each step, and the others wait b
   };
   const steps = { 20270101120000: step('last', 10), 10: step('long', 3_000), 9: step('first', 10) };
   const calls = ['a', 'b', 'c'].map(async (name) => {
-    const options = { leaseMs: 1_000, onProgress: (progress: MigrationProgress) => heard.push(progress) };
+    const options = {
+      leaseMs: 1_000,
+      startsAfter: 0,
+      onProgress: (progress: MigrationProgress) => heard.push(progress),
+    };
     const { ran } = await processOf(cluster, name).client.migrate(steps, options);
     expect(events).toHaveLength(6);
     return ran;
@@ -94,7 +98,7 @@ test('a step that throws frees its place at once, and steps keep their order', a
   const failure = new Error('no');
   await expect(cluster.run(client.migrate({ 1: nothing, 3: () => Promise.reject(failure) }))).rejects.toBe(failure);
   await expect(cluster.run(client.migrate({ 1: nothing, 4: nothing }))).rejects.toThrow('this program has no step 3');
-  expect(await cluster.run(client.migrate({ 3: nothing }), 200)).toEqual({ version: 3, ran: [3] });
+  expect(await cluster.run(client.migrate({ 3: nothing }, { startsAfter: 1 }), 200)).toEqual({ version: 3, ran: [3] });
   await expect(cluster.run(client.migrate({ 2: nothing, 3: nothing }))).rejects.toThrow('step 2 has never run');
   await expect(cluster.run(client.migrate({ 4: () => client.migrate({}) }))).rejects.toThrow('wait for itself');
   await cluster.run(client.collection('migrations:default').put('state', { done: [1, 3] }));
@@ -151,4 +155,51 @@ test('a user needs one collection for migrate, and only the collection itself fo
   const shop = clientOf('shop').collection<number>('shop');
   await cluster.run(shop.put('rope', 1));
   expect(await cluster.run(shop.rewrite('double', (n) => 2 * n))).toEqual({ read: 1, changed: 1 });
+});
+
+test('earlier programs start beside a compatible step that runs, has failed or is done, but not beside another', async () => {
+  await using cluster = await TestCluster.start(1);
+  const { client } = processOf(cluster, 'a');
+  const start = (steps: Parameters<typeof client.migrate>[0]) => cluster.run(client.migrate(steps), 200);
+  const failure = new Error('no');
+  const failing = () => cluster.clock.timers.sleep(2_000).then(() => Promise.reject(failure));
+  const running = client.migrate({ 1: nothing, 2: { run: failing, compatible: true } }).catch((error) => error);
+  await pass(cluster, 500);
+  expect(await start({ 1: never })).toEqual({ version: 1, ran: [] });
+  expect(await cluster.run(running)).toBe(failure);
+  expect(await start({ 1: never })).toEqual({ version: 1, ran: [] });
+  // The latest run of a step counts.
+  await expect(start({ 1: never, 2: () => Promise.reject(failure) })).rejects.toBe(failure);
+  await expect(start({ 1: never })).rejects.toThrow(/step 2 has failed.*`flotilla migration take-back 2`/);
+  await start({ 1: never, 2: { run: nothing, compatible: true } });
+  expect(await start({ 1: never })).toEqual({ version: 2, ran: [] });
+  await start({ 2: never, 3: { run: nothing, compatible: 2 } });
+  expect(await start({ 2: never })).toEqual({ version: 3, ran: [] });
+  await expect(start({ 1: never })).rejects.toMatchObject({ code: 'outdated' });
+  await start({ 3: never, 4: nothing, 5: { run: nothing, compatible: true } });
+  await expect(start({ 3: never })).rejects.toThrow('the data have been through step 4');
+  // Release 0.5 reads `done` and `begun`, and ignores the rest.
+  const state = await cluster.run(client.collection('migrations:default').get('state'));
+  expect(state).toEqual({ done: [1, 2, 3, 4, 5], compatible: { 2: 0, 3: 2, 5: 0 } });
+});
+
+test('data that may lack removed steps are refused or warned of', async () => {
+  await using cluster = await TestCluster.start(1);
+  const { client } = processOf(cluster, 'a');
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(nothing);
+  onTestFinished(() => warn.mockRestore());
+  const start = (name: string, step: number, startsAfter?: number) =>
+    cluster.run(client.migrate({ [step]: nothing }, { name, startsAfter }));
+  await expect(start('a', 7, 6)).rejects.toThrow('starts after step 6, but the data have been through no step');
+  await start('a', 1);
+  await start('a', 2);
+  await expect(start('a', 7, 6)).rejects.toThrow('the data have been through step 2');
+  await start('b', 6, 0);
+  expect(await start('b', 9, 6)).toEqual({ version: 9, ran: [9] });
+  await start('b', 9);
+  expect(warn).not.toHaveBeenCalled();
+  await start('a', 7);
+  await start('c', 7);
+  const warning = [expect.stringContaining('startsAfter'), expect.objectContaining({ code: 'FLOTILLA_MIGRATION_GAP' })];
+  expect(warn.mock.calls).toEqual([warning, warning]);
 });

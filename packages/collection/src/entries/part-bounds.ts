@@ -1,0 +1,106 @@
+// What ranges of keys and of indexes share: `equals`, the comparisons of the next part, and the warning of bounds that cannot work.
+import { types } from 'node:util';
+import { compareKeys } from '@flotilla/region';
+import { invalid, shown } from '../call-options.ts';
+import type { Comparisons } from './key-range.ts';
+
+/** The bounds that name parts. */
+type PartBounds = Comparisons<unknown> & { readonly equals?: unknown; readonly prefix?: unknown };
+
+/** The stored keys from `start`, included, to `end`, excluded. */
+export interface Span {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+}
+
+/** The names of `Comparisons`. */
+export const comparisons = ['gt', 'gte', 'lt', 'lte'] as const;
+
+/** No part begins with this byte, and only a longer last part goes on with it. */
+const behindParts = Uint8Array.of(0xff);
+
+/** The warnings that this process has given. The limit is for programs that make up the names of their collections. */
+const warned = new Set<string>();
+const maxWarnings = 1_000;
+
+/** The keys that have the parts of `key`, and maybe further ones. */
+export function spanOfParts(key: Uint8Array): Span {
+  return { start: key, end: Buffer.concat([key, behindParts]) };
+}
+
+/** The parts in an argument, which may be a single one by itself. */
+export function partsIn(argument: unknown): readonly unknown[] {
+  return Array.isArray(argument) ? argument : [argument];
+}
+
+/** Whether a range has `equals`, even as `undefined`. A method of that name is no bound. */
+export function hasEquals(range: PartBounds): boolean {
+  return Object.hasOwn(range, 'equals') || ('equals' in range && typeof range.equals !== 'function');
+}
+
+/**
+ * The parts that `equals` names; `undefined` for a range without `equals`. `noun` is what errors call a part.
+ *
+ * @throws {TransactionError} with code `invalidArgument` for an `equals` that would select every entry, and for a `prefix` that is in the way.
+ */
+export function equalParts(range: PartBounds, noun: 'field' | 'part'): readonly unknown[] | undefined {
+  const name = hasEquals(range) ? 'equals' : comparisons.find((one) => range[one] !== undefined);
+  if (name !== undefined && range.prefix !== undefined) throw invalid(`${name}: cannot be combined with prefix`);
+  if (name !== 'equals') return undefined;
+  const parts = partsIn(range.equals);
+  if (range.equals !== undefined && parts.length > 0) return parts;
+  throw invalid(`equals: expected a ${noun} or an array of ${noun}s, got ${shown(range.equals)}`);
+}
+
+/**
+ * The part of `whole` that meets the comparisons. `spanOf` gives the keys in which the compared part has a value.
+ *
+ * @throws {TransactionError} with code `invalidArgument` for limits of different kinds, between which the meant values cannot lie.
+ */
+export function compared(
+  whole: Span,
+  range: Comparisons<unknown>,
+  spanOf: (name: string, part: unknown) => Span,
+  isDescending = false,
+): Span {
+  let { end, start } = whole;
+  let kind: string | undefined;
+  for (const name of comparisons) {
+    const part = range[name];
+    if (part === undefined) continue;
+    const equal = spanOf(name, part);
+    if (part !== null) kind ??= kindOf(part);
+    if (part !== null && kindOf(part) !== kind)
+      throw invalid(`${name}: expected ${kind} as in the other limit, got ${shown(part)}`);
+    const isIncluded = name === 'gte' || name === 'lte';
+    if (name.startsWith('gt') !== isDescending) {
+      const low = isIncluded ? equal.start : equal.end;
+      if (compareKeys(low, start) > 0) start = low;
+    } else {
+      const high = isIncluded ? equal.end : equal.start;
+      if (compareKeys(high, end) < 0) end = high;
+    }
+  }
+  return { start, end };
+}
+
+function kindOf(part: unknown): string {
+  if (typeof part !== 'object') return `a ${typeof part}`;
+  return types.isDate(part) ? 'a Date' : 'bytes';
+}
+
+/** Warns of `start`, `after` or `end` at a key that lacks the first parts of the range. `place` names the collection or index. */
+export function warnIfOutside(parts: Span, name: string, key: Uint8Array, place: () => string): void {
+  if (compareKeys(key, parts.start) >= 0 && compareKeys(key, parts.end) < 0) return;
+  warnOfBound(
+    `In a range of ${place()}, ${name} does not begin with the values of equals or prefix, and so excludes all entries or none. ` +
+      'To limit what follows those values, write { equals, gte, lt }.',
+  );
+}
+
+/** Warns once of a bound that does not do what it seems to. Released programs have such bounds, so the call goes on. */
+export function warnOfBound(text: string): void {
+  if (warned.has(text) || warned.size >= maxWarnings) return;
+  warned.add(text);
+  process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_RANGE_BOUND' });
+}

@@ -1,0 +1,169 @@
+import { afterAll, beforeAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
+import * as z from 'zod';
+import { type Change, type ChangeWithPrevious, type Database, open } from '../src/index.ts';
+import { FlotillaKeyv } from '../src/keyv.ts';
+import { FlotillaLevel } from '../src/level.ts';
+import { collect } from './databases.ts';
+
+let db: Database;
+beforeAll(async () => {
+  db = await open();
+});
+afterAll(() => db.close());
+
+const refusal = (message: string) => ({ code: 'invalidArgument', message: expect.stringContaining(message) });
+const days = [1, 2, 3];
+const dateOf = (day: number) => new Date(Date.UTC(2027, 0, day));
+/** Limits, and the days that meet them. */
+const limits: readonly (readonly [Record<string, number>, number[]])[] = [
+  [{ gt: 2 }, [3]],
+  [{ gte: 2 }, [2, 3]],
+  [{ lt: 2 }, [1]],
+  [{ lte: 2 }, [1, 2]],
+  [{ gte: 1, gt: 1, lt: 3 }, [2]],
+  [{ gte: 3, lt: 2 }, []],
+];
+
+/** Gives the texts of the warnings since its last call. */
+function hearWarnings(): () => string[] {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  return () => warn.mock.calls.splice(0).map(([text]) => String(text));
+}
+
+/** Three days of three tenants whose names begin alike. */
+async function visitsOf(name: string) {
+  const visits = db.collection<{ tenant: string; at: Date }, [string, number, string]>(name, {
+    keys: 'tuple',
+    values: 'structured',
+  });
+  await visits.batch(
+    ['re', 'red', 'red\0'].flatMap((tenant) =>
+      days.map((day) => ({
+        type: 'put' as const,
+        key: [tenant, day, 'x'] as [string, number, string],
+        value: { tenant, at: dateOf(day) },
+      })),
+    ),
+  );
+  return visits;
+}
+
+test('every call on a range keeps to equals, and refuses what would widen it', async () => {
+  const visits = await visitsOf('equals');
+  const watched = async (range: never) => {
+    let puts = 0;
+    for await (const { type } of visits.watch(range, { initial: true })) {
+      if (type === 'current') break;
+      puts += 1;
+    }
+    return puts;
+  };
+  const calls: ((range: never) => Promise<number>)[] = [
+    async (range) => (await collect(visits.scan(range))).length,
+    async (range) => (await visits.page(range)).entries.length,
+    (range) => visits.count(range),
+    (range) => db.transaction(async (tx) => (await collect(tx.in(visits).keys(range))).length),
+    watched,
+    (range) => visits.clear(range),
+  ];
+  for (const call of calls) {
+    for (const equals of [undefined, null, {}, [], [[]], [undefined], Promise.resolve('red')])
+      await expect(call({ equals } as never)).rejects.toMatchObject(refusal('equals'));
+    await expect(call({ equals: 'red', prefix: [] } as never)).rejects.toMatchObject(refusal('cannot be combined'));
+    expect(await call({ equals: 'red' } as never)).toBe(3);
+  }
+  expect([await visits.count(), await visits.count({ equals: ['re', 2] })]).toEqual([6, 1]);
+  await expect(watched({ key: ['re', 1, 'x'], equals: 're' } as never)).rejects.toThrow('cannot be combined');
+});
+
+test('a key of text is one part', async () => {
+  const words = db.collection<number>('words');
+  for (const key of ['re', 'red', 'red\0']) await words.put(key, 1);
+  expect(await collect(words.keys({ equals: 'red' }))).toEqual(['red']);
+  await expect(words.count({ gt: 'a' })).rejects.toMatchObject(refusal('no tuples'));
+});
+
+test('comparisons limit the part behind equals by its value, in keys and in every kind of index', async () => {
+  const visits = await visitsOf('comparisons');
+  await visits.createIndex('up', { on: ['tenant', 'at'] });
+  await visits.createIndex('unique', { on: ['tenant', 'at'], unique: true });
+  await visits.createIndex('down', { on: ['tenant', { path: 'at', descending: true }] });
+  for (const [range, expected] of limits) {
+    expect((await collect(visits.keys({ equals: 'red', ...range }))).map((key) => key[1])).toEqual(expected);
+    const dates = Object.fromEntries(Object.entries(range).map(([name, day]) => [name, dateOf(day)]));
+    for (const name of ['up', 'unique', 'down']) {
+      const { entries } = await visits.by(name).page({ equals: 'red', ...dates, reverse: name === 'down' });
+      expect(entries.map(({ key }) => key[1])).toEqual(expected);
+    }
+  }
+  expect([await visits.by('down').count({ gt: 'red' }), await visits.count({ lte: 'red' })]).toEqual([3, 6]);
+});
+
+test('a bound that cannot work is refused, or warned of where a release has accepted it', async () => {
+  const heard = hearWarnings();
+  const visits = await visitsOf('mistakes');
+  await visits.createIndex('up', { on: ['tenant', 'at'] });
+  const index = visits.by('up');
+  const at = dateOf(2);
+  expect(await index.count({ equals: 'red', start: ['red', at], end: ['red', dateOf(3)] })).toBe(1);
+  expect(heard()).toEqual([]);
+  for (const name of ['start', 'after', 'end']) {
+    await index.count({ equals: 'red', [name]: at });
+    await index.count({ equals: 'red', [name]: at });
+    await visits.count({ equals: 'red', [name]: [2] });
+    expect(heard()).toEqual(Array(2).fill(expect.stringContaining(`${name} does not begin with`)));
+  }
+  await index.count({ after: ['red', Number.POSITIVE_INFINITY] });
+  expect(heard()).toEqual([expect.stringContaining('{ gt: value }')]);
+  await expect(index.count({ equals: 'red', gte: at, lt: 5 })).rejects.toMatchObject(refusal('lt: expected a Date'));
+  await expect(index.count({ equals: ['red', at], lt: 5 })).rejects.toMatchObject(refusal('none follows'));
+  await expect(index.count({ prefix: 'r', lt: 's' })).rejects.toMatchObject(refusal('cannot be combined'));
+  const json = db.collection<{ at: string }>('json');
+  await json.createIndex('at', { on: 'at' });
+  await expect(json.by('at').count({ gte: at })).rejects.toMatchObject(refusal('are JSON'));
+});
+
+test('clear warns of an empty bound with a time at which all entries can be read', async () => {
+  const heard = hearWarnings();
+  const notes = db.collection<number>('my notes');
+  for (const range of [undefined, { prefix: undefined }, { prefix: '' }, { start: '' }, { end: undefined }]) {
+    await notes.put('last', 1);
+    expect(await notes.clear(range)).toBe(1);
+    const [, at = ''] = /`flotilla export cleared.ndjson --in 'my notes' --at (\S+)`/.exec(heard().join()) ?? [];
+    expect(await (await db.snapshot({ at })).in(notes).get('last')).toBe(1);
+  }
+  await db.collection('tuples', { keys: 'tuple' }).clear({ prefix: [] });
+  expect(heard()).toEqual([expect.stringContaining('was given prefix: []')]);
+  await notes.clear();
+  await notes.clear({ prefix: 'a', signal: undefined });
+  await new FlotillaKeyv(db, 'keyv').delete('');
+  const level = new FlotillaLevel(db, 'level');
+  for (const range of [{}, { gte: '' }, { lt: '' }, { gt: 'a' }]) await level.clear(range);
+  await level.close();
+  expect(heard()).toEqual([]);
+});
+
+test('a collection has a schema and a typed tuple key together', async () => {
+  const schema = z.object({ n: z.number().default(0) });
+  type Note = z.output<typeof schema>;
+  const notes = db.collection<Note, [string, number], z.input<typeof schema>>('typed', { keys: 'tuple', schema });
+  await notes.put(['red', 1], {});
+  const entry = await db.transaction((tx) => tx.in(notes).getEntry(['red', 1]));
+  expectTypeOf(entry?.key).toEqualTypeOf<[string, number] | undefined>();
+  expect(entry?.value).toEqual({ n: 0 });
+  const checked = db.collection<Note, [string]>('typed', { keys: 'tuple', values: schema, updateSchema: schema });
+  // @ts-expect-error The key has the wrong part.
+  await checked.get([1]);
+});
+
+test('a change narrows by one check after another', () => {
+  const keyOf = (change: Change<number> | ChangeWithPrevious<number>): string => {
+    if (change.type === 'reset') return '';
+    if (change.type === 'current') return '';
+    if (change.type === 'delete') return change.key;
+    if (change.type === 'expire') return change.key;
+    return change.key.repeat(change.value);
+  };
+  expectTypeOf(keyOf).returns.toBeString();
+});
