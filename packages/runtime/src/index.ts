@@ -52,7 +52,7 @@ export { createSystemRuntime, type SystemRuntimeOptions } from './system-runtime
 export { createSystemTimers } from './system-timers.ts';
 export { ThreadClock } from './thread-clock.ts';
 export { formatDuration, formatTime, parseDuration, parseTime } from './time-text.ts';
-export { keepProcessAlive, nextTurn, type TimerHandle, type Timers } from './timers.ts';
+export { afterContinuations, keepProcessAlive, nextTurn, type TimerHandle, type Timers } from './timers.ts';
 export { TransientMap } from './transient-map.ts';
 export { utf8BytesOf, utf8TextOf } from './utf8-text.ts';
 export { nextUuid, uuidText } from './uuid.ts';

@@ -1,6 +1,6 @@
 import type { Runtime } from './runtime.ts';
 import { sleepOn } from './sleep.ts';
-import type { TimerHandle } from './timers.ts';
+import { afterContinuations, type TimerHandle } from './timers.ts';
 
 /** The period of raft's ticks, of which the periods of most other work are multiples. */
 const beatMs = 100;
@@ -59,6 +59,7 @@ export function withSharedBeat(runtime: Runtime): Runtime {
       every,
       after: (delayMs, callback) => timers.after(delayMs, callback),
       defer: (callback) => timers.defer(callback),
+      afterContinuations: (callback) => afterContinuations(timers, callback),
       sleep: (delayMs, signal) =>
         delayMs >= leastSharedSleepMs && delayMs % beatMs === 0 && beats !== undefined
           ? sleepOn(afterOnBeat, delayMs, signal)

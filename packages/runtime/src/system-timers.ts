@@ -50,6 +50,10 @@ export function createSystemTimers({ source = globalTimers, unref = false }: Sys
     defer: (callback) => {
       realTimers.setImmediate(callback);
     },
+    afterContinuations: (callback) => {
+      // Node empties the queue of continuations before it runs a tick that one of them has added.
+      void Promise.resolve().then(() => process.nextTick(callback));
+    },
     sleep: (delayMs, signal) => sleepOn(after, delayMs, signal),
   };
 }

@@ -13,6 +13,11 @@ export interface Timers {
   every(periodMs: number, callback: () => void): TimerHandle;
   /** Runs `callback` after what is running now and after I/O that is already waiting. Order among deferrals is kept. */
   defer(callback: () => void): void;
+  /**
+   * Runs `callback` after what is running now and after all promise continuations that follow from it. Unlike `defer` it costs no turn
+   * of the event loop. Where the method is missing, `defer` stands in.
+   */
+  afterContinuations?(callback: () => void): void;
   /** Resolves after `delayMs`; rejects with the signal's reason when it aborts first. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
 }
@@ -22,6 +27,12 @@ export function keepProcessAlive(timers: Pick<Timers, 'every'>): TimerHandle {
   const timer = timers.every(2 ** 31 - 1, () => {});
   timer.keepAlive?.(true);
   return timer;
+}
+
+/** Runs `callback` as `Timers.afterContinuations` does, with any timers. */
+export function afterContinuations(timers: Pick<Timers, 'afterContinuations' | 'defer'>, callback: () => void): void {
+  if (timers.afterContinuations === undefined) timers.defer(callback);
+  else timers.afterContinuations(callback);
 }
 
 /** Resolves in a later turn of the event loop, so that long work lets other work run. */

@@ -1,4 +1,4 @@
-// The gets and short scans that a snapshot's reader makes in one turn of the event loop travel together: one request to each store, with a
+// The gets and short scans that a snapshot's reader makes before it waits for any I/O travel together: one request to each store, with a
 // part for each region that the store leads. A read without company travels as the plain `KvGet` or `KvScan` that it is.
 //
 // Invariant: each read ends as it would have ended alone. What a store leaves unanswered is asked again, and after a refusal that one
@@ -6,6 +6,7 @@
 import { type RegionAnswer, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
+import { afterContinuations } from '@flotilla/runtime';
 import { isUnimplemented } from '@flotilla/scheduler-client';
 import { leaderTimestamp, maxBatchGets, maxBatchScans } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
@@ -71,7 +72,7 @@ export class TurnReads {
     const isApart =
       read.type === 'scan' && (read.request.limit > maxSharedPairs || read.request.version === leaderTimestamp);
     if (isApart || requests.hasDetour) this.#sendAlone(read);
-    else if (this.#gathered.push(read) === 1) runtime.timers.defer(() => this.#flush());
+    else if (this.#gathered.push(read) === 1) afterContinuations(runtime.timers, () => this.#flush());
   }
 
   #flush(): void {
