@@ -4,6 +4,8 @@ export const defaultEngineLimits = {
   valueCacheBytes: 16 * 1024 * 1024,
   /** Pairs that a scan reads from LevelDB in one call. */
   pairsPerSlice: 1_024,
+  /** A scan seeks past a key with about this many recent puts, instead of stepping over their values; `Infinity` turns that off. */
+  overwritesPerSeek: 1_024,
   /** The values that are read for open snapshots at once, so that a large write does not hold up the thread. */
   valuesKeptAtOnce: 2_048,
   /** Deletes that `deleteRange` puts into one batch. */
@@ -11,4 +13,6 @@ export const defaultEngineLimits = {
 };
 
 /** The sizes of an engine's cache and pages; `defaultEngineLimits` describes each. */
-export type EngineLimits = Readonly<typeof defaultEngineLimits>;
+export type EngineLimits = Readonly<Omit<typeof defaultEngineLimits, 'overwritesPerSeek'>> & {
+  readonly overwritesPerSeek?: number;
+};

@@ -2,7 +2,7 @@ import { copyToBuffer } from '@flotilla/runtime';
 import { DiskWork } from './disk-work.ts';
 import type { KeyRange, WriteBatch, WriteOptions } from './engine.ts';
 import { checkKey, EngineError } from './engine-error.ts';
-import type { EngineLimits } from './engine-limits.ts';
+import { defaultEngineLimits, type EngineLimits } from './engine-limits.ts';
 import type { DebtMeter } from './flow/debt-meter.ts';
 import { DamageError } from './integrity/damage.ts';
 import type { Integrity } from './integrity/integrity.ts';
@@ -12,6 +12,7 @@ import { toEngineError } from './level-failure.ts';
 import { LevelReader } from './level-reader.ts';
 import { LevelView } from './level-view.ts';
 import { LevelWriteQueue } from './level-write-queue.ts';
+import { OverwrittenKeys } from './overwritten-keys.ts';
 import { type PendingOperation, PendingWrites } from './pending-writes.ts';
 import type { ReclaimFiles } from './reclaim/reclaim-files.ts';
 import type { Space } from './reclaim/space.ts';
@@ -48,10 +49,12 @@ export class LevelEngine extends ViewEngine {
     const { valueCacheBytes } = this.limits;
     this.#cache = integrity && valueCacheBytes > 0 ? new ValueCache(valueCacheBytes, integrity) : undefined;
     this.flow = flow;
-    this.#reader = new LevelReader(level, this.epochs, this.diskWork);
+    const overwritten = new OverwrittenKeys(this.limits.overwritesPerSeek ?? defaultEngineLimits.overwritesPerSeek);
+    this.#reader = new LevelReader(level, this.epochs, this.diskWork, overwritten);
     this.#queue = new LevelWriteQueue(level, files, {
       diskWork: this.diskWork,
       before: async (batches) => {
+        for (const batch of batches) overwritten.note(batch);
         if (this.#keepers.size > 0) await this.#keepValues(batches);
         await this.epochs.settled();
         if (this.#space !== undefined) await this.#space.beforeWrite(batches);

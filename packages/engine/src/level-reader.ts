@@ -1,9 +1,11 @@
+import { successorOf } from '@flotilla/region';
 import { hasEnd } from './byte-order.ts';
 import { DiskWork } from './disk-work.ts';
 import type { KeyValue } from './engine.ts';
 import type { Level, LevelIteratorOptions } from './level.ts';
 import { toEngineError } from './level-failure.ts';
 import type { CurrentReader, Slice, SliceLimit, SliceOptions } from './level-view.ts';
+import type { OverwrittenKeys } from './overwritten-keys.ts';
 import type { SnapshotEpochs } from './snapshot-epochs.ts';
 
 type Mutable<Fields> = { -readonly [Name in keyof Fields]: Fields[Name] };
@@ -13,8 +15,15 @@ export class LevelReader implements CurrentReader {
   readonly #level: Level;
   readonly #epochs: Pick<SnapshotEpochs, 'during'>;
   readonly #diskWork: DiskWork;
+  readonly #overwritten: OverwrittenKeys | undefined;
 
-  constructor(level: Level, epochs: Pick<SnapshotEpochs, 'during'>, diskWork: DiskWork = new DiskWork()) {
+  constructor(
+    level: Level,
+    epochs: Pick<SnapshotEpochs, 'during'>,
+    diskWork: DiskWork = new DiskWork(),
+    overwritten?: OverwrittenKeys,
+  ) {
+    this.#overwritten = overwritten;
     this.#diskWork = diskWork;
     this.#level = level;
     this.#epochs = epochs;
@@ -48,7 +57,33 @@ export class LevelReader implements CurrentReader {
     }
   }
 
-  async readSlice(options: SliceOptions, limit: SliceLimit): Promise<Slice> {
+  readSlice(options: SliceOptions, limit: SliceLimit): Promise<Slice> {
+    // A damaged range has to be read without its values.
+    const key = options.keysOnly === true ? undefined : this.#overwritten?.firstIn(options);
+    return key === undefined ? this.#iterate(options, limit) : this.#readUpTo(key, options, limit);
+  }
+
+  /**
+   * Reads a slice that ends with an overwritten key at the latest, and never steps over that key's values. The pairs on the way are read
+   * forwards in both directions, since a step back onto a key passes all its values.
+   */
+  async #readUpTo(key: Uint8Array, options: SliceOptions, limit: SliceLimit): Promise<Slice> {
+    const { end, reverse, start } = options;
+    const [below, above] = [
+      { start, end: key },
+      { start: successorOf(key), end },
+    ];
+    const near = await this.#iterate(reverse === true ? above : below, limit);
+    // The slice is full before it reaches the key.
+    if (!near.isLast) return reverse === true ? this.#iterate(options, limit) : near;
+    const pairs = reverse === true ? near.pairs.reverse() : near.pairs;
+    const value = this.getSync(key);
+    if (value !== undefined) pairs.push({ key, value });
+    if (pairs.length > 0) return { pairs, isLast: false };
+    return this.readSlice({ ...(reverse === true ? below : above), reverse }, limit);
+  }
+
+  async #iterate(options: SliceOptions, limit: SliceLimit): Promise<Slice> {
     const operation = this.#diskWork.begin();
     try {
       return await this.#epochs.during(() => this.#readSlice(options, limit));

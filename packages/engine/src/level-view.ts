@@ -3,7 +3,7 @@ import { assert, copyToBuffer } from '@flotilla/runtime';
 import { compareBytes, hasEnd } from './byte-order.ts';
 import type { EngineReader, IterateOptions, KeyRange, KeyValue, ScanOptions } from './engine.ts';
 import { checkKey, type EngineError } from './engine-error.ts';
-import { defaultEngineLimits } from './engine-limits.ts';
+import { defaultEngineLimits, type EngineLimits } from './engine-limits.ts';
 import { KeptValues, type ValueKeeper } from './kept-values.ts';
 import { toEngineError } from './level-failure.ts';
 import type { PendingOperation } from './pending-writes.ts';
@@ -66,7 +66,7 @@ export class LevelView implements EngineReader, ValueKeeper {
     current: CurrentReader,
     ranges: readonly KeyRange[],
     pending: readonly PendingOperation[],
-    limits = defaultEngineLimits,
+    limits: EngineLimits = defaultEngineLimits,
   ) {
     this.#pairsPerSlice = limits.pairsPerSlice;
     this.#current = current;

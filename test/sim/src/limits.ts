@@ -20,6 +20,7 @@ interface Choices {
 const engine: Record<keyof EngineLimits, Choices> = {
   valueCacheBytes: { off: 0, tiny: [256, 1_024, 8_192] },
   pairsPerSlice: { tiny: [3, 16], loadsDisk: true },
+  overwritesPerSeek: { off: Number.POSITIVE_INFINITY, tiny: [3, 8], loadsDisk: true, isRare: true },
   valuesKeptAtOnce: { tiny: [1, 3], loadsDisk: true },
   deletesPerBatch: { tiny: [4, 16], loadsDisk: true },
 };

@@ -30,6 +30,19 @@ export const roundTripMutants: readonly Mutant[] = [
     edits: [{ module: 'collection/indexes/unique-lookup', find: 'pair.commitTs === catalogCommit', replace: 'true' }],
   },
   {
+    id: 'unanswered-read-taken-for-absent',
+    description: 'a client takes a get for which a batch has brought no answer for one of an absent key',
+    profile: 'everything',
+    edits: [
+      {
+        module: 'txn-client/turn-reads',
+        find: 'return reads.slice(responses.length);',
+        replace:
+          "return reads.slice(responses.length).filter((read) => read.type !== 'get' || read.resolve({ region, response: { notFound: true } }));",
+      },
+    ],
+  },
+  {
     id: 'followed-entry-from-the-future',
     description: "a store follows a snapshot's rows to the latest entries",
     profile: 'everything',

@@ -131,6 +131,18 @@ export const shortcutMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'overwritten-key-left-out',
+    description: 'a scan that seeks past a key with many overwritten values leaves the key out',
+    profile: 'everything',
+    edits: [
+      {
+        module: 'engine/level-reader',
+        find: 'pairs.push({ key, value });\n        if (pairs.length > 0)',
+        replace: ';\n        if (pairs.length > 0)',
+      },
+    ],
+  },
+  {
     id: 'full-page-taken-for-last',
     description: 'a scan ends at a page of records that the engine has cut by its bytes',
     profile: 'collections',
