@@ -1,8 +1,8 @@
-import type { KeyValue } from '@flotilla/engine';
+import { DamageError, type KeyValue } from '@flotilla/engine';
 import type { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, entriesEnd, entriesPrefix, keyText, successorOf } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
-import { expiryRule, userKeyOf } from '@flotilla/txn-format';
+import { describedKey, expiryRule, userKeyOf } from '@flotilla/txn-format';
 import { decodeMark, isMarkKey } from '../records/expiry-mark.ts';
 import { rangeWithin } from '../records/key-walk.ts';
 import type { RegionSteps } from '../region-steps.ts';
@@ -147,8 +147,24 @@ export class RegionSweeper {
   async #expire(keys: readonly Uint8Array[]): Promise<boolean> {
     for (let from = 0; from < keys.length; from += keysPerStep) {
       const some = keys.slice(from, from + keysPerStep);
-      if (!(await this.#limit.run(some.length, () => this.#step(some)))) return false;
+      if (!(await this.#limit.run(some.length, () => this.#stepPastDamage(some)))) return false;
     }
+    return true;
+  }
+
+  /** A damaged entry is named and left, and the entries beside and behind it expire. Its mark stays for the next load. */
+  async #stepPastDamage(keys: readonly Uint8Array[]): Promise<boolean> {
+    try {
+      return await this.#step(keys);
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      if (keys.length === 1) {
+        const fields = { regionId: this.#context.regionId, key: describedKey(keys[0] as Uint8Array), error };
+        this.#steps.runtime.logger.warn('an expired key is damaged, and is not removed', fields);
+        return true;
+      }
+    }
+    for (const key of keys) if (!(await this.#stepPastDamage([key]))) return false;
     return true;
   }
 
