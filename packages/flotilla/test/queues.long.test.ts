@@ -1,5 +1,5 @@
-import { setImmediate } from 'node:timers/promises';
-import { describe, expect, test } from 'vitest';
+import { setImmediate, setTimeout } from 'node:timers/promises';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import * as z from 'zod';
 import { type Job, open, type Queue, type QueueWorker } from '../src/index.ts';
 import { closedAfterTest, databases, temporaryDirectory } from './databases.ts';
@@ -108,6 +108,40 @@ test('one worker keeps the order when a handler blocks the process', async () =>
     });
   });
   expect(seen).toEqual(values);
+});
+
+test('a handler that blocks beyond its time has failed, and one that had ended before has not', async () => {
+  const queue = closedAfterTest(await open()).queue<string>('blocked');
+  await queue.addMany(['quick', 'blocks', 'blocks later'].map((value) => ({ value, id: value })));
+  const handler = async ({ value }: Job<string>): Promise<void> => {
+    if (value === 'blocks later') await null;
+    if (value !== 'quick') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600);
+  };
+  queue.work(handler, { concurrency: 3, attempts: 1, timeoutMs: 500, onError() {} });
+  await queue.drained();
+  expect((await queue.failed()).map(({ id, lastError }) => [id, lastError.name])).toEqual([
+    ['blocks', 'TimeoutError'],
+    ['blocks later', 'TimeoutError'],
+  ]);
+});
+
+test('a sleeping worker follows a faked Date', async () => {
+  vi.useFakeTimers({ now: new Date('2030-01-01T00:00Z'), toFake: ['Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const queue = closedAfterTest(await open()).queue<string>('reminders');
+  await queue.schedule('nightly', { cron: '0 3 * * *' }, 'nightly');
+  await queue.addMany([{ value: 'first' }, { value: 'delayed', delayMs: 3_600_000 }]);
+  const ran: [string, Date | undefined][] = [];
+  queue.work(({ scheduledAt, value }) => ran.push([value, scheduledAt]));
+  await queue.drained({ ignoreDelayed: true });
+  // The worker goes to sleep after a last look, which follows its job by a second.
+  await setTimeout(1_500);
+  vi.setSystemTime(new Date('2030-01-01T04:00Z'));
+  for (let looks = 0; looks < 400 && ran.length < 3; looks += 1) await setTimeout(50);
+  expect(ran.slice(1)).toEqual([
+    ['delayed', undefined],
+    ['nightly', new Date('2030-01-01T03:00Z')],
+  ]);
 });
 
 test('closing the database lets running jobs end, and the other jobs are there when it opens again', async () => {

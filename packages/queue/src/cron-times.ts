@@ -31,6 +31,7 @@ export function occurrenceAfter({ cron, timeZone }: CronTimes, ms: number): numb
   try {
     return new Cron(cron, { timezone: timeZone, fixedTimeRule: 'no-wildcard' }).nextRun(new Date(ms))?.getTime();
   } catch (error) {
+    if (!isTimeZone(timeZone)) throw invalid(`timeZone: the runtime of this process does not know ${shown(timeZone)}`);
     throw invalid(`cron: ${shown(cron)} is no valid pattern: ${(error as Error).message}`);
   }
 }

@@ -2,7 +2,7 @@ import { invalid } from '@flotilla/collection';
 import type { TimerHandle } from '@flotilla/runtime';
 import { checkedMs } from './checked-job.ts';
 import type { RunningJob } from './queue-calls.ts';
-import { type HeldJob, idAt } from './queue-records.ts';
+import { type HeldJob, idAt, occurrenceOf } from './queue-records.ts';
 
 /** One call of a handler. */
 export class JobAttempt<Value> {
@@ -37,6 +37,7 @@ export class JobAttempt<Value> {
       id: idAt(this.held.place),
       value,
       attempt: this.number,
+      ...occurrenceOf(this.held.state),
       get signal() {
         return signalOf();
       },

@@ -3,15 +3,7 @@ import type { Random } from '@flotilla/runtime';
 import { type DueRecord, isBundle, jobsIn } from './job-bundles.ts';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
-import {
-  dueMsAt,
-  firstOrdinaryPlace,
-  firstPlaceAt,
-  type HeldJob,
-  type JobState,
-  parseRecord,
-  prefixOf,
-} from './queue-records.ts';
+import { dueMsAt, firstOrdinaryPlace, firstPlaceAt, type HeldJob, type JobState, prefixOf } from './queue-records.ts';
 import { isInOwnShard, type Shards } from './worker-shards.ts';
 
 /** Which jobs a worker wants. */
@@ -68,15 +60,18 @@ export async function readCandidates(edit: QueueEdit, plan: ChoicePlan): Promise
   for (let { jobsPerRecord } = plan; ; jobsPerRecord = meanJobsOf(due)) {
     const before = due.length;
     const limit = Math.min(Math.max(Math.ceil(left / jobsPerRecord), before), plan.scanLimit - before) + 1;
+    let read = 0;
     for await (const { key, value } of edit.records.scan({ prefix: prefixOf.due, start, limit })) {
-      const place = key.slice(prefixOf.due.length);
+      const record = edit.parseDue(key, value);
+      read += 1;
+      start = `${key}\0`;
+      if (record === undefined) continue;
+      const { place } = record;
       if (left <= 0 || due.length === plan.scanLimit || place >= end) return { due, next: place, poison };
-      const record: DueRecord = { place, content: parseRecord(key, value) };
       due.push(record);
       left -= jobsIn(record);
-      start = `${key}\0`;
     }
-    if (due.length - before < limit) return { due, next: undefined, poison };
+    if (read < limit) return { due, next: undefined, poison };
   }
 }
 

@@ -85,14 +85,6 @@ export async function heldJobs(edit: QueueEdit): Promise<FoundHeld[]> {
   });
 }
 
-/** Deletes a job with its value and its id. */
-export function removeJob(edit: QueueEdit, found: FoundDue | FoundFailed): void {
-  if (found.kind === 'failed') edit.takeFailed(found.id);
-  else edit.removeDue(found.record, found.job.place, found.others, found.delayMs);
-  edit.values.delete(prefixOf.job + found.id);
-  edit.records.delete(prefixOf.id + found.id);
-}
-
 /** The records of `due/` that have the jobs at these places. Only a job whose place is its id can be in a bundle. */
 async function recordsWith(edit: QueueEdit, places: readonly string[]): Promise<Map<string, DueRecord>> {
   const records = new Map<string, DueRecord>();

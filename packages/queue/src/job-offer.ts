@@ -1,7 +1,7 @@
 // An idle worker that hears of a single new job takes it without a read. Its round presumes that the job's record is as the watch has
 // brought it, and that the worker has no lease; the commit checks both. The job's commit timestamp is that round's "now".
 import { parseVersion } from '@flotilla/collection';
-import type { DueRecord } from './job-bundles.ts';
+import { type DueRecord, isSoundDue } from './job-bundles.ts';
 import { QueueClock } from './queue-clock.ts';
 import { limits } from './queue-limits.ts';
 import { carriesValue, dueMsAt, type JobState, parseRecord, prefixOf } from './queue-records.ts';
@@ -30,7 +30,7 @@ export function offerOf(put: {
   const place = key.slice(prefixOf.due.length);
   const { commit } = parseVersion('version', version);
   try {
-    const content = parseRecord<JobState>(key, text);
+    const content = parseRecord<JobState>(key, text, (one) => isSoundDue({ place, content: one }));
     const isReady = !('jobs' in content) && carriesValue(content) && dueMsAt(place) <= QueueClock.msOf(commit);
     return isReady ? { record: { place, content }, text, version, commit } : undefined;
   } catch {

@@ -3,7 +3,7 @@ import type { TimerHandle } from '@flotilla/runtime';
 import { type JobOffer, offerOf } from './job-offer.ts';
 import { QueueClock } from './queue-clock.ts';
 import { limits } from './queue-limits.ts';
-import { dueMsAt, firstOrdinaryPlace, prefixOf } from './queue-records.ts';
+import { dueMsAt, firstOrdinaryPlace, isPlace, prefixOf } from './queue-records.ts';
 import type { RoundResult } from './worker-round.ts';
 
 /** Whom a poller tells. */
@@ -12,6 +12,8 @@ export interface PollerListener {
   readonly onJobs: () => void;
   /** The queue has a schedule, which may be new. */
   readonly onSchedule: () => void;
+  /** The clock has leapt ahead, so anything may be due, and leases may have ended. */
+  readonly onLeap: () => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -34,6 +36,7 @@ export class JobPoller {
   readonly #clock: QueueClock;
   readonly #listener: PollerListener;
   readonly #closing = new AbortController();
+  readonly #leaps: TimerHandle;
   #from = firstOrdinaryPlace;
   /** The lowest place that was noted since the last round began. */
   #noted: string | undefined;
@@ -60,6 +63,12 @@ export class JobPoller {
     this.#records = records;
     this.#clock = clock;
     this.#listener = listener;
+    this.#leaps = clock.onLeap(() => {
+      // Living workers get the time to renew their leases.
+      if (this.#lookAtMs < clock.localMs()) this.#lookAtMs = clock.localMs() + limits.pollEveryMs;
+      this.#hasAlarmRung = true;
+      listener.onLeap();
+    });
   }
 
   /** The job that is next in the queue, if it is the only one and the watch has brought it. */
@@ -112,6 +121,7 @@ export class JobPoller {
   close(): void {
     this.#closing.abort();
     this.#watch?.abort();
+    this.#leaps.cancel();
     this.#alarm?.timer.cancel();
   }
 
@@ -127,7 +137,7 @@ export class JobPoller {
   #note(place: string, nowMs: number): void {
     this.#notes += 1;
     if (this.#noted === undefined || place < this.#noted) this.#noted = place;
-    const leftMs = dueMsAt(place) - nowMs;
+    const leftMs = isPlace(place) ? dueMsAt(place) - nowMs : 0;
     if (leftMs > 0) this.#wakeIn(leftMs);
     else this.#listener.onJobs();
   }

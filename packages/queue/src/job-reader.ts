@@ -31,6 +31,7 @@ import {
   idAt,
   isPosition,
   type JobState,
+  occurrenceOf,
   parseRecord,
   positionAfter,
   prefixOf,
@@ -141,7 +142,8 @@ export class JobReader<Value> {
       );
       const value = this.#store.decodeIfReadable(id, contents[at]);
       const dueAt = dueMs === undefined ? undefined : new Date(dueMs);
-      return { id, state, value, attempts: shownAttempts(stateOf(one)), since: new Date(sinceMs), dueAt, lastError };
+      const attempts = shownAttempts(stateOf(one));
+      return { id, state, value, attempts, since: new Date(sinceMs), dueAt, lastError, ...occurrenceOf(stateOf(one)) };
     });
   }
 }

@@ -208,9 +208,29 @@ export class JobRunner<Value> {
       if (timeout !== undefined) this.#fail(attempt, scope, timeout);
       else this.#end(attempt, postponeMs === undefined ? done : { type: 'postponed', delayMs: postponeMs });
     };
+    const handle = (): unknown => {
+      const result = handler(attempt.begin(decode(idAt(place), content)));
+      return settings.timeoutMs === undefined ? result : this.#timed(attempt, result, settings.timeoutMs);
+    };
     this.#context
-      .enter(scope, attempt, () => handler(attempt.begin(decode(idAt(place), content))))
+      .enter(scope, attempt, handle)
       .then(onResolved, (error: unknown) => this.#fail(attempt, scope, attempt.timeout ?? error));
+  }
+
+  /**
+   * Looks at the clock when a handler resolves, since no timer fires while it blocks. A handler that had ended when it returned is not
+   * charged with the handlers that begin in the same turn: only the reaction to a settled promise comes before the next microtask.
+   */
+  #timed(attempt: JobAttempt<Value>, result: unknown, timeoutMs: number): Promise<void> {
+    const { clock } = this.#deps;
+    let endMs: number | undefined = clock.localMs();
+    const timed = Promise.resolve(result).then(() => {
+      if (!attempt.hasEnded && (endMs ?? clock.localMs()) > attempt.startMs + timeoutMs) this.#timeOut(attempt);
+    });
+    void Promise.resolve().then(() => {
+      endMs = undefined;
+    });
+    return timed;
   }
 
   readonly #refresh = (attempt: JobAttempt<Value>): void => {

@@ -6,7 +6,7 @@
 // So what a job costs does not grow with the jobs beside it. The main record exists while a page does, and its time is that of all pages.
 // Workers of 0.4 take each page for a lease of its own. For them a page has a time too, which is never before that of the main record.
 import type { QueueEdit } from './queue-edit.ts';
-import { type HeldJob, type Lease, parseRecord, prefixOf } from './queue-records.ts';
+import { type HeldJob, type Lease, prefixOf } from './queue-records.ts';
 
 /** Pages sort behind all main records. */
 export const pagePrefix = `${prefixOf.lease}~`;
@@ -32,13 +32,16 @@ export function endMsOf(key: string, leases: Leases): number {
 /** Reads all records, or those with a longer prefix. */
 export async function scanLeases(edit: QueueEdit, prefix: string = prefixOf.lease): Promise<Leases> {
   const leases: Leases = new Map();
-  for await (const { key, value } of edit.records.scan({ prefix })) leases.set(key, withTimes(parseRecord(key, value)));
+  for await (const { key, value } of edit.records.scan({ prefix })) {
+    const lease = edit.parse(key, value, isLease);
+    if (lease !== undefined) leases.set(key, withTimes(lease));
+  }
   return leases;
 }
 
 /** Reads those of the records that exist. */
 export async function readLeases(edit: QueueEdit, keys: readonly string[]): Promise<Leases> {
-  const leases = await edit.readMany<Lease>(keys);
+  const leases = await edit.readMany(keys, isLease);
   for (const [key, lease] of leases) leases.set(key, withTimes(lease));
   return leases;
 }
@@ -49,6 +52,10 @@ export function writeLease(edit: QueueEdit, key: string, lease: Lease): void {
     return job.sinceMs === lease.jobs[at - 1]?.sinceMs ? { ...job, sinceMs: undefined } : job;
   });
   edit.records.put(key, JSON.stringify({ ...lease, jobs }));
+}
+
+function isLease({ jobs }: Lease): boolean {
+  return Array.isArray(jobs) && jobs.every((job) => typeof job?.place === 'string' && Boolean(job.state));
 }
 
 function withTimes(lease: Lease): Lease {

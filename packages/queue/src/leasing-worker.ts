@@ -85,8 +85,17 @@ export class LeasingWorker<Value> implements QueueWorker {
       trustsLease: () => clock.localMs() <= this.#trustedUntilMs,
       onChange: () => this.#wake(),
     });
-    this.#schedules = new ScheduleTimer(store, onError);
-    this.#poller = new JobPoller(store.records, clock, { onJobs, onSchedule: () => this.#schedules.look(), onError });
+    this.#schedules = new ScheduleTimer(store, reports);
+    this.#poller = new JobPoller(store.records, clock, {
+      onJobs,
+      onSchedule: () => this.#schedules.look(),
+      onLeap: () => {
+        this.#mustRenew = true;
+        this.#schedules.look();
+        onJobs();
+      },
+      onError,
+    });
     this.ended = this.#work();
   }
 
@@ -224,6 +233,7 @@ export class LeasingWorker<Value> implements QueueWorker {
       isUncertain: this.#unknownOutcomes !== undefined,
       looksAtLeases,
       offer,
+      onUnreadable: (error) => this.#reports.passedOver(error),
       from,
       slots,
       prefetch,

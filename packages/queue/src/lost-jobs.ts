@@ -50,9 +50,11 @@ export async function returnLostJobs(edit: QueueEdit, leases: Leases, attempts: 
   return { leaseEndMs, poisoned };
 }
 
-/** Puts the job that has replaced a held one into `due/`, and says whether there was one. */
-export function putReplacement(edit: QueueEdit, { again, againAtMs, place, state }: HeldJob): boolean {
-  if (againAtMs === undefined) return false;
+/** Puts the job that has replaced a held one into `due/`, unless it was removed, and says whether there was one. */
+export function putReplacement(edit: QueueEdit, job: HeldJob): boolean {
+  const { again, againAtMs, isRemoved = false, place, state } = job;
+  if (isRemoved) edit.complete(job);
+  if (againAtMs === undefined) return isRemoved;
   if (again !== undefined && edit.goesOn(again)) edit.putWaiting(again, idAt(place), state);
   else edit.putAfter(edit.timeAt(againAtMs) - edit.timeMs, idAt(place), state);
   return true;

@@ -34,6 +34,8 @@ export interface Job<Value> {
 
 /** A job with all that its handler can do. */
 export interface RunningJob<Value> extends Job<Value> {
+  /** The occurrence for which a schedule has added the job, in every attempt. A job for several missed occurrences has the first. */
+  readonly scheduledAt?: Date | undefined;
   /** Once the handler has resolved, the job is due again after `delayMs`, and has not used an attempt. */
   postpone(delayMs: number): void;
 }
@@ -79,6 +81,8 @@ export interface JobInfo<Value> {
   readonly since: Date;
   /** When a delayed job is due. */
   readonly dueAt: Date | undefined;
+  /** The occurrence for which a schedule has added the job. */
+  readonly scheduledAt?: Date | undefined;
   /** The error of the last attempt that failed. It is not kept for a job that is done. */
   readonly lastError: JobError | undefined;
 }
@@ -202,7 +206,7 @@ export interface Queue<Value = unknown, Input = Value> {
   failed(range?: FailedRange): Promise<FailedJob<Value>[]>;
   /** Returns a failed job to the queue, with all its attempts. Resolves with whether there was such a job. */
   retry(id: string, options?: CollectionCallOptions): Promise<boolean>;
-  /** Removes a waiting, delayed or failed job, and resolves with whether there was one. An active job stays. */
+  /** Removes a waiting, delayed or failed job, and resolves with whether there was one. An active job stays, but loses its replacement. */
   remove(id: string, options?: CollectionCallOptions): Promise<boolean>;
 }
 
@@ -238,6 +242,8 @@ export interface WholeQueue<Value = unknown, Input = Value> extends Queue<Value,
 export interface TransactionQueue<Input> {
   /** Adds a job when the transaction commits, and returns the job's id. `delayMs` counts from the transaction's start. */
   add(value: Input, options?: JobOptions): string;
+  /** Removes a job as the queue's `remove` does, when the transaction commits. That includes a job that the transaction has added before. */
+  remove(id: string): void;
 }
 
 /** Makes a queue, with the types that its options say. */

@@ -4,7 +4,7 @@ import { tickOf, timestampAfter } from '@flotilla/txn-format';
 import { limits } from './queue-limits.ts';
 
 /**
- * The queue's only reader of time. It knows three times, and never reads the wall clock of its process.
+ * The queue's only reader of time. It knows three times, and the wall clock of its process is none of them.
  *
  * The database's time is the tick of a timestamp. Places, leases and rates are stored in it, and only a transaction's start decides that one
  * has come. The queue relies on the timestamp oracle that this time does not leap ahead of true time at a restart or an election.
@@ -42,6 +42,21 @@ export class QueueClock {
   /** Calls back at a local time. */
   at(localMs: number, callback: () => void): TimerHandle {
     return this.#runtime.timers.after(Math.max(0, localMs - this.localMs()), callback);
+  }
+
+  /**
+   * Calls back soon after the wall clock of the process has leapt ahead, as when a test moves a faked `Date`. The database's clock may be
+   * the same one, so that is a reason to ask the database. It decides nothing.
+   */
+  onLeap(callback: () => void): TimerHandle {
+    const { clock, timers } = this.#runtime;
+    const readOffsetMs = (): number => clock.wallMs() - clock.monotonicMs();
+    let offsetMs = readOffsetMs();
+    return timers.every(limits.leapCheckMs, () => {
+      const beforeMs = offsetMs;
+      offsetMs = readOffsetMs();
+      if (offsetMs - beforeMs > limits.leastLeapMs) callback();
+    });
   }
 
   /** The local time at which to ask the database again about something that is so far ahead by the database's time. */

@@ -1,6 +1,6 @@
 import type { Collection, TransactionCollection, WholeTransaction } from '@flotilla/collection';
 import { durationOf, ticksIn, timeOf } from '@flotilla/txn-format';
-import { type DueJob, type DueRecord, isBundle, jobsIn, runsOf } from './job-bundles.ts';
+import { type DueJob, type DueRecord, isBundle, isSoundDue, jobsIn, runsOf } from './job-bundles.ts';
 import type { JobError } from './queue-calls.ts';
 import { QueueClock } from './queue-clock.ts';
 import { limits } from './queue-limits.ts';
@@ -50,6 +50,8 @@ export class QueueEdit {
   /** The lowest place at which the transaction has put a job, poison jobs aside. */
   lowestPlace: string | undefined;
   hasPutPoisonJob = false;
+  /** Set by a worker, which hears of each record that it cannot read, and goes on as if the record were not there. A call fails instead. */
+  onUnreadable: ((error: Error) => void) | undefined;
   readonly #collections: QueueCollections;
   readonly #tx: WholeTransaction<unknown>;
   readonly #tally = new Tally();
@@ -90,7 +92,9 @@ export class QueueEdit {
   /** The states in bundles, by the places of the bundles. There are none where somebody has deleted a bundle from the queue's collection. */
   async statesOfBundles(places: readonly string[]): Promise<Map<string, readonly JobState[]>> {
     const texts = places.length === 0 ? [] : await this.records.getMany(places.map((place) => prefixOf.bundle + place));
-    return new Map(places.map((place, at) => [place, parseRecord(prefixOf.bundle + place, texts[at] ?? '[]')]));
+    return new Map(
+      places.map((place, at) => [place, this.parse<JobState[]>(prefixOf.bundle + place, texts[at] ?? '[]') ?? []]),
+    );
   }
 
   /** The jobs of each record. */
@@ -215,18 +219,37 @@ export class QueueEdit {
     return true;
   }
 
-  async read<Record>(key: string): Promise<Record | undefined> {
+  /** @throws {TransactionError} as `parseRecord` does, unless `onUnreadable` is set. */
+  parse<Record>(key: string, text: string, fits?: (record: Record) => boolean): Record | undefined {
+    try {
+      return parseRecord(key, text, fits);
+    } catch (error) {
+      if (this.onUnreadable === undefined) throw error;
+      this.onUnreadable(error as Error);
+      return undefined;
+    }
+  }
+
+  /** The same for a record of `due/`. */
+  parseDue(key: string, text: string): DueRecord | undefined {
+    const place = key.slice(prefixOf.due.length);
+    const content = this.parse<DueRecord['content']>(key, text, (one) => isSoundDue({ place, content: one }));
+    return content && { place, content };
+  }
+
+  async read<Record>(key: string, fits?: (record: Record) => boolean): Promise<Record | undefined> {
     const text = await this.records.get(key);
-    return text === undefined ? undefined : parseRecord<Record>(key, text);
+    return text === undefined ? undefined : this.parse(key, text, fits);
   }
 
   /** The records that exist, by their keys. */
-  async readMany<Record>(keys: readonly string[]): Promise<Map<string, Record>> {
+  async readMany<Record>(keys: readonly string[], fits?: (record: Record) => boolean): Promise<Map<string, Record>> {
     const texts = keys.length === 0 ? [] : await this.records.getMany(keys);
     const found = new Map<string, Record>();
     for (const [at, key] of keys.entries()) {
       const text = texts[at];
-      if (text !== undefined) found.set(key, parseRecord(key, text));
+      const record = text === undefined ? undefined : this.parse(key, text, fits);
+      if (record !== undefined) found.set(key, record);
     }
     return found;
   }
@@ -234,9 +257,15 @@ export class QueueEdit {
   /** The records of `due/` from one place up to another, which is left out. */
   async *dueRecords(from: string, to: string, limit?: number): AsyncGenerator<DueRecord> {
     const range = { start: prefixOf.due + from, end: prefixOf.due + to, limit };
+    let last = from;
+    let unreadable = 0;
     for await (const { key, value } of this.records.scan(range)) {
-      yield { place: key.slice(prefixOf.due.length), content: parseRecord(key, value) };
+      const record = this.parseDue(key, value);
+      last = key.slice(prefixOf.due.length);
+      if (record === undefined) unreadable += 1;
+      else yield record;
     }
+    if (limit !== undefined && unreadable > 0) yield* this.dueRecords(`${last}\0`, to, unreadable);
   }
 
   #putNamed(position: string, id: string, state: JobState, whereabouts: Whereabouts): void {

@@ -42,7 +42,8 @@ export const limits = {
   maxBatchBytes: 1024 * 1024,
   transactionsPerFold: 64, // By chance, which serves also where every process adds a single job.
   maxFoldedRecords: 1_024,
-  maxOccurrencesAtOnce: 16, // Each may have a value of megabytes.
+  maxOccurrencesAtOnce: 128, // Fewer if their values reach `maxBatchBytes`.
+  scheduleValuesPerRead: 16, // Each may have megabytes.
   listPageJobs: 256,
   surveyedQueuesAtOnce: 16,
 
@@ -72,7 +73,14 @@ export const limits = {
   lateCommitMs: 1_000, // A position is from the start of a transaction, so jobs appear a little in the past.
   minSleepMs: 5, // The database's time may stand still for a moment.
   maxSleepMs: 60_000, // The database's time may jump.
+  leapCheckMs: 250, // How often a worker compares the two clocks of its process.
+  leastLeapMs: 100,
   maxChangesBehind: 1_024, // A worker that has not caught up during so many changes ends its watch.
+
+  // Standing by while another worker adds the jobs of schedules.
+  standByAttempts: 4, // A pause is as long as so many of the transaction that was lost, within the bounds below.
+  minStandByMs: 250,
+  maxStandByMs: 2_000,
 
   // Shards.
   shardsForMs: 1_000, // Then a worker goes back to the first jobs, which must not wait for a busy worker.

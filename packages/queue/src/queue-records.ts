@@ -45,6 +45,8 @@ export interface JobState {
   /** The database's time at which a poison job came to its place, which tells no time. */
   readonly lostAtMs?: number | undefined;
   readonly keepIdMs?: number | undefined;
+  /** The occurrence for which a schedule has added the job, in calendar time. Workers of 0.5 drop it when an attempt ends. */
+  readonly scheduledMs?: number | undefined;
   /** A small value, as text if it is UTF-8. */
   readonly text?: string | undefined;
   readonly base64?: string | undefined;
@@ -80,6 +82,11 @@ export interface HeldJob {
   readonly againAtMs?: number | undefined;
   /** The same in calendar time, for a new job with a delay or a date. */
   readonly again?: Wait | undefined;
+  /**
+   * The job was replaced under this claim, and the new job was removed. Nothing is left however the claim ends. `state` has no value, so
+   * that an earlier worker, which would try the job again, fails it instead.
+   */
+  readonly isRemoved?: true | undefined;
 }
 
 /** The jobs of a worker, which others may take from `untilMs` on, by the database's time. */
@@ -127,10 +134,10 @@ export const prefixOf = {
 } as const;
 
 /** @throws {TransactionError} with code `invalidArgument` for what somebody else has written into the queue's collection. */
-export function parseRecord<Record>(key: string, text: string): Record {
+export function parseRecord<Record>(key: string, text: string, fits?: (record: Record) => boolean): Record {
   try {
     const record: unknown = JSON.parse(text);
-    if (typeof record === 'object' && record !== null) return record as Record;
+    if (typeof record === 'object' && record !== null && fits?.(record as Record) !== false) return record as Record;
   } catch {
     // The error below says more.
   }
@@ -148,8 +155,8 @@ export function newState(content: Buffer, keepIdMs: number | undefined, leadMs?:
 }
 
 /** The state with which a job starts afresh. */
-export function withoutAttempts({ base64, bytes, keepIdMs, text }: JobState): JobState {
-  return { bytes, keepIdMs, text, base64 };
+export function withoutAttempts({ base64, bytes, keepIdMs, scheduledMs, text }: JobState): JobState {
+  return { bytes, keepIdMs, scheduledMs, text, base64 };
 }
 
 /** The state of a job whose worker has lived to see an attempt end. */
@@ -200,6 +207,16 @@ function digitsOf(number: number): string {
 /** Whether an id has the form of a made-up one. */
 export function isPosition(id: string): boolean {
   return /^[0-9a-f]{16}-[0-9a-f]{5}$/.test(id);
+}
+
+/** Whether a text begins with a timestamp, as `dueMsAt` needs. */
+export function isPlace(text: string): boolean {
+  return /^[0-9a-f]{16}/.test(text);
+}
+
+/** The members by which a job tells its occurrence. Other jobs have none. */
+export function occurrenceOf({ scheduledMs }: JobState): { readonly scheduledAt?: Date } {
+  return scheduledMs === undefined ? {} : { scheduledAt: new Date(scheduledMs) };
 }
 
 /** The id of the job at a place. */

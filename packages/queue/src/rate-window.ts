@@ -10,6 +10,7 @@ import { limits } from './queue-limits.ts';
 type Starts = readonly [atMs: number, jobs: number, worker?: string];
 
 const rateKey = 'rate';
+const isList = (record: Starts[]): boolean => Array.isArray(record) && record.every(Array.isArray);
 
 /** The jobs that count against a rate, in one round of one worker. */
 export class RateWindow {
@@ -32,7 +33,7 @@ export class RateWindow {
   }
 
   static async read(edit: QueueEdit, rate: Rate, worker: string): Promise<RateWindow> {
-    return new RateWindow(edit, rate, worker, (await edit.read<Starts[]>(rateKey)) ?? []);
+    return new RateWindow(edit, rate, worker, (await edit.read<Starts[]>(rateKey, isList)) ?? []);
   }
 
   /** How many jobs may begin now. */

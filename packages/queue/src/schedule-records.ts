@@ -11,7 +11,7 @@ import { type CronTimes, occurrenceAfter } from './cron-times.ts';
 import type { Schedule } from './queue-calls.ts';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
-import { dueMsAt, firstPlaceAt, idAt, parseRecord, positionOf, prefixOf } from './queue-records.ts';
+import { dueMsAt, firstPlaceAt, idAt, isPlace, parseRecord, positionOf, prefixOf } from './queue-records.ts';
 
 interface StoredSchedule extends CronTimes {
   readonly nextMs?: number | undefined;
@@ -25,6 +25,12 @@ interface StoredSchedule extends CronTimes {
 /** A schedule whose value is not yet decoded. */
 export interface ReadSchedule extends Omit<Schedule<unknown>, 'value'> {
   readonly content: Uint8Array | undefined;
+}
+
+/** The keys of the first occurrences that are due, and the time until the one behind them if that was read. */
+export interface Occurrences {
+  readonly due: readonly string[];
+  readonly aheadMs: number | undefined;
 }
 
 /**
@@ -43,7 +49,7 @@ export async function writeSchedule(edit: QueueEdit, name: string, times: CronTi
     throw invalid(`cron: ${shown(times.cron)} has no occurrence in the future`);
   const isOverdue = stored?.nextMs !== undefined && stored.nextMs <= edit.timeMs;
   const addsJob = isOverdue && !hasSameTimes && storedContent !== undefined;
-  if (addsJob) addJob(edit, storedContent);
+  if (addsJob) addJob(edit, storedContent, stored.nextMs);
   edit.values.put(prefixOf.scheduleValue + name, content);
   const nextMs = isOverdue && hasSameTimes ? stored.nextMs : comingMs;
   rewrite(edit, name, stored, { ...times, nextMs, lastMs: addsJob ? edit.timeMs : stored?.lastMs });
@@ -73,45 +79,75 @@ export async function readSchedules(edit: QueueEdit): Promise<ReadSchedule[]> {
   return schedules.map((schedule, at) => ({ ...schedule, content: contents[at] }));
 }
 
-/**
- * Adds one job for each of the first schedules that are due, however many of its occurrences have passed. Resolves with the time after
- * which to call again, or with `undefined` if no schedule has an occurrence left.
- */
-export async function addOccurrences(edit: QueueEdit): Promise<number | undefined> {
+/** `passedOver` has the occurrences that the worker cannot act on, by the names of their schedules. */
+export async function readOccurrences(edit: QueueEdit, passedOver: ReadonlyMap<string, string>): Promise<Occurrences> {
   const due: string[] = [];
-  let aheadMs: number | undefined;
-  for await (const key of edit.records.keys({ prefix: prefixOf.occurrence, limit: limits.maxOccurrencesAtOnce })) {
-    const leftMs = dueMsAt(idAt(key)) - edit.timeMs;
-    if (leftMs > 0) aheadMs ??= leftMs;
-    else due.push(key);
+  const limit = limits.maxOccurrencesAtOnce + passedOver.size;
+  for await (const key of edit.records.keys({ prefix: prefixOf.occurrence, limit })) {
+    if (passedOver.get(nameAt(key)) === key) continue;
+    const aheadMs = isPlace(idAt(key)) ? dueMsAt(idAt(key)) - edit.timeMs : 0;
+    if (aheadMs > 0) return { due, aheadMs };
+    if (due.push(key) === limits.maxOccurrencesAtOnce) break;
   }
-  for (const key of due) await addOccurrence(edit, key);
-  return due.length > 0 ? 0 : aheadMs;
+  return { due, aheadMs: undefined };
 }
 
-async function addOccurrence(edit: QueueEdit, key: string): Promise<void> {
-  const name = idAt(idAt(key));
-  const [stored, content] = await Promise.all([
-    edit.read<StoredSchedule>(prefixOf.schedule + name),
-    edit.values.get(prefixOf.scheduleValue + name),
-  ]);
-  edit.records.delete(key);
-  // Somebody has deleted a part of the schedule from the queue's collection.
-  if (stored === undefined || content === undefined) return;
-  addJob(edit, content);
-  rewrite(edit, name, stored, {
-    ...stored,
-    nextMs: occurrenceAfter(stored, edit.timeMs),
-    lastMs: edit.timeMs,
-    servedMs: stored.nextMs,
-  });
+/**
+ * Adds one job for each of the first of these occurrences, however many later ones of its schedule have passed. A schedule that this
+ * process cannot read or compute stays due for a worker that can. It is told to the edit's `onUnreadable`, and joins `passedOver`.
+ */
+export async function addOccurrences(
+  edit: QueueEdit,
+  due: readonly string[],
+  passedOver: Map<string, string>,
+): Promise<void> {
+  const texts = await edit.records.getMany(due.map((key) => prefixOf.schedule + nameAt(key)));
+  let bytes = 0;
+  for (let from = 0; from < due.length && bytes < limits.maxBatchBytes; from += limits.scheduleValuesPerRead) {
+    const keys = due.slice(from, from + limits.scheduleValuesPerRead);
+    const contents = await edit.values.getMany(keys.map((key) => prefixOf.scheduleValue + nameAt(key)));
+    for (const [at, key] of keys.entries()) {
+      bytes += contents[at]?.length ?? 0;
+      if (!addOccurrence(edit, key, texts[from + at], contents[at])) passedOver.set(nameAt(key), key);
+    }
+  }
+}
+
+/** Says whether the occurrence has gone. */
+function addOccurrence(
+  edit: QueueEdit,
+  key: string,
+  text: string | undefined,
+  content: Uint8Array | undefined,
+): boolean {
+  const name = nameAt(key);
+  const stored = text === undefined ? undefined : edit.parse(prefixOf.schedule + name, text, isSchedule);
+  if (text !== undefined && stored === undefined) return false;
+  // Somebody has deleted a part of the schedule from the queue's collection, and may have stored the schedule anew.
+  if (stored?.nextMs === undefined || content === undefined || key !== occurrenceKey(name, stored.nextMs)) {
+    edit.records.delete(key);
+    return true;
+  }
+  let nextMs: number | undefined;
+  try {
+    nextMs = occurrenceAfter(stored, edit.timeMs);
+  } catch (error) {
+    edit.onUnreadable?.(
+      invalid(`this worker adds no jobs for the schedule ${shown(name)}: ${(error as Error).message}`),
+    );
+    return false;
+  }
+  addJob(edit, content, stored.nextMs);
+  rewrite(edit, name, stored, { ...stored, nextMs, lastMs: edit.timeMs, servedMs: stored.nextMs });
+  return true;
 }
 
 /** Gives the schedules that a clock has planned while it was ahead their first occurrence after `fromMs`. */
 export async function replanSchedules(edit: QueueEdit, fromMs: number): Promise<void> {
   const schedules: [string, StoredSchedule][] = [];
   for await (const { key, value } of edit.records.scan({ prefix: prefixOf.schedule })) {
-    schedules.push([idAt(key), parseRecord(key, value)]);
+    const stored = edit.parse(key, value, isSchedule);
+    if (stored !== undefined) schedules.push([idAt(key), stored]);
   }
   for (const [name, stored] of schedules) {
     const nextMs = plannedMs(edit, stored, fromMs);
@@ -123,20 +159,33 @@ export async function replanSchedules(edit: QueueEdit, fromMs: number): Promise<
 function plannedMs(edit: QueueEdit, stored: StoredSchedule, fromMs: number): number | undefined {
   const { nextMs, plannedAtMs = 0, servedMs } = stored;
   if (plannedAtMs <= edit.timeMs + limits.leastSetBackMs) return nextMs;
-  const firstMs = occurrenceAfter(stored, fromMs);
-  const comingMs = firstMs !== undefined && firstMs === servedMs ? occurrenceAfter(stored, firstMs) : firstMs;
-  return comingMs !== undefined && comingMs < (nextMs ?? Number.POSITIVE_INFINITY) ? comingMs : nextMs;
+  try {
+    const firstMs = occurrenceAfter(stored, fromMs);
+    const comingMs = firstMs !== undefined && firstMs === servedMs ? occurrenceAfter(stored, firstMs) : firstMs;
+    return comingMs !== undefined && comingMs < (nextMs ?? Number.POSITIVE_INFINITY) ? comingMs : nextMs;
+  } catch {
+    // This process cannot compute the schedule. A worker says so when the occurrence is due.
+    return nextMs;
+  }
 }
 
-function addJob(edit: QueueEdit, content: Uint8Array): void {
+function isSchedule({ cron, nextMs = 0 }: StoredSchedule): boolean {
+  return typeof cron === 'string' && Number.isSafeInteger(nextMs);
+}
+
+function addJob(edit: QueueEdit, content: Uint8Array, scheduledMs: number | undefined): void {
   const id = positionOf(edit.start, edit.nextNumber());
-  edit.putAt(id, edit.storeValue(id, Buffer.from(content), undefined));
+  edit.putAt(id, { ...edit.storeValue(id, Buffer.from(content), undefined), scheduledMs });
 }
 
 function rewrite(edit: QueueEdit, name: string, before: StoredSchedule | undefined, after: StoredSchedule): void {
   if (before?.nextMs !== undefined) edit.records.delete(occurrenceKey(name, before.nextMs));
   if (after.nextMs !== undefined) edit.records.put(occurrenceKey(name, after.nextMs), '{}');
   edit.records.put(prefixOf.schedule + name, JSON.stringify({ ...after, plannedAtMs: edit.timeMs }));
+}
+
+function nameAt(key: string): string {
+  return idAt(idAt(key));
 }
 
 function occurrenceKey(name: string, ms: number): string {

@@ -3,12 +3,23 @@ import { TransactionError } from '@flotilla/txn-client';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
 import type { QueueStore } from './queue-store.ts';
-import { addOccurrences, replanSchedules } from './schedule-records.ts';
+import { addOccurrences, readOccurrences, replanSchedules } from './schedule-records.ts';
+import type { WorkerReports } from './worker-reports.ts';
 
-/** Adds the jobs of a queue's schedules for one worker, also while its slots are busy. It does nothing until it is told of a schedule. */
+type Reports = Pick<WorkerReports<unknown>, 'passedOver' | 'trouble'>;
+
+/**
+ * Adds the jobs of a queue's schedules for one worker, also while its slots are busy. It does nothing until it is told of a schedule.
+ *
+ * All workers reach for the same occurrences, and one commits. The others stand by: they only look now and then at which occurrence is
+ * first, and go to work again once that has stayed the same for a pause, or nothing is due. So one worker goes through a crowd of schedules.
+ */
 export class ScheduleTimer {
   readonly #store: QueueStore<unknown>;
-  readonly #onError: (error: unknown) => void;
+  readonly #reports: Reports;
+  readonly #passedOver = new Map<string, string>();
+  /** Set during a pause, with the occurrence that was first before it. */
+  #standBy: { readonly first: string | undefined; readonly pauseMs: number } | undefined;
   #timer: TimerHandle | undefined;
   #underWay: Promise<void> | undefined;
   #mustLook = false;
@@ -16,16 +27,14 @@ export class ScheduleTimer {
   /** The lead of the timestamps at the last look, and the local time of that look. */
   #lastLook: { readonly leadMs: number; readonly localMs: number } | undefined;
 
-  constructor(store: QueueStore<unknown>, onError: (error: unknown) => void) {
+  constructor(store: QueueStore<unknown>, reports: Reports) {
     this.#store = store;
-    this.#onError = onError;
+    this.#reports = reports;
   }
 
   /** Takes in that the schedules may have changed, or that one may be due. */
   look(): void {
-    if (this.#isClosed) return;
-    this.#mustLook = true;
-    this.#underWay ??= this.#run();
+    if (this.#standBy === undefined) this.#begin();
   }
 
   /** Resolves when no transaction is under way. */
@@ -35,35 +44,56 @@ export class ScheduleTimer {
     await this.#underWay;
   }
 
-  /** A lead that has grown tells that the clock may have been set back since the last look. */
+  #begin(): void {
+    if (this.#isClosed) return;
+    this.#mustLook = true;
+    this.#underWay ??= this.#run();
+  }
+
+  /** Resolves with the time after which to look again. A lead that has grown tells that the clock may have been set back since the last look. */
   async #lookOnce(): Promise<number | undefined> {
-    const localMs = this.#store.clock.localMs();
+    const { clock } = this.#store;
+    const localMs = clock.localMs();
     const last = this.#lastLook ?? { leadMs: 0, localMs };
+    const standBy = this.#standBy;
+    let first: string | undefined;
     const look = async (edit: QueueEdit) => {
+      edit.onUnreadable = (error) => this.#reports.passedOver(error);
       const hasLeadGrown = edit.leadMs > last.leadMs + limits.leastSetBackMs;
       const sinceLookMs = Math.min(Math.ceil(localMs - last.localMs), limits.maxSleepMs);
       if (hasLeadGrown) await replanSchedules(edit, edit.timeMs - sinceLookMs);
-      return { aheadMs: await addOccurrences(edit), leadMs: edit.leadMs };
+      const { aheadMs, due } = await readOccurrences(edit, this.#passedOver);
+      first = due[0];
+      const hasRival = standBy !== undefined && first !== undefined && first !== standBy.first;
+      if (first !== undefined && !hasRival) await addOccurrences(edit, due, this.#passedOver);
+      return { aheadMs: first === undefined ? aheadMs : 0, hasRival, leadMs: edit.leadMs };
     };
-    const { aheadMs, leadMs } = await this.#store.edit(look, { attempts: 1 });
-    this.#lastLook = { leadMs, localMs };
-    return aheadMs;
+    this.#standBy = undefined;
+    try {
+      const { aheadMs, hasRival, leadMs } = await this.#store.edit(look, { attempts: 1 });
+      this.#lastLook = { leadMs, localMs };
+      if (!hasRival || standBy === undefined) return aheadMs;
+      this.#standBy = { first, pauseMs: standBy.pauseMs };
+    } catch (error) {
+      if (!(error instanceof TransactionError && error.isRetryable)) throw error;
+      const pauseMs = (clock.localMs() - localMs) * limits.standByAttempts;
+      this.#standBy = { first, pauseMs: Math.min(Math.max(pauseMs, limits.minStandByMs), limits.maxStandByMs) };
+    }
+    return this.#standBy.pauseMs;
   }
 
   async #run(): Promise<void> {
     const { clock } = this.#store;
-    while (this.#mustLook && !this.#isClosed) {
+    do {
       this.#mustLook = false;
       this.#timer?.cancel();
       const aheadMs = await this.#lookOnce().catch((error: unknown) => {
-        // After a conflict another worker has most likely added the jobs.
-        if (error instanceof TransactionError && error.isRetryable) return 0;
-        if (!this.#isClosed) this.#onError(error);
+        if (!this.#isClosed) this.#reports.trouble(error);
         return limits.pollEveryMs;
       });
       if (aheadMs !== undefined && !this.#isClosed)
-        this.#timer = clock.at(clock.nextLookMs(aheadMs), () => this.look());
-    }
+        this.#timer = clock.at(clock.nextLookMs(aheadMs), () => this.#begin());
+    } while (this.#mustLook && this.#standBy === undefined && !this.#isClosed);
     this.#underWay = undefined;
   }
 }

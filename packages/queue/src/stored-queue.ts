@@ -13,8 +13,8 @@ import { AddBatcher } from './add-batcher.ts';
 import { type CheckedJob, checkedId, checkedJob, jobOptions } from './checked-job.ts';
 import { checkedTimes } from './cron-times.ts';
 import { JobAdditions } from './job-additions.ts';
-import { findJobs, removeJob } from './job-finder.ts';
 import { JobReader } from './job-reader.ts';
+import { removeJobs } from './job-removal.ts';
 import { awaitDrained, awaitEnd } from './job-waits.ts';
 import { LeasingWorker } from './leasing-worker.ts';
 import type { QueueActivity } from './queue-activity.ts';
@@ -145,12 +145,7 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
   async remove(id: string, options?: Options): Promise<boolean> {
     checkOptions('remove', options, callOptions);
     checkedId(id);
-    return this.#store.call(async (edit) => {
-      const job = (await findJobs(edit, [id])).get(id);
-      if (job?.kind !== 'due' && job?.kind !== 'failed') return false;
-      removeJob(edit, job);
-      return true;
-    }, options);
+    return this.#store.call(async (edit) => (await removeJobs(edit, [id])) > 0, options);
   }
 
   async schedule(name: string, times: ScheduleTimes, value: Value, options?: Options): Promise<void> {
@@ -186,6 +181,7 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
         checkOptions('add', options, jobOptions);
         return additions.add(checkedJob(this.#store.shape, value, options));
       },
+      remove: (id) => additions.remove(checkedId(id)),
     };
   }
 

@@ -7,6 +7,7 @@ import type { Job, JobError, WorkOptions } from './queue-calls.ts';
 export class WorkerReports<Value> {
   readonly #queue: string;
   readonly #onError: WorkOptions<Value>['onError'];
+  readonly #passedOver = new Set<string>();
   #hasWarned = false;
 
   constructor(queue: string, onError: WorkOptions<Value>['onError']) {
@@ -23,10 +24,17 @@ export class WorkerReports<Value> {
     this.#hasWarned = false;
   }
 
-  /** Jobs will run again although this worker has begun or finished them. */
+  /** Jobs will run again although this worker has begun or finished them, or will not run. */
   loss(error: Error): void {
     if (!this.#tell(error))
       warn(`A worker of the queue ${this.#queue} reports: ${error.message}`, 'FLOTILLA_WORKER_ERROR');
+  }
+
+  /** The worker passes over a record that it cannot act on. It comes across the record again and again, and tells of it once. */
+  passedOver(error: Error): void {
+    if (this.#passedOver.has(error.message)) return;
+    this.#passedOver.add(error.message);
+    this.loss(error);
   }
 
   /** An attempt has failed. `job` is `undefined` if the value could not be read. */

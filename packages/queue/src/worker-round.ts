@@ -39,6 +39,7 @@ export interface RoundPlan extends ChoicePlan {
   readonly looksAtLeases: boolean;
   /** The one job that the round takes, without a look at the queue. */
   readonly offer: JobOffer | undefined;
+  readonly onUnreadable: (error: Error) => void;
 }
 
 /** A job that a round has taken. `content` is `undefined` if somebody has deleted the value from the queue's collection. */
@@ -70,6 +71,7 @@ export interface RoundResult extends LeaseLook {
 
 /** Plays a round in the transaction of `edit`. */
 export async function playRound(edit: QueueEdit, wish: RoundPlan): Promise<RoundResult> {
+  edit.onUnreadable = wish.onUnreadable;
   const mainKey = wish.lease.mainKey(edit);
   const window = wish.rate && (await RateWindow.read(edit, wish.rate, mainKey));
   const plan = window === undefined ? wish : { ...wish, slots: Math.min(wish.slots, window.room) };

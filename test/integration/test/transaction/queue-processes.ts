@@ -15,14 +15,16 @@ export function pass(cluster: TestCluster, ms: number): Promise<void> {
   return cluster.run(cluster.clock.timers.sleep(ms), ms + 1);
 }
 
-/** Counts the requests that write with their keys and bytes, and those that lose a conflict. */
-export function countingWrites() {
+/** Counts the requests that write with their keys and bytes, and those that lose a conflict. With `part`, only the requests with that in a key. */
+export function countingWrites(part?: string) {
   const counts = { writes: 0, keys: 0, bytes: 0, conflicts: 0 };
   const through = intercepting('KvPrewrite', async (send, _count, request) => {
     const outcome = await send();
+    const { mutations } = request as { mutations: { key: Uint8Array; value: Uint8Array }[] };
+    if (part !== undefined && !mutations.some(({ key }) => Buffer.from(key).includes(part))) return outcome;
     const isLost = outcome.type === 'answered' && (outcome.response as { errors: unknown[] }).errors.length > 0;
     counts[isLost ? 'conflicts' : 'writes'] += 1;
-    for (const { value } of isLost ? [] : (request as { mutations: { value: Uint8Array }[] }).mutations) {
+    for (const { value } of isLost ? [] : mutations) {
       counts.keys += 1;
       counts.bytes += value.length;
     }

@@ -1,0 +1,101 @@
+import { TestCluster } from '@flotilla/test-harness';
+import type { Job } from '@flotilla/transaction';
+import { expect, test } from 'vitest';
+import { empty, never, pass, processOf } from './queue-processes.ts';
+
+/** The keys of the queue's collection, apart from its counts. */
+async function keysLeft(cluster: TestCluster): Promise<string[]> {
+  const read = async () => {
+    const keys: string[] = [];
+    for await (const key of processOf(cluster, 'reader').client.collection('queue:mails').keys()) keys.push(key);
+    return keys;
+  };
+  return (await cluster.run(read())).filter((key) => !key.startsWith('count/'));
+}
+
+test("a dead worker's jobs are removed from its bundles and pages, and the others run", async () => {
+  await using cluster = await TestCluster.start(1);
+  const { client, queue } = processOf(cluster, 'client');
+  const values = Array.from({ length: 20 }, (_, at) => String(at));
+  const ids = await cluster.run(queue.addMany(values.map((value) => ({ value }))));
+  await cluster.run(queue.add('x'.repeat(600), { id: 'large' }));
+  const dying = processOf(cluster, 'dying');
+  dying.queue.work(never, { concurrency: 21, leaseMs: 500 });
+  await pass(cluster, 1_000);
+  expect(await cluster.run(queue.remove('large'))).toBe(false);
+  dying.runtime.halt();
+  await pass(cluster, 1_000);
+  expect([await cluster.run(queue.remove('large')), await cluster.run(queue.remove('large'))]).toEqual([true, false]);
+  await cluster.run(client.transaction(async (tx) => ids.slice(0, 2).map((id) => tx.in(queue).remove(id))));
+  expect(await cluster.run(queue.counts())).toEqual({ ...empty, waiting: 18 });
+  const ran: string[] = [];
+  queue.work(({ value }) => ran.push(value));
+  await pass(cluster, 1_000);
+  expect([ran, await keysLeft(cluster)]).toEqual([values.slice(2), []]);
+});
+
+test.each(['resolves', 'throws', 'dies'])(
+  'a replacement is removed behind a job whose handler then %s',
+  async (end) => {
+    await using cluster = await TestCluster.start(1);
+    const { queue } = processOf(cluster, 'client');
+    const jobs: Job<string>[] = [];
+    const handler = async (job: Job<string>): Promise<void> => {
+      jobs.push(job);
+      await cluster.clock.timers.sleep(300);
+      if (end === 'throws') throw new Error('no');
+    };
+    await cluster.run(queue.add('today', { id: 'row' }));
+    const first = processOf(cluster, 'worker');
+    first.queue.work(handler, { leaseMs: 500, onError() {} });
+    await pass(cluster, 100);
+    await cluster.run(queue.add('x'.repeat(600), { id: 'row', ifExists: 'replace', delayMs: 86_400_000 }));
+    expect([await cluster.run(queue.remove('row')), await cluster.run(queue.remove('row'))]).toEqual([true, false]);
+    expect(await cluster.run(queue.get('row'))).toMatchObject({ state: 'active', value: undefined });
+    await pass(cluster, 150);
+    expect(jobs[0]?.signal.aborted).toBe(false);
+    if (end === 'dies') first.runtime.halt();
+    queue.work(handler);
+    await pass(cluster, 3_000);
+    expect([jobs.length, await cluster.run(queue.counts()), await keysLeft(cluster)]).toEqual([1, empty, []]);
+  },
+);
+
+test('a transaction removes and adds jobs in its order, and only if it commits', async () => {
+  await using cluster = await TestCluster.start(1);
+  const { client, queue } = processOf(cluster, 'client');
+  await cluster.run(queue.addMany(['gone', 'anew', 'kept'].map((id) => ({ value: 'old', id, delayMs: 60_000 }))));
+  const givenUp = client.transaction(async (tx) => {
+    tx.in(queue).remove('kept');
+    tx.in(queue).remove('');
+  });
+  await expect(cluster.run(givenUp)).rejects.toThrow('id: must be');
+  await cluster.run(
+    client.transaction(async (tx) => {
+      const jobs = tx.in(queue);
+      for (const id of ['gone', 'anew', 'unknown', jobs.add('taken back')]) jobs.remove(id);
+      jobs.add('new', { id: 'anew', ifExists: 'reject' });
+    }),
+  );
+  const jobs = await cluster.run(Promise.resolve(queue.list()));
+  expect(jobs.map(({ id, value }) => `${id} ${value}`)).toEqual(['anew new', 'kept old']);
+  expect(await cluster.run(queue.counts())).toEqual({ ...empty, waiting: 1, delayed: 1 });
+});
+
+test('records that a worker cannot read are named once, and stop no job', async () => {
+  await using cluster = await TestCluster.start(1);
+  const { client, queue } = processOf(cluster, 'client');
+  const records = client.collection('queue:mails', { values: 'text' });
+  const spoiled = await cluster.run(queue.add('spoiled'));
+  const garbage = { [`due/${spoiled}`]: '{', 'due/0': '{}', 'due/note': '{}', 'lease/note': '{}', rate: '{}' };
+  for (const [key, text] of Object.entries(garbage)) await cluster.run(records.put(key, text));
+  await cluster.run(queue.add('before'));
+  const values: string[] = [];
+  const errors: string[] = [];
+  const onError = (error: unknown) => errors.push(/the key '(.*?)'/.exec((error as Error).message)?.[1] ?? `${error}`);
+  queue.work(({ value }) => values.push(value), { rate: { jobs: 10, perMs: 100 }, onError });
+  await pass(cluster, 3_000);
+  await cluster.run(queue.add('after', { delayMs: 500 }));
+  await pass(cluster, 3_000);
+  expect([values, errors.sort()]).toEqual([['before', 'after'], Object.keys(garbage).sort()]);
+});
