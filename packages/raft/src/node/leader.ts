@@ -121,12 +121,12 @@ function stepFromMember(raft: RaftState, progress: Progress, message: Message): 
 
 /**
  * Whether an append should find out what a member that has answered a heartbeat lacks. Each round of reads brings such an answer, mostly
- * while the member is storing entries. An append of this very tick finds out the same, and the next periodic heartbeat follows a tick.
+ * while the member is storing entries. The last append finds out the same, so it gets a whole tick for its answer.
  */
 function mayHaveMissedEntries(raft: RaftState, progress: Progress): boolean {
   const lastIndex = raft.log.lastIndex();
   if (progress.match >= lastIndex) return false;
-  return !raft.config.batchAppends || progress.next <= lastIndex || progress.appendTick < raft.ticks;
+  return !raft.config.batchAppends || progress.next <= lastIndex || raft.ticks - progress.appendTick > 1;
 }
 
 function handleRejection(raft: RaftState, progress: Progress, message: Message): void {

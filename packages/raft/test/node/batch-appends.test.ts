@@ -134,12 +134,14 @@ describe('quiet proposals', () => {
   });
 });
 
-it('the answer to a heartbeat brings no further append while one of the same tick is under way', () => {
+it('the answer to a heartbeat brings a further append only once the last one is unanswered for a whole tick', () => {
   const node = leader();
   node.core.propose(bytes('a'));
   node.drain();
   const appendsAfterAnswer = () =>
     node.receive(message('MsgHeartbeatResp', 2, 1, { term: 1 })).filter(({ type }) => type === 'MsgApp');
+  expect(appendsAfterAnswer()).toEqual([]);
+  node.core.tick();
   expect(appendsAfterAnswer()).toEqual([]);
   node.core.tick();
   expect(appendsAfterAnswer()).toMatchObject([{ to: 2, index: 2 }]);
