@@ -34,9 +34,7 @@ export async function scanRegion(
   if (limit === 0) return kvrpcpb.ScanResponse.create();
   const { tombstones, limits, hasHistoryFamily, mayBeLocked, recorder } = help;
   const { firstPageRecords, pageBytes, walkedVersions } = limits;
-  // Where keys get deleted, a run that is too short to be remembered may come first. A further page costs as much as dozens of records.
-  const keys = tombstones.isEmpty ? limit : limit + limits.minKeysPerDeadRange;
-  const pagePairs = Math.min(firstPageRecords, hasHistoryFamily ? keys + 1 : keys * 3 + 2);
+  const pagePairs = Math.min(firstPageRecords, hasHistoryFamily ? limit + 1 : limit * 3 + 2);
   const deletedAt = version;
   const walk = new LiveWalk(snapshot, {
     startKey,
