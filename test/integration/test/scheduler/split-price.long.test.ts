@@ -23,7 +23,7 @@ async function start() {
   await cluster.run(core.control.changeSettings({ loadWindowSec: 6 }));
   const db = cluster.createTransactionClient('client');
   const random = cluster.world.random.fork('keys');
-  const [orders, stock] = [db.collection<object>('orders'), db.collection<object>('stock')];
+  const [orders, stock] = [db.collection<Record<string, unknown>>('orders'), db.collection<object>('stock')];
   const anyKey = () => String(random.integer(100_000, 1_000_000));
   return {
     cluster,
