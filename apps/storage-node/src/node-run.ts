@@ -1,5 +1,6 @@
 import type { EngineReader } from '@flotilla/engine';
 import { isDirectoryLocked } from '@flotilla/engine';
+import { flotillapb } from '@flotilla/protocol';
 import type { RaftStore } from '@flotilla/raftstore';
 import { Deadline, type Runtime } from '@flotilla/runtime';
 import type { AskedStore } from '@flotilla/scheduler-client';
@@ -303,6 +304,12 @@ function runOf(
 }
 
 /**
+ * A node that has handed something over serves this much longer. Busy callers and the new leaders then learn from its refusals where to go,
+ * and not from a broken connection, after which they would pause.
+ */
+const redirectingMs = 400;
+
+/**
  * Transfers leadership first, so that the cluster need not wait for an election; a store that has failed cannot, and is not given. Then
  * closes the servers, then their dependencies. The scheduler goes before the regions, whose new leaders need its timestamps at once.
  */
@@ -317,8 +324,12 @@ async function stop(
     store.announceStop?.();
     // This node may be the last, or the only one.
     await archive.finish(config.shutdownTimeoutMs / 3);
+    const leaderships = (): number =>
+      store.status().filter(({ role }) => role === flotillapb.RaftRole.Leader).length + (host.member?.core ? 1 : 0);
+    const before = leaderships();
     await host.member?.handOver();
     await store.transferLeadershipAway(deadline.signal);
+    if (leaderships() < before) await runtime.timers.sleep(redirectingMs, deadline.signal).catch(() => {});
   }
   await cleanup.run();
 }
