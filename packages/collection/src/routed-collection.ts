@@ -55,6 +55,8 @@ type ChangedEntry = WrittenEntry & { readonly value: Uint8Array | undefined };
 
 const { EntryOp } = kvrpcpb;
 const reading: CallKind = { line: 'reads' };
+const readingNearby: CallKind = { line: 'nearby' };
+const kindOfRead = (options: ReadOptions | undefined) => (options?.maxStaleMs === undefined ? reading : readingNearby);
 const known = {
   put: { ...callOptions, ...expiryOptions, ifVersion: true },
   add: { ...callOptions, ...addOptions },
@@ -111,7 +113,13 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       });
       return values;
     };
-    return admit(this.#deps, options, weightOf(stored.length), (time) => withinTime(this.#deps, time, read), reading);
+    return admit(
+      this.#deps,
+      options,
+      weightOf(stored.length),
+      (time) => withinTime(this.#deps, time, read),
+      kindOfRead(options),
+    );
   }
 
   /** This is not `async`, because a suspended function would be a fifth of the memory that a waiting put of a burst takes. */
@@ -320,7 +328,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
         !goesNearby(this.#deps, options?.maxStaleMs)
           ? withinTime(this.#deps, options, (time) => lookUpLatest(this.#deps, this.#shape, known, key, fields, time))
           : undefined,
-      admit: (limits, weight, work) => admit(this.#deps, limits, weight, () => work(), reading),
+      admit: (limits, weight, work) => admit(this.#deps, limits, weight, () => work(), kindOfRead(limits)),
     });
   }
 
@@ -332,7 +340,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       maxStaleMs === undefined
         ? readEntry(this.#deps, stored, time)
         : readEntryNearby(this.#deps, stored, maxStaleMs, time);
-    return admit(this.#deps, options, 1, (time) => withinTime(this.#deps, time, read), reading);
+    return admit(this.#deps, options, 1, (time) => withinTime(this.#deps, time, read), kindOfRead(options));
   }
 
   #write(write: EntryWrite, options: (Options & Condition) | undefined): Promise<WrittenEntry> {
@@ -462,7 +470,9 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       const rest = pager?.rest(this.#shape.prefix, stored) ?? stored;
       const nearby = nearbyReaderOf(deps, this.#shape.prefix, limits);
       const items = scanEntries(deps, nearby, rest, { ...limits, limit: pager?.scanLimit ?? limits.limit }, itemOf);
-      return admittedItems(items, (first) => admit(deps, limits, weightOfRange(range.limit), () => first(), reading));
+      return admittedItems(items, (first) =>
+        admit(deps, limits, weightOfRange(range.limit), () => first(), kindOfRead(limits)),
+      );
     });
   }
 }

@@ -35,8 +35,11 @@ export interface AdmissionOptions {
 
 /** What admission has to know of a call. */
 export interface CallKind {
-  /** Each kind has lines of its own. `others` are the calls that may run the program's code, or have many steps. */
-  readonly line: 'reads' | 'writes' | 'others';
+  /**
+   * Each kind has lines of its own. `nearby` reads need no leader, and so do not stand behind reads that wait for one. `others` are the calls
+   * that may run the program's code, or have many steps.
+   */
+  readonly line: 'reads' | 'nearby' | 'writes' | 'others';
   /** Gives the key of the cluster that a single write goes to. */
   readonly key?: () => Uint8Array;
   /** Whether a single write would have to ask the scheduler first. */
@@ -84,7 +87,7 @@ export class Admission {
     this.#options = options;
     this.#limit = options.callsAtOnce;
     const lines = () => new BurstLines<WaitingCall>(options.callsAtOnce);
-    this.#lines = { reads: lines(), writes: lines(), others: lines() };
+    this.#lines = { reads: lines(), nearby: lines(), writes: lines(), others: lines() };
     this.#queue = new WaitQueue(options.runtime);
   }
 
@@ -221,7 +224,7 @@ export class Admission {
       if (isOldestDue) return call.admitted.sinceMs ?? 0;
       return Math.max(line?.size ?? 0, isShortestDue ? 0 : this.#lines[call.kind.line].size);
     };
-    const { others, reads } = this.#lines;
+    const { nearby, others, reads } = this.#lines;
     let next: WaitingCall | undefined;
     const consider = (first: WaitingCall | undefined): void => {
       if (first === undefined || (first.call.kind.isRequestsOnly === true && !hasRoomForRequests)) return;
@@ -230,6 +233,7 @@ export class Admission {
     // Thousands of writes that waited for the scheduler would all be sent at once when it returns.
     const isSchedulerStuck = this.#isStuck(this.workload.timestamps);
     for (const line of reads.lines) consider(line.oldest?.item);
+    for (const line of nearby.lines) consider(line.oldest?.item);
     for (const write of this.#nextWrites())
       if (!isSchedulerStuck || write?.call.kind.needsScheduler?.() !== true) consider(write);
     for (const line of others.lines) consider(line.oldest?.item);

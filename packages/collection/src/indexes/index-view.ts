@@ -4,15 +4,7 @@ import { rangeFlawOf } from '@flotilla/runtime';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, IndexRows, RowSelection } from '@flotilla/txn-format';
-import {
-  type CollectionCallOptions,
-  checkOptions,
-  checkRange,
-  copyOfRange,
-  invalid,
-  type ReadOptions,
-  shown,
-} from '../call-options.ts';
+import { checkOptions, checkRange, copyOfRange, invalid, type ReadOptions, shown } from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
@@ -42,11 +34,7 @@ export interface LookupSource {
     options: ReadOptions | undefined,
   ) => Promise<Lookup | undefined> | undefined;
   /** Admits a lookup that is a call of its own, and no step of a transaction or a snapshot. */
-  readonly admit?: <Result>(
-    limits: CollectionCallOptions,
-    weight: number,
-    work: () => Promise<Result>,
-  ) => Promise<Result>;
+  readonly admit?: <Result>(limits: ReadOptions, weight: number, work: () => Promise<Result>) => Promise<Result>;
 }
 
 /** A row, which may have outlived its entry. */
@@ -275,9 +263,11 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     [given, options]: readonly [given?: unknown, options?: Options | undefined],
     work: () => Promise<Result>,
   ): Promise<Result> {
-    const { limit, signal, timeoutMs }: WholeIndexScan<Key> & CollectionCallOptions = isRange(given) ? given : {};
+    const { limit, maxStaleMs, signal, timeoutMs }: WholeIndexScan<Key> & ReadOptions = isRange(given) ? given : {};
     // Each row leads to an entry.
-    return this.#source.admit?.({ signal, timeoutMs, ...options }, 2 * weightOfRange(limit), work) ?? work();
+    return (
+      this.#source.admit?.({ maxStaleMs, signal, timeoutMs, ...options }, 2 * weightOfRange(limit), work) ?? work()
+    );
   }
 
   #admitFind(call: string, given: WholeIndexValue, options: Options | undefined): Promise<FoundEntry | undefined> {

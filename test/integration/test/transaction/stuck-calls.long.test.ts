@@ -151,6 +151,15 @@ test.for(['put', 'get', 'blind transaction'] as const)('nearby reads go on witho
   expect(outcomes).toEqual([]);
 });
 
+test('a nearby read does not stand behind the reads of its own turn that go to the leader', async () => {
+  const { cluster, good } = await start(4);
+  let done = 0;
+  const burst = Array.from({ length: 200 }, () => good.get('k').then(() => (done += 1)));
+  const doneBefore = good.get('other', { maxStaleMs: 20_000 }).then(() => done);
+  await cluster.run(Promise.all(burst));
+  expect(await cluster.run(doneBefore)).toBeLessThan(100);
+});
+
 test.for([...writes, 'count'] as const)('a scheduler that is down delays no get and no raw key: %s', async (kind) => {
   const setup = await start(4);
   const { bad, cluster } = setup;
