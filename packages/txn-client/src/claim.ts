@@ -29,6 +29,8 @@ export type ClaimOutcome = 'held' | 'local' | 'late';
 
 /** A claim's first patience, and the shortest time for which a run has its keys to itself. */
 const shortMs = 250;
+/** The holder of a lock may itself wait for the claim's other keys, and has to get them before its call's time is over. */
+const maxPatienceMs = 4_000;
 /** A leader ends a claim a second after its last request. */
 const renewEveryMs = 400;
 
@@ -101,7 +103,7 @@ export class Claim {
       this.release();
       // The first of these waits begins in this turn, so that the next claim in the client's line knows of the lock.
       for (const locks of byTransaction(outcome)) await yieldTo(locks, waiter, this.#deps, time);
-      if (known === undefined) this.#patienceMs *= 2;
+      if (known === undefined) this.#patienceMs = Math.min(2 * this.#patienceMs, maxPatienceMs);
     }
   }
 
