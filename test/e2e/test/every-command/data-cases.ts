@@ -80,6 +80,9 @@ export const dataCases: CommandCases<{ readonly directory: string }> = {
   async 'index drop'(command) {
     await command.run('team --in users', /^ok\n$/);
   },
+  async 'migration take-back'(command) {
+    await command.run('1', /only an unfinished step can be taken back/, 65);
+  },
   async 'queue add'(command) {
     await command.run('mails {} --id welcome', /^welcome\n$/);
   },

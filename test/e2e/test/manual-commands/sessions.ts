@@ -81,6 +81,12 @@ const oneNode: Session = {
     { own: `flotilla put ada '{"email":"ada@example.org","team":"red"}' --in users` },
     { own: 'flotilla index create byTeam --on team --in users' },
     from('indexes.md'),
+    program(
+      `const db = await connect('127.0.0.1:7410'); const done = async () => {};
+      await db.migrate({ 1: done, 2: done, 3: async () => { throw new Error('unfit'); } }).catch((error) => console.log(error.message)); await db.close();`,
+      /unfit/,
+    ),
+    from('migrations.md'),
     { own: `flotilla put 1042 '{"ship":"Endurance"}' --in orders` },
     program(
       `const db = await connect('127.0.0.1:7410'); const mails = db.queue('mails'); await mails.add('hello', { id: 'ID' });
