@@ -97,7 +97,9 @@ export class Claim {
       const asking = known === undefined && clusterVersion.allows('claims') ? this.#askLeaders(stay, time) : undefined;
       const outcome = (await asking) ?? (known === undefined ? 'local' : [known]);
       if (typeof outcome === 'string') {
-        stay.timers.push(runtime.timers.after(this.#holdMs, () => this.release()));
+        // After a given time the run cannot commit, and its closure may be waiting for a write that waits for this claim.
+        const holdMs = time.isGiven ? Math.min(this.#holdMs, time.remainingMs) : this.#holdMs;
+        stay.timers.push(runtime.timers.after(holdMs, () => this.release()));
         return outcome;
       }
       this.release();

@@ -180,6 +180,16 @@ test('a run that hangs keeps its keys only for a short time', async () => {
   expect(await cluster.run(losingOnce(cluster, db, ['a'], nested), 600)).toBe(3);
 });
 
+test('a closure that always writes its own key beside the transaction ends within its timeout', async () => {
+  await using cluster = await TestCluster.start(1);
+  const db = clientOf(cluster, 'client');
+  const counters = db.collection<number>('c');
+  const calling = db.transaction(async (tx) => tx.in(counters).put('a', await counters.increment('a')), {
+    timeoutMs: 2_500,
+  });
+  await expect(cluster.run(calling, 2_600)).rejects.toMatchObject({ code: 'conflict' });
+});
+
 test('the claim of a client that has died ends by itself', async () => {
   await using cluster = await TestCluster.start(1);
   const through = intercepting('KvClaimKeys', (send, sent) => (sent === 1 ? send() : new Promise(() => {})));
