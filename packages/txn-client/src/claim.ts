@@ -6,7 +6,8 @@
 //
 // No wait is part of a circle for long. A claim waits only while its transaction holds no lock, and all claims take the regions in the same
 // order. A claim that holds some keys has little patience with locks and with other claims: then it gives everything back, and begins again
-// with the same age and twice the patience. So the oldest claim is held in the end, and its run meets nobody.
+// with the same age and twice the patience, up to `maxPatienceMs`. So the oldest claim is held in the end, unless one lock after another
+// stays for longer than that.
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { Deadline, type TimerHandle } from '@flotilla/runtime';
 import type { ClaimPlace } from '@flotilla/txn-format';
