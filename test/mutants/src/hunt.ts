@@ -26,7 +26,8 @@ export interface HuntOptions {
   readonly controls: Controls;
   /** Called for seeds that fail, or take long, even without the bug; they do not count as catching it. */
   readonly onFailedControl: (mutant: Mutant, seed: number, complaint: string) => void;
-  readonly onProgress: (mutant: Mutant, seeds: number) => void;
+  /** Called for each seed that passes with the bug; `seeds` counts those played. */
+  readonly onProgress: (mutant: Mutant, seeds: number, seed: number) => void;
 }
 
 /**
@@ -61,7 +62,7 @@ export async function hunt(
       const play = await player.play({ profile, seed });
       const { complaint } = play;
       if (complaint === undefined) {
-        options.onProgress(mutant, count);
+        options.onProgress(mutant, count, seed);
         continue;
       }
       const without = await options.controls.play({ profile, seed });

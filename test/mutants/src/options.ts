@@ -13,6 +13,8 @@ export interface MutantsOptions {
   readonly triesRememberedSeeds: boolean;
   /** Whether the seeds that catch are written down for later runs. */
   readonly remembers: boolean;
+  /** Whether progress and verdicts are also printed as lines of JSON, which the release check records. */
+  readonly printsVerdicts: boolean;
 }
 
 /** Options that make no sense; the message says why. */
@@ -20,7 +22,7 @@ export class MutantsOptionsError extends Error {
   readonly code = 'invalidOptions';
 }
 
-export const usage = `usage: npm run mutants -- [--only ID[,ID...]] [--profile NAME] [--seeds N] [--from S] [--processes N] [--remember]
+export const usage = `usage: npm run mutants -- [--only ID[,ID...]] [--profile NAME] [--seeds N] [--from S] [--processes N] [--remember] [--verdicts]
        npm run mutants -- --list`;
 
 /** @throws {MutantsOptionsError} with code `invalidOptions`. */
@@ -42,6 +44,7 @@ export function parseMutantsOptions(args: readonly string[]): MutantsOptions {
     lists: values.list ?? false,
     triesRememberedSeeds: values.from === undefined && values.profile === undefined,
     remembers: values.remember ?? false,
+    printsVerdicts: values.verdicts ?? false,
   };
 }
 
@@ -64,6 +67,7 @@ function parse(args: readonly string[]) {
         processes: { type: 'string' },
         list: { type: 'boolean' },
         remember: { type: 'boolean' },
+        verdicts: { type: 'boolean' },
       },
     }).values;
   } catch (error) {

@@ -10,6 +10,8 @@ export interface SimOptions extends PoolOptions {
   readonly seeds: number;
   readonly profile: string;
   readonly printsTraceHash: boolean;
+  /** Whether each seed's verdict is printed as a line of JSON, which the release check records. */
+  readonly printsVerdicts?: boolean | undefined;
   /** Where to write what the clients of a single seed did and saw. */
   readonly historyFile?: string | undefined;
 }
@@ -37,7 +39,7 @@ const freshSeeds = { from: 1_000_000, end: 2_000_000_000 };
 const maxJobs = 256;
 const profileList = `profiles: ${Object.keys(profiles).join(', ')}`;
 
-export const usage = `usage: npm run sim -- --seeds N [--from S] [--profile NAME] [--jobs N] [--seed-seconds N]
+export const usage = `usage: npm run sim -- --seeds N [--from S] [--profile NAME] [--jobs N] [--seed-seconds N] [--verdicts]
        npm run sim -- --seed S [--profile NAME] [--trace-hash] [--history FILE]
 ${profileList}`;
 
@@ -54,14 +56,15 @@ Ctrl-C ends the run with the verdict so far. The exit code is 1 after a failure,
 ${profileList}`;
 
 const text = { type: 'string' } as const;
+const flag = { type: 'boolean' } as const;
 const sharedFlags = { from: text, profile: text, jobs: text, 'seed-seconds': text };
 
 /** @throws {SimOptionsError} with code `invalidOptions`. */
 export function parseSimOptions(args: readonly string[]): SimOptions {
-  const flags = { ...sharedFlags, seeds: text, seed: text, 'trace-hash': { type: 'boolean' }, history: text } as const;
+  const flags = { ...sharedFlags, seeds: text, seed: text, 'trace-hash': flag, history: text, verdicts: flag };
   const values = parse(args, flags);
   const profile = knownProfile(values.profile ?? 'swarm');
-  const pool = poolOptions(values);
+  const pool = { ...poolOptions(values), printsVerdicts: values.verdicts };
   if (values.seed !== undefined) {
     if (values.seeds !== undefined || values.from !== undefined) {
       throw new SimOptionsError('--seed goes without --seeds and --from');

@@ -21,6 +21,11 @@ export function printFailure(outcome: SimulationOutcome, task: SeedTask, options
   print(`trace hash ${traceHash}; replay with: ${replayCommand(task, options)}`);
 }
 
+/** Prints the line from which the release check records a seed. */
+export function printVerdict({ failure }: SimulationOutcome, { profile, seed }: SeedTask): void {
+  print(`verdict ${JSON.stringify({ check: `${profile} ${seed}`, failure: failure?.message.slice(0, 1_000) })}`);
+}
+
 /** Drawing the plan may be what the seed has crashed in. */
 function planOf({ seed, profile }: SeedTask): string {
   try {

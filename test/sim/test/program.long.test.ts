@@ -45,7 +45,8 @@ function firstFailure(output: string): string | undefined {
 }
 
 it('npm run sim plays a range of seeds on two threads, and says what they reached', async () => {
-  const { code, output } = await start('npm run sim -- --profile swarm --from 21 --seeds 2 --jobs 2').ended;
+  const { code, output } = await start('npm run sim -- --profile swarm --from 21 --seeds 2 --jobs 2 --verdicts').ended;
+  expect(output).toContain('verdict {"check":"swarm 22"}\n');
   expect(output).toMatch(/^shortcut valueCache: \d+, in \d+ of 2 seeds$/m);
   expect(output).toMatch(/\n2 passed, 0 failed\n$/);
   expect(code).toBe(0);

@@ -1,4 +1,4 @@
-// Checks the types of what the build does not compile: the tests, and the scripts of pages.
+// Checks the types of what the build does not compile: the tests, the scripts of pages, and the release check.
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectsWith } from './projects.mjs';
@@ -27,7 +27,7 @@ export function checkTypes() {
   const pages = projects
     .flatMap(({ directory }) => ['page', 'pages'].map((folder) => join(directory, folder, 'tsconfig.json')))
     .filter((file) => existsSync(file));
-  return [writeTestsConfig(projects), ...pages]
+  return [writeTestsConfig(projects), ...pages, join(root, 'tools', 'dev', 'tsconfig.json')]
     .map((config) => runToEnd(bin('tsc'), ['-p', config]).status)
     .every((status) => status === 0);
 }

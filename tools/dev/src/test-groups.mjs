@@ -26,7 +26,9 @@ const longestFirst = groups
 
 /** The groups, each with the folders of its tests relative to the root. */
 export function testGroups() {
-  const paths = projectsWith('test').map(({ directory }) => `${relative(root, directory).replaceAll('\\', '/')}/test/`);
+  const projects = projectsWith('test').map(({ directory }) => relative(root, directory).replaceAll('\\', '/'));
+  // These scripts are no project, since they run before anything is installed or built.
+  const paths = [...projects, 'tools/dev'].map((project) => `${project}/test/`);
   const groupOf = (path) => longestFirst.find(({ folder }) => path.startsWith(folder))?.group;
   return groups.map((group) => ({ ...group, folders: paths.filter((path) => groupOf(path) === group) }));
 }

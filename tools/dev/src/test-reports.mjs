@@ -9,7 +9,7 @@ function readReport(folder, name) {
 }
 
 /**
- * The numbers of passed, failed and skipped tests, a text for each failure, and the seconds that the tests of each file took. A run without
+ * The numbers of passed, failed and skipped tests, a text for each failure, and the time and the outcome of each file. A run without
  * a report, or whose report holds no test, counts as one failure.
  */
 export function readTestReports(folder) {
@@ -22,8 +22,12 @@ export function readTestReports(folder) {
     failed: report.success ? 0 : Math.max(1, report.numFailedTests),
     skipped: report.numPendingTests + (report.numTodoTests ?? 0),
     failures,
-    files: report.testResults.map(({ name, startTime, endTime }) => ({
+    files: report.testResults.map(({ name, startTime, endTime, status, assertionResults: tests }) => ({
       file: relative(root, name),
+      // A test stays pending when its process dies.
+      hasFailed: status === 'failed' || tests.some((test) => test.status === 'pending'),
+      passed: tests.filter((test) => test.status === 'passed').length,
+      skipped: tests.filter((test) => test.status === 'skipped').map(({ fullName }) => fullName),
       seconds: (endTime - startTime) / 1000,
     })),
   };

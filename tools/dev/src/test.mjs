@@ -5,22 +5,38 @@
 //
 // Tests run against the built modules, in the groups of `test-groups.mjs`, side by side. The steps that replace built files, or that need a
 // quiet machine, run one after the other at the end. A thorough run plays the simulation's seeds at a low priority beside most of this.
+//
+// `--only STEP` runs one step on what was last built, and ends with 69 if all of the step is skipped. `--list` prints the steps as JSON.
+// The release check runs the soak tier in pieces with these two.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { basename, delimiter, dirname, join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
 import { checkTypes } from './check-types.mjs';
 import { bin, root, runBeside, runToEnd, setUp } from './setup.mjs';
 import { simulationFlags, testGroups } from './test-groups.mjs';
 import { readTestReports } from './test-reports.mjs';
 import { summaryOf } from './test-summary.mjs';
 
-const flags = process.argv.slice(2);
-const unknownFlag = flags.find((flag) => flag !== '--thorough' && flag !== '--soak');
-if (unknownFlag !== undefined) {
-  process.stderr.write(`unknown argument ${unknownFlag}\nusage: npm test [-- --thorough | --soak]\n`);
+const usage = 'usage: npm test [-- [--thorough | --soak] [--list | --only STEP [--reports FOLDER] [FILE ...]]]';
+
+function refuse(reason) {
+  process.stderr.write(`${reason}\n${usage}\n`);
   process.exit(64);
 }
-const isSoak = flags.includes('--soak');
-const isThorough = isSoak || flags.includes('--thorough');
+
+function readArguments() {
+  const [flag, text] = [{ type: 'boolean' }, { type: 'string' }];
+  try {
+    const options = { thorough: flag, soak: flag, list: flag, only: text, reports: text };
+    return parseArgs({ options, allowPositionals: true });
+  } catch (error) {
+    return refuse(error.message);
+  }
+}
+
+const { values: options, positionals: chosenFiles } = readArguments();
+const isSoak = options.soak === true;
+const isThorough = isSoak || options.thorough === true;
 // Tests and `vitest.config.ts` read these.
 process.env.FLOTILLA_THOROUGH = isThorough ? '1' : '0';
 process.env.FLOTILLA_SOAK = isSoak ? '1' : '0';
@@ -28,7 +44,10 @@ process.env.FLOTILLA_SOAK = isSoak ? '1' : '0';
 const otherNodes = (process.env.FLOTILLA_OTHER_NODES ?? '').split(delimiter).filter(Boolean);
 const endToEndProject = join(root, 'test', 'e2e');
 /** `npm start` replaces the built files, and the contract of discovery has cases that run by the real clock. */
-const loneTests = { npmStart: 'npm-start.test.ts', discovery: 'conformance.soak.test.ts' };
+const loneTests = {
+  npmStart: 'test/e2e/test/npm-start.test.ts',
+  discovery: 'apps/discovery/test/conformance.soak.test.ts',
+};
 const seedsTest = 'test/sim/test/seeds.test.ts';
 /** `.ci/run` tells how long it has worked before this run. */
 const secondsBefore = Number(process.env.FLOTILLA_SECONDS_BEFORE ?? 0);
@@ -57,8 +76,8 @@ async function build() {
 /** A step that is one run of vitest. A run that ends badly without a failed test counts as one failure. */
 function tests(name, args, { node = process.execPath, environment } = {}) {
   return step(name, async () => {
-    const reports = join(root, '.reports', 'tests', name.replaceAll(' ', '-'));
-    rmSync(reports, { recursive: true, force: true });
+    const reports = resolve(root, options.reports ?? join('.reports', 'tests', name.replaceAll(' ', '-')));
+    for (const file of ['vitest.json', 'failures.json']) rmSync(join(reports, file), { force: true });
     // With its cache, vitest would order the files by their times in the last run.
     const command = [bin('vitest'), 'run', '--no-cache', ...args];
     const status = await runBeside(node, command, { ...environment, FLOTILLA_TEST_REPORTS: reports });
@@ -121,7 +140,7 @@ async function mainJobOnOtherNodes() {
 async function inLanes(lanes, jobs) {
   const waiting = [...jobs];
   const lane = async () => {
-    while (waiting.length > 0) await waiting.shift()();
+    while (waiting.length > 0) await waiting.shift().run();
   };
   await Promise.all(Array.from({ length: lanes }, lane));
 }
@@ -130,12 +149,21 @@ function oneWorker(nodeFlags = []) {
   return ['--maxWorkers=1', ...nodeFlags.map((flag) => `--execArgv=${flag}`)];
 }
 
+/** A job of one step. */
+function job(name, action) {
+  return { name, run: () => step(name, action) };
+}
+
+/** A job that runs the files of tests in `folders`, except those of `apart`. `--only` may choose some of the files. */
+function filesJob(name, args, folders, apart = []) {
+  const paths = chosenFiles.length > 0 ? chosenFiles : folders;
+  return { name, folders, apart, run: () => tests(name, [...args, ...paths.map((path) => join(root, path))]) };
+}
+
 function groupJobs() {
-  const apart = [`apps/discovery/test/${loneTests.discovery}`, ...(isThorough ? [seedsTest] : [])];
-  return testGroups().map(
-    ({ name, folders, nodeFlags }) =>
-      () =>
-        tests(name, [...oneWorker(nodeFlags), ...apart.map((file) => `--exclude=${file}`), ...folders]),
+  const apart = [loneTests.discovery, ...(isThorough ? [seedsTest] : [])];
+  return testGroups().map(({ name, folders, nodeFlags }) =>
+    filesJob(name, [...oneWorker(nodeFlags), ...apart.map((file) => `--exclude=${file}`)], folders, apart),
   );
 }
 
@@ -143,40 +171,85 @@ function groupJobs() {
  * A seed runs in simulated time, so waiting for a core does it no harm. Two processes of a low priority therefore share the seeds, and
  * take the time in which the other steps wait or leave a core idle.
  */
-function seedsInBackground() {
-  const play = (share) =>
-    tests(`seeds ${share} of 2`, [...oneWorker(simulationFlags), seedsTest], {
-      environment: { FLOTILLA_SEEDS_SHARE: `${share}/2` },
-    });
-  return Promise.all([play(1), play(2)]);
+function seedsJob(share) {
+  const name = `seeds ${share} of 2`;
+  const environment = { FLOTILLA_SEEDS_SHARE: `${share}/2` };
+  return { name, run: () => tests(name, [...oneWorker(simulationFlags), seedsTest], { environment }) };
 }
 
-function quickTests() {
-  return inLanes(4, [...groupJobs(), () => mainJob('main job', process.execPath), mainJobOnOtherNodes]);
-}
-
-async function thoroughTests() {
-  const endToEnd = () =>
-    tests('end-to-end tests', ['--root', endToEndProject, '--maxWorkers=2', `--exclude=**/${loneTests.npmStart}`]);
-  const powerCuts = () =>
-    step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '2'));
-  const seeds = seedsInBackground();
-  await inLanes(4, [endToEnd, ...groupJobs(), powerCuts, mainJobOnOtherNodes]);
+/**
+ * The jobs of this run. Those of `first` take seconds, and a failure of one ends the run. Then come the `shared` jobs side by side, and the
+ * `quiet` ones in turn, all beside the `seeds`. The `last` jobs have the machine for themselves.
+ */
+function plan() {
+  const first = [
+    job('lint', lint),
+    job('build', build),
+    job('types', () => single(checkTypes())),
+    job('house rules', houseRules),
+  ];
+  const onOtherNodes = { name: 'main job on other Nodes', run: mainJobOnOtherNodes };
+  if (!isThorough) {
+    const onThisNode = { name: 'main job', run: () => mainJob('main job', process.execPath) };
+    return { first, seeds: [], shared: [...groupJobs(), onThisNode, onOtherNodes], quiet: [], last: [] };
+  }
+  const endToEndArgs = ['--root', endToEndProject, '--maxWorkers=2', `--exclude=**/${basename(loneTests.npmStart)}`];
   const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', isSoak ? '20' : '4'];
-  await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
-  const hasSignals = process.platform !== 'win32';
-  if (hasSignals) {
-    await step('chaos', chaos);
-    await step('partitions', partitions);
-  } else process.stdout.write('\nskipped: chaos needs POSIX signals\n');
-  await seeds;
-  if (hasSignals)
-    await step('a busy machine', () => harm('busy', 'main.js', 'busy', '--loops', '20', '--seconds', '8'));
-  await tests('tests that run alone', [
-    '--maxWorkers=1',
-    `test/e2e/test/${loneTests.npmStart}`,
-    `apps/discovery/test/${loneTests.discovery}`,
-  ]);
+  const withSignals = (name, action) => job(name, process.platform === 'win32' ? () => withoutSignals(name) : action);
+  return {
+    first,
+    seeds: [seedsJob(1), seedsJob(2)],
+    shared: [
+      filesJob('end-to-end tests', endToEndArgs, ['test/e2e/test/'], [loneTests.npmStart]),
+      ...groupJobs(),
+      job('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '2')),
+      onOtherNodes,
+    ],
+    quiet: [
+      job('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries)),
+      withSignals('chaos', chaos),
+      withSignals('partitions', partitions),
+    ],
+    last: [
+      withSignals('a busy machine', () => harm('busy', 'main.js', 'busy', '--loops', '20', '--seconds', '8')),
+      filesJob('tests that run alone', ['--maxWorkers=1'], Object.values(loneTests)),
+    ],
+  };
+}
+
+function withoutSignals(name) {
+  process.stdout.write(`skipped: ${name} needs POSIX signals\n`);
+  return { passed: 0, failed: 0, skipped: 1 };
+}
+
+async function runAll({ first, seeds, shared, quiet, last }) {
+  for (const { run } of first) if (!(await run())) return;
+  const seedsPlayed = inLanes(seeds.length, seeds);
+  await inLanes(4, shared);
+  await inLanes(1, quiet);
+  await seedsPlayed;
+  await inLanes(1, last);
+}
+
+/** The jobs under the names that `--only` takes, each with the lane in which the release check runs it. */
+function listOf({ first, seeds, shared, quiet, last }) {
+  const lanes = { alone: [...first, ...last], quiet, shared: [...seeds, ...shared] };
+  return Object.entries(lanes).flatMap(([lane, jobs]) =>
+    jobs.map((each) => ({ ...each, name: each.name.toLowerCase().replaceAll(' ', '-'), lane })),
+  );
+}
+
+/** The job that `--only` names. */
+function chosenJob(jobs) {
+  const chosen = jobs.find(({ name }) => name === options.only);
+  if (options.only === undefined) {
+    if (chosenFiles.length > 0) refuse(`unknown argument ${chosenFiles[0]}`);
+    if (options.reports !== undefined) refuse('--reports needs --only');
+  } else if (chosen === undefined)
+    refuse(`--only: this tier has no step ${options.only}, but ${jobs.map(({ name }) => name).join(', ')}`);
+  const stranger = chosenFiles.find((file) => !chosen.folders?.some((folder) => file.startsWith(folder)));
+  if (stranger !== undefined) refuse(`${stranger} is no file of the step ${chosen.name}; give a path from the root`);
+  return chosen;
 }
 
 /** Node 20 takes three times as long to start with further certificate authorities. Of the thousands of processes only npm needs them. */
@@ -186,14 +259,14 @@ function leaveAuthoritiesToNpm() {
   delete process.env.NODE_EXTRA_CA_CERTS;
 }
 
-setUp();
-leaveAuthoritiesToNpm();
-// What takes seconds comes first, and its failure ends the run.
-const isSound =
-  (await step('lint', lint)) &&
-  (await step('build', build)) &&
-  (await step('types', () => single(checkTypes()))) &&
-  (await step('house rules', houseRules));
-if (isSound) await (isThorough ? thoroughTests() : quickTests());
-process.stdout.write(summaryOf(steps, secondsBefore + performance.now() / 1000));
-process.exitCode = steps.every(({ failed }) => failed === 0) ? 0 : 1;
+const jobs = plan();
+const chosen = chosenJob(listOf(jobs));
+if (options.list) process.stdout.write(`${JSON.stringify(listOf(jobs), undefined, 2)}\n`);
+else {
+  setUp();
+  leaveAuthoritiesToNpm();
+  await (chosen === undefined ? runAll(jobs) : chosen.run());
+  process.stdout.write(summaryOf(steps, secondsBefore + performance.now() / 1000));
+  if (steps.some(({ failed }) => failed > 0)) process.exitCode = 1;
+  else if (steps.every(({ passed }) => passed === 0)) process.exitCode = 69;
+}

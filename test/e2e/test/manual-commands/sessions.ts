@@ -17,6 +17,7 @@ export const notRun: Readonly<Record<string, string>> = {
   'npm run format': 'It changes the checkout.',
   'npm run sim --': 'It builds the checkout and takes minutes. The simulation has tests of its own.',
   'npm run explore': 'It builds the checkout and takes minutes. The simulation has tests of its own.',
+  'npm run release-check': 'It runs this test, and takes hours. The release check has tests of its own.',
   'npm run chaos --': 'It builds the checkout and takes minutes. The test chaos covers its command line.',
   'npm run bench --': 'It builds the checkout and takes minutes. The benchmarks have tests of their own.',
   'npm install': 'It needs a registry. The setup of these tests installs the package from its tarball.',

@@ -1,0 +1,10 @@
+// @ts-check
+// `npm run release-check`. In each lane the parts run in this order, so the longest jobs come first, when a run has most time left.
+import { root } from '../setup.mjs';
+import { helmPart, kubernetesPart, powerCutsPart } from './chaos-parts.mjs';
+import { releaseCheck } from './command.mjs';
+import { mutantsPart, seedsPart } from './simulation-parts.mjs';
+import { soakPart } from './soak-part.mjs';
+
+const parts = [powerCutsPart, kubernetesPart, helmPart, soakPart, mutantsPart, seedsPart];
+process.exitCode = await releaseCheck({ root, build: ['tools/dev/src/build.mjs'], parts }, process.argv.slice(2));
