@@ -66,7 +66,7 @@ export class Placement {
   /** When regions were split last, monotonic. */
   readonly #splitAtMs = new Map<number, number>();
   #locations: StoreLocations | undefined;
-  /** Those of them that were split for their load. They may merge as soon as they are cold, or the split does not pay. */
+  /** The regions that were last split for their load, however long ago. They may merge as soon as they are cold, or the split does not pay. */
   readonly #splitForLoad = new Set<number>();
 
   constructor(options: PlacementOptions) {
@@ -157,8 +157,12 @@ export class Placement {
     const keptMs = Math.max(leastKeptMs, this.#options.settings().splitMergeIntervalSec * 1000);
     for (const [regionId, atMs] of this.#splitAtMs) {
       if (nowMs - atMs < keptMs) break;
-      this.#splitForLoad.delete(regionId);
       this.#splitAtMs.delete(regionId);
+    }
+    for (const regionId of this.#splitForLoad) {
+      // The new parts of a recent split may not have reported yet.
+      const isGone = !this.#splitAtMs.has(regionId) && this.regions.getById(regionId) === undefined;
+      if (isGone) this.#splitForLoad.delete(regionId);
     }
   }
 

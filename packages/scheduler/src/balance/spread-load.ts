@@ -76,6 +76,9 @@ export function spreadLoad(view: ClusterView, load: LoadView, notes: Notes): Ope
     notes(() => 'as many hot regions are on their way as hotRegionScheduleLimit allows');
     return undefined;
   }
+  // Commits pay for a split under any load, also one that is too light or too brief to be spread.
+  const merge = undoSplit(view, load, notes);
+  if (merge !== undefined) return merge;
   if (!load.isLasting) {
     notes(
       () =>
@@ -83,8 +86,6 @@ export function spreadLoad(view: ClusterView, load: LoadView, notes: Notes): Ope
     );
     return undefined;
   }
-  const merge = undoSplit(view, load, notes);
-  if (merge !== undefined) return merge;
   const stores = [...loadedStores(view, load).values()].sort((left, right) => strainOf(left) - strainOf(right));
   const sources = stores.filter(({ isTooBusy, store }) => isTooBusy && load.isBusyNow(store.id)).reverse();
   if (sources.length === 0) notes(() => 'no store is clearly busier than the others');

@@ -27,6 +27,7 @@ async function start() {
   const anyKey = () => String(random.integer(100_000, 1_000_000));
   return {
     cluster,
+    core,
     orders,
     anyKey,
     regions,
@@ -70,4 +71,14 @@ test('a split stays while it pays, and is undone for good once the transactions 
   const falling = await offer(20, putTogether);
   expect(falling.at(-1)).toBe(1);
   expect(falling).toEqual(falling.toSorted().toReversed());
+});
+
+test('a split is also undone under a load that comes in bursts, or that is too light to be spread', async () => {
+  const { cluster, core, offer, putApart, putTogether } = await start();
+  expect((await offer(16, putApart)).at(-1)).toBeGreaterThan(1);
+  await cluster.sleep(15_000);
+  await cluster.run(core.control.changeSettings({ busyCores: 5 }));
+  const falling = await offer(12, putTogether);
+  expect(core.placement.load.isLasting).toBe(false);
+  expect([falling.at(0) === 1, falling.at(-1)]).toEqual([false, 1]);
 });
