@@ -1,12 +1,21 @@
 // Keys as their users wrote them, for tables, messages and pages. No text from here has a character that a terminal would interpret.
-import { collectionOfIndexRange, keyText, lockNameOfFence, splitEntryKey } from '@flotilla/region';
+import {
+  collectionOfIndexRange,
+  hasPrefix,
+  indexRowsPrefix,
+  keyText,
+  lockNameOfFence,
+  splitEntryKey,
+} from '@flotilla/region';
 import { utf8TextOf } from '@flotilla/runtime';
+import { type IndexPart, leadingFieldsOf } from './indexes/index-field.ts';
 import { userKeyOf } from './key-encoding.ts';
-import { type TuplePart, tuplePartsOf, tuplePartText } from './tuple-part.ts';
+import { tuplePartsOf, tuplePartText } from './tuple-part.ts';
 
 /** Control and format characters, and those for private use or without a meaning. */
 const unreadable = /[\p{Cc}\p{Cf}\p{Co}\p{Cn}]/gu;
 const maxDescribedLength = 200;
+const indexIdBytes = 8;
 /** The letter before a raw key in the cluster. */
 const rawLetter = 'r'.charCodeAt(0);
 /** A key of the cluster in a sentence of the scheduler: plain text, of which this matches only a raw key's letter, or hexadecimal digits. */
@@ -65,7 +74,11 @@ export function describedKey(key: Uint8Array): string {
     return `the key ${shown} of the collection ${quoted(Buffer.from(entry.name))}`;
   }
   const indexed = collectionOfIndexRange(key, key);
-  if (indexed !== undefined) return `an index of the collection ${quoted(Buffer.from(indexed))}`;
+  if (indexed !== undefined) {
+    const fields = fieldsOfRow(key, indexed).map(textOfPart);
+    const place = `an index of the collection ${quoted(Buffer.from(indexed))}`;
+    return fields.length === 0 ? place : `the value ${cut(`[${fields.join(', ')}]`)} in ${place}`;
+  }
   const lockName = lockNameOfFence(key);
   return lockName === undefined ? `the key ${quoted(key)}` : `the fence of the lock ${quoted(lockName)}`;
 }
@@ -84,7 +97,16 @@ export function withShownKeys(sentence: string, labelOf: (key: Uint8Array) => st
   });
 }
 
-function textOfPart(part: TuplePart): string {
+/** None for a catalog and for a rewrite's progress, which lies under the id 0. */
+function fieldsOfRow(key: Uint8Array, collection: string): IndexPart[] {
+  const prefix = indexRowsPrefix(collection);
+  const start = prefix.length + indexIdBytes;
+  const isRow = hasPrefix(key, prefix) && key.subarray(prefix.length, start).some((byte) => byte !== 0);
+  return isRow ? leadingFieldsOf(key.subarray(start, start + 4 * maxDescribedLength)) : [];
+}
+
+function textOfPart(part: IndexPart): string {
+  if (part instanceof Date) return String(part.toJSON());
   if (typeof part === 'string') return JSON.stringify(part).replace(unreadable, escapedInJson);
   if (typeof part === 'bigint') return `${part}n`;
   return typeof part === 'object' ? hexOf(part) : String(part);

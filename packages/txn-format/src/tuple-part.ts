@@ -99,7 +99,8 @@ function bytesOfString(text: string): Uint8Array {
   return Buffer.concat(pieces);
 }
 
-function decodePart(bytes: Buffer, from: number, type: number): { part: TuplePart; end: number } | undefined {
+/** The part of a type whose content begins at `from`. May change `bytes`, and `end` may lie beyond them. */
+export function decodePart(bytes: Buffer, from: number, type: number): { part: TuplePart; end: number } | undefined {
   if (type === tag.false || type === tag.true) return { part: type === tag.true, end: from };
   if (type === tag.bytes || type === tag.string) {
     let end = bytes.indexOf(0, from);

@@ -1,8 +1,9 @@
-import { collectionPrefix } from '@flotilla/region';
+import { collectionPrefix, rewriteKey } from '@flotilla/region';
 import { expect, test } from 'vitest';
 import { conditionOf } from '../src/indexes/field-condition.ts';
 import { plainField } from '../src/indexes/index-kind.ts';
 import { IndexRows } from '../src/indexes/index-rows.ts';
+import { describedKey } from '../src/shown-key.ts';
 
 test('a field with half of a surrogate pair has the key that 0.4 gave it, and a spare key behind that', () => {
   const rows = new IndexRows('users', { id: '1', name: 'a', on: ['a'], unique: true, keys: 'text', isReady: true });
@@ -27,4 +28,19 @@ test('the bytes of index rows 3 stay as they are', () => {
   const value = { a: ['\u00c9', null, '\ud800', 'E\u0301', {}], b: 'a', at: new Date(1), size: 2n, id: Buffer.of(1) };
   expect(keysOf(value)).toEqual(['0265cc8100fc9effff006b', '00fc9effff006b', '02eda08000fc9effff006b']);
   for (const other of [{ at: 1 }, { size: 2 }, { id: '\x01' }]) expect(keysOf({ ...value, ...other })).toEqual([]);
+});
+
+test('an error names a row by the values of its fields, whatever their types and their order', () => {
+  const value = { a: 'r\0\u001b', b: new Date(86_400_000), c: -2.5, d: Uint8Array.of(0, 255), e: -7n, f: true };
+  const on = Object.keys(value);
+  const key = Buffer.concat([collectionPrefix('bookings'), Buffer.from('k')]);
+  for (const [descending, unique] of [false, true].flatMap((one) => [[one, false] as const, [one, true] as const])) {
+    const kind = { fields: on.map(() => ({ ...plainField, descending })), where: [] };
+    const rows = new IndexRows('bookings', { id: '1', name: 'a', on, unique, keys: 'text', isReady: true, kind });
+    const [row] = rows.rowsOf({ key, value, expiresAtMs: undefined });
+    expect(describedKey(row!.key)).toBe(
+      'the value ["r\\u0000\\u001b", 1970-01-02T00:00:00.000Z, -2.5, 0x00ff, -7n, true] in an index of the collection "bookings"',
+    );
+  }
+  expect(describedKey(rewriteKey('bookings', '\x06'))).toBe('an index of the collection "bookings"');
 });

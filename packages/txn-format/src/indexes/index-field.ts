@@ -8,7 +8,7 @@
 import { types } from 'node:util';
 import { keyText } from '@flotilla/region';
 import { decodeStructured, isStructured } from '../structured-content.ts';
-import { fitsTuple, flipped, tuplePartText } from '../tuple-part.ts';
+import { decodePart, fitsTuple, flipped, tuplePartText } from '../tuple-part.ts';
 import { foldCase } from './case-folding.ts';
 import type { FieldKind } from './index-kind.ts';
 
@@ -93,6 +93,24 @@ export function fieldText(field: RowField, kind: FieldKind): string {
 /** The `keyText` with which the fields of all strings begin that begin with `beginning`. */
 export function beginningText(beginning: string, kind: FieldKind): string {
   return fieldText(beginning, kind).slice(0, kind.descending ? -2 : -1);
+}
+
+/** The fields with which some bytes begin, up to the first that is null or not whole. A field with `ignoreCase` stays folded. */
+export function leadingFieldsOf(bytes: Uint8Array): IndexPart[] {
+  const fields: IndexPart[] = [];
+  for (let rest = bytes; rest.length > 0; ) {
+    const first = rest[0] as number;
+    const isDescending = 2 * first > highestType;
+    const type = isDescending ? highestType - first : first;
+    const isDate = type === dateType.charCodeAt(0);
+    const ascending = isDescending ? flipped(rest) : Buffer.from(rest);
+    const found = decodePart(ascending, 1, isDate ? tuplePartText(0).charCodeAt(0) : type);
+    if (found === undefined || found.end > rest.length) break;
+    const { end, part } = found;
+    fields.push(isDate ? new Date(part as number) : part);
+    rest = rest.subarray(isDescending && (typeof part === 'string' || typeof part === 'object') ? end + 1 : end);
+  }
+  return fields;
 }
 
 function ascendingText(field: RowField): string {
