@@ -32,7 +32,11 @@ function countingStore(maxWalkedVersions?: number, isUpgraded = () => true) {
         reads.paged += page.length;
         return page;
       };
-      return { ...opened, value: { ...opened.value, scan } };
+      const getSync: typeof opened.value.getSync = (...args) => {
+        reads.single += 1;
+        return opened.value.getSync(...args);
+      };
+      return { ...opened, value: { ...opened.value, scan, getSync } };
     },
   };
   const runtime = new SimulatedWorld(1).createRuntime('s');
@@ -205,4 +209,18 @@ test('a commit at the timestamp of an earlier one leaves the older versions in r
   await commit('a', Op.Put, 'replaced', 3n, 9n);
   await commit('a', Op.Put, 'new', 4n, 9n);
   expect([await get('a', 5n), await get('a', 9n)]).toEqual(['old', 'new']);
+});
+
+test('a collection reads no head of a key whose history is all younger than the safe point', async () => {
+  const { commit, readsOf, refresh, store } = countingStore();
+  await refresh();
+  const collect = (safePoint: bigint) => readsOf(() => store.gc(kvrpcpb.GcRequest.create({ safePoint })));
+  for (let key = 0; key < 100; key += 1) {
+    for (const start of [100n, 200n]) await commit(`key ${key}`, Op.Put, 'value', start, start + 1n);
+  }
+  // A leader's first collection passes all heads.
+  await collect(10n);
+  expect((await collect(20n)).single).toBeLessThan(10);
+  await collect(300n);
+  expect(store.figures().collectedKeys).toBe(100);
 });

@@ -62,7 +62,7 @@ export async function* findCollectable(
     if (clusterKey === undefined) return;
     const key = pooledUserKeyOf(clusterKey);
     const versions: FoundVersion[] = [];
-    let head = pass.passesHeads ? undefined : snapshot.getSync('write', clusterKey);
+    let head: Uint8Array | undefined;
     for (const { location, records } of cursors) {
       for (; ; records.advance()) {
         if (records.needsLoad) await records.load();
@@ -74,10 +74,23 @@ export async function* findCollectable(
         else if (location === 'write' && record.key.length === clusterKey.length) head = record.value;
       }
     }
+    if (!pass.passesHeads && isYoung(versions, pass.safePoint)) {
+      pass.onLeft();
+      continue;
+    }
+    if (!pass.passesHeads) head = snapshot.getSync('write', clusterKey);
     const decoded = head !== undefined && isHead(head) ? decodeHead(head) : undefined;
     const found = key && judge(key, clusterKey, decoded, versions, pass);
     if (found !== undefined) yield found;
   }
+}
+
+/**
+ * Whether a key's history shows that the key has no garbage yet, so that its head need not be read. A version in a head is later than
+ * each put and delete in the history. Under steady writes most keys with a history are young.
+ */
+function isYoung(history: readonly FoundVersion[], safePoint: bigint): boolean {
+  return history.every(({ at }) => at > safePoint) && history.some(({ write }) => isData(write.kind));
 }
 
 function judge(
