@@ -96,8 +96,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #beforeCommit: Set<() => Promise<void>> | undefined;
   /** Made at the first read of a snapshot. */
   #reader: ViewReader<Data> | undefined;
-  /** The timestamp of the snapshot, which is the start timestamp. */
-  #version: bigint;
   /** The last `getForUpdate`. Such calls run one after another: the first decides the start timestamp and the primary key. */
   #locking: Promise<unknown> | undefined;
   /** How many calls the transaction has had. */
@@ -114,7 +112,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#call = begin.call;
     this.#isRepeatable = begin.isRepeatable;
     this.#claim = begin.claim;
-    this.#version = begin.start;
     this.#hasSnapshot = begin.hasNoSnapshot !== true;
     this.#found = begin.mayPresume === true ? new FoundKeys() : undefined;
     this.#options = options;
@@ -411,7 +408,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   #newReader(): SnapshotReader {
     return this.#hasSnapshot
-      ? new SnapshotReader(this.#version, this.#deps)
+      ? new SnapshotReader(this.#locks.start, this.#deps)
       : new PresumedReader(this.#presumed, this.#deps);
   }
 
@@ -464,7 +461,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       if (isUnchecked || (!this.#hasSnapshot && this.#fences.length > 0)) throw new PresumptionError();
       for (const fence of this.#locks.isOpen ? this.#fences : []) {
         // Without writes nothing is checked at the commit, so the fence is read as it is now.
-        const version = this.#writes.size === 0 ? await time.timestamp(this.#deps.timestamps) : this.#version;
+        const version = this.#writes.size === 0 ? await time.timestamp(this.#deps.timestamps) : this.#locks.start;
         const raised = fence.raise(await new SnapshotReader(version, this.#deps).get(fence.key, time));
         if (raised !== undefined) this.#writes.set(fence.key, raised);
         // The holder's transactions only read the fence, so that they do not conflict with each other.
@@ -617,7 +614,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
           primaryLock: primary ?? key,
           startVersion: start,
           lockTtl: this.#locks.ttlMs(),
-          forUpdateTs: this.#version,
+          forUpdateTs: this.#locks.start,
           returnValues: true,
         });
       };
@@ -653,7 +650,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const start = await time.timestamp(this.#deps.timestamps);
     if (this.hasRead || !this.#locks.isOpen) return;
     this.#locks.moveStart(start, startMs);
-    this.#version = start;
   }
 
   #enter(state: TransactionState): void {
