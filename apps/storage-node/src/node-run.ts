@@ -1,8 +1,7 @@
 import type { EngineReader } from '@flotilla/engine';
 import { isDirectoryLocked } from '@flotilla/engine';
-import { flotillapb } from '@flotilla/protocol';
 import type { RaftStore } from '@flotilla/raftstore';
-import { Deadline, type Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import type { AskedStore } from '@flotilla/scheduler-client';
 import { AccessList } from '@flotilla/security';
 import {
@@ -33,6 +32,7 @@ import { openClientPorts } from './etcd/client-ports.ts';
 import { forceNewCluster, forgetForcing } from './etcd/force-new-cluster.ts';
 import { withStandby } from './etcd/standby.ts';
 import { Founding } from './founding.ts';
+import { handOver } from './hand-over.ts';
 import { toPartError } from './healing/damage-of-error.ts';
 import { damageReportOf } from './healing/damage-report.ts';
 import { DamageWatch, type RunEnd } from './healing/damage-watch.ts';
@@ -304,14 +304,8 @@ function runOf(
 }
 
 /**
- * A node that has handed something over serves this much longer. Busy callers and the new leaders then learn from its refusals where to go,
- * and not from a broken connection, after which they would pause.
- */
-const redirectingMs = 400;
-
-/**
- * Transfers leadership first, so that the cluster need not wait for an election; a store that has failed cannot, and is not given. Then
- * closes the servers, then their dependencies. The scheduler goes before the regions, whose new leaders need its timestamps at once.
+ * Hands over first, so that the cluster need not wait for an election; a store that has failed cannot, and is not given. Then
+ * closes the servers, then their dependencies.
  */
 async function stop(
   { config, runtime, cleanup, host, probe }: StartContext & { readonly host: SchedulerHost },
@@ -319,18 +313,8 @@ async function stop(
   archive: ServingStore['archive'],
 ): Promise<void> {
   probe.phase = 'stopping';
-  if (store !== undefined && config.shutdownTimeoutMs > 0) {
-    using deadline = new Deadline(runtime, { timeoutMs: config.shutdownTimeoutMs });
-    store.announceStop?.();
-    // This node may be the last, or the only one.
-    await archive.finish(config.shutdownTimeoutMs / 3);
-    const leaderships = (): number =>
-      store.status().filter(({ role }) => role === flotillapb.RaftRole.Leader).length + (host.member?.core ? 1 : 0);
-    const before = leaderships();
-    await host.member?.handOver();
-    await store.transferLeadershipAway(deadline.signal);
-    if (leaderships() < before) await runtime.timers.sleep(redirectingMs, deadline.signal).catch(() => {});
-  }
+  if (store !== undefined && config.shutdownTimeoutMs > 0)
+    await handOver({ store, host, archive }, runtime, config.shutdownTimeoutMs);
   await cleanup.run();
 }
 

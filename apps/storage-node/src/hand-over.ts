@@ -1,0 +1,36 @@
+import { flotillapb } from '@flotilla/protocol';
+import type { RaftStore } from '@flotilla/raftstore';
+import { Deadline, type Runtime } from '@flotilla/runtime';
+import type { SchedulerHost } from '@flotilla/server';
+import type { ServingStore } from './store.ts';
+
+/** What a node may be in charge of. */
+export interface NodeDuties {
+  readonly store: RaftStore;
+  readonly host: Pick<SchedulerHost, 'member'>;
+  readonly archive: Pick<ServingStore['archive'], 'finish'>;
+}
+
+/**
+ * A node that has handed something over serves this much longer. Busy callers and the new leaders then learn from its refusals where to go,
+ * and not from a broken connection, after which they would pause.
+ */
+const redirectingMs = 400;
+
+/** Resolves when a node may close its ports. The scheduler goes before the regions, whose new leaders need its timestamps at once. */
+export async function handOver(
+  { archive, host, store }: NodeDuties,
+  runtime: Runtime,
+  timeoutMs: number,
+): Promise<void> {
+  using deadline = new Deadline(runtime, { timeoutMs });
+  store.announceStop?.();
+  // This node may be the last, or the only one.
+  await archive.finish(timeoutMs / 3);
+  const leaderships = (): number =>
+    store.status().filter(({ role }) => role === flotillapb.RaftRole.Leader).length + (host.member?.core ? 1 : 0);
+  const before = leaderships();
+  await host.member?.handOver();
+  await store.transferLeadershipAway(deadline.signal);
+  if (leaderships() < before) await runtime.timers.sleep(redirectingMs, deadline.signal).catch(() => {});
+}
