@@ -1,4 +1,4 @@
-import { DamageError, type KeyValue } from '@flotilla/engine';
+import { DamageError, dataRange, type KeyValue, rangesOverlap, userKey } from '@flotilla/engine';
 import type { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, entriesEnd, entriesPrefix, keyText, successorOf } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
@@ -6,6 +6,7 @@ import { describedKey, expiryRule, userKeyOf } from '@flotilla/txn-format';
 import { decodeMark, isMarkKey } from '../records/expiry-mark.ts';
 import { rangeWithin } from '../records/key-walk.ts';
 import type { RegionSteps } from '../region-steps.ts';
+import type { RecordSnapshot } from '../region-storage.ts';
 import type { EntryWriter } from './entry-writer.ts';
 import { ExpirySchedule } from './expiry-schedule.ts';
 import { sweptKeysAtOnce as keysPerStep, type SweepLimit } from './sweep-limit.ts';
@@ -131,16 +132,26 @@ export class RegionSweeper {
     if (opened.type === 'refused') return undefined;
     try {
       const { start: first, end } = rangeWithin(opened.value, entriesPrefix, entriesEnd);
-      const start = after === undefined ? first : successorOf(after);
-      if (compareKeys(start, end) >= 0) return [];
-      return await opened.value.scan('lock', {
-        start,
-        end,
-        limit: this.#steps.limits.expiryMarksPerPage,
-        maxBytes: 1024 * 1024,
-      });
+      return await this.#scanPastDamage(opened.value, after === undefined ? first : successorOf(after), end);
     } finally {
       await opened.value.close();
+    }
+  }
+
+  /** The first records of a range that are whole. Damaged marks are named and left, so their entries stay stored. */
+  async #scanPastDamage(snapshot: RecordSnapshot, start: Uint8Array, end: Uint8Array): Promise<readonly KeyValue[]> {
+    if (compareKeys(start, end) >= 0) return [];
+    const { limits, runtime } = this.#steps;
+    try {
+      return await snapshot.scan('lock', { start, end, limit: limits.expiryMarksPerPage, maxBytes: 1024 * 1024 });
+    } catch (error) {
+      const damaged = error instanceof DamageError ? damagedPart(error, start, end) : undefined;
+      if (damaged === undefined) throw error;
+      const before = await this.#scanPastDamage(snapshot, start, damaged.start);
+      if (before.length > 0) return before;
+      const fields = { regionId: this.#context.regionId, error };
+      runtime.logger.warn('expiry marks are damaged, and their keys are not removed', fields);
+      return this.#scanPastDamage(snapshot, damaged.end, end);
     }
   }
 
@@ -176,4 +187,19 @@ export class RegionSweeper {
     }
     return responses.at(-1)?.regionError === undefined;
   }
+}
+
+/** A part of a range of the lock family that is damaged, and not empty; `undefined` if the error names none. */
+function damagedPart({ damage }: DamageError, start: Uint8Array, end: Uint8Array) {
+  const read = dataRange('lock', start, end);
+  for (const { range } of damage) {
+    if (range === undefined || !rangesOverlap(range, read)) continue;
+    const { end: last = Uint8Array.of() } = range;
+    const endsWithin = last.length > 0 && compareKeys(last, read.end as Uint8Array) < 0;
+    return {
+      start: compareKeys(range.start, read.start) > 0 ? userKey('lock', range.start) : start,
+      end: endsWithin ? userKey('lock', last) : end,
+    };
+  }
+  return undefined;
 }
