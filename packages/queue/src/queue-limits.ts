@@ -43,6 +43,7 @@ export const limits = {
   transactionsPerFold: 64, // By chance, which serves also where every process adds a single job.
   maxFoldedRecords: 1_024,
   maxOccurrencesAtOnce: 128, // Fewer if their values reach `maxBatchBytes`.
+  maxUnlockedOccurrences: 4, // To compute so few in vain costs no more than a lock.
   scheduleValuesPerRead: 16, // Each may have megabytes.
   listPageJobs: 256,
   surveyedQueuesAtOnce: 16,
@@ -76,11 +77,7 @@ export const limits = {
   leapCheckMs: 250, // How often a worker compares the two clocks of its process.
   leastLeapMs: 100,
   maxChangesBehind: 1_024, // A worker that has not caught up during so many changes ends its watch.
-
-  // Standing by while another worker adds the jobs of schedules.
-  standByAttempts: 4, // A pause is as long as so many of the transaction that was lost, within the bounds below.
-  minStandByMs: 250,
-  maxStandByMs: 2_000,
+  standByMs: 250, // The pause of a worker while another adds the jobs of schedules.
 
   // Shards.
   shardsForMs: 1_000, // Then a worker goes back to the first jobs, which must not wait for a busy worker.

@@ -95,12 +95,16 @@ export async function readOccurrences(edit: QueueEdit, passedOver: ReadonlyMap<s
 /**
  * Adds one job for each of the first of these occurrences, however many later ones of its schedule have passed. A schedule that this
  * process cannot read or compute stays due for a worker that can. It is told to the edit's `onUnreadable`, and joins `passedOver`.
+ *
+ * @throws {TransactionError} with code `lockTimeout` or `conflict` if another worker is at these occurrences.
  */
 export async function addOccurrences(
   edit: QueueEdit,
   due: readonly string[],
   passedOver: Map<string, string>,
 ): Promise<void> {
+  // The commit would decide the race too, but only after every worker has computed every schedule.
+  if (due.length > limits.maxUnlockedOccurrences) await edit.records.getForUpdate(due[0] as string, { waitMs: 0 });
   const texts = await edit.records.getMany(due.map((key) => prefixOf.schedule + nameAt(key)));
   let bytes = 0;
   for (let from = 0; from < due.length && bytes < limits.maxBatchBytes; from += limits.scheduleValuesPerRead) {

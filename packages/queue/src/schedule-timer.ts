@@ -11,7 +11,7 @@ type Reports = Pick<WorkerReports<unknown>, 'passedOver' | 'trouble'>;
 /**
  * Adds the jobs of a queue's schedules for one worker, also while its slots are busy. It does nothing until it is told of a schedule.
  *
- * All workers reach for the same occurrences, and one commits. The others stand by: they only look now and then at which occurrence is
+ * All workers reach for the same occurrences, and one gets them. The others stand by: they only look now and then at which occurrence is
  * first, and go to work again once that has stayed the same for a pause, or nothing is due. So one worker goes through a crowd of schedules.
  */
 export class ScheduleTimer {
@@ -19,7 +19,7 @@ export class ScheduleTimer {
   readonly #reports: Reports;
   readonly #passedOver = new Map<string, string>();
   /** Set during a pause, with the occurrence that was first before it. */
-  #standBy: { readonly first: string | undefined; readonly pauseMs: number } | undefined;
+  #standBy: { readonly first: string | undefined } | undefined;
   #timer: TimerHandle | undefined;
   #underWay: Promise<void> | undefined;
   #mustLook = false;
@@ -72,14 +72,13 @@ export class ScheduleTimer {
     try {
       const { aheadMs, hasRival, leadMs } = await this.#store.edit(look, { attempts: 1 });
       this.#lastLook = { leadMs, localMs };
-      if (!hasRival || standBy === undefined) return aheadMs;
-      this.#standBy = { first, pauseMs: standBy.pauseMs };
+      if (!hasRival) return aheadMs;
     } catch (error) {
-      if (!(error instanceof TransactionError && error.isRetryable)) throw error;
-      const pauseMs = (clock.localMs() - localMs) * limits.standByAttempts;
-      this.#standBy = { first, pauseMs: Math.min(Math.max(pauseMs, limits.minStandByMs), limits.maxStandByMs) };
+      const hasLost = error instanceof TransactionError && (error.isRetryable || error.code === 'lockTimeout');
+      if (!hasLost) throw error;
     }
-    return this.#standBy.pauseMs;
+    this.#standBy = { first };
+    return limits.standByMs;
   }
 
   async #run(): Promise<void> {

@@ -1,6 +1,7 @@
 import { TestCluster } from '@flotilla/test-harness';
 import { expect, test } from 'vitest';
-import { countingWrites, empty, pass, processOf } from './queue-processes.ts';
+import { intercepting } from './faulty-channels.ts';
+import { countingWrites, empty, never, pass, processOf } from './queue-processes.ts';
 
 test('schedules that a worker cannot compute or read are named once, stay due, and stop no other', async () => {
   await using cluster = await TestCluster.start(1);
@@ -32,7 +33,7 @@ test('schedules that a worker cannot compute or read are named once, stay due, a
   expect(values.slice(4)).toEqual(['foreign 7']);
 });
 
-test('three workers write little more for a crowd of schedules than one does', async () => {
+test('three workers compute and write no more of a crowd of schedules than one does', async () => {
   const night = async (workers: number) => {
     await using cluster = await TestCluster.start(1);
     const { queue } = processOf(cluster, 'producer');
@@ -44,6 +45,7 @@ test('three workers write little more for a crowd of schedules than one does', a
     for (let at = 0; at < workers; at += 1) {
       processOf(cluster, `worker ${at}`, { through }).queue.work(({ value }) => values.push(value), {
         concurrency: 50,
+        onError: (error) => values.push(String(error)),
       });
     }
     await pass(cluster, 2_000);
@@ -51,8 +53,30 @@ test('three workers write little more for a crowd of schedules than one does', a
     return counts;
   };
   const [one, three] = [await night(1), await night(3)];
-  expect([one.writes, one.conflicts, three.writes]).toEqual([3, 0, 3]);
-  expect(three.conflicts).toBeLessThanOrEqual(2);
+  expect(one).toMatchObject({ writes: 3, conflicts: 0 });
+  expect(three).toMatchObject({ writes: 3, conflicts: 0 });
+});
+
+test('a worker that dies with the lock of a crowd of schedules delays them, and loses none', async () => {
+  await using cluster = await TestCluster.start(1);
+  const { queue } = processOf(cluster, 'producer');
+  const names = [...'abcdefgh'];
+  await cluster.run(Promise.all(names.map((name) => queue.schedule(name, { cron: '*/10 * * * * *' }, name))));
+  await pass(cluster, 10_100 - (cluster.clock.clock.wallMs() % 10_000));
+  const through = intercepting('KvPessimisticLock', (send) =>
+    send()
+      .finally(() => dying.runtime.halt())
+      .then(never),
+  );
+  const dying = processOf(cluster, 'dying', { through });
+  dying.queue.work(() => {});
+  await pass(cluster, 100);
+  const values: string[] = [];
+  queue.work(({ value }) => values.push(value), { onError: (error) => values.push(String(error)) });
+  await pass(cluster, 500);
+  expect(values).toEqual([]);
+  await pass(cluster, 4_000);
+  expect(values).toEqual(names);
 });
 
 test('a worker that stands by takes over from one that has died', async () => {
