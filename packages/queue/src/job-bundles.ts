@@ -1,7 +1,8 @@
 // Each key that is written costs about the same, whatever its size. So new jobs with consecutive positions share their keys, as a bundle:
 // a `BundleHeader` in due/ at the place of the first job, and the states of all jobs in bundle/. The header is small, so that a worker can
 // look far into the queue and read only the jobs that it takes. Every change of a bundle deletes or rewrites its header.
-import { isPlace, type JobState, positionAfter } from './queue-records.ts';
+import { limits } from './queue-limits.ts';
+import { isPlace, isSoundState, type JobState, positionAfter } from './queue-records.ts';
 
 /** A job that waits or is delayed. */
 export interface DueJob {
@@ -28,8 +29,13 @@ export function isBundle({ content }: DueRecord): boolean {
 /** Whether a worker can act on what `due/` holds. */
 export function isSoundDue({ content, place }: DueRecord): boolean {
   if (!isPlace(place)) return false;
-  if ('jobs' in content) return Number.isInteger(content.jobs) && content.jobs > 0;
-  return typeof (content.text ?? content.base64 ?? '') === 'string';
+  if (!('jobs' in content)) return isSoundState(content);
+  return Number.isInteger(content.jobs) && content.jobs > 0 && content.jobs <= limits.maxBundleJobs;
+}
+
+/** The same for `bundle/`. */
+export function isSoundBundle(states: readonly JobState[]): boolean {
+  return Array.isArray(states) && states.every(isSoundState);
 }
 
 /** The number of jobs that a record stands for. */

@@ -6,7 +6,7 @@
 // So what a job costs does not grow with the jobs beside it. The main record exists while a page does, and its time is that of all pages.
 // Workers of 0.4 take each page for a lease of its own. For them a page has a time too, which is never before that of the main record.
 import type { QueueEdit } from './queue-edit.ts';
-import { type HeldJob, type Lease, prefixOf } from './queue-records.ts';
+import { type HeldJob, isSoundState, type Lease, prefixOf } from './queue-records.ts';
 
 /** Pages sort behind all main records. */
 export const pagePrefix = `${prefixOf.lease}~`;
@@ -55,7 +55,7 @@ export function writeLease(edit: QueueEdit, key: string, lease: Lease): void {
 }
 
 function isLease({ jobs }: Lease): boolean {
-  return Array.isArray(jobs) && jobs.every((job) => typeof job?.place === 'string' && Boolean(job.state));
+  return Array.isArray(jobs) && jobs.every((job) => typeof job?.place === 'string' && isSoundState(job.state));
 }
 
 function withTimes(lease: Lease): Lease {

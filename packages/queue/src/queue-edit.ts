@@ -1,6 +1,6 @@
 import type { Collection, TransactionCollection, WholeTransaction } from '@flotilla/collection';
 import { durationOf, ticksIn, timeOf } from '@flotilla/txn-format';
-import { type DueJob, type DueRecord, isBundle, isSoundDue, jobsIn, runsOf } from './job-bundles.ts';
+import { type DueJob, type DueRecord, isBundle, isSoundBundle, isSoundDue, jobsIn, runsOf } from './job-bundles.ts';
 import type { JobError } from './queue-calls.ts';
 import { QueueClock } from './queue-clock.ts';
 import { limits } from './queue-limits.ts';
@@ -93,7 +93,7 @@ export class QueueEdit {
   async statesOfBundles(places: readonly string[]): Promise<Map<string, readonly JobState[]>> {
     const texts = places.length === 0 ? [] : await this.records.getMany(places.map((place) => prefixOf.bundle + place));
     return new Map(
-      places.map((place, at) => [place, this.parse<JobState[]>(prefixOf.bundle + place, texts[at] ?? '[]') ?? []]),
+      places.map((place, at) => [place, this.parse(prefixOf.bundle + place, texts[at] ?? '[]', isSoundBundle) ?? []]),
     );
   }
 

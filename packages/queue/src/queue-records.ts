@@ -21,7 +21,7 @@
 // These are queue records 2. They add keys and optional fields to the records 1 of release 0.4, which therefore need no migration. Clients of 0.4
 // share them: they pass over the keys and fields that they do not know, and keep those of a `JobState`.
 
-import { invalid, shown } from '@flotilla/collection';
+import { invalid, maxSpanMs, shown } from '@flotilla/collection';
 import { utf8TextOf } from '@flotilla/runtime';
 import { firstTimestampOf, timeOf } from '@flotilla/txn-format';
 import type { JobError } from './queue-calls.ts';
@@ -142,6 +142,14 @@ export function parseRecord<Record>(key: string, text: string, fits?: (record: R
     // The error below says more.
   }
   throw invalid(`the key ${shown(key)} of the queue's collection holds no record of a queue; delete the key`);
+}
+
+/** Whether a round can run a job with this state, and record its end. */
+export function isSoundState(state: JobState): boolean {
+  if (typeof state !== 'object' || state === null) return false;
+  const { attempts = 0, base64 = '', keepIdMs = 1, leadMs = 0, text = '' } = state;
+  const hasNumbers = Number.isInteger(attempts) && Number.isFinite(leadMs) && Number.isFinite(keepIdMs);
+  return hasNumbers && keepIdMs > 0 && keepIdMs <= maxSpanMs && typeof text === 'string' && typeof base64 === 'string';
 }
 
 /** The state of a new job. */

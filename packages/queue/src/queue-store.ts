@@ -12,7 +12,7 @@ import {
   shown,
   type WholeCollectionOptions,
 } from '@flotilla/collection';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, utf8TextOf } from '@flotilla/runtime';
 import { type RetryPermit, type TimestampSource, weightOf } from '@flotilla/txn-client';
 import { queueCollectionPrefix, storedValue } from '@flotilla/txn-format';
 import type { JobOffer } from './job-offer.ts';
@@ -30,6 +30,9 @@ type EditOptions = CollectionCallOptions & { readonly attempts?: number };
 
 /** A step reads or writes about this many records for a job. */
 const keysPerJob = 3;
+
+/** Bytes that are no text are read as an empty one, which is no record either. An error would end the scan that has met them. */
+const recordCodec = { encode: (text: string) => text, decode: (content: Buffer) => utf8TextOf(content) ?? '' };
 
 /** What the queues of one client share. */
 export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime' | 'retryQueue' | 'leaderTimestamps'> {
@@ -70,7 +73,7 @@ export class QueueStore<Value> implements QueueCollections {
     this.runtime = deps.runtime;
     this.clock = new QueueClock(deps.runtime);
     this.shape = new CollectionShape(collectionName, options);
-    this.records = deps.collection(collectionName, { values: 'text' });
+    this.records = deps.collection(collectionName, { values: recordCodec });
     this.values = deps.collection(collectionName, { values: 'bytes' });
     this.#deps = deps;
   }

@@ -10,7 +10,8 @@ import { limits } from './queue-limits.ts';
 type Starts = readonly [atMs: number, jobs: number, worker?: string];
 
 const rateKey = 'rate';
-const isList = (record: Starts[]): boolean => Array.isArray(record) && record.every(Array.isArray);
+const isStarts = (starts: Starts): boolean => Number.isFinite(starts[0]) && Number.isInteger(starts[1]);
+const isList = (record: Starts[]): boolean => Array.isArray(record) && record.every(isStarts);
 
 /** The jobs that count against a rate, in one round of one worker. */
 export class RateWindow {

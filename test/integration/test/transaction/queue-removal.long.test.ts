@@ -99,3 +99,21 @@ test('records that a worker cannot read are named once, and stop no job', async 
   await pass(cluster, 3_000);
   expect([values, errors.sort()]).toEqual([['before', 'after'], Object.keys(garbage).sort()]);
 });
+
+test.each([
+  ['bytes that are no text', 'due/', Buffer.of(0xff)],
+  ['a time for its id that cannot be stored', 'due/', '{"bytes":2,"text":"\\"\\"","keepIdMs":-1}'],
+  ['more jobs than a bundle has', 'due/', '{"jobs":1e10}'],
+  ['a value that is no text', 'bundle/', '[{"bytes":1,"text":5}]'],
+])('a record with %s is named, and stops no other job', async (_, prefix, content) => {
+  await using cluster = await TestCluster.start(1);
+  const { client, queue } = processOf(cluster, 'client');
+  const [first] = await cluster.run(queue.addMany(['a', 'b', 'c'].map((value) => ({ value }))));
+  await cluster.run(client.collection('queue:mails', { values: 'bytes' }).put(prefix + first, Buffer.from(content)));
+  await cluster.run(queue.add('behind'));
+  const values: string[] = [];
+  const errors: string[] = [];
+  queue.work(({ value }) => values.push(value), { onError: (error) => errors.push((error as Error).message) });
+  await pass(cluster, 1_000);
+  expect([values, errors.filter((text) => text.includes(prefix + first)).length]).toEqual([['behind'], 1]);
+});
