@@ -114,14 +114,52 @@ test('a bound that cannot work is refused, or warned of where a release has acce
     await visits.count({ equals: 'red', [name]: [2] });
     expect(heard()).toEqual(Array(2).fill(expect.stringContaining(`${name} does not begin with`)));
   }
-  await index.count({ after: ['red', Number.POSITIVE_INFINITY] });
-  expect(heard()).toEqual([expect.stringContaining('{ gt: value }')]);
   await expect(index.count({ equals: 'red', gte: at, lt: 5 })).rejects.toMatchObject(refusal('lt: expected a Date'));
   await expect(index.count({ equals: ['red', at], lt: 5 })).rejects.toMatchObject(refusal('none follows'));
   await expect(index.count({ prefix: 'r', lt: 's' })).rejects.toMatchObject(refusal('cannot be combined'));
   const json = db.collection<{ at: string }>('json');
   await json.createIndex('at', { on: 'at' });
   await expect(json.by('at').count({ gte: at })).rejects.toMatchObject(refusal('are JSON'));
+  expect(heard()).toEqual([]);
+  for (const name of ['equals', 'start', 'after', 'end']) {
+    await json.by('at').count({ [name]: at });
+    expect(heard()).toEqual([expect.stringContaining(`${name} cannot match: the values are JSON`)]);
+  }
+});
+
+test('a bound beside the beginning of a text warns if it leaves nothing, or is no text', async () => {
+  const heard = hearWarnings();
+  const days = db.collection<{ tenant: string }>('beginnings', { values: 'structured' });
+  await days.createIndex('tenant', { on: 'tenant' });
+  for (const calls of [days, days.by('tenant')]) {
+    await calls.count({ prefix: 'red/', after: '', end: '~' });
+    await calls.count({ prefix: 'red/', start: 'red/2027-01', end: 'red/2027-02' });
+    expect(heard()).toEqual([]);
+    await calls.count({ prefix: 'red/', end: '2027-02' });
+    await calls.count({ prefix: 'red/', start: 'today' });
+    expect(heard()).toEqual(Array(2).fill(expect.stringContaining('excludes all entries.')));
+  }
+  await days.by('tenant').count({ prefix: 'red', end: dateOf(1) });
+  await days.count({ equals: 'red', start: '2027-01' });
+  expect(heard()).toEqual(Array(2).fill(expect.stringContaining('excludes all entries or none')));
+});
+
+test('Infinity in after warns exactly where it leaves entries that it was meant to skip', async () => {
+  const heard = hearWarnings();
+  const after = ['red', Number.POSITIVE_INFINITY];
+  const players = db.collection<{ team: string; score: number; at: Date; isFit: boolean }>('players', {
+    values: 'structured',
+  });
+  for (const team of ['red', 'white']) await players.put(team, { team, score: 1, at: dateOf(1), isFit: true });
+  for (const path of ['score', 'at', 'isFit'] as const) await players.createIndex(path, { on: ['team', path] });
+  await players.createIndex('best', { on: ['team', { path: 'score', descending: true }] });
+  expect(await players.by('score').count({ after })).toBe(1);
+  expect(await players.by('best').count({ equals: 'red', after })).toBe(1);
+  expect(heard()).toEqual([]);
+  await players.by('at').count({ after });
+  await players.by('isFit').page({ after, reverse: true });
+  await db.transaction((tx) => collect(tx.in(players).by('best').scan({ after })));
+  expect(heard()).toEqual(Array(3).fill(expect.stringContaining('{ gt: value }')));
 });
 
 test('clear warns of an empty bound with a time at which all entries can be read', async () => {

@@ -36,7 +36,7 @@ export async function warnOfClear(
     `clear of collection ${shown(collection)} was given ${bound}, and may delete more than was meant. ` +
     'Select by equals, leave the bound out, or write clear() for all entries. ' +
     `To undo this while old versions are kept, run \`flotilla export ${place} --at ${at}\` and then \`flotilla load ${place}\`, ` +
-    'with --data-dir for a directory.';
+    'with --data-dir for a directory. That also undoes later changes of these entries, and drops their expiries.';
   process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_CLEAR_BOUND' });
   await deps.runtime.timers.sleep(pauseMs);
 }

@@ -17,7 +17,7 @@ import { revisedOutput } from '../values/value-revision.ts';
 import { isSchema, outputOf, type ValueSchema } from '../values/value-schema.ts';
 import type { Entry } from './entry.ts';
 import type { Bound, KeyRange } from './key-range.ts';
-import { compared, equalParts, type Span, spanOfParts, warnIfOutside } from './part-bounds.ts';
+import { compared, equalParts, type Span, spanOfParts, warnIfDisjoint, warnIfOutside } from './part-bounds.ts';
 import { formatVersion } from './version.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
@@ -169,7 +169,8 @@ export class CollectionShape<Value, Key> {
     });
     const keyOf = (name: string, bound: Bound<Key>): Uint8Array => {
       const key = this.storedKey(bound, name);
-      if (isTuple && first !== undefined) warnIfOutside(first, name, key, () => `collection ${shown(this.name)}`);
+      const warn = isTuple || equal !== undefined ? warnIfOutside : warnIfDisjoint;
+      if (first !== undefined) warn(first, name, key, () => `collection ${shown(this.name)}`);
       return key;
     };
     const lows = [within.start];

@@ -84,7 +84,8 @@ export function compared(
   return { start, end };
 }
 
-function kindOf(part: unknown): string {
+/** The kind of a part, for a message. */
+export function kindOf(part: unknown): string {
   if (typeof part !== 'object') return `a ${typeof part}`;
   return types.isDate(part) ? 'a Date' : 'bytes';
 }
@@ -96,6 +97,12 @@ export function warnIfOutside(parts: Span, name: string, key: Uint8Array, place:
     `In a range of ${place()}, ${name} does not begin with the values of equals or prefix, and so excludes all entries or none. ` +
       'To limit what follows those values, write { equals, gte, lt }.',
   );
+}
+
+/** The same for a `prefix` that is the beginning of a text. Programs write `after: ''` beside that, so only a bound that leaves nothing counts. */
+export function warnIfDisjoint(beginning: Span, name: string, key: Uint8Array, place: () => string): void {
+  if (name === 'end' ? compareKeys(key, beginning.start) >= 0 : compareKeys(key, beginning.end) < 0) return;
+  warnOfBound(`In a range of ${place()}, ${name} does not begin with the prefix, and so excludes all entries.`);
 }
 
 /** Warns once of a bound that does not do what it seems to. Released programs have such bounds, so the call goes on. */

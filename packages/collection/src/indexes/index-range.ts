@@ -6,15 +6,24 @@ import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import {
   compared,
+  comparisons,
   equalParts,
+  kindOf,
   partsIn,
   type Span,
   spanOfParts,
+  warnIfDisjoint,
   warnIfOutside,
   warnOfBound,
 } from '../entries/part-bounds.ts';
 import type { WholeIndexRange } from './index-calls.ts';
 import { checkedFields } from './index-row.ts';
+
+/** A range of rows. */
+export interface RowRange extends StoredRange {
+  /** Takes each page of rows, where only they can tell whether a bound does what it seems to. */
+  readonly inspect?: ((rows: readonly { readonly key: Uint8Array }[]) => void) | undefined;
+}
 
 /** Whether an argument is an object of bounds, and not the fields to look for. */
 export function isRange(argument: unknown): argument is object {
@@ -46,14 +55,25 @@ export async function rowRange<Key>(
   range: WholeIndexRange<Key>,
   isReverse: boolean,
   prefixField: string,
-): Promise<StoredRange> {
+): Promise<RowRange> {
   const { after, end, prefix, start } = range;
   const { name, on, unique } = rows.index;
+  const place = () => `index ${shown(name)} of collection ${shown(shape.name)}`;
+  const fieldsOf = (field: string, parts: readonly unknown[]) => {
+    const fields = checkedFields(rows, field, parts);
+    const misfit = shape.hasJsonValues ? fields.find(isBeyondJson) : undefined;
+    if (misfit === undefined) return fields;
+    const cause = `the values are JSON, so no field is ${kindOf(misfit)}; give a number or a string, as the field is stored`;
+    // No release has accepted the comparisons.
+    if (comparisons.some((one) => one === field)) throw invalid(`${field}: in ${place()} ${cause}`);
+    warnOfBound(`In a range of ${place()}, ${field} cannot match: ${cause}.`);
+    return fields;
+  };
   const keyOf = (field: string, bound: unknown, mayHaveKey: boolean): Uint8Array => {
     const parts = partsIn(bound);
-    if (parts.length <= on.length) return rows.keyOf(checkedFields(rows, field, parts));
+    if (parts.length <= on.length) return rows.keyOf(fieldsOf(field, parts));
     if (mayHaveKey && parts.length === on.length + 1) {
-      const fields = checkedFields(rows, field, parts.slice(0, -1));
+      const fields = fieldsOf(field, parts.slice(0, -1));
       return rows.keyOf(fields, shape.storedKey(parts.at(-1) as Key, `${field}: the last part`));
     }
     throw invalid(`${field}: index ${shown(name)} has only the fields ${shown(on)}, got ${shown(bound)}`);
@@ -65,46 +85,54 @@ export async function rowRange<Key>(
     const [, spare] = parts.length < on.length ? [] : rows.placesOf({ key, variant: rows.variantOf(parts) });
     return spare !== undefined && (await reader.readPairs([spare]))[0] !== undefined ? spare : key;
   };
-  const place = () => `index ${shown(name)} of collection ${shown(shape.name)}`;
   const equal =
     prefix === undefined || typeof prefix === 'string' ? undefined : spanOfParts(keyOf(prefixField, prefix, false));
   const beginning = typeof prefix === 'string' ? rows.keyOfBeginning(prefix) : rows.prefix;
   const first = equal === undefined ? [] : partsIn(prefix);
   const spanOf = (field: string, part: unknown): Span => {
     if (first.length === on.length) throw invalid(`${field}: equals has all fields of ${place()}, so none follows`);
-    const key = keyOf(field, [...first, part], false);
-    if (shape.hasJsonValues && part !== null && (typeof part === 'object' || typeof part === 'bigint')) {
-      const cause = `the values of collection ${shown(shape.name)} are JSON, so no field is like ${shown(part)}`;
-      throw invalid(`${field}: ${cause}; give a number or a string, as the field is stored`);
-    }
-    return spanOfParts(key);
+    return spanOfParts(keyOf(field, [...first, part], false));
   };
   const whole = equal ?? { start: beginning, end: prefixEnd(beginning) };
   const within = compared(whole, range, spanOf, rows.kinds[first.length]?.descending);
   const boundOf = async (field: string, bound: unknown): Promise<Uint8Array> => {
     const key = await placeOf(field, bound);
-    if (equal !== undefined) warnIfOutside(equal, field, key, place);
+    const isText = equal === undefined && typeof partsIn(bound)[0] === 'string';
+    if (prefix !== undefined) (isText ? warnIfDisjoint : warnIfOutside)(whole, field, key, place);
     return key;
   };
   const lows = [within.start];
   const highs = [within.end];
+  /** The end of the rows that `after: [value, Infinity]` is meant to skip. */
+  let skippedEnd: Uint8Array | undefined;
   if (start !== undefined) lows.push(await boundOf('start', start));
   if (after !== undefined) {
     const key = await boundOf('after', after);
     const parts = partsIn(after);
     lows.push(!unique && parts.length === on.length ? spanOfParts(key).end : successorOf(key));
-    const last = parts.length > 1 && parts.at(-1) === Number.POSITIVE_INFINITY && rows.kinds[parts.length - 1];
-    if (last && (last.descending || !shape.hasJsonValues)) {
-      warnOfBound(
-        `In a range of ${place()}, after ends with Infinity, which skips no dates and nothing in a descending field. ` +
-          'To skip a value of the field before, write { gt: value }.',
-      );
-    }
+    if (parts.length > 1 && parts.at(-1) === Number.POSITIVE_INFINITY)
+      skippedEnd = spanOfParts(keyOf('after', parts.slice(0, -1), false)).end;
   }
   if (end !== undefined) highs.push(await boundOf('end', end));
-  return {
+  const stored = {
     start: lows.reduce((highest, low) => (compareKeys(low, highest) > 0 ? low : highest)),
     end: highs.reduce((lowest, high) => (compareKeys(high, lowest) < 0 ? high : lowest)),
     isReverse,
   };
+  // A range that stays within the value does not mean to skip it: `Infinity` is the top of a descending field.
+  if (skippedEnd === undefined || compareKeys(stored.end, skippedEnd) <= 0) return stored;
+  return { ...stored, inspect: (found) => warnIfUnskipped(found, skippedEnd, place) };
+}
+
+function isBeyondJson(field: unknown): boolean {
+  return field !== null && (typeof field === 'object' || typeof field === 'bigint');
+}
+
+/** `Infinity` does skip numbers and strings in an ascending field, and programs that rely on that get no warning. */
+function warnIfUnskipped(rows: readonly { readonly key: Uint8Array }[], end: Uint8Array, place: () => string): void {
+  if (!rows.some(({ key }) => compareKeys(key, end) < 0)) return;
+  warnOfBound(
+    `In a range of ${place()}, after ends with Infinity, which skips no dates or booleans, and nothing in a descending field. ` +
+      'To skip a value of the field before, write { gt: value }.',
+  );
 }

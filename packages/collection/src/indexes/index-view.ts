@@ -13,7 +13,7 @@ import { partsIn } from '../entries/part-bounds.ts';
 import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';
 import type { Index, WholeIndexRange, WholeIndexScan, WholeIndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
-import { isRange, rowRange, withoutEquals } from './index-range.ts';
+import { isRange, type RowRange, rowRange, withoutEquals } from './index-range.ts';
 import { checkedFields } from './index-row.ts';
 import { type OwnRows, ownRowsOf } from './own-rows.ts';
 import type { KnownIndex, Lookup } from './unique-lookup.ts';
@@ -207,6 +207,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     const reading = { reader, rows, selection, shape: this.#shape };
     let count = 0;
     for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
+      range.inspect?.(page);
       const doubtful = page.filter((row) => !selection.isCertain(row));
       count += page.length - doubtful.length;
       for (let from = 0; from < doubtful.length; from += maxPageRows) {
@@ -398,7 +399,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   async *#entryRuns(
     reader: PairReader,
     rows: IndexRows,
-    range: StoredRange,
+    range: RowRange,
     fields: readonly unknown[],
     limit: number,
     rest: StoredRange = range,
@@ -408,6 +409,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     const first = scanForEntries(rest, limit);
     const reading = { reader, rows, selection: new RowSelection(rows, range, fields), shape: this.#shape };
     for await (const page of this.#rowPages(reader, rows, first.range, first.pairs, maxPageRows)) {
+      range.inspect?.(page);
       yield within(budget, await entriesOfRows(reading, page));
       if (budget.left === 0) return;
     }
