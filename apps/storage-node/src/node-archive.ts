@@ -31,7 +31,7 @@ export function keepArchive(parts: ArchiveParts, store: RaftStore, transactions:
       reach: { runtime, schedulerClient, localStore: createLocalStore(store, defaultServerConfig, transactions) },
       environment: process.env,
       connectOperators: (signal) => OperatorClient.connect({ endpoints: parts.schedulerEndpoints(), runtime, signal }),
-      warn(text, kind) {
+      warn(text, kind = 'behind') {
         runtime.logger.warn(text);
         parts.onArchiveWarning?.(text, kind);
       },

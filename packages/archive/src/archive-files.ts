@@ -39,6 +39,8 @@ export async function accessArchive(
 /** For how long a call is repeated that finds the target unavailable. */
 export interface Patience {
   readonly forMs: number;
+  /** The call is made at most so often; no limit unless given. */
+  readonly attempts?: number | undefined;
   /** A shorter time for a target that has never answered, since its address may be wrong. */
   readonly atFirstMs?: number | undefined;
   /** Hears of each failure after which the call is repeated, and for how long the call has been failing. */
@@ -59,12 +61,18 @@ export class ArchiveFiles {
   readonly #patience: Patience;
   #hasAnswered = false;
 
-  constructor(access: ArchiveAccess, runtime: Runtime, signal: AbortSignal, patience: Patience = briefPatience) {
+  /** A number as `patience` gives the attempts, without a limit of time. */
+  constructor(
+    access: ArchiveAccess,
+    runtime: Runtime,
+    signal: AbortSignal,
+    patience: Patience | number = briefPatience,
+  ) {
     this.url = access.target.url;
     this.signal = signal;
     this.#access = access;
     this.#runtime = runtime;
-    this.#patience = patience;
+    this.#patience = typeof patience === 'number' ? { forMs: Number.POSITIVE_INFINITY, attempts: patience } : patience;
   }
 
   prepare(): Promise<void> {
@@ -194,10 +202,11 @@ export class ArchiveFiles {
 
   #persist<Result>(call: (target: ArchiveTarget) => Promise<Result>): Promise<Result> {
     const { clock } = this.#runtime;
-    const { forMs, atFirstMs = forMs, onFailure } = this.#patience;
+    const { forMs, atFirstMs = forMs, attempts = Number.POSITIVE_INFINITY, onFailure } = this.#patience;
     const beganMs = clock.monotonicMs();
     const mayRetry = (error: unknown, failures: number): boolean => {
       if (!isBackupError(error, 'archiveUnavailable') || (!this.#hasAnswered && isMissingPlace(error))) return false;
+      if (failures >= attempts) return false;
       const failingMs = clock.monotonicMs() - beganMs;
       // One request that hangs may use up a short time.
       const isFirst = failures === 1 && forMs > 0;

@@ -157,7 +157,7 @@ export class ArchiveKeeper {
     const order = ledger?.record.order;
     if (ledger === undefined || order?.clusterId !== ledger.clusterId || this.#writer !== undefined) return;
     runtime.logger.info('this node takes over the writing of the archive', { url: order.url });
-    await this.#beginWriter({ ledger, settings: order });
+    await this.#beginWriter({ ledger, settings: order, beginsAnew: 'never' });
   }
 
   async #start(ledger: Ledger, settings: ArchiveSettings, request: StartOptions): Promise<Status> {
@@ -185,16 +185,19 @@ export class ArchiveKeeper {
   async #restart(ledger: Ledger, settings: ArchiveSettings, request: StartOptions): Promise<boolean> {
     const { allowsOutage = false, isUnattended = false, takeOver } = request;
     const isFresh = isUnattended && !allowsOutage;
+    const claiming = { isFresh, isUnused: isFresh, takeOver };
     // A program of release 0.5 tells only that it allows an outage.
-    const claiming = { isFresh, isUnused: isFresh, takeOver, mayBeginAnew: !isUnattended && !allowsOutage };
+    const beginsAnew = isUnattended || allowsOutage ? 'never' : 'atFirst';
     const isOrdered = ledger.record.order?.clusterId === ledger.clusterId;
     try {
       await this.#endWriter();
-      const writer = await this.#beginWriter({ ledger, settings, claiming });
-      const outcome = await writer.whenStarted({ allowsOutage, timeoutMs: startTimeoutMs }).catch((error: unknown) => {
-        // A full target takes no file until the new `keep` has made room.
-        if (!isOrdered || !writer.isClaimed) throw error;
-      });
+      const writer = await this.#beginWriter({ ledger, settings, claiming, beginsAnew });
+      const outcome = await writer
+        .outcomeOfStart({ allowsOutage, timeoutMs: startTimeoutMs })
+        .catch((error: unknown) => {
+          // A full target takes no file until the new `keep` has made room.
+          if (!isOrdered || !writer.isClaimed) throw error;
+        });
       if (outcome === 'trial') await this.#endWriter();
       return outcome !== 'trial';
     } catch (error) {

@@ -168,8 +168,7 @@ type SchemaOptions<Value, Keys, Input> =
       readonly keys?: Keys;
     };
 
-/** Makes a collection, with the types that its options say. */
-export interface WholeCollectionFactory {
+interface FirstOverloads {
   <Value = unknown>(
     name: string,
     options?: { readonly values?: Values<Value>; readonly updateSchema?: ValueSchema<Value>; readonly keys?: 'text' },
@@ -192,6 +191,9 @@ export interface WholeCollectionFactory {
       readonly updateSchema: ValueSchema<NoInfer<Value>> | TypedSchema<NoInfer<Value>, UpdateInput>;
     },
   ): IndexedCollection<Value, KeyTypes[Keys], Input> & InputUpdate<Value, KeyTypes[Keys], UpdateInput>;
+}
+
+interface TupleSchemaOverloads {
   <Value, Key extends TupleKey, Input = Value, UpdateInput = Value>(
     name: string,
     options: SchemaOptions<Value, 'tuple', Input> & {
@@ -203,8 +205,19 @@ export interface WholeCollectionFactory {
     name: string,
     options: SchemaOptions<Value, 'tuple', Input> & { readonly keys: 'tuple' },
   ): IndexedCollection<Value, Key, Input>;
+}
+
+/** The compiler reports a mistake against the last overload. */
+interface LastOverload {
+  // biome-ignore lint/style/useShorthandFunctionType: it is one overload among others
   <Value, Keys extends keyof KeyTypes = 'text', Input = Value>(
     name: string,
     options: SchemaOptions<Value, Keys, Input>,
   ): IndexedCollection<Value, KeyTypes[Keys], Input>;
 }
+
+/** Makes a collection, with the types that its options say. */
+export interface WholeCollectionFactory extends FirstOverloads, LastOverload {}
+
+/** A `WholeCollectionFactory` that also takes a schema together with the type of a tuple key. */
+export interface TypedCollectionFactory extends FirstOverloads, TupleSchemaOverloads, LastOverload {}

@@ -12,6 +12,7 @@ export type {
   Collection,
   CollectionFactory,
   IndexedCollection,
+  TypedCollectionFactory,
   Values,
   WholeCollectionFactory,
 } from './collection-calls.ts';

@@ -62,8 +62,9 @@ export class LocalArchive {
       ledger,
       reach,
       claiming: options.claiming,
+      beginsAnew: 'never',
       environment: process.env,
-      warn: (text, kind) => warn(archiveWarningCodes[kind], text),
+      warn: (text, kind = 'behind') => warn(archiveWarningCodes[kind], text),
     });
     return new LocalArchive(writer, runtime, options.timeoutMs);
   }

@@ -78,12 +78,12 @@ export function restoreFrom(
 
 /**
  * Makes the directory of a database from the source that `open` gives for a time. The directory must be absent or empty. After a failure it
- * is as it was, except that the work stays if the archive's target has failed.
+ * is as it was, except that the work stays if the archive's target has failed. A source that is given in the place of `open` stays the caller's to close.
  *
  * @throws {BackupError}; {EngineError} when the directory cannot be written to; the reason of the signal.
  */
 export async function restoreDirectory(
-  open: (atMs: number | undefined) => Promise<RestoreSource>,
+  open: ((atMs: number | undefined) => Promise<RestoreSource>) | RestoreSource,
   given: string,
   options: DirectoryOptions,
 ): Promise<RestoredDirectory> {
@@ -105,7 +105,8 @@ export async function restoreDirectory(
     // Another restore may have ended before the lock was taken.
     await checkFree(path, options);
     await undoMove(workplace, path);
-    source = await open(await noteWanted(workplace, options));
+    const atMs = await noteWanted(workplace, options);
+    source = typeof open === 'function' ? await open(atMs) : open;
     keepsWork = false;
     source.archive?.keepFilesIn(join(workplace, 'files'));
     const restored = await fillAnyhow(database, source, options);
@@ -120,7 +121,7 @@ export async function restoreDirectory(
     keepsWork ||= isOutage || existsSync(join(workplace, restoreNames.moving));
     throw error;
   } finally {
-    await source?.close();
+    if (source !== open) await source?.close();
     if (!keepsWork) await removeAll(workplace, ['db', 'files']);
     unlock();
     if (!keepsWork) await rm(workplace, { recursive: true, force: true });
@@ -217,7 +218,7 @@ async function fill(
   const runtime = createSystemRuntime({ logger: silentLogger });
   const records = new ClusterRecords({ runtime, schedulerClient: local.schedulerClient, localStore: local.localStore });
   try {
-    const mark = isBegun ? await records.mark(options.signal) : undefined;
+    const mark = isBegun ? await records.restoreMark(options.signal) : undefined;
     const source = isBegun ? await resumedSource(given, mark) : given;
     // Whoever asks for the latest state again gets what has come since. The files that were fetched still serve.
     if (source === undefined || (options.atMs === undefined && source !== given)) return undefined;

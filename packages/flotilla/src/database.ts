@@ -22,8 +22,8 @@ import type {
   TransactionBody,
   TransactionEncoding,
   TransactionOptions,
+  TypedCollectionFactory,
   WholeCollectionCalls,
-  WholeCollectionFactory,
   WholeCollectionOptions,
   WholeMigrationSteps,
   WholeQueueCalls,
@@ -127,7 +127,7 @@ export class Database implements AsyncDisposable {
    */
   readonly collection = ((name: string, options?: WholeCollectionOptions) => {
     return this.#transact().collection(name, options as undefined);
-  }) as WholeCollectionFactory;
+  }) as TypedCollectionFactory;
   /**
    * A named queue of jobs, which transactions reach by `tx.in`. This makes no call.
    *

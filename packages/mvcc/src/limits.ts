@@ -68,6 +68,14 @@ export const defaultTransactionLimits = {
   backlogLogBytes: 8 * mib,
   /** @deprecated Ignored. */
   reservedBytes: 16 * mib,
+  /** @deprecated Ignored. */
+  rowFilters: 0,
+  /** @deprecated Ignored. */
+  rowFilterBytes: 0,
+  /** @deprecated Ignored. */
+  rowsBeforeFilter: 0,
+  /** @deprecated Ignored. */
+  rowsReadForFilter: 0,
   /** The requests that read without a quorum after a confirmation of their snapshot; 0 turns `ConfirmedSnapshots` off. */
   readsPerConfirmation: 64,
   /** Single writes to collections that share a raft command. */
@@ -85,9 +93,4 @@ export const defaultTransactionLimits = {
 };
 
 /** The sizes of a store's caches and pages; `defaultTransactionLimits` describes each. */
-export type TransactionLimits = Readonly<typeof defaultTransactionLimits> & FormerLimits;
-
-/** Limits of release 0.5.0 that are accepted and have no effect. */
-type FormerLimits = {
-  readonly [Name in 'rowFilters' | 'rowFilterBytes' | 'rowsBeforeFilter' | 'rowsReadForFilter']?: number;
-};
+export type TransactionLimits = Readonly<typeof defaultTransactionLimits>;

@@ -41,6 +41,7 @@ export type {
   RewriteResult,
   Snapshot,
   TransactionCollection,
+  TypedCollectionFactory,
   ValueCodec,
   ValueSchema,
   WatchOptions,

@@ -5,7 +5,7 @@ import type {
   MigrateOptions,
   MigrationCalls,
   MigrationResult,
-  WholeCollectionFactory,
+  TypedCollectionFactory,
   WholeMigrationSteps,
 } from '@flotilla/collection';
 import {
@@ -94,7 +94,7 @@ export interface IndexingClient<Data> extends WholeTransactionClient<Data>, Migr
     options?: TransactionOptions,
   ): Promise<Result>;
   begin(options?: BeginOptions): Promise<Transaction<Data> & WholeCollectionCalls>;
-  readonly collection: WholeCollectionFactory;
+  readonly collection: TypedCollectionFactory;
   /** The names of the collections that have or had an index, whether or not they hold keys. */
   indexedCollections(options?: CollectionCallOptions): Promise<string[]>;
 }
@@ -115,7 +115,7 @@ const ofProgram: RunPlan = { weight: transactionWeight };
 class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, WholeQueueCalls {
   readonly collection = ((name: string, options?: WholeCollectionOptions) => {
     return new RoutedCollection(new CollectionShape(name, options), this.#entries);
-  }) as WholeCollectionFactory;
+  }) as TypedCollectionFactory;
   readonly queue = ((name: string, options?: QueueOptions) =>
     new StoredQueue(name, options, this.#queues)) as WholeQueueFactory;
   readonly #entries: CollectionDependencies;

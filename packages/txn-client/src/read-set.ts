@@ -61,6 +61,17 @@ export class ReadSet {
     return this.#scans.map(({ range }) => range);
   }
 
+  /** @deprecated Use `validateFor`. From the second round on, an older transaction goes first. */
+  validate(
+    start: bigint,
+    { commit, round }: { readonly commit: bigint; readonly round: number },
+    deps: ClientDependencies,
+    time: CallTime,
+  ): Promise<void> {
+    const goesBefore = (other: bigint) => round <= 1 || start < other;
+    return this.validateFor({ start, commit, goesBefore, givesWay: false }, deps, time);
+  }
+
   /**
    * Checks that everything read at `start` is unchanged at `commit`, and that no write to it can still commit before `commit`.
    *
@@ -69,7 +80,7 @@ export class ReadSet {
    *
    * @throws {TransactionError} with code `conflict`.
    */
-  async validate(validator: Validator, deps: ClientDependencies, time: CallTime): Promise<void> {
+  async validateFor(validator: Validator, deps: ClientDependencies, time: CallTime): Promise<void> {
     const { commit, givesWay, goesBefore, start } = validator;
     const { resolver } = deps;
     const passLocks: bigint[] = [];

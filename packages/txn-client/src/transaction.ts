@@ -284,7 +284,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const validate =
       reads === undefined && this.#indexRefusals === 0
         ? undefined
-        : async (commit: bigint, step: CallTime) => reads?.validate(this.#validator(commit), this.#deps, step);
+        : async (commit: bigint, step: CallTime) => reads?.validateFor(this.#validator(commit), this.#deps, step);
     const plan = {
       start,
       primary,

@@ -31,7 +31,12 @@ const raftstore: { readonly [Name in keyof RaftStoreConfig]?: Choices } = {
   soleReadBurstMs: { tiny: [60_000] },
 };
 
-const transaction: { readonly [Name in keyof Omit<TransactionLimits, 'reservedBytes'>]: Choices } = {
+const transaction: {
+  readonly [Name in keyof Omit<
+    TransactionLimits,
+    'reservedBytes' | 'rowFilters' | 'rowFilterBytes' | 'rowsBeforeFilter' | 'rowsReadForFilter'
+  >]: Choices;
+} = {
   knownKeys: { off: 0, tiny: [1, 2, 6] },
   knownLocks: { tiny: [1, 2] },
   knownKeysPerCommit: { tiny: [1, 2], isRare: true },

@@ -79,7 +79,7 @@ async function intoCluster(context: CommandContext, opened: RestoreSource, isTri
   const ofFile = opened.bytes === undefined || opened.isArchive ? undefined : await check();
   return withConnection(context, async (connection) => {
     const records = await connection.records();
-    const resumed = opened.isArchive ? await resumedSource(opened, await records.mark(interrupt)) : undefined;
+    const resumed = opened.isArchive ? await resumedSource(opened, await records.restoreMark(interrupt)) : undefined;
     const checked = opened.isArchive && resumed === undefined ? await check() : ofFile;
     const source = resumed ?? checked?.source ?? opened;
     const operators = await connection.operators(interrupt);

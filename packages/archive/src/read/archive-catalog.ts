@@ -102,8 +102,9 @@ export class ArchiveCatalog {
     return end <= manifest.fromSequence ? this.noteMissing(changeFileOf(end)) : undefined;
   }
 
-  /** Searches the files that follow a full backup without a `flawOf` for a time of an era. */
-  async reachOf(manifest: Manifest, moment: Moment): Promise<Reach> {
+  /** Searches the files that follow a full backup without a `flawOf` for a time of an era. A number is a Unix time in any era. */
+  async reachOf(manifest: Manifest, at: Moment | number): Promise<Reach> {
+    const moment = typeof at === 'number' ? { era: { first: 0, last: Number.POSITIVE_INFINITY }, atMs: at } : at;
     let last: ChangeFileHeader | undefined;
     let next: ChangeFileHeader | undefined;
     let low = manifest.fromSequence;

@@ -56,13 +56,23 @@ export class ClusterRecords {
   }
 
   /** That of the restore which is under way. */
-  async mark(signal: AbortSignal): Promise<RestoreMark | undefined> {
+  async restoreMark(signal: AbortSignal): Promise<RestoreMark | undefined> {
     const value = await this.#client.get(restoreMarkKey, { signal });
     return value && decodeMark(value);
   }
 
-  async setMark(mark: RestoreMark, signal: AbortSignal): Promise<void> {
+  async setRestoreMark(mark: RestoreMark, signal: AbortSignal): Promise<void> {
     await this.#client.put(restoreMarkKey, encodeMark(mark), { signal });
+  }
+
+  /** The id of the backup whose restore is under way. */
+  async mark(signal: AbortSignal): Promise<Uint8Array | undefined> {
+    return (await this.restoreMark(signal))?.backupId;
+  }
+
+  /** Marks a restore that has written nothing yet. */
+  setMark(backupId: Uint8Array, signal: AbortSignal): Promise<void> {
+    return this.setRestoreMark({ backupId, pages: 0 }, signal);
   }
 
   async removeMark(signal?: AbortSignal): Promise<void> {

@@ -136,7 +136,7 @@ class WrittenPages {
     const pages = Math.min(this.#next, ...this.#underWay);
     if (pages < this.#mark.pages + pagesPerMark) return;
     this.#mark = { ...this.#mark, pages };
-    await this.#records.setMark(this.#mark, this.#signal);
+    await this.#records.setRestoreMark(this.#mark, this.#signal);
   }
 }
 
@@ -146,7 +146,7 @@ async function begin(
   fresh: RestoreMark,
   signal: AbortSignal,
 ): Promise<RestoreMark | undefined> {
-  const mark = await records.mark(signal);
+  const mark = await records.restoreMark(signal);
   if (mark !== undefined && Buffer.compare(mark.backupId, fresh.backupId) !== 0) {
     const asked = mark.choice?.asked;
     const how = asked === 'latest' ? 'without --at' : `with --at ${asked}`;
@@ -162,7 +162,7 @@ async function begin(
       'the cluster has written an archive already; a backup is restored first, and the archive started afterwards';
     throw new BackupError('restoreRefused', text, { hint });
   }
-  await records.setMark(fresh, signal);
+  await records.setRestoreMark(fresh, signal);
   return undefined;
 }
 

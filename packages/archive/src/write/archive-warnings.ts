@@ -7,8 +7,8 @@ import type { Failure, Progress } from './progress.ts';
 /** `behind` means that writes do not reach the archive. A `note` tells anything else that the operator has to know. */
 type WarningKind = 'behind' | 'note';
 
-/** Hears what the operator of an archive has to know. */
-export type Warn = (text: string, kind: WarningKind) => void;
+/** Hears what the operator of an archive has to know. The kind is `behind` unless given. */
+export type Warn = (text: string, kind?: WarningKind) => void;
 
 /** How the archive is doing, beside the failures of its tasks. */
 export interface Condition {

@@ -43,7 +43,9 @@ export interface ArchiveWriterOptions extends WriterSurroundings {
   readonly settings: ArchiveSettings;
   readonly ledger: Ledger;
   /** Holds until the writer has the archive. Without it the writer only goes on where the database has left off. */
-  readonly claiming?: ClaimOptions | undefined;
+  readonly claiming?: Omit<ClaimOptions, 'mayBeginAnew'> | undefined;
+  /** When an empty target gets a new archive although the database has written one there. `atFirst` holds until the writer has the archive. */
+  readonly beginsAnew: 'always' | 'atFirst' | 'never';
 }
 
 /** How long a caller waits. */
@@ -84,7 +86,7 @@ export class ArchiveWriter {
   #isClaimed = false;
   #isSeated = false;
   #isRestorable = false;
-  /** Whether a caller is waiting in `whenStarted`, before which the database serves nothing. */
+  /** Whether a caller is waiting in `outcomeOfStart`, before which the database serves nothing. */
   #isStarting = false;
   #hasHadRound = false;
   /** What the operator is told once the writer is seated. */
@@ -132,7 +134,7 @@ export class ArchiveWriter {
    *
    * @throws {BackupError} that tells why the archive cannot be written. The caller closes the writer.
    */
-  async whenStarted({
+  async outcomeOfStart({
     allowsOutage,
     timeoutMs,
   }: {
@@ -161,9 +163,14 @@ export class ArchiveWriter {
     return 'trial';
   }
 
-  /** Resolves when a program's database may serve, as `whenStarted` does with `allowsOutage`. @throws {BackupError} */
+  /** As `outcomeOfStart`, for a caller that has no trial copies. */
+  async whenStarted(options: { readonly allowsOutage: boolean; readonly timeoutMs: number }): Promise<void> {
+    await this.outcomeOfStart(options);
+  }
+
+  /** Resolves when a program's database may serve, as `outcomeOfStart` does with `allowsOutage`. @throws {BackupError} */
   async whenReady(timeoutMs: number): Promise<'started' | 'trial'> {
-    const outcome = await this.whenStarted({ allowsOutage: true, timeoutMs });
+    const outcome = await this.outcomeOfStart({ allowsOutage: true, timeoutMs });
     // On a disk that does not last, a write is safe only once the new chain has its full backup.
     if (this.settings.answersKnocks === true && this.#isSeated && this.status().fullBackupMs === 0) {
       await this.complete('restorable', { patienceMs: timeoutMs }).catch((error: unknown) => {
@@ -180,7 +187,7 @@ export class ArchiveWriter {
     return this.#within(warnOfLagMs * 10, isDone);
   }
 
-  status(): flotillapb.ArchiveStatus {
+  status(): flotillapb.WholeArchiveStatus {
     const { intervalMs = defaultIntervalMs, keepMs, keyFile, url } = this.settings;
     const { clock } = this.#runtime;
     const { failure } = this.#progress;
@@ -262,7 +269,7 @@ export class ArchiveWriter {
   }
 
   async #runSession(): Promise<void> {
-    const { claiming, environment, ledger, limits, warn } = this.#options;
+    const { beginsAnew, claiming, environment, ledger, limits, warn } = this.#options;
     const { answersKnocks = false, intervalMs = defaultIntervalMs, keepMs } = this.settings;
     const session = new ArchiveSession({
       access: this.#options.access ?? (await accessArchive(this.settings, environment, this.#runtime)),
@@ -278,7 +285,9 @@ export class ArchiveWriter {
       runtime: this.#runtime,
       signal: this.#closing.signal,
       makesPlace: !this.#isSeated,
-      claiming: this.#isSeated ? {} : (claiming ?? {}),
+      claiming: this.#isSeated
+        ? { mayBeginAnew: beginsAnew === 'always' }
+        : { ...claiming, mayBeginAnew: beginsAnew !== 'never' },
       onClaimed: ({ note }) => {
         this.#isClaimed = true;
         this.#isHalted = false;

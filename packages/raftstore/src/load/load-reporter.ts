@@ -45,7 +45,8 @@ export class LoadReporter {
       const isSteady = flow.cost.restart(version, isLeader);
       total += cost;
       if (cost < leastListed * intervalMs) unlistedCost += cost;
-      else if (isSteady) steady.push({ regionId: region.id, version, isLeader, cost, samples, partings });
+      else if (isSteady)
+        steady.push({ regionId: region.id, version, isLeader, cost, samples, partings: { samples: partings } });
     }
     steady.sort((left, right) => right.cost - left.cost);
     for (const { cost } of steady.splice(mostListed)) unlistedCost += cost;
@@ -53,7 +54,7 @@ export class LoadReporter {
       .filter(({ cost, isLeader }) => isLeader && cost >= leastSampled * intervalMs)
       .slice(0, mostSampled);
     const replicas = steady.map((replica) =>
-      sampled.includes(replica) ? replica : { ...replica, samples: [], partings: [] },
+      sampled.includes(replica) ? replica : { ...replica, samples: [], partings: undefined },
     );
     return { intervalMs, cpuMicros: this.#takeCpuMicros(), cost: total, replicas, unlistedCost };
   }

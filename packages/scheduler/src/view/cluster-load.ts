@@ -253,7 +253,7 @@ export class ClusterLoad implements LoadView {
   }
 
   #observeReplica(storeId: number, reported: schedulerpb.ReplicaLoad, cores: number, intervalMs: number): void {
-    const { isLeader, partings = [], regionId, samples, version } = reported;
+    const { isLeader, partings, regionId, samples, version } = reported;
     const known = this.#regions.get(regionId);
     if (known !== undefined && known.version > version) return;
     const region = known?.version === version ? known : this.#begin(regionId, version);
@@ -274,7 +274,7 @@ export class ClusterLoad implements LoadView {
     region.leaderCores = mean;
     if (mean >= warmShare * loadSettingsOf(this.#settings()).busyCores) this.#noteWarm(regionId);
     region.cut = undefined;
-    region.sampled.push({ samples, partings, intervalMs });
+    region.sampled.push({ samples, partings: partings?.samples ?? [], intervalMs });
     const keptMs = 2 * sampledShare * this.#windowMs;
     while (region.sampled.length > 2 && coveredMsOf(region.sampled.slice(1)) >= keptMs) region.sampled.shift();
   }

@@ -51,7 +51,7 @@ export class MemoryDatabase {
     };
     const onProgress = (): void => void (isKilled && kill.abort());
     try {
-      const source = (await resumedSource(given, await records.mark(signal))) ?? given;
+      const source = (await resumedSource(given, await records.restoreMark(signal))) ?? given;
       await restoreBackup(
         source,
         { records, scheduler, clock: this.reach.runtime.clock },

@@ -96,6 +96,7 @@ export class SimulatedMachine implements DatabasePlace {
       settings: { url: access.target.url, keepMs, intervalMs, answersKnocks: restoresIfEmpty },
       ledger: await this.database.takeLedger(),
       claiming: { ...opening, takeOver },
+      beginsAnew: 'never',
       reach: this.database.reach,
       environment: {},
       warn: (text) => this.warnings.push(text),
