@@ -73,4 +73,5 @@ export const exceptions: Readonly<Record<ReleaseNumber, readonly Exception[]>> =
   ],
   '0.3': [],
   '0.4': [],
+  '0.5': [],
 };

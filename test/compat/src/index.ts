@@ -2,7 +2,15 @@ export { compareCommands } from './command-comparison.ts';
 export { compareEntries } from './entry-comparison.ts';
 export { exceptions } from './exceptions.ts';
 export { complaintsAbout } from './incompatibility.ts';
-export { buildRelease, type Release, type ReleaseNumber, releaseNumbers, testedReleases } from './released-build.ts';
+export {
+  buildRelease,
+  isAtLeast,
+  type Release,
+  type ReleaseNumber,
+  releaseNumbers,
+  testedReleases,
+  testedReleasesSince,
+} from './released-build.ts';
 export { compileExamples, examplesIn } from './released-examples.ts';
 export { releasedFields } from './released-fields.ts';
 export { checkoutRoot, commandsOf, entriesOf, type Package, packageAt, publicPackages } from './workspace.ts';

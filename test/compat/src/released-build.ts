@@ -7,7 +7,13 @@ import { promisify } from 'node:util';
 import { checkoutRoot, type Package, publicPackages } from './workspace.ts';
 
 /** The commit of each release. Programs written against them keep working, and their clusters can be upgraded. */
-const commits = { '0.1': 'e486613', '0.2': '3a98dc6', '0.3': '35ecc5bb', '0.4': 'd2b40c51' } as const;
+const commits = {
+  '0.1': 'e486613',
+  '0.2': '3a98dc6',
+  '0.3': '35ecc5bb',
+  '0.4': 'd2b40c51',
+  '0.5': '8b411967',
+} as const;
 
 /** The number of a release. */
 export type ReleaseNumber = keyof typeof commits;
@@ -20,6 +26,16 @@ export const releaseNumbers = Object.keys(commits) as readonly ReleaseNumber[];
  * the others, so `npm test -- --thorough` takes only that one.
  */
 export const testedReleases = process.env['FLOTILLA_SOAK'] === '0' ? releaseNumbers.slice(-1) : releaseNumbers;
+
+/** Whether a release is `first`, or came after it. */
+export function isAtLeast(number: ReleaseNumber, first: ReleaseNumber): boolean {
+  return releaseNumbers.indexOf(number) >= releaseNumbers.indexOf(first);
+}
+
+/** The tested releases that have something which came with `first`. */
+export function testedReleasesSince(first: ReleaseNumber): ReleaseNumber[] {
+  return testedReleases.filter((number) => isAtLeast(number, first));
+}
 
 /** A released commit, checked out and built. */
 export interface Release {

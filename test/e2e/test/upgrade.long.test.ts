@@ -1,9 +1,21 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Coordinator, create } from '@flotilla/coordination';
+import { flotillapb } from '@flotilla/protocol';
+import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { OperatorClient } from '@flotilla/scheduler-client';
 import { ProcessCluster, type ProcessEnd, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import { afterEach, expect, test } from 'vitest';
-import { buildRelease, commandsOf, releaseNumbers, testedReleases } from '../../compat/src/index.ts';
+import {
+  buildRelease,
+  commandsOf,
+  isAtLeast,
+  type Release,
+  type ReleaseNumber,
+  releaseNumbers,
+  testedReleases,
+} from '../../compat/src/index.ts';
+import { MixedBank } from '../src/mixed-bank.ts';
 import { programs } from '../src/programs.ts';
 
 // A cluster of each release is upgraded one node at a time, under load, and its scheduler last.
@@ -78,6 +90,29 @@ async function outputOf(ended: Promise<ProcessEnd>): Promise<string> {
   return output.toString().trim();
 }
 
+/** Programs of a release and of this version on one set of data in several regions; `undefined` for a release that lacks some of their calls. */
+async function bankOf(
+  number: ReleaseNumber,
+  { root }: Release,
+  addresses: readonly string[],
+): Promise<MixedBank | undefined> {
+  if (!isAtLeast(number, '0.5')) return undefined;
+  const bank = await MixedBank.open(root, addresses);
+  closers.push(() => bank.close());
+  const operator = await OperatorClient.connect({
+    endpoints: addresses,
+    runtime: createSystemRuntime({ logger: silentLogger }),
+  });
+  closers.push(() => operator.close());
+  for (const key of MixedBank.boundaries) {
+    const regionAtKey = async () => (await operator.getRegionAt(key))?.region;
+    const { id } = await waitUntil('a region', regionAtKey);
+    await operator.order(id, { type: flotillapb.OrderType.SplitRegion, keys: [key] });
+    await waitUntil('the split', async () => key.equals((await regionAtKey())?.startKey ?? Buffer.of()));
+  }
+  return bank;
+}
+
 /** The format that each node's directory is marked with. */
 function formatsOf({ plans }: ProcessCluster): Promise<number[]> {
   return Promise.all(
@@ -132,13 +167,16 @@ test.for(testedReleases)(
     closers.push(() => coordinator.close());
     const load = new Load(cluster, coordinator);
     await Promise.all([load.load(), load.configure()]);
+    const bank = await bankOf(number, release, [cluster.schedulerAddress]);
+    const underLoad = (step: () => Promise<void>) => load.during(() => bank?.during(step) ?? step());
 
     const releasedFlotilla = (...args: readonly string[]) => run(released.get('flotilla')!, cluster, args);
-    const hasCollections = releaseNumbers.indexOf(number) >= releaseNumbers.indexOf('0.3');
+    const hasCollections = isAtLeast(number, '0.3');
+    const hasFormat5 = isAtLeast(number, '0.4');
     const orders: string[] = [];
     const backup = join(cluster.directory, 'backup');
     for (const member of [0, 1, 2, 'scheduler'] as const) {
-      await load.during(async () => {
+      await underLoad(async () => {
         expect((await cluster.stop(member))?.code).toBe(0);
         Object.assign(current, { node: programs.node, scheduler: programs.scheduler });
         cluster.spawn(member);
@@ -146,7 +184,7 @@ test.for(testedReleases)(
         await cluster.awaitReplicas();
       });
       // A directory of a format before 4 is converted at once. Format 5 waits for the last node, and for the scheduler.
-      if (member === 2 && number !== '0.4') expect(await formatsOf(cluster)).toEqual([4, 4, 4]);
+      if (member === 2 && !hasFormat5) expect(await formatsOf(cluster)).toEqual([4, 4, 4]);
       // Nodes of the first release know nothing of backups.
       const hasOldNodes = number === releaseNumbers[0] && (member === 0 || member === 1);
       expect((await flotilla(cluster, 'status')).code).toBe(0);
@@ -174,7 +212,10 @@ test.for(testedReleases)(
     await expect.poll(status, { timeout: minute }).toMatch(/^cluster version 6 \(release 0\.6\)\ntolerates/m);
     expect(await formatsOf(cluster)).toEqual([5, 5, 5]);
     const log = await readFile(cluster.planOf(0).logPath, 'utf8');
-    expect(log.includes('all nodes are upgraded, and this store begins to write format 5')).toBe(number !== '0.4');
+    expect(log.includes('all nodes are upgraded, and this store begins to write format 5')).toBe(!hasFormat5);
+    // Only now do the programs of this version claim keys and gather reads, while those of the release go on as before.
+    await bank?.work(20);
+    await bank?.check();
 
     if (hasCollections) {
       const createIndex = async () =>
@@ -195,16 +236,27 @@ test.for(testedReleases)(
     expect(output.toString().trim().split('\n')).toEqual(load.lines.sort());
     const limits = await coordinator.configCenter().get('app/limits');
     expect(limits?.value).toBe(String(load.versions));
+
+    if (number === releaseNumbers.at(-1)) {
+      // The way back is closed, and the attempt does no harm.
+      await cluster.stop(0);
+      current.node = released.get('flotilla-node')!;
+      expect((await cluster.spawn(0).ended).code).not.toBe(0);
+      expect(await cluster.logTail(0)).toContain('upgrade it to release 0.6 or later');
+      current.node = programs.node;
+      cluster.spawn(0);
+      await cluster.awaitReady(0);
+    }
   },
 );
 
 const waysBack = [
   ['0.3', { version: 3, format: 4 }],
   ['0.4', { version: 4, format: 5 }],
+  ['0.5', { version: 5, format: 5 }],
 ] as const;
 
-// Only the soak builds the releases before 0.4.
-test.for(process.env['FLOTILLA_SOAK'] === '0' ? waysBack.slice(1) : waysBack)(
+test.for(waysBack.filter(([number]) => testedReleases.includes(number)))(
   'the first upgraded node of a cluster of %s goes back with all data',
   { timeout: 10 * minute },
   async ([number, { format, version }], context) => {
@@ -215,10 +267,8 @@ test.for(process.env['FLOTILLA_SOAK'] === '0' ? waysBack.slice(1) : waysBack)(
     const cluster = await ProcessCluster.start({ programs: current, nodeOptions, scheduler: 'inside' });
     closers.push(() => cluster.close());
     const releasedFlotilla = (...args: readonly string[]) => run(released.get('flotilla')!, cluster, args);
-    const coordinator = await create({
-      cluster: { schedulers: cluster.plans.map(({ listen }) => listen) },
-      dialTimeoutMs: minute,
-    });
+    const schedulers = cluster.plans.map(({ listen }) => listen);
+    const coordinator = await create({ cluster: { schedulers }, dialTimeoutMs: minute });
     closers.push(() => coordinator.close());
     const load = new Load(cluster, coordinator);
     const restartFirstAs = async (program: string): Promise<void> => {
@@ -232,6 +282,7 @@ test.for(process.env['FLOTILLA_SOAK'] === '0' ? waysBack.slice(1) : waysBack)(
     await outputOf(releasedFlotilla('scheduler', 'pause', 'balance-leader'));
     await Promise.all([load.load(), load.configure()]);
     for (const key of ['changed', 'deleted']) await outputOf(releasedFlotilla('put', key, '1', '--in', 'orders'));
+    const bank = await bankOf(number, release, schedulers);
 
     expect((await cluster.stop(0))?.code).toBe(0);
     await restartFirstAs(programs.node);
@@ -257,11 +308,14 @@ test.for(process.env['FLOTILLA_SOAK'] === '0' ? waysBack.slice(1) : waysBack)(
     }
 
     // The earlier release also has to replay a log that this one has written.
-    await cluster.kill(0);
+    await bank?.work(5);
+    const kill = () => cluster.kill(0);
+    await (bank?.during(kill) ?? kill());
     expect(await formatsOf(cluster)).toEqual([format, format, format]);
     await restartFirstAs(released.get('flotilla-node')!);
     await leadAllAt(cluster, 0);
-    await Promise.all([load.load(), load.configure()]);
+    await Promise.all([load.load(), load.configure(), bank?.work(2)]);
+    await bank?.check();
     expect((await outputOf(releasedFlotilla('scan'))).split('\n')).toEqual(load.lines.sort());
     expect(await outputOf(releasedFlotilla('scan', '--in', 'orders'))).toBe('added\t2\nchanged\t2');
     expect((await coordinator.configCenter().get('app/limits'))?.value).toBe(String(load.versions));
