@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { Random } from '@flotilla/runtime';
 import { type Aim, isAtLogSwitch } from './disk-steps.ts';
 
@@ -15,6 +16,21 @@ export interface Cut {
 export interface Survey {
   readonly onNewDisks: ReadonlyMap<string, number>;
   readonly onUsedDisks: ReadonlyMap<string, number>;
+}
+
+/** One of `count` shares of the steps, counted from 1. */
+export interface Share {
+  readonly number: number;
+  readonly count: number;
+}
+
+/** The steps of a share. Only its name decides a step's share, so shares that survey their own runs have each step once together. */
+export function surveyOfShare({ onNewDisks, onUsedDisks }: Survey, { number, count }: Share): Survey {
+  const own = (steps: ReadonlyMap<string, number>) =>
+    new Map(
+      [...steps].filter(([step]) => createHash('sha256').update(step).digest().readUInt32BE() % count === number - 1),
+    );
+  return { onNewDisks: own(onNewDisks), onUsedDisks: own(onUsedDisks) };
 }
 
 /** One cut in so many comes at a random moment, while aimed ones are left. */

@@ -1,5 +1,5 @@
 import type { Random } from '@flotilla/runtime';
-import { type Cut, planCuts } from './cut-plan.ts';
+import { type Cut, planCuts, type Share, surveyOfShare } from './cut-plan.ts';
 import type { CutOutcome, CutRig } from './cut-rig.ts';
 
 /** Complaints that are printed for one cut. */
@@ -12,14 +12,15 @@ export interface Tally {
 }
 
 /**
- * Cuts the power `count` times, or before and after every step, and prints a line for each cut. The first two cuts end whole runs, which
- * show what steps there are. A cut that fails ends the series, so that its disks stay as they are.
+ * Cuts the power `count` times, or before and after every step of the share, and prints a line for each cut. The first two cuts end whole
+ * runs, which show what steps there are. A cut that fails ends the series, so that its disks stay as they are.
  */
 export async function playSeries(
   rig: Pick<CutRig, 'play'>,
   count: number | undefined,
   random: Random,
   say: (line: string) => void,
+  share: Share = { number: 1, count: 1 },
 ): Promise<Tally> {
   const tally = { passed: 0, failed: 0 };
   const totals = { aimed: 0, reached: 0, acknowledged: 0 };
@@ -42,7 +43,8 @@ export async function playSeries(
   if (tally.failed > 0) return tally;
   const onUsedDisks = (await play({ ...wholeRun, isOnNewDisks: false })).steps;
   if (tally.failed > 0) return tally;
-  const cuts = planCuts({ onNewDisks, onUsedDisks }, count === undefined ? undefined : count - 2, random);
+  const survey = surveyOfShare({ onNewDisks, onUsedDisks }, share);
+  const cuts = planCuts(survey, count === undefined ? undefined : count - 2, random);
   const stepCount = new Set([...onNewDisks.keys(), ...onUsedDisks.keys()]).size;
   say(`the runs take ${stepCount} kinds of steps; ${cuts.length} more cuts follow`);
   for (const cut of cuts) if (tally.failed === 0) await play(cut);

@@ -9,6 +9,7 @@ import { writeSummary } from '../judge/summary-file.ts';
 import { wholeNumber } from '../whole-number.ts';
 import { runCommand, SystemCommandError } from '../world/command.ts';
 import { isInside, runInside } from '../world/isolation.ts';
+import type { Share } from './cut-plan.ts';
 import { CutRig } from './cut-rig.ts';
 import { playSeries, type Tally } from './cut-series.ts';
 import { LoopDisks } from './loop-disks.ts';
@@ -22,6 +23,7 @@ acknowledged write. The last line is "N passed, M failed". The command needs Lin
 
   --only WHAT           embedded or cluster (both)
   --cuts N              the number of cuts for each of the two, 2 or more (as many as it takes to cut at every step)
+  --share I/N           aims only at the I-th of N shares of the steps, so that a series can be run in pieces (1/1)
   --seed S              chooses the order and the moments (a new one, which is printed)
   --summary-file PATH   also writes the two numbers there, as JSON
   --help                this text
@@ -40,15 +42,34 @@ function refuse(exitCode: number, reason: string): never {
   return process.exit(exitCode);
 }
 
+function shareOf(text: string): Share {
+  const [number = 0, count = 0] = /^\d+\/\d+$/.test(text) ? text.split('/').map(Number) : [];
+  if (number < 1 || number > count) throw new Error(`--share must be like 2/8, got ${JSON.stringify(text)}`);
+  return { number, count };
+}
+
 function readOptions() {
   const text = { type: 'string' } as const;
   try {
-    const options = { only: text, cuts: text, seed: text, 'summary-file': text, help: { type: 'boolean' } } as const;
+    const options = {
+      only: text,
+      cuts: text,
+      share: text,
+      seed: text,
+      'summary-file': text,
+      help: { type: 'boolean' },
+    } as const;
     const { values } = parseArgs({ options });
     const names = subjectNames.filter((name) => values.only === undefined || name === values.only);
     if (names.length === 0) throw new Error(`--only must be ${subjectNames.join(' or ')}`);
     const seed = wholeNumber('--seed', values.seed, 0) ?? randomInt(2 ** 32);
-    return { ...values, names, seed, cuts: wholeNumber('--cuts', values.cuts, 2) };
+    return {
+      ...values,
+      names,
+      seed,
+      share: shareOf(values.share ?? '1/1'),
+      cuts: wholeNumber('--cuts', values.cuts, 2),
+    };
   } catch (error) {
     return refuse(64, `${(error as Error).message} (--help lists the options)`);
   }
@@ -73,7 +94,7 @@ function startInside(): void {
   child.once('close', (code) => process.exit(code ?? 70));
 }
 
-async function run({ cuts, names, seed, ...options }: ReturnType<typeof readOptions>): Promise<void> {
+async function run({ cuts, names, seed, share, ...options }: ReturnType<typeof readOptions>): Promise<void> {
   const scratch = new Set<string>();
   const makeDirectory = (): string => {
     const directory = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-power-cut-')));
@@ -94,7 +115,8 @@ async function run({ cuts, names, seed, ...options }: ReturnType<typeof readOpti
   for (const name of names) {
     say(`== ${titles[name]}, seed ${seed}`);
     const directory = makeDirectory();
-    const { failed, passed } = await playSeries(await CutRig.create(name, directory), cuts, random.fork(name), say);
+    const rig = await CutRig.create(name, directory);
+    const { failed, passed } = await playSeries(rig, cuts, random.fork(name), say, share);
     total.passed += passed;
     total.failed += failed;
     if (failed === 0) continue;

@@ -2,6 +2,7 @@
 // The parts that are programs of `test/chaos`. A check is one whole run of a program.
 /** @import { Job, Lane, Part } from './part.ts' */
 import { helm, kubernetes, ownFileSystems } from './needs.mjs';
+import { wordsOf } from './selection.mjs';
 
 /**
  * @param {string} check
@@ -19,20 +20,24 @@ function jobOf(check, { script, folder, lane }, args) {
   };
 }
 
+/** A whole series has over a hundred cuts, and may take longer than a run of the release check lasts. */
+const sharesOfSeries = 8;
+
 /** @type {Part} */
 export const powerCutsPart = {
   name: 'power-cuts',
   lacks: ownFileSystems,
-  checks: async () => ['embedded', 'cluster'],
-  jobs: (checks, seed) =>
-    checks.map((check) =>
-      jobOf(check, { script: 'power-cut', folder: 'power-cut', lane: 'shared' }, [
-        '--only',
-        check,
-        '--seed',
-        `${seed}`,
-      ]),
+  checks: async () =>
+    ['embedded', 'cluster'].flatMap((subject) =>
+      Array.from({ length: sharesOfSeries }, (_, place) => `${subject} ${place + 1}/${sharesOfSeries}`),
     ),
+  jobs: (checks, seed) =>
+    checks.map((check) => {
+      const [subject, share] = wordsOf(check);
+      // With one seed, all shares would draw the same random moments.
+      const args = ['--only', subject, '--share', share, '--seed', `${seed + Number.parseInt(share, 10)}`];
+      return jobOf(check, { script: 'power-cut', folder: 'power-cut', lane: 'shared' }, args);
+    }),
 };
 
 /** @type {Part} */

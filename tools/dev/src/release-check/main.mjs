@@ -1,5 +1,5 @@
 // @ts-check
-// `npm run release-check`. In each lane the parts run in this order, so the longest jobs come first, when a run has most time left.
+// `npm run release-check`. In each lane the parts run in this order.
 import { root } from '../setup.mjs';
 import { helmPart, kubernetesPart, powerCutsPart } from './chaos-parts.mjs';
 import { releaseCheck } from './command.mjs';
