@@ -34,6 +34,9 @@ export interface ReplicaAnswer {
   readonly region: metapb.Region;
 }
 
+/** After `refused`, or without an answer, another replica may do better. A request that is `rejected` will be taken by none. */
+type Heard = kvrpcpb.NearbyReadResponse | 'refused' | 'rejected' | undefined;
+
 /** A replica gives a watermark up after two seconds, and then says what it can do without. */
 const maxReplicasMs = 2_500;
 /** The replica in this process answers without I/O. A caller that reads in a loop has to let that replica hear from its leader. */
@@ -78,7 +81,8 @@ export class NearbyReplicas {
     const { directory, runtime } = this.#options;
     const { key } = question;
     this.lastKey = key;
-    const endMs = runtime.clock.monotonicMs() + Math.min(maxReplicasMs, time.remainingMs / 2);
+    const endOfShare = (): number => runtime.clock.monotonicMs() + Math.min(maxReplicasMs, time.remainingMs / 2);
+    let endMs = endOfShare();
     const locate = () => directory.locate(key, this.#closing.signal);
     // After a split or a merge the replicas tell the new region.
     for (let round = 0; round < 3 && time.ended === undefined; round += 1) {
@@ -92,11 +96,13 @@ export class NearbyReplicas {
       if (isLocal) this.#localReads += 1;
       if (isLocal && this.#localReads % localReadsPerTurn === 0) await nextTurn(runtime.timers);
       const response = await this.#race(peers, region, question, time, endMs);
-      if (response !== undefined) {
+      if (typeof response === 'object') {
         if (!isLocal) this.#probe(region, question.maxStaleMs, response.version);
         return { response, region };
       }
-      if (directory.cache.find(key)?.region === region) break;
+      // The leader is one of the silent replicas, and would need a majority too. A busy machine may only have delayed their answers.
+      if (response === 'silence' && time.remainingMs > maxReplicasMs) endMs = endOfShare();
+      else if (directory.cache.find(key)?.region === region) break;
     }
     return undefined;
   }
@@ -116,14 +122,14 @@ export class NearbyReplicas {
     return peer !== undefined && peer.storeId === this.#options.localStore?.storeId;
   }
 
-  /** Asks each replica once the one before has refused or is late. The first answer counts. */
+  /** Asks each replica once the one before has refused or is late. The first answer counts. `silence`: the time is over, and none has refused. */
   #race(
     peers: readonly metapb.Peer[],
     region: metapb.Region,
     question: ReplicaQuestion,
     time: CallTime,
     endMs: number,
-  ): Promise<kvrpcpb.NearbyReadResponse | undefined> {
+  ): Promise<kvrpcpb.NearbyReadResponse | 'silence' | undefined> {
     const { caller, directory, runtime } = this.#options;
     const { distances } = this.session;
     return new Promise((resolve, reject) => {
@@ -132,22 +138,23 @@ export class NearbyReplicas {
       let asked = 0;
       let open = 0;
       let isOver = false;
+      let wasRefused = false;
       let timer: TimerHandle | undefined;
       let leave: (() => void) | undefined;
-      const end = (response?: kvrpcpb.NearbyReadResponse): void => {
+      const end = (response?: kvrpcpb.NearbyReadResponse, isLate = false): void => {
         if (request !== undefined && !isOver) workload?.end(request, response !== undefined);
         isOver = true;
         timer?.cancel();
         leave?.();
-        resolve(response);
+        resolve(response ?? (!wasRefused && isLate ? 'silence' : undefined));
       };
       const askNext = (): void => {
         timer?.cancel();
         const leftMs = endMs - runtime.clock.monotonicMs();
         const peer = peers[asked];
         if (peer === undefined || leftMs <= 0) {
-          if (open === 0 || leftMs <= 0) end();
-          else timer = runtime.timers.after(leftMs, () => end());
+          if (open === 0 || leftMs <= 0) end(undefined, leftMs <= 0);
+          else timer = runtime.timers.after(leftMs, () => end(undefined, true));
           return;
         }
         asked += 1;
@@ -157,10 +164,11 @@ export class NearbyReplicas {
           distances.doubt(peer.storeId);
           askNext();
         });
-        const hear = (response: kvrpcpb.NearbyReadResponse | 'rejected' | undefined): void => {
+        const hear = (response: Heard): void => {
           open -= 1;
           if (isOver) return;
-          if (response !== undefined) end(response === 'rejected' ? undefined : response);
+          wasRefused ||= response === 'refused';
+          if (response !== undefined && response !== 'refused') end(response === 'rejected' ? undefined : response);
           else if (directory.cache.find(question.key)?.region !== region) end();
           else if (position === asked || open === 0) askNext();
         };
@@ -190,12 +198,7 @@ export class NearbyReplicas {
     }
   }
 
-  /** Resolves with `undefined` if another replica may do better, and with `rejected` for a request that none will take. */
-  async #send(
-    peer: metapb.Peer,
-    region: metapb.Region,
-    build: ReplicaQuestion['build'],
-  ): Promise<kvrpcpb.NearbyReadResponse | 'rejected' | undefined> {
+  async #send(peer: metapb.Peer, region: metapb.Region, build: ReplicaQuestion['build']): Promise<Heard> {
     const { channels, directory, runtime } = this.#options;
     const { distances, watermarks } = this.session;
     const { storeId } = peer;
@@ -219,7 +222,7 @@ export class NearbyReplicas {
     const { response } = outcome;
     if (response.regionError !== undefined) {
       this.#learn(response.regionError, peer, region);
-      return undefined;
+      return 'refused';
     }
     if (response.version > 0n) watermarks.note(response.watermark, sentAt, response.ageMs, request.maxStaleMs);
     const isSample = !response.hasWaited && (request.isProbe || request.get !== undefined);

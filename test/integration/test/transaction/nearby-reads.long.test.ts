@@ -154,6 +154,18 @@ test('a replica that is cut off answers until its snapshot is too old, and then 
   expect(reader.answers.map(({ storeId }) => storeId === follower.storeId)).toEqual([true, false]);
 });
 
+test('a read stays with replicas that are all late for a while, since the leader has no majority', async () => {
+  const { cluster, connect } = await start();
+  const bound = { maxStaleMs: 60_000 };
+  let lateUntilMs = 0;
+  const reader = connect('reader', { delayMs: () => (cluster.world.nowMs < lateUntilMs ? 3_000 : 0) });
+  await reader.warmUp(bound);
+  cluster.network.partition(cluster.nodes.map(({ storeId }) => [storeId]));
+  lateUntilMs = cluster.world.nowMs + 4_000;
+  expect(await reader.get('a', bound)).toBe(1);
+  expect(reader.others).toEqual([]);
+});
+
 test('a client reads its own writes, and its writes of other keys make no read wait', async () => {
   const { cluster, connect } = await start();
   const { answers, db, get, notes, warmUp } = connect('reader');
