@@ -68,7 +68,7 @@ export async function exportCopy(
     timestampMs,
     // Without the scheduler's word, any old version may have been collected.
     safePointMs: scheduler?.clusterId === undefined ? timestampMs : scheduler.gcSafePointMs,
-    leadHistory: scheduler?.leadHistory ?? [],
+    leadHistory: { stretches: scheduler?.leadHistory ?? [] },
     settings: wishes?.settings ?? [],
     schedulers: wishes?.schedulers ?? [],
   });

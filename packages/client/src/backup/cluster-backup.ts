@@ -122,7 +122,7 @@ async function headerOf(source: BackupSource, signal: AbortSignal): Promise<flot
     timeMs,
     timestampMs: tickOf(timestampIn(await times.allocateTimestamps(1, signal))),
     safePointMs: await times.getGcSafePoint(signal),
-    leadHistory: (await schedulerClient.getLeadHistory?.(signal)) ?? [],
+    leadHistory: { stretches: (await schedulerClient.getLeadHistory?.(signal)) ?? [] },
     ...(operators === undefined ? {} : await heritageOf(operators, signal)),
   });
 }

@@ -84,7 +84,8 @@ async function restoreFrom(
 
 /** A backup also has the versions that its database still kept. */
 function momentOf(header: flotillapb.BackupHeader, at: Date | undefined): SavedMoment {
-  const { leadHistory = [], safePointMs, timestampMs } = header;
+  const { safePointMs, timestampMs } = header;
+  const leadHistory = header.leadHistory?.stretches ?? [];
   const endMs = timeOfTick(leadHistory, timestampMs);
   const timeMs = at?.getTime() ?? endMs;
   if (timeMs === endMs) return { tick: timestampMs, timeMs };
