@@ -157,7 +157,7 @@ export class LeasingWorker<Value> implements QueueWorker {
         // The lease must not wait for a worker that keeps losing the race for new jobs.
         const onlyWrites = this.#isClosing || (this.#mustWrite && failures % 3 === 2);
         // A round reads the first jobs of the queue before it puts jobs back, and would take later jobs ahead of those.
-        await this.#round(!onlyWrites && !this.#runner.givesBack);
+        await this.#round(!onlyWrites && !this.#runner.givesBack, failures >= limits.conflictsBeforeLine);
         failures = 0;
         this.#reports.recovered();
       } catch (error) {
@@ -175,17 +175,17 @@ export class LeasingWorker<Value> implements QueueWorker {
     await this.#schedules.close();
   }
 
-  async #round(mayTake: boolean): Promise<void> {
+  async #round(mayTake: boolean, waitsInLine: boolean): Promise<void> {
     const permit = mayTake ? await this.#store.acquire() : undefined;
     const startMs = this.#clock.localMs();
     const offered = mayTake ? this.#offered(startMs) : undefined;
-    const plan = this.#plan(mayTake, offered?.offer);
+    const plan = this.#plan(mayTake, waitsInLine, offered?.offer);
     const play = (edit: QueueEdit) => playRound(edit, plan);
     if (plan.slots + plan.prefetch > 0) this.#mayFindJobs = false;
     let result: RoundResult;
     try {
       result = await (offered === undefined
-        ? this.#store.edit(play, { attempts: 1 })
+        ? this.#store.edit(play, { attempts: waitsInLine ? 2 : 1 })
         : this.#store.editForOffer(offered.offer, (edit) => this.#lease.mainKey(edit), play));
     } catch (error) {
       const isUnknown = error instanceof TransactionError && error.code === 'outcomeUnknown';
@@ -213,7 +213,7 @@ export class LeasingWorker<Value> implements QueueWorker {
     return sinceMs === undefined ? undefined : { offer, sinceMs };
   }
 
-  #plan(mayTake: boolean, offer: JobOffer | undefined): RoundPlan {
+  #plan(mayTake: boolean, waitsInLine: boolean, offer: JobOffer | undefined): RoundPlan {
     const runner = this.#runner;
     const { attempts, concurrency, leaseMs, rate } = this.#settings;
     const { from, looksAtLeases, mayFindPoisonJob } = this.#poller.beginRound(offer !== undefined);
@@ -232,6 +232,7 @@ export class LeasingWorker<Value> implements QueueWorker {
       renews: this.#renews,
       isUncertain: this.#unknownOutcomes !== undefined,
       looksAtLeases,
+      waitsInLine,
       offer,
       onUnreadable: (error) => this.#reports.passedOver(error),
       from,

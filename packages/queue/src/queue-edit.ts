@@ -1,4 +1,4 @@
-import type { Collection, TransactionCollection, WholeTransaction } from '@flotilla/collection';
+import type { Collection, CollectionShape, TransactionCollection, WholeTransaction } from '@flotilla/collection';
 import { durationOf, ticksIn, timeOf } from '@flotilla/txn-format';
 import { type DueJob, type DueRecord, isBundle, isSoundBundle, isSoundDue, jobsIn, runsOf } from './job-bundles.ts';
 import type { JobError } from './queue-calls.ts';
@@ -31,6 +31,7 @@ import { Tally } from './queue-tally.ts';
 export interface QueueCollections {
   readonly records: Collection<string>;
   readonly values: Collection<Uint8Array>;
+  readonly shape: Pick<CollectionShape<unknown, string>, 'storedKey'>;
   /** Called for each transaction that writes a record below `count/`. */
   readonly onCounted: () => void;
   /** How far a timestamp of about now is ahead of calendar time. */
@@ -75,6 +76,12 @@ export class QueueEdit {
   finishWith(step: () => Promise<void>): void {
     this.#tx.beforeCommit(this.#finish);
     this.#lastStep = step;
+  }
+
+  /** Notes that the transaction chooses among the records of `due/` from one place up to another, which is left out. */
+  noteChoice(from: string, to: string): void {
+    const { shape } = this.#collections;
+    this.#tx.noteChoice({ start: shape.storedKey(prefixOf.due + from), end: shape.storedKey(prefixOf.due + to) });
   }
 
   /** The number of the transaction's next job. */

@@ -10,7 +10,7 @@ import { type LeaseLook, putReplacement, returnLostJobs } from './lost-jobs.ts';
 import type { LeaseRecords, OwnLease } from './own-lease.ts';
 import type { JobError, Rate } from './queue-calls.ts';
 import type { QueueEdit } from './queue-edit.ts';
-import { type HeldJob, idAt, prefixOf, survived, type Whereabouts } from './queue-records.ts';
+import { firstPlaceAt, type HeldJob, idAt, prefixOf, survived, type Whereabouts } from './queue-records.ts';
 import { RateWindow } from './rate-window.ts';
 import { readShards, type Shards, soleShard } from './worker-shards.ts';
 
@@ -37,6 +37,8 @@ export interface RoundPlan extends ChoicePlan {
   readonly isUncertain: boolean;
   /** Whether the round returns the jobs of dead workers. */
   readonly looksAtLeases: boolean;
+  /** Whether the round runs once more if it loses, with the records that it has read to itself. */
+  readonly waitsInLine: boolean;
   /** The one job that the round takes, without a look at the queue. */
   readonly offer: JobOffer | undefined;
   readonly onUnreadable: (error: Error) => void;
@@ -108,6 +110,7 @@ async function candidatesOf(edit: QueueEdit, plan: RoundPlan): Promise<Candidate
   if (plan.offer !== undefined) return { due: [plan.offer.record], next: undefined, poison: undefined };
   if (plan.slots + plan.prefetch <= 0) return undefined;
   const candidates = await readCandidates(edit, plan);
+  if (plan.waitsInLine) edit.noteChoice(plan.from, candidates.next ?? firstPlaceAt(edit.nowMs + 1));
   return { ...candidates, due: await deferEarlyJobs(edit, candidates.due, plan.scanLimit) };
 }
 

@@ -5,7 +5,7 @@ import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts
 import type { BytePair } from './byte-pair.ts';
 import { CallTime } from './call-time.ts';
 import type { Claim } from './claim.ts';
-import type { UsedKeys } from './claimed-keys.ts';
+import type { ReadRange, UsedKeys } from './claimed-keys.ts';
 import type { ClientDependencies, CommitBasis, KeptSchemaVersions } from './client-dependencies.ts';
 import { Committer } from './committer.ts';
 import { lostTo } from './contention-errors.ts';
@@ -105,6 +105,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   readonly #claim: Claim | undefined;
   /** The key that `getForUpdate` did not get. */
   #wanted: Uint8Array | undefined;
+  #choice: ReadRange | undefined;
   #state: TransactionState = { type: 'active' };
 
   constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, deps: ClientDependencies) {
@@ -195,6 +196,14 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#use();
     this.#refuseFixed();
     this.#presumed.add(key, pair, name);
+  }
+
+  /**
+   * Names the range from which the transaction has chosen the keys that it writes. Its next run may choose others, and so claims the whole
+   * range. The commit does not check the range. This is for the client's own layers.
+   */
+  noteChoice(range: ReadRange): void {
+    this.#choice = range;
   }
 
   /** Has the upkeep of indexes read everything, because presumptions have just failed. */
@@ -351,7 +360,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const written = this.#wanted === undefined ? this.ownKeys : [...this.ownKeys, this.#wanted];
     // A scan that stops early may stop elsewhere each time. If the part that was read did not suffice, the whole range is claimed.
     const ranges = this.#claim === undefined ? this.#checked?.ranges : this.#checked?.askedRanges;
-    return { written, read: this.#checked?.keys, ranges };
+    const read = this.#checked?.keys;
+    return { written, read, ranges: this.#choice === undefined ? ranges : [...(ranges ?? []), this.#choice] };
   }
 
   get hasRead(): boolean {

@@ -1,6 +1,7 @@
 import { TestCluster } from '@flotilla/test-harness';
 import type { Job } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
+import { intercepting } from './faulty-channels.ts';
 import { empty, never, pass, processOf } from './queue-processes.ts';
 
 /** The keys of the queue's collection, apart from its counts. */
@@ -58,6 +59,29 @@ test.each(['resolves', 'throws', 'dies'])(
     queue.work(handler);
     await pass(cluster, 3_000);
     expect([jobs.length, await cluster.run(queue.counts()), await keysLeft(cluster)]).toEqual([1, empty, []]);
+  },
+);
+
+test.each(['named', 'bundled'])(
+  'a worker begins %s jobs in their order while the first ones are removed',
+  async (kind) => {
+    await using cluster = await TestCluster.start(1);
+    const { timers } = cluster.clock;
+    const { queue } = processOf(cluster, 'client');
+    const values = Array.from({ length: 200 }, (_, at) => String(1_000 + at));
+    const ids = await cluster.run(
+      queue.addMany(values.map((value) => ({ value, id: kind === 'named' ? value : undefined }))),
+    );
+    // Two jobs are removed during each round.
+    const through = intercepting('KvPrewrite', (send) => timers.sleep(30).then(send));
+    const ran: string[] = [];
+    const removals = ids.slice(0, 150).map((id, at) => timers.sleep(15 * at).then(() => queue.remove(id)));
+    processOf(cluster, 'worker', { through }).queue.work(({ value }) => ran.push(value), { concurrency: 2 });
+    await pass(cluster, 1_000);
+    expect(ran.length).toBeGreaterThan(0);
+    const isRemoved = await cluster.run(Promise.all(removals));
+    await pass(cluster, 5_000);
+    expect(ran).toEqual(values.filter((_, at) => isRemoved[at] !== true));
   },
 );
 
