@@ -81,7 +81,7 @@ export class JobLedger {
   readonly #accounts = new Map<string, Account>();
   readonly #runsById = new Map<string, Run[]>();
   readonly #startsMs: number[] = [];
-  readonly #idsOfOccurrences = new Map<number, string>();
+  readonly #idsOfOccurrences = new Map<string, string>();
 
   constructor(nowMs: () => number, rate: Rate | undefined) {
     this.#nowMs = nowMs;
@@ -142,7 +142,7 @@ export class JobLedger {
   }
 
   /** Notes that the job of a schedule's occurrence begins. */
-  occurring(occurrence: number, id: string): void {
+  occurring(occurrence: string, id: string): void {
     this.#noteStart();
     if ((this.#idsOfOccurrences.get(occurrence) ?? id) !== id) this.complaints.push('an occurrence has added two jobs');
     this.counts.occurrences = this.#idsOfOccurrences.set(occurrence, id).size;

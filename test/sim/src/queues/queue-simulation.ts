@@ -16,6 +16,8 @@ import { RestartingOracle } from './restarting-oracle.ts';
 import { TaskWorker, tickCron, tickTask } from './task-worker.ts';
 
 const collectionName = queueCollectionPrefix + queueName;
+/** Workers race for so many occurrences by a lock. */
+const crowdOfSchedules = ['tick', 'tack', 'teck', 'tock', 'tuck', 'tyck'];
 const limitMs = 240_000;
 /** Workers go on standing still for this long after the other faults. Where scans take a request for each key, that keeps costing them their leases. */
 const standstillsMs = 15_000;
@@ -43,6 +45,7 @@ class QueueUsers implements SimulationExtension {
   #regions!: CollectionRegions;
   #oracle!: RestartingOracle;
   #settings!: WorkOptions<Task> & { readonly attempts: number };
+  #schedules: readonly string[] = [];
   #beganMs = 0;
   #lives = 0;
   #isEnding = false;
@@ -68,7 +71,9 @@ class QueueUsers implements SimulationExtension {
     this.#regions = new CollectionRegions(context, collectionName);
     this.#ledger = new JobLedger(() => world.nowMs, rate);
     this.#producers = [producer('shop'), producer('office')];
-    await cluster.run(this.#producers[0].queue.schedule('tick', { cron: tickCron }, tickTask));
+    this.#schedules = random.fraction() < 0.25 ? crowdOfSchedules : ['tick'];
+    for (const name of this.#schedules)
+      await cluster.run(this.#producers[0].queue.schedule(name, { cron: tickCron }, { ...tickTask, padding: name }));
     for (let count = 0; count < 3; count += 1) this.#beginLife();
   }
 
@@ -102,7 +107,7 @@ class QueueUsers implements SimulationExtension {
 
   async #finish(): Promise<void> {
     const [producer, other] = this.#producers;
-    await this.#stopSchedule();
+    for (const name of this.#schedules) await this.#stopSchedule(name);
     await this.#untilDrained();
     this.#isEnding = true;
     await Promise.all([...this.#workers].map(([life, worker]) => Promise.race([worker.close(), life.died])));
@@ -139,7 +144,7 @@ class QueueUsers implements SimulationExtension {
   }
 
   /** The schedule has to add a job once the faults are over. A dead worker's locks may still fail a call. */
-  async #stopSchedule(): Promise<void> {
+  async #stopSchedule(name: string): Promise<void> {
     const { clock, world } = this.#cluster;
     const ticks = this.#ledger.counts.occurrences;
     for (const endMs = world.nowMs + limitMs; world.nowMs < endMs; await clock.timers.sleep(1_000)) {
@@ -147,7 +152,7 @@ class QueueUsers implements SimulationExtension {
       if (world.nowMs > endMs - limitMs + standstillsMs)
         for (const life of this.#workers.keys()) life.mayStandStill = false;
       if (this.#ledger.counts.occurrences === ticks) continue;
-      if ((await this.#producers[0].queue.unschedule('tick').catch(() => undefined)) !== undefined) return;
+      if ((await this.#producers[0].queue.unschedule(name).catch(() => undefined)) !== undefined) return;
     }
     throw new ViolationError('the schedule adds no more jobs');
   }

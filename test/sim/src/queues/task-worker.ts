@@ -2,9 +2,9 @@ import type { SimulatedRuntime, Timers } from '@flotilla/runtime';
 import { PermanentError, type RunningJob, TransactionError } from '@flotilla/transaction';
 import { type JobLedger, postponeMs, type Task, type Witness } from './job-ledger.ts';
 
-/** The value of the schedule's jobs. */
+/** The value of the schedules' jobs, with the name of the schedule as its padding. */
 export const tickTask: Task = { name: 'tick', ms: 0, throws: 0, padding: '' };
-/** The schedule's pattern. */
+/** The pattern of the schedules. */
 export const tickCron = '*/2 * * * * *';
 const tickMs = 2_000;
 
@@ -45,10 +45,10 @@ export class TaskWorker implements Witness {
 
   async handle(job: RunningJob<Task>): Promise<void> {
     const process = this.#process;
-    const { ms, name, quirk, throws } = job.value;
+    const { ms, name, padding, quirk, throws } = job.value;
     // The code of a dead process goes on up to its next timer.
     if (process?.isDead() === true) return new Promise(() => {});
-    if (name === tickTask.name) return this.#ledger.occurring(occurrenceOf(job.id), job.id);
+    if (name === tickTask.name) return this.#ledger.occurring(`${padding} ${occurrenceOf(job.id)}`, job.id);
     const end = this.#ledger.running({ ...job }, this);
     const isFirstCall = this.#ledger.callsOf(name) === 1;
     const blocked = quirk === 'blocksWorker' && isFirstCall ? process : undefined;
