@@ -108,6 +108,7 @@ export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
       onResult: () => {},
       onFailure: ({ task, code, cause }) => {
         // What is left behind is collected with the next compaction, or after the next start.
+        if (code === 'workerClosed') return;
         logger.warn('log entries could not be deleted', { regionId: task.regionId, code, error: cause });
       },
     },
