@@ -1,3 +1,4 @@
+import { takeBackStep } from '@flotilla/transaction';
 import { expect, onTestFinished, test } from 'vitest';
 import { CommandBench } from '../run-command.ts';
 import { openMemoryTransactions } from '../transaction/memory-transactions.ts';
@@ -13,6 +14,7 @@ test('the command that the error names takes an unfinished step back, and no oth
   const steps = { 1: () => {}, 2: () => Promise.reject(new Error('no')) };
   await expect(client.migrate(steps, { name: 'shop' })).rejects.toThrow('no');
   expect([await run('migration take-back 2'), await run('migration take-back 1 --name shop')]).toEqual([65, 65]);
+  await expect(takeBackStep(client, 2, { name: 'shpo' })).rejects.toThrow(/no migration with the name .shpo. has run/);
   expect(await run(await namedCommand())).toBe(0);
   expect(await earlier()).toEqual({ version: 1, ran: [] });
 

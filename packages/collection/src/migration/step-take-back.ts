@@ -1,5 +1,5 @@
 import { TransactionError } from '@flotilla/txn-client';
-import { type CollectionCallOptions, invalid } from '../call-options.ts';
+import { type CollectionCallOptions, invalid, shown } from '../call-options.ts';
 import type { CollectionFactory } from '../collection-calls.ts';
 import { collectionPrefix, defaultName, standing, stateOf, stateWith } from './migration-state.ts';
 
@@ -24,8 +24,10 @@ export async function takeBackStep(
   const records = client.collection(collectionPrefix + name);
   const entry = await records.getEntry('state', { signal, timeoutMs });
   const state = stateOf(records.name, entry?.value);
-  if (entry === undefined || state.begun?.step !== step)
-    throw invalid(`only an unfinished step can be taken back, and step ${step} is none: ${standing(state)}`);
+  if (entry === undefined || state.begun?.step !== step) {
+    const cause = entry === undefined ? `no migration with the name ${shown(name)} has run` : standing(state);
+    throw invalid(`only an unfinished step can be taken back, and step ${step} is none: ${cause}`);
+  }
   if (state.begun.lease !== undefined && !force)
     throw new TransactionError('conflict', `step ${step} is running, or its process was killed`);
   const before = stateWith(state.done, undefined, state.compatible);
