@@ -63,6 +63,8 @@ async function rotWhileDown(context: FaultContext, node: TestNode, random: Rando
   if (isTruncation) await pass(context, random.integer(100, 5_000));
   if (node.store !== undefined) cutNode(context, node, random);
   await pass(context, random.integer(1, 1_000));
+  // An earlier crash of the node may end with a start just now.
+  if (node.store !== undefined || context.opening.has(node)) return;
   const harm = downDamages[random.integer(0, downDamages.length)] ?? damageLog;
   const found = isTruncation ? truncateLog(node, image) : harm(node, random);
   if (found !== undefined) losses.damage(node, found.what);
