@@ -93,7 +93,10 @@ export class CutRig {
       await sleep(2);
       if (turn % 25 !== 0) continue;
       const ended = processes.find(({ hasEnded }) => hasEnded);
-      if (ended !== undefined) return `${ended.name} ended before the cut`;
+      if (ended !== undefined) {
+        const { code, signal } = await ended.ended;
+        return `${ended.name} ended before the cut, with ${signal ?? `the exit code ${code}`}`;
+      }
       const acknowledged = parseJournal(readFileSync(this.#journalPath, 'utf8')).filter((line) => line.isAcknowledged);
       if (acknowledged.length >= wanted) break;
       if (acknowledged.length > progress.acknowledged) {
