@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
@@ -55,7 +56,9 @@ export const compiler = join(modules, 'typescript', 'bin', 'tsc');
  */
 export async function buildRelease(number: ReleaseNumber): Promise<Release | undefined> {
   const commit = commits[number];
-  const root = join(modules, '.cache', 'flotilla-releases', commit);
+  // A build's links are absolute. In a checkout that was moved they lead nowhere, and Node would give the release the present packages.
+  const place = createHash('sha256').update(checkoutRoot).digest('hex').slice(0, 8);
+  const root = join(modules, '.cache', 'flotilla-releases', `${commit}-${place}`);
   if (!existsSync(root)) {
     try {
       await git(['cat-file', '-e', `${commit}^{commit}`]);
