@@ -76,8 +76,8 @@ test('only the caches of the four newest sets of flags stay, and nothing of a ki
   const ofMain = async () => (await readdir(bundles)).filter((name) => name.startsWith('main.js.v'));
   await writeFile(join(bundles, 'main.js.v18.0.0-1.cache.77.tmp'), '');
   const written: string[] = [];
-  for (const heapMb of [500, 501, 502, 503, 504]) {
-    await run("import 'flotilla';", {}, [`--max-old-space-size=${heapMb}`]);
+  for (const stackKb of [900, 901, 902, 903, 904]) {
+    await run("import 'flotilla';", {}, [`--stack-size=${stackKb}`]);
     written.push(...(await ofMain()).filter((name) => name.endsWith('.cache') && !written.includes(name)));
   }
   expect(written).toHaveLength(5);

@@ -31,7 +31,7 @@ const leastCachedBytes = 4_096;
 const writeAfterMs = 2_000;
 /** A cache gathers the code of this many runs. A first run mostly creates its database, and so misses the code that opens an existing one. */
 const gatheredRuns = 2;
-/** A bundle keeps the caches of so many versions of Node and sets of flags. A program whose heap's size varies would get a new one at each start. */
+/** A bundle keeps the caches of so many versions of Node and sets of flags. On Node 20, a program whose heap's size varies would get a new one at each start. */
 const keptCaches = 4;
 /** Enters the stamp and the source checksum, so that a file with another layout is replaced. */
 const layout = 2;
