@@ -193,7 +193,9 @@ function plan() {
     const onThisNode = { name: 'main job', run: () => mainJob('main job', process.execPath) };
     return { first, seeds: [], shared: [...groupJobs(), onThisNode, onOtherNodes], quiet: [], last: [] };
   }
-  const endToEndArgs = ['--root', endToEndProject, '--maxWorkers=2', `--exclude=**/${basename(loneTests.npmStart)}`];
+  // The release check runs several pieces side by side, and counts one worker for each.
+  const workers = options.only === undefined ? ['--maxWorkers=2'] : oneWorker();
+  const endToEndArgs = ['--root', endToEndProject, ...workers, `--exclude=**/${basename(loneTests.npmStart)}`];
   const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', isSoak ? '20' : '4'];
   const withSignals = (name, action) => job(name, process.platform === 'win32' ? () => withoutSignals(name) : action);
   return {
