@@ -1,3 +1,5 @@
+import { isStoredFamily } from '@flotilla/engine';
+
 /** Names one snapshot of a region: its content is determined by these three. */
 export interface SnapshotKey {
   readonly regionId: number;
@@ -7,7 +9,7 @@ export interface SnapshotKey {
   readonly direction: 'gen' | 'rev';
 }
 
-const namePattern = /^(gen|rev)_(\d{1,16})_(\d{1,16})_(\d{1,16})_(default|write|lock|meta)$/;
+const namePattern = /^(gen|rev)_(\d{1,16})_(\d{1,16})_(\d{1,16})_([a-z]+)$/;
 
 /** The common beginning of the names of a snapshot's files. */
 export function snapshotName(key: SnapshotKey): string {
@@ -28,7 +30,8 @@ export function metaFileName(key: SnapshotKey): string {
 export function parseSnapshotFileName(name: string): SnapshotKey | undefined {
   const match = namePattern.exec(name);
   if (match === null) return undefined;
-  const [, direction, regionId, term, index] = match;
+  const [, direction, regionId, term, index, part = ''] = match;
+  if (part !== 'meta' && !isStoredFamily(part)) return undefined;
   return {
     direction: direction === 'gen' ? 'gen' : 'rev',
     regionId: Number(regionId),

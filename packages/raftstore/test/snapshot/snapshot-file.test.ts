@@ -1,3 +1,4 @@
+import { storedFamilies } from '@flotilla/engine';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -49,7 +50,7 @@ describe('a snapshot file', () => {
 
 describe('the name of a snapshot file', () => {
   it('tells which snapshot it belongs to, and is no path', () => {
-    for (const name of [familyFileName(key, 'write'), metaFileName(key)])
+    for (const name of [...storedFamilies.map((family) => familyFileName(key, family)), metaFileName(key)])
       expect(parseSnapshotFileName(name)).toEqual(key);
     for (const name of [
       'gen_1_2_3_../../etc',

@@ -1,3 +1,4 @@
+import { storedFamilies } from '@flotilla/engine';
 import { TestCluster } from '@flotilla/test-harness';
 import { describe, expect, it } from 'vitest';
 import { expectWhole, smallLog, withLaggard } from './laggard.ts';
@@ -24,6 +25,17 @@ describe('a store that has fallen behind the log', () => {
     for (let number = 0; number < 30; number += 1) await cluster.put(`more${number}`, 'x');
     await cluster.world.advance(5_000);
     for (const node of cluster.nodes) expect(await node.snapshots.list()).toEqual([]);
+    await cluster.close();
+  });
+
+  it('collects the one file that an interrupted removal has left, of any column family', async () => {
+    const { cluster, laggard } = await withLaggard();
+    for (const [place, family] of storedFamilies.entries()) {
+      const file = await cluster.run(laggard.snapshots.create(`gen_999_1_${place}_${family}`));
+      await cluster.run(file.commit());
+    }
+    await cluster.world.advance(5_000);
+    expect(laggard.snapshots.names()).toEqual([]);
     await cluster.close();
   });
 });
