@@ -83,9 +83,9 @@ export class ChaosRun {
       this.#say(`starting ${nodes} nodes and a scheduler in ${this.#world.directory}`);
       for (const member of cluster.members) members.ensureRunning(member);
       await this.#unlessAborted(cluster.startAll(startLimitMs));
+      reshaping = await Reshaping.begin(cluster.schedulerAddress, nodes, this.#runtime);
       const started = await this.#startClients(cluster);
       workload = started.workload;
-      reshaping = await Reshaping.begin(cluster.schedulerAddress, nodes, this.#runtime);
       await this.#makeFaults(members, workload);
       return await this.#finish(cluster, workload, reshaping, started.originMs);
     } finally {

@@ -44,6 +44,7 @@ export class Reshaping {
     this.#timer = runtime.timers.every(1_000, () => void this.#listOperators().catch(() => {}));
   }
 
+  /** Call this before the first client begins: a region that has had load by then would not merge, and neither would its parts. */
   static async begin(schedulerAddress: string, nodes: number, runtime: Runtime): Promise<Reshaping> {
     const config = { requestTimeoutMs: 10_000 };
     const client = await OperatorClient.connect({ endpoints: [schedulerAddress], runtime, config });
