@@ -141,9 +141,15 @@ export class JobLedger {
     this.#accountOf(name).mayBeRetried = true;
   }
 
+  /** The number of a schedule's occurrences whose jobs have begun. */
+  occurrencesOf(schedule: string): number {
+    return [...this.#idsOfOccurrences.keys()].filter((occurrence) => occurrence.startsWith(`${schedule} `)).length;
+  }
+
   /** Notes that the job of a schedule's occurrence begins. */
-  occurring(occurrence: string, id: string): void {
+  occurring(schedule: string, time: number, id: string): void {
     this.#noteStart();
+    const occurrence = `${schedule} ${time}`;
     if ((this.#idsOfOccurrences.get(occurrence) ?? id) !== id) this.complaints.push('an occurrence has added two jobs');
     this.counts.occurrences = this.#idsOfOccurrences.set(occurrence, id).size;
   }

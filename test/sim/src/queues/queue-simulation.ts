@@ -146,12 +146,12 @@ class QueueUsers implements SimulationExtension {
   /** The schedule has to add a job once the faults are over. A dead worker's locks may still fail a call. */
   async #stopSchedule(name: string): Promise<void> {
     const { clock, world } = this.#cluster;
-    const ticks = this.#ledger.counts.occurrences;
+    const ticks = this.#ledger.occurrencesOf(name);
     for (const endMs = world.nowMs + limitMs; world.nowMs < endMs; await clock.timers.sleep(1_000)) {
       this.#throwComplaint();
       if (world.nowMs > endMs - limitMs + standstillsMs)
         for (const life of this.#workers.keys()) life.mayStandStill = false;
-      if (this.#ledger.counts.occurrences === ticks) continue;
+      if (this.#ledger.occurrencesOf(name) === ticks) continue;
       if ((await this.#producers[0].queue.unschedule(name).catch(() => undefined)) !== undefined) return;
     }
     throw new ViolationError('the schedule adds no more jobs');

@@ -48,7 +48,7 @@ export class TaskWorker implements Witness {
     const { ms, name, padding, quirk, throws } = job.value;
     // The code of a dead process goes on up to its next timer.
     if (process?.isDead() === true) return new Promise(() => {});
-    if (name === tickTask.name) return this.#ledger.occurring(`${padding} ${occurrenceOf(job.id)}`, job.id);
+    if (name === tickTask.name) return this.#ledger.occurring(padding, occurrenceOf(job.id), job.id);
     const end = this.#ledger.running({ ...job }, this);
     const isFirstCall = this.#ledger.callsOf(name) === 1;
     const blocked = quirk === 'blocksWorker' && isFirstCall ? process : undefined;
