@@ -157,7 +157,7 @@ export class LeasingWorker<Value> implements QueueWorker {
         // The lease must not wait for a worker that keeps losing the race for new jobs.
         const onlyWrites = this.#isClosing || (this.#mustWrite && failures % 3 === 2);
         // A round reads the first jobs of the queue before it puts jobs back, and would take later jobs ahead of those.
-        await this.#round(!onlyWrites && !this.#runner.givesBack, failures >= limits.conflictsBeforeLine);
+        await this.#round(!onlyWrites && !this.#runner.givesBack, failures >= limits.failuresBeforeLine);
         failures = 0;
         this.#reports.recovered();
       } catch (error) {

@@ -57,7 +57,7 @@ export const limits = {
   maxTakenBytes: 32 * 1024 * 1024, // The values that a round reads for free slots, beyond the first.
   maxClockReadingLeases: 6, // A round without a timestamp counts on from a reading of the clocks that is at most so many leases old.
   conflictsWithoutPause: 2,
-  conflictsBeforeLine: 3, // Then a round waits in line. Shards part workers from each other, but not from calls that change the first jobs.
+  failuresBeforeLine: 3, // After so many failed rounds in a row, a round waits in line. Shards do not help against calls that change the first jobs.
   deathsOfPoisonJob: 2, // A job is not taken for poison before so many workers in a row have died with it.
   maxPoisonCrowd: 16, // Jobs that were lost among more than these are not taken for poison before their attempts are used up.
   closingGraceMs: 5_000, // For the handlers when a client closes, and for a closed worker's last records.

@@ -37,7 +37,7 @@ export interface RoundPlan extends ChoicePlan {
   readonly isUncertain: boolean;
   /** Whether the round returns the jobs of dead workers. */
   readonly looksAtLeases: boolean;
-  /** Whether the round runs once more if it loses, with the records that it has read to itself. */
+  /** Whether the round, after a conflict, claims the range of jobs that it has read and runs once more. */
   readonly waitsInLine: boolean;
   /** The one job that the round takes, without a look at the queue. */
   readonly offer: JobOffer | undefined;
