@@ -38,6 +38,7 @@ export { copyBytes, copyToBuffer, withOwnBytes } from './own-bytes.ts';
 export { createPinoLogger, type LogDestination, type PinoLoggerOptions } from './pino-logger.ts';
 export type { Random } from './random.ts';
 export { rangeFlawOf } from './range-flaw.ts';
+export { realNextTick } from './real-timers.ts';
 export { type Look, pauseAfter, poll, type RepeatPlan, type RetryPlan, repeat, retry, retryPolicies } from './retry.ts';
 export { runBounded } from './run-bounded.ts';
 export type { Runtime } from './runtime.ts';

@@ -78,3 +78,8 @@ function findRealTimers(): TimerSource {
 
 /** Timers that follow real time, whatever a test has faked before or after this module was loaded. */
 export const realTimers: TimerSource = findRealTimers();
+
+/** `process.nextTick`, which Jest's fake timers replace too. Where the fake came first, the callback waits for a turn of the event loop. */
+export const realNextTick: (callback: () => void) => void = isFake(process.nextTick)
+  ? realTimers.setImmediate
+  : process.nextTick;

@@ -1,5 +1,5 @@
 import { assertDelay } from './delay.ts';
-import { type LoopTimer, realTimers, type TimerSource } from './real-timers.ts';
+import { type LoopTimer, realNextTick, realTimers, type TimerSource } from './real-timers.ts';
 import { sleepOn } from './sleep.ts';
 import type { TimerHandle, Timers } from './timers.ts';
 
@@ -52,7 +52,7 @@ export function createSystemTimers({ source = globalTimers, unref = false }: Sys
     },
     afterContinuations: (callback) => {
       // Node empties the queue of continuations before it runs a tick that one of them has added.
-      void Promise.resolve().then(() => process.nextTick(callback));
+      void Promise.resolve().then(() => realNextTick(callback));
     },
     sleep: (delayMs, signal) => sleepOn(after, delayMs, signal),
   };

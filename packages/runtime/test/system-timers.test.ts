@@ -77,6 +77,23 @@ describe('createSystemTimers', () => {
     expect(activeTimers()).toBe(before);
   });
 
+  it('runs a callback after continuations although a test has faked nextTick', async () => {
+    const callback = vi.fn();
+    const { nextTick } = process;
+    // The test runner needs its own ticks.
+    const fake = vi.spyOn(process, 'nextTick').mockImplementation((tick, ...args) => {
+      if (tick !== callback) nextTick(tick, ...args);
+    });
+    try {
+      const timers = createSystemTimers();
+      timers.afterContinuations(callback);
+      await new Promise<void>((resolve) => timers.defer(resolve));
+      expect(callback).toHaveBeenCalledOnce();
+    } finally {
+      fake.mockRestore();
+    }
+  });
+
   it('waits out delays that setTimeout cannot, and can cancel them on the way', () => {
     vi.useFakeTimers();
     try {

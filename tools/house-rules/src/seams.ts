@@ -2,6 +2,7 @@ import type { Rule, Violation } from './tree.ts';
 
 const forbidden: readonly (readonly [RegExp, string])[] = [
   [/(?<![.\w])set(?:Timeout|Interval|Immediate)\(|\bAbortSignal\.timeout\(/, 'arms a timer of its own; take Timers'],
+  [/\bprocess\.nextTick\(|\bqueueMicrotask\(/, "stops under Jest's fake timers; take realNextTick or a promise"],
   [/\bDate\.now\(|new Date\(\)|\bperformance\.now\(|process\.hrtime/, 'reads a clock of its own; take Clock'],
   [/\bMath\.random\(|\brandomUUID\(|\brandomBytes\(/, 'draws chance of its own; take Random'],
   [/\bprocess\.(?:exit|on|env|argv)\b/, 'touches process-wide state; only apps do'],

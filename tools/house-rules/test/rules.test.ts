@@ -159,6 +159,10 @@ describe('seams', () => {
     }
     expect(check('seams', [source('timers.setTimeout(f, 1);\n')])).toEqual([]);
   });
+
+  it.each(['process.nextTick(f)', 'queueMicrotask(f)'])('refuses %s, which Jest fakes', (text) => {
+    expect(check('seams', [source(`${text};\n`)])).toHaveLength(1);
+  });
 });
 
 describe('hygiene', () => {

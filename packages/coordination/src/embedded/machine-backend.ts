@@ -155,7 +155,7 @@ export class MachineBackend implements CoordinationBackend {
       ended: () => {
         // It may end while it is made, by a signal that has aborted.
         isEnded = true;
-        queueMicrotask(() => this.#watches.delete(watch));
+        void Promise.resolve().then(() => this.#watches.delete(watch));
       },
     });
     if (this.#isClosed) void watch.close();

@@ -39,6 +39,19 @@ test.each([':memory:', './${runner}-${when}'])('in %s', async (directory) => {
 }, 120_000);
 `;
 
+/** Jest also fakes `process.nextTick`, behind which a node gathers its answers. */
+const servingTest = (when: string, port: number | undefined) => `
+test('a node answers other clients', async () => {
+  jest.useFakeTimers();
+  const db = await open('./serving-${when}', { listen: '127.0.0.1:${port}' });
+  const client = await require('flotilla').connect('127.0.0.1:${port}');
+  await Promise.all(['a', 'b', 'c'].map((key) => client.collection('keys').put(key, 1)));
+  assert.deepEqual(await db.collection('keys').getMany(['a', 'c']), [1, 1]);
+  await client.close();
+  await db.close();
+}, 120_000);
+`;
+
 const jestTests = `
 const { open, TransactionError } = require('flotilla');
 
@@ -68,7 +81,7 @@ test('Jest runs tests in its default mode, also with fake timers', async ({ skip
   const [port] = await findFreePorts(1);
   await project.write('jest/realm.test.js', jestTests.replace('PORT', String(port)));
   for (const when of ['before', 'after'])
-    await project.write(`jest/${when}.test.js`, fakingTests('jest', when, 'require'));
+    await project.write(`jest/${when}.test.js`, fakingTests('jest', when, 'require') + servingTest(when, port));
   expect(await project.run('jest', '--runInBand', '--roots', 'jest')).toEqual({ code: 0, output: '' });
 }, 300_000);
 

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { asBuffer, callOpening, encodeFrame, flotillapb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, realNextTick } from '@flotilla/runtime';
 import type { Identity } from '@flotilla/security';
 import { PacedCalls } from '../answer-budget.ts';
 import { decodeRequest } from '../grpc/grpc-service.ts';
@@ -57,7 +57,7 @@ export function createCallProtocol(options: CallProtocolOptions): PortProtocol {
           // Calls that came together, such as requests for timestamps, mostly end together, and then share a write.
           if (open > 0 && socket.writableCorked === 0) {
             socket.cork();
-            process.nextTick(() => socket.uncork());
+            realNextTick(() => socket.uncork());
           }
           socket.write(encodeFrame(flotillapb.CommandAnswer, flotillapb.CommandAnswer.create(answer)));
           adjustFlow();

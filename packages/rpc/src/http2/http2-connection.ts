@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { type Timers, TransientMap } from '@flotilla/runtime';
+import { realNextTick, type Timers, TransientMap } from '@flotilla/runtime';
 import { checkFrameHead, checkPriority, headerBlockOf, ProtocolError, readSettings, unpadded } from './frame-rules.ts';
 import { HeaderDecoder } from './header-decoder.ts';
 import { HeaderError } from './hpack-reader.ts';
@@ -297,7 +297,7 @@ export class Http2Connection implements StreamConnection {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     // Behind everything that this turn of the event loop has to answer.
-    process.nextTick(() => this.#flush());
+    realNextTick(() => this.#flush());
   }
 
   #flush(): void {

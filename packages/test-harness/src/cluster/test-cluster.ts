@@ -434,7 +434,7 @@ export class TestCluster implements AsyncDisposable {
     const strike = (hops: number): void => {
       if (run.isOver) return;
       if (hops > 0) {
-        queueMicrotask(() => strike(hops - 1));
+        void Promise.resolve().then(() => strike(hops - 1));
         return;
       }
       hasStruck = true;
