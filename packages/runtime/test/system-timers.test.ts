@@ -86,7 +86,7 @@ describe('createSystemTimers', () => {
     });
     try {
       const timers = createSystemTimers();
-      timers.afterContinuations(callback);
+      timers.afterContinuations?.(callback);
       await new Promise<void>((resolve) => timers.defer(resolve));
       expect(callback).toHaveBeenCalledOnce();
     } finally {
