@@ -39,14 +39,14 @@ test.each([':memory:', './${runner}-${when}'])('in %s', async (directory) => {
 }, 120_000);
 `;
 
-/** Jest also fakes `process.nextTick`, behind which a node gathers its answers. */
-const servingTest = (when: string, port: number | undefined) => `
-test('a node answers other clients', async () => {
-  jest.useFakeTimers();
-  const db = await open('./serving-${when}', { listen: '127.0.0.1:${port}' });
-  const client = await require('flotilla').connect('127.0.0.1:${port}');
+const connectingTest = `
+jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
+const { connect, open } = require('flotilla');
+test("calls over the network work with the manual's setting", async () => {
+  const db = await open('./serving', { listen: '127.0.0.1:PORT' });
+  const client = await connect('127.0.0.1:PORT');
   await Promise.all(['a', 'b', 'c'].map((key) => client.collection('keys').put(key, 1)));
-  assert.deepEqual(await db.collection('keys').getMany(['a', 'c']), [1, 1]);
+  expect(await db.collection('keys').getMany(['a', 'c'])).toEqual([1, 1]);
   await client.close();
   await db.close();
 }, 120_000);
@@ -80,8 +80,9 @@ test('Jest runs tests in its default mode, also with fake timers', async ({ skip
   if (obstacle !== undefined) skip(obstacle);
   const [port] = await findFreePorts(1);
   await project.write('jest/realm.test.js', jestTests.replace('PORT', String(port)));
+  await project.write('jest/connecting.test.js', connectingTest.replaceAll('PORT', String(port)));
   for (const when of ['before', 'after'])
-    await project.write(`jest/${when}.test.js`, fakingTests('jest', when, 'require') + servingTest(when, port));
+    await project.write(`jest/${when}.test.js`, fakingTests('jest', when, 'require'));
   expect(await project.run('jest', '--runInBand', '--roots', 'jest')).toEqual({ code: 0, output: '' });
 }, 300_000);
 
