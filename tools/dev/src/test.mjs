@@ -43,10 +43,11 @@ process.env.FLOTILLA_SOAK = isSoak ? '1' : '0';
 /** Further `node` programs on which the installed package has to do its main job, separated as in `PATH`. */
 const otherNodes = (process.env.FLOTILLA_OTHER_NODES ?? '').split(delimiter).filter(Boolean);
 const endToEndProject = join(root, 'test', 'e2e');
-/** `npm start` replaces the built files, and the contract of discovery has cases that run by the real clock. */
+/** `npm start` replaces the built files. The contract of discovery and the benchmark of bursts run by the real clock. */
 const loneTests = {
   npmStart: 'test/e2e/test/npm-start.test.ts',
   discovery: 'apps/discovery/test/conformance.soak.test.ts',
+  bursts: 'tools/bench/test/bursts.soak.test.ts',
 };
 const seedsTest = 'test/sim/test/seeds.test.ts';
 /** `.ci/run` tells how long it has worked before this run. */
@@ -161,7 +162,7 @@ function filesJob(name, args, folders, apart = []) {
 }
 
 function groupJobs() {
-  const apart = [loneTests.discovery, ...(isThorough ? [seedsTest] : [])];
+  const apart = [loneTests.discovery, loneTests.bursts, ...(isThorough ? [seedsTest] : [])];
   return testGroups().map(({ name, folders, nodeFlags }) =>
     filesJob(name, [...oneWorker(nodeFlags), ...apart.map((file) => `--exclude=${file}`)], folders, apart),
   );
