@@ -21,9 +21,9 @@ export interface RestorePlan {
   readonly doubt?: string | undefined;
 }
 
-/** A moment, and the earliest time that a clock has shown after the moment's era. Any later time of the era may have been wrong. */
+/** A moment, and the times from which clocks have run after the moment's era. Any time of the era after one of them may have been wrong. */
 interface Search extends Moment {
-  readonly setBackToMs: number;
+  readonly laterStartsMs: readonly number[];
 }
 
 /** The clocks of two machines may differ by this much. */
@@ -39,14 +39,14 @@ const leadToleranceMs = 500;
  * @throws {BackupError} `noSuchTime`, or `backupDamaged` for a file that the time needs.
  */
 export async function planRestore(catalog: ArchiveCatalog, atMs: number, nowMs: number): Promise<RestorePlan> {
-  if (atMs === Number.POSITIVE_INFINITY) return planIn(catalog, { era: wholeArchive, atMs, setBackToMs: atMs });
+  if (atMs === Number.POSITIVE_INFINITY) return planIn(catalog, { era: wholeArchive, atMs, laterStartsMs: [] });
   const eras = await erasOf(catalog);
   const latest = eras.at(-1) as Era;
   const found: (Search & { readonly plan: RestorePlan })[] = [];
   let refusal: unknown;
   for (const era of erasFor(eras, atMs, nowMs)) {
     const laterMs = eras.filter(({ first }) => first > era.first).map(({ fromMs }) => fromMs);
-    const search = { era, atMs, setBackToMs: laterMs.reduce((a, b) => Math.min(a, b), nowMs + clockMarginMs) };
+    const search = { era, atMs, laterStartsMs: [...laterMs, nowMs + clockMarginMs] };
     try {
       found.push({ ...search, plan: await planIn(catalog, search) });
     } catch (error) {
@@ -56,13 +56,13 @@ export async function planRestore(catalog: ArchiveCatalog, atMs: number, nowMs: 
   }
   const [best, next] = found.sort((a, b) => b.plan.timeMs - a.plan.timeMs);
   if (best === undefined) throw refusal;
-  const { era, plan, setBackToMs } = best;
+  const { era, laterStartsMs, plan } = best;
   const time = formatTime(atMs);
   let doubt = plan.doubt;
   if (plan.timeMs < atMs) doubt ??= era === latest ? undefined : unplacedText(atMs, plan.timeMs);
   else if (next?.plan.timeMs === atMs)
     doubt = `the clock of the archive's writer was set back and has shown ${time} more than once; this is the state of the last time`;
-  else if (setBackToMs <= atMs)
+  else if (laterStartsMs.some((startMs) => startMs <= atMs))
     doubt = `the clock of the archive's writer was set back after it had shown ${time}, so it may have been wrong then`;
   return { ...plan, doubt };
 }
@@ -160,10 +160,10 @@ async function mayHaveServedAfter({ files, head }: ArchiveCatalog, end: ChangeFi
 }
 
 /** Whether the writer's clock and the timestamps have both run evenly from one mark to the next, as far as anything tells. */
-function isSteady(before: Mark, after: Mark, { setBackToMs }: Search): boolean {
+function isSteady(before: Mark, after: Mark, { laterStartsMs }: Search): boolean {
   const passedMs = after.timeMs - before.timeMs;
   const grownMs = leadOf(after) - leadOf(before);
-  const isContradicted = before.timeMs < setBackToMs && setBackToMs < after.timeMs;
+  const isContradicted = laterStartsMs.some((startMs) => before.timeMs < startMs && startMs < after.timeMs);
   return !isContradicted && grownMs <= leadToleranceMs && grownMs >= -leadToleranceMs - passedMs * shrinkShare;
 }
 
