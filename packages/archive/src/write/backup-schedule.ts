@@ -80,7 +80,7 @@ export class BackupSchedule {
         }
         await removeOldFiles(this.#parts, this.#shelf, { known, steadyMs: log.steadyMs ?? 0 });
         await this.#shelf.findChainEnds(head?.chain ?? known.sequence + 1);
-        if (head !== undefined) await removeLeftovers(files, this.#shelf, head.sequence);
+        if (head !== undefined) await removeLeftovers(files, this.#shelf, head.sequence, () => log.confirm());
       }),
     );
     throw signal.reason;

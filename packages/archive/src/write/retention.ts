@@ -41,11 +41,23 @@ export async function removeOldFiles(parts: SessionParts, shelf: BackupShelf, ba
   }
 }
 
-/** Removes the parts of backups that were never completed, and the signals from before `head`. Only the archive's writer may. */
-export async function removeLeftovers(files: ArchiveFiles, shelf: BackupShelf, head: number): Promise<void> {
-  const begun = await files.begunBackups();
+/**
+ * Removes the parts of backups that were never completed, and the signals from before `head`, the writer's last file.
+ *
+ * A successor's backup that is under way looks just like such parts. That of another database has a base after `head`. That of this
+ * database's next writer is kept out by `confirm`, which fails for a writer that was deposed before the parts were listed.
+ */
+export async function removeLeftovers(
+  files: ArchiveFiles,
+  shelf: BackupShelf,
+  head: number,
+  confirm: () => Promise<void>,
+): Promise<void> {
+  const begun = (await files.begunBackups()).filter((name) => baseSequenceOf(name) <= head);
   const names = await shelf.names();
-  for (const name of begun) if (!names.includes(name) && !shelf.own.has(name)) await removeParts(files, name);
+  const left = begun.filter((name) => !names.includes(name) && !shelf.own.has(name));
+  if (left.length > 0) await confirm();
+  for (const name of left) await removeParts(files, name);
   for (const name of await files.signals()) {
     if (!name.startsWith(knockFileOf()) || name < knockFileOf(head)) await files.remove(name);
   }
