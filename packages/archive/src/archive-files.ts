@@ -2,7 +2,7 @@ import { hasCode, type Runtime, retry, retryPolicies } from '@flotilla/runtime';
 import { type Environment, placeOf } from './archive-settings.ts';
 import { type BackupError, isBackupError } from './backup-error.ts';
 import { type ArchiveKey, readKeyFile } from './format/archive-key.ts';
-import { damagedFile, missingFile, seal, unseal } from './format/envelope.ts';
+import { damagedFile, type FileIdentity, missingFile, seal, unseal } from './format/envelope.ts';
 import { type ChangeFile, decodeChangeFile, decodeJson, type Manifest } from './format/file-content.ts';
 import {
   changeFileOf,
@@ -21,6 +21,8 @@ import { DirectoryTarget } from './target/directory-target.ts';
 export interface ArchiveAccess {
   readonly target: ArchiveTarget;
   readonly key?: ArchiveKey | undefined;
+  /** From this size on, another thread compresses a file. A simulation gives `Infinity`, because virtual time waits for no thread. */
+  readonly inlineBytes?: number | undefined;
 }
 
 /** Reads the key file, and makes the target. Nothing is sent. @throws {BackupError} `invalidSetting`. */
@@ -81,7 +83,7 @@ export class ArchiveFiles {
 
   /** The bytes of a file with some content, for `create`. */
   seal(name: string, content: Uint8Array): Promise<Uint8Array> {
-    return seal(content, { name, url: this.url, key: this.#access.key });
+    return seal(content, this.#identityOf(name));
   }
 
   /** Resolves with false if another writer has a file of this name. The call may be repeated with the same bytes. */
@@ -102,7 +104,7 @@ export class ArchiveFiles {
 
   /** The content of a file that has to be there. */
   async read(name: string): Promise<Buffer> {
-    const file = { name, url: this.url, key: this.#access.key };
+    const file = this.#identityOf(name);
     const copy = await this.kept?.read(name);
     const ofCopy = copy && (await unseal(copy, file).catch(() => undefined));
     if (ofCopy !== undefined) return ofCopy;
@@ -174,6 +176,11 @@ export class ArchiveFiles {
   async missingPartsOf({ name, parts }: Manifest): Promise<string[]> {
     const present = new Set(await this.partsOf(name));
     return Array.from({ length: parts }, (_, part) => partFileOf(name, part)).filter((file) => !present.has(file));
+  }
+
+  #identityOf(name: string): FileIdentity {
+    const { inlineBytes, key } = this.#access;
+    return { name, url: this.url, key, inlineBytes };
   }
 
   async #namesIn(folder: string): Promise<string[]> {

@@ -22,6 +22,8 @@ export interface FileIdentity {
   /** The archive's URL. */
   readonly url: string;
   readonly key: ArchiveKey | undefined;
+  /** As in `ArchiveAccess`. */
+  readonly inlineBytes?: number | undefined;
 }
 
 const firstLine = Buffer.from('FLOTILLA ARCHIVE\n');
@@ -37,14 +39,14 @@ const nonce = Buffer.alloc(12);
 /** Far more than a file has. */
 const maxContentBytes = 256 * 1024 * 1024;
 /** Less than this is not worth the way to another thread. */
-const inlineBytes = 32 * 1024;
+const defaultInlineBytes = 32 * 1024;
 
 /** The bytes of a file with the given content. */
-export async function seal(content: Uint8Array, { key, name }: FileIdentity): Promise<Buffer> {
+export async function seal(content: Uint8Array, { inlineBytes, key, name }: FileIdentity): Promise<Buffer> {
   const head = Buffer.alloc(key === undefined ? plainHeadBytes : encryptedHeadBytes);
   firstLine.copy(head);
   head.writeUInt16BE(archiveFormat, formatAt);
-  const compressed = await compress(content);
+  const compressed = await compress(content, inlineBytes);
   if (key === undefined) return withChecksum(name, [head, compressed]);
   head[isEncryptedAt] = 1;
   key.fingerprint.copy(head, plainHeadBytes);
@@ -70,8 +72,9 @@ export async function unseal(stored: Uint8Array, file: FileIdentity): Promise<Bu
   const refusal = keyRefusal(bytes, file);
   if (refusal !== undefined) throw new BackupError('wrongKey', refusal);
   try {
-    const { key, name } = file;
-    return await decompress(key ? decrypt(bytes.subarray(0, end), key, name) : bytes.subarray(plainHeadBytes, end));
+    const { inlineBytes, key, name } = file;
+    const compressed = key ? decrypt(bytes.subarray(0, end), key, name) : bytes.subarray(plainHeadBytes, end);
+    return await decompress(compressed, inlineBytes);
   } catch {
     throw damagedFile(file, 'its content was changed');
   }
@@ -119,13 +122,13 @@ function withChecksum(name: string, pieces: readonly Uint8Array[]): Buffer {
   return Buffer.concat([...pieces, end]);
 }
 
-async function compress(content: Uint8Array): Promise<Buffer> {
+async function compress(content: Uint8Array, inlineBytes = defaultInlineBytes): Promise<Buffer> {
   const params = { [constants.BROTLI_PARAM_QUALITY]: 1 };
   if (content.length < inlineBytes) return brotliCompressSync(content, { params });
   return promisify(brotliCompress)(content, { params, chunkSize: 1024 * 1024 });
 }
 
-async function decompress(compressed: Uint8Array): Promise<Buffer> {
+async function decompress(compressed: Uint8Array, inlineBytes = defaultInlineBytes): Promise<Buffer> {
   const maxOutputLength = maxContentBytes;
   if (compressed.length < inlineBytes) return brotliDecompressSync(compressed, { maxOutputLength });
   return promisify(brotliDecompress)(compressed, { maxOutputLength, chunkSize: 1024 * 1024 });

@@ -41,6 +41,7 @@ export class SimulatedArchive {
     this.#random = random;
     this.access = {
       target: this.target,
+      inlineBytes: Number.POSITIVE_INFINITY,
       key: limits === undefined && oneOf(0, 1) === 1 ? new ArchiveKey(Buffer.alloc(32, 7)) : undefined,
     };
     this.#limits = limits ?? {

@@ -4,7 +4,7 @@ import { type Random, type Timers, untilAborted } from '@flotilla/runtime';
 /** One archive that several machines use, with the faults of a bucket or a mount. */
 export class SharedTarget {
   readonly #target = new MemoryTarget();
-  readonly access: ArchiveAccess = { target: this.#target };
+  readonly access: ArchiveAccess = { target: this.#target, inlineBytes: Number.POSITIVE_INFINITY };
   isDown = false;
   refusesRemovals = false;
   /** The most files that the target takes. */
