@@ -160,9 +160,11 @@ class ArchivedBank implements SimulationExtension {
     if (problems.length > 0) throw new ViolationError(`the archive is not whole: ${problems.join('; ')}`);
     if (first === undefined) throw new ViolationError('the archive has no time that can be restored');
     this.counts['full backups'] = fullBackups.length;
-    this.counts.gaps = spans.length - 1;
+    const gaps = spans.slice(1).filter(({ follows }) => follows !== 'clockStep').length;
+    this.counts.gaps = gaps;
+    if (hasTrueClocks && gaps < spans.length - 1) throw new ViolationError('the archive shows a step of a true clock');
     if (this.#versionLifetimeMs !== undefined) return;
-    if (spans.length > 1) throw new ViolationError('the archive has a gap, although no old version was collected');
+    if (gaps > 0) throw new ViolationError('the archive has a gap, although no old version was collected');
     const lostMs = first.fromMs - Math.max(this.#startedMs, this.#nowMs - this.#keepMs);
     if (hasTrueClocks && lostMs > 0) throw new ViolationError(`the archive lacks the first ${lostMs} ms of "keep"`);
   }
