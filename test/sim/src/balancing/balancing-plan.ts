@@ -12,6 +12,12 @@ export const keyBytes = 50;
 /** Ticks last six seconds, which makes the hour of rest cheap. */
 const timeScale = 60;
 
+/** When the stores remove the files of snapshots. */
+export const snapshotGc: Pick<RaftStoreConfig, 'snapshotGcIntervalMs' | 'sentSnapshotMaxAgeMs'> = {
+  snapshotGcIntervalMs: defaultRaftStoreConfig.snapshotGcIntervalMs * timeScale,
+  sentSnapshotMaxAgeMs: defaultRaftStoreConfig.sentSnapshotMaxAgeMs * timeScale,
+};
+
 /** The faults of the other profiles that need no mock scheduler. */
 const faultKinds: readonly Disturbance[] = [
   'loss',
@@ -83,8 +89,7 @@ function drawStoreConfig(random: Random): RaftStoreConfig {
     splitCheckIntervalMs: 30_000,
     logGcIntervalMs: 30_000,
     diskCheckIntervalMs: 1_800_000,
-    snapshotGcIntervalMs: defaultRaftStoreConfig.snapshotGcIntervalMs * timeScale,
-    sentSnapshotMaxAgeMs: defaultRaftStoreConfig.sentSnapshotMaxAgeMs * timeScale,
+    ...snapshotGc,
     snapshotTransferTimeoutMs: 300_000,
     maxCommitWaitMs: 300_000,
     maxLeaderMissingMs: 600_000,

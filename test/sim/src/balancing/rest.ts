@@ -3,7 +3,7 @@ import { describeOperator, type OperatorRecord } from '@flotilla/scheduler-clien
 import { storedPeers, type TestCluster } from '@flotilla/test-harness';
 import { unrestOf } from '../unrest.ts';
 import { ViolationError } from '../violation-error.ts';
-import { replicas } from './balancing-plan.ts';
+import { replicas, snapshotGc } from './balancing-plan.ts';
 import { describeRegion } from './placement-watch.ts';
 import type { SchedulerProcess } from './scheduler-process.ts';
 
@@ -12,6 +12,8 @@ const settlingMs = 3_600_000;
 /** The time for which an idle cluster has to be without any operator. */
 const restMs = 3_600_000;
 const lookEveryMs = 60_000;
+/** The files of the last move's snapshot may outlast that work: one collection finds them, and a later one finds them old enough. */
+const filesStayMs = snapshotGc.sentSnapshotMaxAgeMs + 2 * snapshotGc.snapshotGcIntervalMs;
 
 /**
  * Lets time pass until the cluster has been whole and without an operator for an hour.
@@ -28,10 +30,12 @@ export async function awaitRest(cluster: TestCluster, scheduler: SchedulerProces
     const [latest] = scheduler.core.listOperators();
     const isBusy = latest !== undefined && latest.operator.id !== lastEndedId;
     if (latest?.endedAtMs !== undefined) lastEndedId = latest.operator.id;
-    const unrest = isBusy ? describeWork(latest) : (findFlaw(cluster, scheduler) ?? unrestUnder(cluster, scheduler)[0]);
-    if (unrest === undefined) continue;
+    const work = isBusy ? describeWork(latest) : findFlaw(cluster, scheduler);
+    const unrest = work === undefined ? unrestUnder(cluster, scheduler) : [work];
+    if (unrest.length === 0) continue;
     restingSinceMs = world.nowMs;
-    if (restingSinceMs > deadlineMs) throw new ViolationError(`rest: the cluster does not come to rest: ${unrest}`);
+    const late = unrest.find((one) => world.nowMs > deadlineMs + (one.includes('snapshot files') ? filesStayMs : 0));
+    if (late !== undefined) throw new ViolationError(`rest: the cluster does not come to rest: ${late}`);
   }
 }
 
