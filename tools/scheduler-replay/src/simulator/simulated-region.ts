@@ -71,7 +71,12 @@ export class SimulatedRegion {
     } else if (changePeer?.peer !== undefined) {
       const { peer, changeType } = changePeer;
       const isNew = changeType !== RemoveNode && !this.stores.includes(peer.storeId);
-      this.#begin(isNew ? Math.ceil(this.bytes / bytesPerTick) : 1, () => this.#changePeer(peer, changeType));
+      const proposer = this.leader;
+      this.#begin(isNew ? Math.ceil(this.bytes / bytesPerTick) : 1, () => {
+        // The proposer has died, and the peer that was to leave has been elected. Here the proposal is lost with its proposer.
+        const isLost = changeType === RemoveNode && this.leader !== proposer && this.leader === peer.storeId;
+        if (!isLost) this.#changePeer(peer, changeType);
+      });
     }
   }
 
