@@ -147,6 +147,7 @@ class NearbyUsers implements SimulationExtension {
   async #lag({ cluster, plan }: FaultContext, random: Random): Promise<void> {
     const { leader, region } = oneOf(random, cluster.scheduler.regions());
     const followers = region.peers.filter(({ id }) => id !== leader?.id);
+    if (followers.length === 0) return;
     this.#laggard = oneOf(random, followers);
     const node = cluster.nodeOf(this.#laggard?.storeId);
     if (node !== undefined && plan.active.has('clockJumps')) node.runtime.clock.jumpWall(-60_000);
