@@ -44,8 +44,8 @@ export async function removeOldFiles(parts: SessionParts, shelf: BackupShelf, ba
 /**
  * Removes the parts of backups that were never completed, and the signals from before `head`, the writer's last file.
  *
- * A successor's backup that is under way looks just like such parts. That of another database has a base after `head`. That of this
- * database's next writer is kept out by `confirm`, which fails for a writer that was deposed before the parts were listed.
+ * A successor's unfinished backup has to stay. If the successor is another database, that backup has a base after `head`. If the successor is
+ * this database's next writer, `confirm` fails, because this writer was deposed before the parts were listed.
  */
 export async function removeLeftovers(
   files: ArchiveFiles,
