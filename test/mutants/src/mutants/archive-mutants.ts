@@ -104,7 +104,7 @@ export const archiveMutants: readonly Mutant[] = [
     id: 'vanished-archive-begun-anew',
     description: 'a database begins a new archive where its mount is missing',
     profile,
-    edits: [{ module: 'archive/write/archive-claim', find: 'mayBeginAnew = false', replace: 'mayBeginAnew = true' }],
+    edits: [{ module: 'archive/write/archive-claim', find: '&& mayBeginAnew ?', replace: '?' }],
   },
   {
     id: 'clock-step-overlooked',
