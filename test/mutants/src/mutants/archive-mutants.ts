@@ -151,7 +151,7 @@ export const archiveMutants: readonly Mutant[] = [
   {
     id: 'archive-lost-at-merge',
     description: 'no node writes the archive after the region with its record has been merged into its neighbour',
-    profile: 'everything',
+    profile,
     edits: [{ module: 'archive/archive-keeper', find: 'Ledger.isBeingMerged(store)', replace: 'false' }],
   },
 ];

@@ -14,6 +14,7 @@ import { Life } from '../txn-life.ts';
 import { ViolationError } from '../violation-error.ts';
 import { simulateDays } from './days/days-simulation.ts';
 import { checkHandover, cutWriterOff } from './handover-check.ts';
+import { checkMerge } from './merge-check.ts';
 import { readState, restoredState, transactOf } from './restored-state.ts';
 import { SimulatedArchive, type TargetState } from './simulated-archive.ts';
 import { accountCount, accountKeyOf, type LedgerState, TransferLedger } from './transfer-ledger.ts';
@@ -49,6 +50,8 @@ class ArchivedBank implements SimulationExtension {
   readonly #versionLifetimeMs: number | undefined;
   /** In some seeds single nodes lose their way to the target. */
   readonly #cutsNodes: boolean;
+  /** In others the region with the archive's record is merged away in the end. */
+  readonly #mergesRecord: boolean;
   readonly #answers = new TxnAnswers();
   #cluster!: TestCluster;
   #archive!: SimulatedArchive;
@@ -61,6 +64,7 @@ class ArchivedBank implements SimulationExtension {
     this.#keepMs = seed % 3 === 0 ? 12_000 : 86_400_000;
     this.#versionLifetimeMs = seed % 4 === 0 ? 2_000 : undefined;
     this.#cutsNodes = seed % 6 === 5;
+    this.#mergesRecord = seed % 6 === 2;
   }
 
   async prepare({ cluster }: FaultContext): Promise<void> {
@@ -110,6 +114,7 @@ class ArchivedBank implements SimulationExtension {
       await this.#flush();
       await checkHandover(cluster, this.#archive, () => cluster.run(this.#ledger.transfer(transact, random), limitMs));
     }
+    if (this.#mergesRecord) await checkMerge(cluster, this.#archive);
     const last = await cluster.run(readState(this.#clients[0] as Client), limitMs);
     await this.#flush();
     const endMs = this.#nowMs;

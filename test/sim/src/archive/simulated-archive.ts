@@ -13,6 +13,9 @@ export type TargetState = 'well' | 'down' | 'slow' | 'late' | 'unanswered';
 /** How one node alone misses the target. An `empty` one sees an empty place that takes no changes, as without its mount. */
 export type Cut = 'refused' | 'hanging' | 'empty';
 
+/** The key of the archive's record. The leader of its region writes the archive. */
+export const recordKey = Buffer.from('b archive');
+
 const orderLimitMs = 60_000;
 const requestTimeoutMs = 10_000;
 
@@ -65,7 +68,7 @@ export class SimulatedArchive {
 
   /** The stores that could lead the region with the archive's record. */
   get voterIds(): number[] {
-    const peers = this.#cluster.scheduler.getRegion(Buffer.from('b archive'))?.region.peers ?? [];
+    const peers = this.#cluster.scheduler.getRegion(recordKey)?.region.peers ?? [];
     return peers.filter(mayLead).map(({ storeId }) => storeId);
   }
 
