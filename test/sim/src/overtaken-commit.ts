@@ -55,7 +55,12 @@ async function overtake(context: FaultContext): Promise<void> {
     doubt: (storeId) => inner.doubt(storeId),
     close: () => inner.close(),
   });
-  const writer = cluster.createTransactionClient('overtaken writer', { config, through });
+  // A timestamp that the new leader fetches lies after the read anyway. One that the writer has fetched does not.
+  const leaderTimestamps = plan.seed % 2 === 0;
+  const writer = cluster.createTransactionClient('overtaken writer', {
+    config: { ...config, leaderTimestamps },
+    through,
+  });
   try {
     await writer.transaction(async (tx) => tx.put(key, (await tx.get(key)) ?? 'first'));
     await (await overtaking)?.readAgain();
