@@ -132,7 +132,7 @@ function linesOf(row: Row, name: string, measured: readonly Round[], smallest?: 
   const lines = [`  ${row.title}: ${name} ${shown('own')}${hasSqlite ? `, SQLite ${shown('sqlite')}` : ''}`];
   if (hasSqlite) {
     const ratio = median(measured.map((one) => figureOf([one], 'sqlite', 'wallUs') / figureOf([one], 'own', 'wallUs')));
-    lines.push(`    ${ratio.toFixed(2)} × SQLite; the goal of ${row.goal} is ${verdictOf(ratio >= 0.9 * row.goal)}`);
+    lines.push(`    ${ratio.toFixed(2)} × SQLite; the goal of ${row.goal} is ${verdictOf(ratio >= row.goal)}`);
   }
   if (smallest !== undefined) {
     const growth = figureOf(measured, 'own', 'cpuUs') / figureOf(smallest, 'own', 'cpuUs');

@@ -114,7 +114,7 @@ async function compare(row: Row, own: EmbeddedStore[], peers: EmbeddedStore[], o
   for (const { rates, store } of results.slice(0, own.length)) {
     const ratio = median(rates.map((rate, round) => rate / (rival.rates[round] as number)));
     const goal = row.factor * (store.name === 'collection' ? collectionShare : 1);
-    const verdict = ratio >= 0.9 * goal ? 'met' : 'missed';
+    const verdict = ratio >= goal ? 'met' : 'missed';
     lines.push(
       `  ${store.name}: ${ratio.toFixed(2)} × ${rival.store.name}; the goal of ${goal.toFixed(1)} is ${verdict}`,
     );

@@ -169,7 +169,7 @@ function lineOf(title: string, costs: Costs, baseTitle: string, base: Costs | un
   const own = `${title}: ${shown(median(costs))} of CPU`;
   if (base === undefined) return own;
   const ratio = median(costs.map((cost, round) => cost / (base[round] as number)));
-  const verdict = ratio <= 1.1 * goal ? 'met' : 'missed';
+  const verdict = ratio <= goal ? 'met' : 'missed';
   return `${own}, ${ratio.toFixed(2)} × ${baseTitle} (${shown(median(base))}); the goal of ${goal} is ${verdict}`;
 }
 
