@@ -29,6 +29,8 @@ export class CertificateFiles implements Certificates {
   #current: CheckedSet;
   /** The stamp that the files had before they were last read. */
   #stamp: string | undefined;
+  /** Reads are numbered as they begin, so that a slow one does not undo a later one. */
+  readonly #reads = { begun: 0, inUse: 0 };
   #warnedAtMs = Number.NEGATIVE_INFINITY;
   /** Why the files could not be used when they were last looked at, and how often in a row that was so. */
   #failure = { reason: '', times: 0 };
@@ -62,8 +64,12 @@ export class CertificateFiles implements Certificates {
   /** Looks at the files now, rather than within seconds. */
   async refresh(): Promise<void> {
     const { clock, logger } = this.#world;
+    this.#reads.begun += 1;
+    const read = this.#reads.begun;
     try {
       const next = await readCertificates(this.place, clock.wallMs());
+      if (read < this.#reads.inUse) return;
+      this.#reads.inUse = read;
       this.#failure = { reason: '', times: 0 };
       if (!isSame(next, this.#current)) this.#use(next);
     } catch (error) {

@@ -93,7 +93,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     const refusal = refusals.get(request.raw.socket);
     if (refusal === undefined || openPaths.includes(request.routeOptions.url ?? '')) return;
     audit.note('refusal', 'nobody', { from: request.ip, reason: refusal });
-    return reply.code(403).type('text/plain; charset=utf-8').send(`${refusal}\n`);
+    // Only a new connection shows whether the certificates have been mended.
+    return reply.code(403).header('connection', 'close').type('text/plain; charset=utf-8').send(`${refusal}\n`);
   });
   app.get('/livez', async (_request, reply) => reply.type('text/plain').send('ok\n'));
   app.get('/readyz', async (_request, reply) => {

@@ -1,11 +1,24 @@
-import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { cp, mkdtemp, open, rm } from 'node:fs/promises';
+import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DiscoveryServer } from '@flotilla/discovery';
 import { schedulerpb } from '@flotilla/protocol';
+import { Connection } from '@flotilla/rpc/client';
 import { createMemoryLogger, createSystemRuntime, type Runtime } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
-import { CertificateFiles } from '@flotilla/security';
-import { defaultServerConfig, type GrpcServer, serveUnary, startGrpcServer, undecoded } from '@flotilla/server';
+import { CertificateFiles, createClusterAgent } from '@flotilla/security';
+import {
+  defaultServerConfig,
+  type GrpcServer,
+  serveUnary,
+  startGrpcServer,
+  startHttpServer,
+  undecoded,
+} from '@flotilla/server';
+import { Registry } from 'prom-client';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { until } from '../../../../packages/test-harness/test/until.ts';
 import { CertificateDirectory } from '../../src/certificate/certificate-directory.ts';
@@ -49,6 +62,14 @@ async function issue(
     identity.type === 'node' ? 'node' : 'root',
     await issueCertificate(await home.readAuthority(), wish),
   );
+}
+
+/** Adds an authority that signs from now on, as `flotilla cert init --renew` does. Resolves with its certificate. */
+async function addAuthority(home: CertificateDirectory): Promise<string> {
+  const { certificate } = await home.readAuthority();
+  const next = await createAuthority(day(-9), day(9));
+  await home.write('ca', { ...next, certificate: `${next.certificate}\n${certificate}` });
+  return next.certificate;
 }
 
 /** The runtime of a process with certificates, which may have expired since it began. */
@@ -169,51 +190,153 @@ function still({ daysLeft, place }: CertificateFiles) {
   return { daysLeft, place, follow: () => () => {} };
 }
 
-test('certificates and authorities are exchanged under load without a lost call', async () => {
-  const home = await makeCluster('rotated');
-  const ofServer = await runtimeWith('rotated', 'node');
-  const ofClient = await runtimeWith('rotated', 'node');
-  const { address } = await serve(ofServer);
-  const lasting = await connect(address, ofClient);
-  let isOver = false;
-  let calls = 0;
-  const callers = Array.from({ length: 8 }, async () => {
-    while (!isOver) {
-      await lasting.allocId();
-      calls += 1;
-    }
-  });
-  const newcomers = (async () => {
-    while (!isOver) {
-      const client = await connect(address, ofClient);
-      await client.allocId();
-      await client.close();
-      calls += 1;
-    }
-  })();
-  const exchange = async (change: () => Promise<void>): Promise<void> => {
-    const before = calls;
-    await change();
-    await Promise.all([ofServer.certificates.refresh(), ofClient.certificates.refresh()]);
-    await until(() => calls >= before + 50);
-  };
-  const first = ofServer.certificates.current;
-  await exchange(() => issue(home, node, loopback));
-  // A certificate whose key has not come yet is not used.
-  await exchange(() => cp(join(directory, 'foreign', 'node.crt'), join(home.path, 'node.crt')));
-  const { certificate } = await home.readAuthority();
-  await exchange(async () => {
-    const next = await createAuthority(day(-9), day(9));
-    await home.write('ca', { ...next, certificate: `${next.certificate}\n${certificate}` });
+test.for(['client', 'server'])(
+  'certificates and authorities are exchanged under load without a lost call, the %s first',
+  async (order) => {
+    const name = `rotated-${order}`;
+    const home = await makeCluster(name);
+    const ofServer = await runtimeWith(name, 'node');
+    const ofClient = await runtimeWith(name, 'node');
+    const { address } = await serve(ofServer);
+    const lasting = await connect(address, ofClient);
+    let isOver = false;
+    let calls = 0;
+    let connections = 0;
+    const callers = Array.from({ length: 8 }, async () => {
+      while (!isOver) {
+        await lasting.allocId();
+        calls += 1;
+      }
+    });
+    const newcomers = (async () => {
+      while (!isOver) {
+        const client = await connect(address, ofClient);
+        await client.allocId();
+        await client.close();
+        connections += 1;
+      }
+    })();
+    const load = Promise.all([...callers, newcomers]);
+    /** The second of the connections has begun after this call. */
+    const goOn = (): Promise<unknown> => {
+      const wanted = { calls: calls + 50, connections: connections + 2 };
+      return Promise.race([load, until(() => calls >= wanted.calls && connections >= wanted.connections)]);
+    };
+    // Each process finds the new files at a time of its own.
+    const exchange = async (change: () => Promise<unknown>): Promise<void> => {
+      await change();
+      for (const { certificates } of order === 'client' ? [ofClient, ofServer] : [ofServer, ofClient]) {
+        await certificates.refresh();
+        await goOn();
+      }
+    };
+    await exchange(() => issue(home, node, loopback));
+    // A certificate whose key has not come yet is not used.
+    await exchange(() => cp(join(directory, 'foreign', 'node.crt'), join(home.path, 'node.crt')));
+    await exchange(() => issue(home, node, loopback));
+    // The manual's three steps: all trust the new authority before any shows a certificate of it.
+    let authority = '';
+    await exchange(async () => {
+      authority = await addAuthority(home);
+    });
+    await exchange(() => issue(home, node, loopback));
+    await exchange(() => home.writeTrust(authority));
+    isOver = true;
+    await load;
+    for (const { certificates } of [ofServer, ofClient])
+      expect(String(certificates.current.authorities)).toBe(authority);
+    await lasting.close();
+  },
+);
+
+describe('a client that goes on calling after a refusal is served once the port trusts its authority', () => {
+  /** A client that has the certificate of a new authority before the server has that authority. */
+  async function tooEarly(name: string) {
+    const home = await makeCluster(`${name}-client`);
+    await cp(home.path, join(directory, `${name}-server`), { recursive: true });
+    await addAuthority(home);
     await issue(home, node, loopback);
+    const ofServer = await runtimeWith(`${name}-server`, 'node');
+    const trust = async (): Promise<void> => {
+      await cp(join(home.path, 'ca.crt'), join(ofServer.certificates.place.directory, 'ca.crt'));
+      await ofServer.certificates.refresh();
+    };
+    return { ofClient: await runtimeWith(`${name}-client`, 'node'), ofServer, trust };
+  }
+
+  /** Asks for the status of a page over one connection, for as long as the server keeps that open. */
+  function browse(port: number, runtime: Runtime): () => Promise<number> {
+    const agent = createClusterAgent(runtime, { keepAlive: true, maxSockets: 1 });
+    onTestFinished(() => agent.destroy());
+    return async () => {
+      const [response] = await once(get({ host: '127.0.0.1', port, path: '/metrics', agent }), 'response');
+      await once(response.resume(), 'end');
+      return response.statusCode;
+    };
+  }
+
+  test('by gRPC', async () => {
+    const { ofClient, ofServer, trust } = await tooEarly('grpc');
+    const { address } = await serve(ofServer);
+    const patience = { connectTimeoutMs: 60_000, keepaliveTimeMs: 60_000, keepaliveTimeoutMs: 60_000 };
+    const connection = new Connection({ address, clusterId: undefined, ...patience, runtime: ofClient });
+    onTestFinished(() => connection.close());
+    const ask = () =>
+      connection.call(Scheduler.getMembers, schedulerpb.GetMembersRequest.create(), { timeoutMs: 60_000 });
+    expect(await ask()).toMatchObject({
+      type: 'refused',
+      cause: { details: expect.stringContaining('not signed by') },
+    });
+    await trust();
+    await until(async () => (await ask()).type === 'answered');
   });
-  await exchange(async () =>
-    home.writeTrust((await home.readAuthority()).certificate.split(certificate.slice(0, 80))[0]!),
-  );
-  isOver = true;
-  await Promise.all([...callers, newcomers]);
-  expect(ofServer.certificates.current.authorities.equals(first.authorities)).toBe(false);
-  await lasting.close();
+
+  test("by a node's HTTP port", async () => {
+    const { ofClient, ofServer, trust } = await tooEarly('http');
+    const server = await startHttpServer({
+      ...{ listen: '127.0.0.1:0', registry: new Registry(), runtime: ofServer },
+      readiness: () => ({ isReady: true, reasons: [] }),
+      status: () => ({}),
+    });
+    onTestFinished(() => server.close());
+    const ask = browse(server.address.port, ofClient);
+    expect(await ask()).toBe(403);
+    await trust();
+    expect(await ask()).toBe(200);
+  });
+
+  test('by the registry', async () => {
+    const { ofClient, ofServer, trust } = await tooEarly('registry');
+    const server = new DiscoveryServer({
+      ...{ host: '127.0.0.1', port: 0, runtime: ofServer },
+      handleOther: (_request, response) => response.end(),
+    });
+    onTestFinished(() => server.close());
+    const ask = browse(await server.listen(), ofClient);
+    expect(await ask()).toBe(403);
+    await trust();
+    expect(await ask()).toBe(200);
+  });
+});
+
+test.skipIf(process.platform === 'win32')('a slow read of the former files does not undo a later one', async () => {
+  const home = await makeCluster('slow');
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { certificates } = await runtimeWith('slow', 'node');
+  const former = certificates.current;
+  // The key is read last, and a pipe in its place holds the reader up.
+  const keyPath = join(home.path, 'node.key');
+  await rm(keyPath);
+  execFileSync('mkfifo', [keyPath]);
+  const slow = certificates.refresh();
+  const pipe = await open(keyPath, 'w');
+  await issue(home, node, loopback);
+  await certificates.refresh();
+  await pipe.writeFile(former.key);
+  await pipe.close();
+  await slow;
+  expect(String(certificates.current.certificate)).toBe(await home.read('node'));
 });
 
 test('files are read again only when they have changed', async () => {

@@ -150,7 +150,8 @@ export class DiscoveryServer {
     const refusal = this.#refusals.get(request.socket);
     // Probes have no certificate.
     if (refusal !== undefined && url !== '/livez' && url !== '/readyz') {
-      response.writeHead(403, { 'content-type': 'text/plain; charset=utf-8' }).end(`${refusal}\n`);
+      // Only a new connection shows whether the certificates have been mended.
+      response.writeHead(403, { 'content-type': 'text/plain; charset=utf-8', connection: 'close' }).end(`${refusal}\n`);
       return;
     }
     if (!url.startsWith(prefix)) {
