@@ -13,7 +13,7 @@ const running = new Map<string, ProcessUnderTest>();
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'flotilla-tls-'));
-  ports = await findFreePorts(8);
+  ports = await findFreePorts(9);
   for (const args of [['init'], ['node', '--host', 'db1']]) {
     expect(await flotilla('cert', ...args)).toMatchObject({ code: 0 });
   }
@@ -84,6 +84,24 @@ test('it goes on without one of its nodes, which comes back with a new certifica
     const { summary } = JSON.parse((await flotilla('region', 'hash', '--all', '--json')).output.toString());
     return summary.different === 0 && summary.unknown === 0;
   });
+});
+
+test('an instance is registered with a registry that has certificates', async () => {
+  const registry = new ProcessUnderTest('registry', [
+    ...[programs.discovery, '--certs', certs()],
+    ...['--listen', address(8), '--node', address(8)],
+  ]);
+  running.set('registry', registry);
+  const discovery = ['discovery', '--registry', address(8)];
+  await waitUntil('the registry', async () => (await flotilla(...discovery, 'nodes')).code === 0);
+  const register = new ProcessUnderTest('register', [
+    ...[programs.flotilla, '--certs', certs(), ...discovery],
+    ...['register', 'shop.cart', 'cart-1', '127.0.0.1:9000'],
+  ]);
+  running.set('register', register);
+  await waitUntil('the registration', async () => register.hasEnded || register.output !== '');
+  expect(register.errors).toBe('');
+  expect(await output(...discovery, 'instances', 'shop.cart')).toContain('cart-1');
 });
 
 test('whoever comes without a certificate, by HTTP or as a client, is told what to do', async () => {

@@ -87,10 +87,10 @@ export interface RegisterArguments extends RegistryArguments {
 
 /** `discovery register APP HOSTNAME ADDRESS`: registers an instance and keeps it registered until Ctrl-C. */
 export const register: Command<RegisterArguments> = async (context, args) => {
-  const { interrupt: signal, terminal, options, runtime } = context;
+  const { interrupt: signal, terminal, options, secured } = context;
   const { registry, env, zone, app, hostname, metadata } = args;
   const addrs = args.addrs.map((addr) => (addr.includes('://') ? addr : `grpc://${addr}`));
-  const client = createDiscoveryClient({ nodes: registry, env, zone, runtime });
+  const client = createDiscoveryClient({ nodes: registry, env, zone, runtime: await secured() });
   try {
     const instance = { name: app, instanceId: hostname, address: args.addrs[0] ?? '', addrs, metadata };
     const { info } = await client.register(instance, { signal }).catch((error) => refuse(error, registry));
