@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { addressList } from '@flotilla/program';
+import { poll, retryPolicies } from '@flotilla/runtime';
 import {
   type Invitation,
   MemberSchedulerClient,
@@ -9,6 +10,7 @@ import {
   SchedulerMember,
 } from '@flotilla/scheduler';
 import {
+  isSchedulerError,
   memberAddresses,
   type SchedulerClient,
   ThreadSchedulerClient,
@@ -252,19 +254,23 @@ async function serveApart(options: SchedulerLinkOptions): Promise<string | undef
 /** A member that is started again may have to wait for the others: a majority is needed. */
 async function waitForLeader(client: SchedulerClient, options: SurveyedOptions): Promise<void> {
   const { config, members, runtime, signal, survey } = options;
-  for (;;) {
+  // A refusal comes at once, so the call's own patience does not space the attempts.
+  await poll(runtime, { policy: retryPolicies.call, signal }, async () => {
     try {
       await client.isBootstrapped(signal);
-      return;
+      return true;
     } catch (error) {
       signal.throwIfAborted();
       runtime.logger.warn('waiting for the other members of the scheduler', {
         silent: survey.silentAmong(knownEndpoints(config, members)),
         reason: (error as Error).message,
-        hint: 'if most of them are lost for good, see flotilla recover --help',
+        hint: isSchedulerError(error, 'denied')
+          ? 'mend the files of the certificates; no node needs a restart'
+          : 'if most of them are lost for good, see flotilla recover --help',
       });
+      return false;
     }
-  }
+  });
 }
 
 /** Has the node's port tell callers where the members are, whenever the node runs no member that could. */

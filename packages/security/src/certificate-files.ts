@@ -99,7 +99,7 @@ export class CertificateFiles implements Certificates {
   #use(next: CheckedSet): void {
     this.#current = next;
     this.#warnedAtMs = Number.NEGATIVE_INFINITY;
-    this.#world.logger.info('new certificates are in use', { ...this.place, daysLeft: Math.floor(this.daysLeft) });
+    this.#world.logger.info('new certificates are in use', this.#logFields);
     for (const listener of this.#listeners) listener(next);
   }
 
@@ -107,8 +107,16 @@ export class CertificateFiles implements Certificates {
     const { clock, logger } = this.#world;
     if (this.daysLeft > fewDays || clock.wallMs() - this.#warnedAtMs < dayMs) return;
     this.#warnedAtMs = clock.wallMs();
-    const daysLeft = Math.floor(this.daysLeft);
-    logger.warn('certificates expire soon: make new ones, and copy them over the old', { ...this.place, daysLeft });
+    logger.warn('certificates expire soon: make new ones, and copy them over the old', this.#logFields);
+  }
+
+  /** The place as a whole is not for the log: it may hold a login's token. */
+  get #logFields() {
+    const { directory, name, peer } = this.place;
+    return {
+      ...(peer === undefined ? { directory, name } : { file: peer.certFile }),
+      daysLeft: Math.floor(this.daysLeft),
+    };
   }
 }
 

@@ -78,7 +78,7 @@ function answersInClear(host: string, port: number, signal: AbortSignal | undefi
 
 function reasonFor(address: string, code: string, validTo: string): string {
   if (code === 'CERT_HAS_EXPIRED') {
-    return `the certificate of ${address} expired on ${validTo}: \`flotilla cert node\` makes another`;
+    return `the certificate of ${address} expired on ${validTo}: \`flotilla cert node --renew\` makes another`;
   }
   return `the certificate of ${address} is not signed by the authority in your ca.crt (${code}): take ca.crt from that cluster`;
 }

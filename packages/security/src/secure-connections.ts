@@ -123,6 +123,9 @@ function refusalOf(reason: string, { validFrom, validTo }: X509Certificate): str
     case 'CERT_NOT_YET_VALID':
       return `your certificate is valid from ${validFrom} on: one of the two clocks is wrong`;
     default:
-      return `your certificate is not signed by this cluster's authority (${reason}): make one with its \`flotilla cert\``;
+      return (
+        `your certificate is not signed by this cluster's authority (${reason}): make one with its \`flotilla cert\`, ` +
+        'or, if the authority was renewed, copy the new ca.crt to every node'
+      );
   }
 }

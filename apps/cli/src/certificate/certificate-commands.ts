@@ -58,7 +58,7 @@ export const initCertificates: Command<ValidityArguments> = async (context, { da
   await context.terminal.write(
     `${files.join('')}Keep ca.key to yourself: whoever has it can make certificates of this cluster.\n` +
       (former === undefined ? '' : 'Copy ca.crt to every machine first, then make new certificates.\n') +
-      `Next, for each node: flotilla cert node --host NAME,ADDRESS\n`,
+      `Next, for each node: flotilla cert node ${former === undefined ? '--host NAME,ADDRESS' : '--renew'}\n`,
   );
   return exitCode.ok;
 };

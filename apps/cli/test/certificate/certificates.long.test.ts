@@ -86,6 +86,7 @@ describe('flotilla cert', () => {
     await cert('certs', 'init');
     await cert('certs', 'node', '--host', 'db1');
     expect(await cert('certs', 'init', '--renew')).toBe(exitCode.ok);
+    expect(bench.terminal.output).toContain('for each node: flotilla cert node --renew');
     await read('certs', 'node');
     await read('certs', 'root');
     await cert('certs', 'node', '--renew');

@@ -171,7 +171,7 @@ describe('a port with certificates', () => {
     await issue(home, node, loopback, day(-1));
     await (await refusal(await runtimeWith('late', 'node', -2))).toMatchObject({
       code: 'denied',
-      message: expect.stringMatching(/the certificate of 127.0.0.1:\d+ expired on .*`flotilla cert node`/),
+      message: expect.stringMatching(/the certificate of 127.0.0.1:\d+ expired on .*`flotilla cert node --renew`/),
     });
     await issue(home, node, ['db9', '10.9.9.9']);
     await (await refusal(await runtimeWith('late', 'node'))).toMatchObject({
@@ -337,6 +337,19 @@ test.skipIf(process.platform === 'win32')('a slow read of the former files does 
   await pipe.close();
   await slow;
   expect(String(certificates.current.certificate)).toBe(await home.read('node'));
+});
+
+test("the log of certificates has no login's token", async () => {
+  const home = await makeCluster('login');
+  const logger = createMemoryLogger();
+  const place = { directory: home.path, name: 'root', login: 'token-of-alice' };
+  const files = await CertificateFiles.open(place, createSystemRuntime({ logger, unref: true }));
+  onTestFinished(() => files.close());
+  await issue(home, root, []);
+  await files.refresh();
+  const log = JSON.stringify(logger.lines);
+  for (const text of ['certificates expire soon', 'new certificates are in use']) expect(log).toContain(text);
+  expect(log).not.toContain(place.login);
 });
 
 test('files are read again only when they have changed', async () => {
