@@ -279,7 +279,13 @@ describe('a client that goes on calling after a refusal is served once the port 
     const { ofClient, ofServer, trust } = await tooEarly('grpc');
     const { address } = await serve(ofServer);
     const patience = { connectTimeoutMs: 60_000, keepaliveTimeMs: 60_000, keepaliveTimeoutMs: 60_000 };
-    const connection = new Connection({ address, clusterId: undefined, ...patience, runtime: ofClient });
+    const connection = new Connection({
+      address,
+      clusterId: undefined,
+      ...patience,
+      channelOptions: {},
+      runtime: ofClient,
+    });
     onTestFinished(() => connection.close());
     const ask = () =>
       connection.call(Scheduler.getMembers, schedulerpb.GetMembersRequest.create(), { timeoutMs: 60_000 });
