@@ -182,6 +182,7 @@ const certificates: Session = {
     { own: 'mkdir node-only && cp certs/ca.crt certs/node.* node-only' },
     next('security.md', 'flotilla --certs DIR --user node', { fill: { DIR: './node-only' } }),
     from('security.md', 'flotilla cert'),
+    next('security.md', 'openssl x509', { fill: { 'ca.crt': 'certs/ca.crt' }, prints: /BEGIN CERTIFICATE/ }),
     from('security.md', 'openssl', {
       fill: { openssl: 'cd certs && openssl', 'root.p12': 'root.p12 -passout pass: && cd ..' },
     }),
