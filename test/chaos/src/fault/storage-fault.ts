@@ -29,6 +29,7 @@ export async function fillDisk(context: FaultContext, node: number, holdMs: numb
     }
   } finally {
     disk.free();
+    members.excuseFullDisk(node);
   }
   const { name } = members.cluster.planOf(node);
   const became = ends === 0 ? 'went on' : `stopped ${ends} times`;
