@@ -217,7 +217,7 @@ test.for(['client', 'server'])(
       }
     })();
     const load = Promise.all([...callers, newcomers]);
-    /** The second of the connections has begun after this call. */
+    /** Waits for two more connections, since the first may have begun with the former certificates. */
     const goOn = (): Promise<unknown> => {
       const wanted = { calls: calls + 50, connections: connections + 2 };
       return Promise.race([load, until(() => calls >= wanted.calls && connections >= wanted.connections)]);
