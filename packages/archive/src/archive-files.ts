@@ -81,9 +81,9 @@ export class ArchiveFiles {
     return this.#persist((target) => target.prepare(this.signal));
   }
 
-  /** The bytes of a file with some content, for `create`. */
-  seal(name: string, content: Uint8Array): Promise<Uint8Array> {
-    return seal(content, this.#identityOf(name));
+  /** The bytes of a file with some content, for `create`. `format` is the first that can hold the content. */
+  seal(name: string, content: Uint8Array, format = 1): Promise<Uint8Array> {
+    return seal(content, format, this.#identityOf(name));
   }
 
   /** Resolves with false if another writer has a file of this name. The call may be repeated with the same bytes. */

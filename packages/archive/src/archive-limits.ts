@@ -16,8 +16,10 @@ export const defaultArchiveLimits = {
   bytesPerFile: 4_096,
   /** The least pause before a full backup that is due by size. */
   leastPauseMs: 300_000,
-  /** `close` waits for a full backup up to this size, and makes one if raw keys have changed. */
+  /** `close` waits for a full backup that is due, up to this size. */
   smallBackupBytes: 16 * mib,
+  /** How much of a raft log one request for the changes of raw keys reads. */
+  rawPageBytes: mib,
   /** The longest pause between two looks for old files. */
   retentionEveryMs: 600_000,
   /** An idle database notes at least this often, in itself, that the archive is complete. */

@@ -11,6 +11,8 @@ export interface Position {
   readonly mark: Mark;
   /** By region, an entry of its raft log behind which all later commits lie. */
   readonly logIndexes: Readonly<Record<number, number>>;
+  /** The same for the later changes of raw keys. Absent unless the mark covers raw keys. */
+  readonly rawLogIndexes?: Readonly<Record<number, number>> | undefined;
 }
 
 /** What a database knows of one archive. */

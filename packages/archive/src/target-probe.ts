@@ -24,7 +24,7 @@ export async function probeTarget(access: ArchiveAccess, { archiveId, signal, st
   if (archiveId !== '') await findArchive(access, archiveId, signal);
   // With one name for each store, a target that refuses removals gathers no litter.
   const name = `${folders.signals}probe-${storeId}`;
-  await target.create(name, await seal(new Uint8Array(0), { name, url: target.url, key }), signal);
+  await target.create(name, await seal(new Uint8Array(0), 1, { name, url: target.url, key }), signal);
   await target.remove(name, signal).catch(() => {});
 }
 

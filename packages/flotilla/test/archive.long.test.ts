@@ -1,5 +1,6 @@
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -86,7 +87,7 @@ test('an encrypted archive brings back every kind of data, as of a moment and as
 
   const { notes } = await restore(archive.url, at('end'), { keyFile, at: afterClose });
   expect(await ordersOf(await openAt(at('end')))).toEqual({ 2: { customer: 'b' } });
-  expect(notes).toEqual([expect.stringMatching(/^raw keys have no versions/)]);
+  expect(notes).toEqual([]);
   await restore(archive.url, at('successor'), { keyFile });
   expect(await ordersOf(await openAt(at('successor')))).toEqual({ 1: first, 3: { customer: 'c' } });
   const others = warnings.filter((code) => code !== 'FLOTILLA_RESTORE_NOTE' && code !== 'FLOTILLA_ARCHIVE_BEHIND');
@@ -118,12 +119,40 @@ test('nothing is missing after close, raw keys included, and another database is
     expect(await restored.config.get('limits')).toMatchObject({ value: 'ten' });
     expect(await restored.get('raw')).toBe('last');
   }
-  expect(warnings).toContain('FLOTILLA_RESTORE_NOTE');
+  expect(warnings).toEqual([]);
 
   await cp(archive, join(root, 'copy'), { recursive: true });
   const last = (await filesIn(join(root, 'copy', 'changes'))).sort().at(-1) as string;
   await writeFile(last, 'torn');
   await expect(restore(join(root, 'copy'), join(root, 'x'))).rejects.toThrow(`${last} is damaged`);
+});
+
+test('a database beyond the size of a small one archives its raw keys at the cost of their changes', async () => {
+  const root = await temporaryDirectory();
+  const archive = join(root, 'archive');
+  const longKey = 'k'.repeat(8 * 1024);
+  const large = await openAt(join(root, 'data'));
+  for (let count = 0; count < 18; count += 1) await large.put(`picture ${count}`, randomBytes(1024 * 1024));
+  for (const key of ['kept', 'deleted', 'deleted unseen']) await large.put(key, 'old');
+  await large.close();
+  await (await openAt(join(root, 'data'), { archive })).close();
+  const sizeOf = async (): Promise<number> =>
+    (await Promise.all((await filesIn(archive)).map((file) => stat(file)))).reduce((sum, { size }) => sum + size, 0);
+  const before = await sizeOf();
+
+  const unarchived = await openAt(join(root, 'data'));
+  await unarchived.delete('deleted unseen');
+  await unarchived.close();
+  const db = await openAt(join(root, 'data'), { archive });
+  await db.put(longKey, 'new');
+  await db.delete('deleted');
+  await db.close();
+  expect((await sizeOf()) - before).toBeLessThan(100_000);
+
+  expect(await restore(archive, join(root, 'restored'))).toMatchObject({ notes: [] });
+  const restored = await openAt(join(root, 'restored'));
+  const values = await Promise.all(['kept', 'deleted', 'deleted unseen', longKey].map((key) => restored.get(key)));
+  expect(values).toEqual(['old', undefined, undefined, 'new']);
 });
 
 test('a file in the place of the archive is a mistake, and no outage', async () => {

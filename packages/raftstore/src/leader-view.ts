@@ -3,6 +3,7 @@ import { type errorpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import { isInitialized, type RegionTree } from '@flotilla/region';
 import type { RegionSnapshot } from './command-result.ts';
 import type { RequestMeter } from './load/replica-cost.ts';
+import type { ReadLog } from './log-reader.ts';
 import { mergeUnderWay } from './merge/merge-plan.ts';
 import { checkCommand } from './peer/command-check.ts';
 import { serverIsBusy } from './region-error.ts';
@@ -25,6 +26,8 @@ export interface LeaderView {
   readonly announceApplied?: (() => void) | undefined;
   /** See the function of this name in `written-keys.ts`. */
   readonly keysWrittenSince?: KeysWrittenSince | undefined;
+  /** See the function of this name in `log-reader.ts`. */
+  readonly readLog?: ReadLog | undefined;
   /** Takes note of the requests that are served from views, so that the scheduler can balance them. */
   readonly meter?: RequestMeter | undefined;
   /** The same data for longer, for reads between the two keys. The caller closes the snapshot. `undefined` when too many are open. */
@@ -58,15 +61,18 @@ export interface ViewedStore {
   readonly regions: RegionTree<{ readonly region: metapb.Region }>;
 }
 
+/** The calls of a view that need more than the peer. */
+type ViewCalls = Pick<
+  LeaderView,
+  'announceApplied' | 'confirmAtOnce' | 'keysWrittenSince' | 'openSnapshot' | 'readLog'
+>;
+
 /** Looks at a region through its leader, if that is `peer` and the header fits. */
 export function viewAsLeader(
   peer: ViewedPeer,
   header: raft_cmdpb.RaftRequestHeader,
   { kvEngine, regions, storeId }: ViewedStore,
-  confirmAtOnce: () => boolean,
-  keysWrittenSince: KeysWrittenSince,
-  openSnapshot: LeaderView['openSnapshot'],
-  announceApplied: () => void,
+  { announceApplied, confirmAtOnce, keysWrittenSince, openSnapshot, readLog }: ViewCalls,
 ): LeaderViewOutcome {
   const { appliedIndex, leader, leadership, meta, region, term } = peer;
   const isLeader = peer.isLeader && isInitialized(region);
@@ -82,6 +88,17 @@ export function viewAsLeader(
   const meter = peer.flow.cost;
   return {
     type: 'leading',
-    view: { region, term, get, confirmAtOnce, appliedIndex, announceApplied, keysWrittenSince, meter, openSnapshot },
+    view: {
+      region,
+      term,
+      get,
+      confirmAtOnce,
+      appliedIndex,
+      announceApplied,
+      keysWrittenSince,
+      readLog,
+      meter,
+      openSnapshot,
+    },
   };
 }

@@ -14,6 +14,7 @@ import { drainLeaders } from './drain-leaders.ts';
 import { failPending } from './fail-pending.ts';
 import { type LeaderViewOutcome, viewAsLeader } from './leader-view.ts';
 import type { LoadedRegion } from './load-regions.ts';
+import { readLog } from './log-reader.ts';
 import type { SubscribeOutcome } from './machine/region-machines.ts';
 import type { StoreMetricsSnapshot } from './metrics.ts';
 import { computeHashCommand } from './peer/consistency-check.ts';
@@ -176,19 +177,14 @@ export class RunningStore implements RaftStore {
     if (peer === undefined) {
       return { type: 'refused', error: this.#damageRefusal(header.regionId) ?? regionNotFound(header.regionId) };
     }
-    const confirmAtOnce = () => this.#soleReads.admits(peer);
-    const openSnapshot = (startKey?: Uint8Array, endKey?: Uint8Array) =>
-      peer.context.regionSnapshots.open(peer.region, peer.flow, startKey, endKey);
-    const announceApplied = () => this.#wiring.raftWorker.tell(peer.regionId, { type: 'commitAwaited' });
-    return viewAsLeader(
-      peer,
-      header,
-      this.#wiring.host,
-      confirmAtOnce,
-      this.#keysWrittenSince,
-      openSnapshot,
-      announceApplied,
-    );
+    const { host, raftWorker } = this.#wiring;
+    return viewAsLeader(peer, header, host, {
+      confirmAtOnce: () => this.#soleReads.admits(peer),
+      keysWrittenSince: this.#keysWrittenSince,
+      readLog: (since, maxBytes) => readLog(raftWorker.peers, peer, since, maxBytes),
+      openSnapshot: (startKey, endKey) => peer.context.regionSnapshots.open(peer.region, peer.flow, startKey, endKey),
+      announceApplied: () => raftWorker.tell(peer.regionId, { type: 'commitAwaited' }),
+    });
   }
 
   replicaView(header: raft_cmdpb.RaftRequestHeader): ReplicaViewOutcome {

@@ -86,3 +86,12 @@ export function endsAfter({ endKey }: KeyRange, key: Uint8Array): boolean {
 export function overlap(left: KeyRange, right: KeyRange): boolean {
   return endsAfter(left, right.startKey) && endsAfter(right, left.startKey);
 }
+
+/** The keys that two ranges have in common; `undefined` if there are none. */
+export function intersectionOf(left: KeyRange, right: KeyRange): KeyRange | undefined {
+  if (!overlap(left, right)) return undefined;
+  return {
+    startKey: compareKeys(left.startKey, right.startKey) > 0 ? left.startKey : right.startKey,
+    endKey: left.endKey.length > 0 && endsAfter(right, left.endKey) ? left.endKey : right.endKey,
+  };
+}

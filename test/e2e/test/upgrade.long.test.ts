@@ -209,7 +209,7 @@ test.for(testedReleases)(
     const putInCollection = async () => (await flotilla(cluster, 'put', 'late', '1', '--in', 'orders')).code;
     await expect.poll(putInCollection, { timeout: minute }).toBe(0);
     const status = () => outputOf(flotilla(cluster, 'status'));
-    await expect.poll(status, { timeout: minute }).toMatch(/^cluster version 6 \(release 0\.6\)\ntolerates/m);
+    await expect.poll(status, { timeout: minute }).toMatch(/^cluster version 7 \(release 0\.7\)\ntolerates/m);
     expect(await formatsOf(cluster)).toEqual([5, 5, 5]);
     const log = await readFile(cluster.planOf(0).logPath, 'utf8');
     expect(log.includes('all nodes are upgraded, and this store begins to write format 5')).toBe(!hasFormat5);
@@ -242,7 +242,7 @@ test.for(testedReleases)(
       await cluster.stop(0);
       current.node = released.get('flotilla-node')!;
       expect((await cluster.spawn(0).ended).code).not.toBe(0);
-      expect(await cluster.logTail(0)).toContain('upgrade it to release 0.6 or later');
+      expect(await cluster.logTail(0)).toContain('upgrade it to release 0.7 or later');
       current.node = programs.node;
       cluster.spawn(0);
       await cluster.awaitReady(0);

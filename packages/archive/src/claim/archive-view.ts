@@ -59,13 +59,13 @@ async function tailOf(
   };
 }
 
-/** A file that tells of a close, or answers a knock, holds no change. Raw keys change with a full backup. */
+/** A file that tells of a close, or answers a knock, holds no change. Raw keys that no mark covers change with a full backup. */
 async function hasChanged(files: ArchiveFiles, copied: KnownArchive, head: ChangeFileHeader): Promise<boolean> {
   if (head.id === copied.fileId) return false;
   const file = await unlessDamaged(files.readChanges(copied.sequence));
   if (file?.header.id !== copied.fileId) return true;
   const { chain, changeBytes, fullBackup } = file.header;
   const isMarked = file.blocks.at(-1)?.type === 'mark';
-  const hasSameRawKeys = !head.hasRawKeys || head.fullBackup === fullBackup;
+  const hasSameRawKeys = !head.hasRawKeys || head.mark.coversRawKeys === true || head.fullBackup === fullBackup;
   return !(isMarked && hasSameRawKeys && head.chain === chain && head.changeBytes === changeBytes);
 }

@@ -12,8 +12,8 @@ import {
 import { BackupError } from '../backup-error.ts';
 import type { ArchiveKey } from './archive-key.ts';
 
-/** The format that this version writes, and the latest that it reads. */
-export const archiveFormat = 1;
+/** The latest format that this version reads. */
+export const archiveFormat = 2;
 
 /** A file, as its envelope and its errors know it. */
 export interface FileIdentity {
@@ -41,11 +41,15 @@ const maxContentBytes = 256 * 1024 * 1024;
 /** Less than this is not worth the way to another thread. */
 const defaultInlineBytes = 32 * 1024;
 
-/** The bytes of a file with the given content. */
-export async function seal(content: Uint8Array, { inlineBytes, key, name }: FileIdentity): Promise<Buffer> {
+/** The bytes of a file with the given content. A file has the earliest `format` that can hold it, so that earlier releases read what they can. */
+export async function seal(
+  content: Uint8Array,
+  format: number,
+  { inlineBytes, key, name }: FileIdentity,
+): Promise<Buffer> {
   const head = Buffer.alloc(key === undefined ? plainHeadBytes : encryptedHeadBytes);
   firstLine.copy(head);
-  head.writeUInt16BE(archiveFormat, formatAt);
+  head.writeUInt16BE(format, formatAt);
   const compressed = await compress(content, inlineBytes);
   if (key === undefined) return withChecksum(name, [head, compressed]);
   head[isEncryptedAt] = 1;

@@ -9,6 +9,8 @@ export interface Mark {
   /** Of coordination's keys, and of its accounts. */
   readonly revision: number;
   readonly accountsRevision: number;
+  /** Whether the changes of raw keys stand before the mark too. Without that, raw keys are only in full backups, as before release 0.7. */
+  readonly coversRawKeys?: boolean | undefined;
 }
 
 /** The beginning of a file of changes. It tells the state of the archive at the file's end. */
@@ -60,7 +62,8 @@ export type Block =
   | { readonly type: 'accounts'; readonly revision: number; readonly records: readonly raft_serverpb.KeyValue[] }
   /** The records between these two are all that the machine had at `revision`. */
   | { readonly type: 'dumpStart' }
-  | { readonly type: 'dumpEnd'; readonly revision: number };
+  | { readonly type: 'dumpEnd'; readonly revision: number }
+  | { readonly type: 'raw'; readonly raw: flotillapb.RawChanges };
 
 /** A file of changes. */
 export interface ChangeFile {
@@ -84,14 +87,14 @@ export interface Manifest {
   /** How far coordination had come in the backup. */
   readonly revision: number;
   readonly accountsRevision: number;
-  /** Changes with the raw keys and their values; empty if there are none. */
+  /** Empty if the backup has no raw keys. Releases 0.5 and 0.6 keep a digest of the keys here, and make a new backup if it does not fit. */
   readonly rawDigest: string;
   /** The `steadyMs` of the file with `from`, and the `keep` of the backup's writer. */
   readonly steadyMs?: number | undefined;
   readonly keepMs?: number | undefined;
 }
 
-const kinds = ['header', 'commits', 'mark', 'records', 'accounts', 'dumpStart', 'dumpEnd'] as const;
+const kinds = ['header', 'commits', 'mark', 'records', 'accounts', 'dumpStart', 'dumpEnd', 'raw'] as const;
 const frameBytes = 5;
 
 /** JSON in which each field named `timestamp` is a bigint. */
@@ -108,8 +111,17 @@ export function decodeJson<Value>(bytes: Uint8Array): Value {
 /** About the bytes that a block takes. */
 export function sizeOf(block: Block): number {
   if (block.type === 'commits') return block.packed.length;
-  if (block.type !== 'records' && block.type !== 'accounts') return 128;
-  return block.records.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  if (block.type === 'raw') return 128 + sizeOfPairs(block.raw.changes);
+  return block.type === 'records' || block.type === 'accounts' ? sizeOfPairs(block.records) : 128;
+}
+
+function sizeOfPairs(pairs: readonly raft_serverpb.KeyValue[]): number {
+  return pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+}
+
+/** The first format of an archive that can hold these blocks. */
+export function formatOf(blocks: readonly Block[]): number {
+  return blocks.some(({ type }) => type === 'raw') ? 2 : 1;
 }
 
 /** The content of a file of changes. */
@@ -156,6 +168,8 @@ function payloadOf(block: Block): Uint8Array {
       return new Uint8Array(0);
     case 'dumpEnd':
       return encodeRevision(block.revision);
+    case 'raw':
+      return flotillapb.RawChanges.encode(block.raw);
   }
 }
 
@@ -173,6 +187,8 @@ function blockOf(type: Block['type'], payload: Buffer): Block {
       return { type };
     case 'dumpEnd':
       return { type, revision: decodeRevision(payload) };
+    case 'raw':
+      return { type, raw: flotillapb.RawChanges.decode(payload) };
   }
 }
 

@@ -105,10 +105,12 @@ function sourceOf(
   };
 }
 
-function notesOf({ doubt, last, leavesChangesOut, manifest, timeMs }: RestorePlan): string[] {
+function notesOf({ doubt, last, lastMark, leavesChangesOut, manifest, timeMs }: RestorePlan): string[] {
   const notes = doubt === undefined ? [] : [doubt];
-  if (manifest.rawDigest !== '' || last.hasRawKeys) {
-    notes.push(`raw keys have no versions, so they are as of the full backup of ${formatTime(manifest.from.timeMs)}`);
+  if (lastMark.coversRawKeys !== true && (manifest.rawDigest !== '' || last.hasRawKeys)) {
+    notes.push(
+      `raw keys may lack the changes since the full backup of ${formatTime(manifest.from.timeMs)}, because the database ran a release before 0.7`,
+    );
   }
   if (leavesChangesOut) {
     notes.push(

@@ -11,6 +11,7 @@ import { clusterKeyOf, unpackCommits } from '@flotilla/txn-format';
 import { archiveRecordKey } from '../archive-record.ts';
 import type { Block } from '../format/file-content.ts';
 import { isMachineRecord, machineRecordKind, revisionOf } from '../machine-records.ts';
+import { DecidedRawKeys } from './decided-raw-keys.ts';
 import { KeySet } from './key-set.ts';
 import type { RestorePlan } from './restore-plan.ts';
 
@@ -21,9 +22,10 @@ export class MomentRecords {
   readonly #plan: RestorePlan;
   /** The keys of the cluster that the changes have decided, without versions. */
   readonly #decided = new KeySet();
+  readonly #decidedRaw = new DecidedRawKeys();
   readonly #open = new Map<string, { pairs: raft_serverpb.KeyValue[]; bytes: number }>();
   #full: flotillapb.CutPage[] = [];
-  /** Coordination has no timestamps. Its changes count if they stand before a mark that counts. */
+  /** Coordination and raw keys have no timestamps. Their changes count if they stand before a mark that counts. */
   #coordination: 'tooLate' | 'changes' | 'inDump' | 'replaced' = 'tooLate';
   #hasAccounts = false;
 
@@ -35,8 +37,9 @@ export class MomentRecords {
     const { lastMark, manifest } = this.#plan;
     if (block.type === 'commits') this.#takeCommits(block.packed);
     else if (this.#coordination === 'tooLate') {
-      if (block.type === 'mark' && block.mark.timestamp <= lastMark) this.#coordination = 'changes';
-    } else if (block.type === 'records') this.#takeMachineRecords(block.records);
+      if (block.type === 'mark' && block.mark.timestamp <= lastMark.timestamp) this.#coordination = 'changes';
+    } else if (block.type === 'raw') this.#takeRawChanges(block.raw);
+    else if (block.type === 'records') this.#takeMachineRecords(block.records);
     else if (block.type === 'accounts' && !this.#hasAccounts && block.revision > manifest.accountsRevision) {
       this.#hasAccounts = true;
       for (const { key, value } of block.records) this.add('default', key, value);
@@ -86,6 +89,16 @@ export class MomentRecords {
     }
   }
 
+  /**
+   * A change may be older than the full backup. Then a later change of the same key stands before the backup's mark, if that mark or the
+   * last one covers raw keys. Otherwise the backup alone counts.
+   */
+  #takeRawChanges(raw: flotillapb.RawChanges): void {
+    const { lastMark, manifest } = this.#plan;
+    if (lastMark.coversRawKeys !== true && manifest.from.coversRawKeys !== true) return;
+    for (const { cf, key, value } of this.#decidedRaw.take(raw)) this.add(cf, Buffer.from(key), Buffer.from(value));
+  }
+
   /** A change that the full backup has reached is left to that backup, where a compaction may have removed it. */
   #takeMachineRecords(records: readonly MachineRecordPair[]): void {
     if (this.#coordination === 'replaced') return;
@@ -99,6 +112,7 @@ export class MomentRecords {
   #keeps(family: string, key: Uint8Array): boolean {
     const length = transactionalKeyLength(key);
     if (length > 0) return !isLockRecord(family, key) && !this.#decided.has(key.subarray(0, length));
+    if (this.#decidedRaw.has(family, key)) return false;
     if (family !== 'default') return true;
     if (!isMachineRecord(key)) return !archiveRecordKey.equals(key);
     const kind = machineRecordKind(key);

@@ -10,9 +10,9 @@ import { unlessDamaged } from './last-file.ts';
 export interface RestorePlan {
   readonly manifest: Manifest;
   readonly last: ChangeFileHeader;
-  /** The commits up to this timestamp count, and coordination's changes up to the mark with the timestamp `lastMark`. */
+  /** The commits up to this timestamp count, and coordination's changes up to `lastMark`. So do the changes of raw keys. */
   readonly upTo: bigint;
-  readonly lastMark: bigint;
+  readonly lastMark: Mark;
   /** The Unix time of the moment. It is earlier than the one that was asked for if the archive ends before that, or cannot place it. */
   readonly timeMs: number;
   /** Whether the archive has later changes, which no complete full backup goes with. */
@@ -104,8 +104,9 @@ const earlierAdvice = 'flotilla archive verify tells which times can be restored
 async function planWith(catalog: ArchiveCatalog, manifest: Manifest, search: Search): Promise<RestorePlan> {
   const { atMs, era } = search;
   const { last, next } = await catalog.reachOf(manifest, search);
-  const toMark = (header: ChangeFileHeader, { timeMs, timestamp }: Mark): RestorePlan => {
-    return { manifest, last: header, upTo: timestamp, lastMark: timestamp, timeMs, leavesChangesOut: false };
+  const toMark = (header: ChangeFileHeader, lastMark: Mark): RestorePlan => {
+    const { timeMs, timestamp } = lastMark;
+    return { manifest, last: header, upTo: timestamp, lastMark, timeMs, leavesChangesOut: false };
   };
   const toEnd = (header: ChangeFileHeader, leavesChangesOut = false) => ({
     ...toMark(header, header.mark),

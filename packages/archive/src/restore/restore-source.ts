@@ -7,7 +7,7 @@ export interface ArchiveOrigin {
   readonly choice: ArchiveChoice;
   /** What a database that is restored from the source knows of the archive. */
   readonly known: KnownArchive;
-  /** The Unix time of the full backup, which has the raw keys and the scheduler's settings. */
+  /** The Unix time of the full backup, which has the scheduler's settings. */
   readonly fullBackupMs: number;
   /** Keeps copies of the files that come from a server, and reads those that an earlier run has left there. */
   keepFilesIn(directory: string): void;

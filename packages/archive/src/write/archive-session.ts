@@ -96,6 +96,7 @@ export class ArchiveSession {
   /** Resolves once the archive has all changes that were acknowledged before the call. Rejects at the end of the session. */
   async completeChanges(): Promise<void> {
     await this.#rounds.complete();
+    await this.log.savePosition();
   }
 
   /** As `completeChanges`, with the full backup that a restore of them needs. `isFinal` tells the archive that its writer stops. */

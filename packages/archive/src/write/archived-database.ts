@@ -27,7 +27,8 @@ export class ArchivedDatabase {
 
   constructor(reach: ClusterReach, connectOperators: ConnectOperators | undefined) {
     const { runtime, schedulerClient } = reach;
-    const config = resolveRawClientConfig({ keyPrefix: '' });
+    // The keys are those that the stores have taken, whatever their limit is.
+    const config = resolveRawClientConfig({ keyPrefix: '', maxKeyBytes: 64 * 1024 });
     this.#routes = createRoutes({ ...reach, config });
     const shared = { runtime, schedulerClient, routes: this.#routes, config };
     this.schedulerClient = schedulerClient;

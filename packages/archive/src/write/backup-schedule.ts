@@ -7,7 +7,6 @@ import type { BackupShelf } from './backup-shelf.ts';
 import { isOvertaken } from './change-log.ts';
 import { type BackupParts, writeFullBackup } from './full-backup.ts';
 import { persist } from './persist.ts';
-import { readRawDigest } from './raw-digest.ts';
 import { removeLeftovers, removeOldFiles, removeParts } from './retention.ts';
 import { Wakeup } from './wakeup.ts';
 
@@ -30,10 +29,8 @@ export class BackupSchedule {
   #latest: Manifest | undefined | 'unknown' = 'unknown';
   /** The name of a backup that does not lead to the present, because a file of changes after it has gone. */
   #cutOff: string | undefined;
-  #isBackingUp = false;
-  /** Monotonic times. */
+  /** A monotonic time. */
   #restUntilMs = Number.NEGATIVE_INFINITY;
-  #rawLookAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: BackupParts, shelf: BackupShelf) {
     this.#parts = parts;
@@ -49,7 +46,7 @@ export class BackupSchedule {
   }
 
   get isBackingUp(): boolean {
-    return this.#isBackingUp;
+    return this.#parts.log.isBackingUp;
   }
 
   /** Makes full backups until the session ends. @throws {OvertakenError} */
@@ -105,7 +102,7 @@ export class BackupSchedule {
       await this.#parts.log.whenOnChain();
       if (this.#latest === 'unknown') await this.#look();
       if (this.current !== undefined) this.#parts.onBackupBegun();
-      if (this.#need() === 'none' && !(await this.#haveRawKeysChanged(isClosing))) return;
+      if (this.#need() === 'none' && !(isClosing && this.#lacksRawChanges)) return;
       // A target that does not take the changes would only make the stores keep their snapshots.
       await this.#parts.log.drained();
       await this.#backUp();
@@ -120,7 +117,7 @@ export class BackupSchedule {
     const name = fullBackupName(base.markSequence, drawId(runtime.random));
     const beganMs = runtime.clock.monotonicMs();
     this.#shelf.own.add(name);
-    this.#isBackingUp = true;
+    log.isBackingUp = true;
     try {
       this.#latest = await writeFullBackup(this.#parts, name, base);
       this.#shelf.add(this.#latest);
@@ -133,7 +130,7 @@ export class BackupSchedule {
         .catch(() => {});
       throw error;
     } finally {
-      this.#isBackingUp = false;
+      log.isBackingUp = false;
     }
     const nowMs = runtime.clock.monotonicMs();
     this.#restUntilMs = nowMs + Math.max(limits.leastPauseMs, pausePerDuration * (nowMs - beganMs));
@@ -151,26 +148,15 @@ export class BackupSchedule {
       limits.bytesPerFile * ((log.head as ChangeFileHeader).changeFiles - current.base.changeFiles);
     const bySize =
       runtime.clock.monotonicMs() < this.#restUntilMs ? 0 : weight / Math.max(current.bytes, limits.leastChangeBytes);
-    const byAge = weight === 0 ? 0 : this.#periodsSince(current);
+    const byAge = weight === 0 && !this.#lacksRawChanges ? 0 : this.#periodsSince(current);
     if (Math.max(bySize, byAge) < 1) return 'none';
     return bySize >= 4 || byAge >= 2 ? 'overdue' : 'due';
   }
 
-  /** Raw keys cause no changes, so they are compared with the backup: once in a period, and in a small database when it closes. */
-  async #haveRawKeysChanged(isClosing: boolean): Promise<boolean> {
-    const { database, limits, log, runtime, signal } = this.#parts;
-    const current = this.current as Manifest;
-    const nowMs = runtime.clock.monotonicMs();
-    const isDue = this.#periodsSince(current) >= 1 && nowMs >= this.#rawLookAtMs;
-    if ((log.head?.hasRawKeys !== true && current.rawDigest === '') || !(isDue || isClosing)) return false;
-    const digest = await readRawDigest(
-      database.records,
-      isDue ? Number.POSITIVE_INFINITY : limits.smallBackupBytes,
-      signal,
-    );
-    if (digest !== undefined && digest !== current.rawDigest) return true;
-    if (isDue) this.#rawLookAtMs = nowMs + this.#periodMs;
-    return false;
+  /** Whether raw keys reach the archive only by full backups, as they do while a node of release 0.6 or earlier is left. */
+  get #lacksRawChanges(): boolean {
+    const { head } = this.#parts.log;
+    return head?.hasRawKeys === true && head.mark.coversRawKeys !== true;
   }
 
   #isSmall(): boolean {

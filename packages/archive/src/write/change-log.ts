@@ -9,7 +9,14 @@ import { assert } from '@flotilla/runtime';
 import { hasWritten, type KnownArchive, type Position } from '../archive-record.ts';
 import { defaultIntervalMs } from '../archive-settings.ts';
 import { BackupError, isBackupError } from '../backup-error.ts';
-import { type Block, type ChangeFileHeader, encodeChangeFile, type Mark, sizeOf } from '../format/file-content.ts';
+import {
+  type Block,
+  type ChangeFileHeader,
+  encodeChangeFile,
+  formatOf,
+  type Mark,
+  sizeOf,
+} from '../format/file-content.ts';
 import { changeFileOf } from '../format/file-names.ts';
 import { type Claim, drawId, steadyMsOf } from './archive-claim.ts';
 import { persist } from './persist.ts';
@@ -57,6 +64,8 @@ const driftShare = 0.001;
 
 /** The stream of one session. */
 export class ChangeLog {
+  /** Whether a full backup is being read, which may have raw keys that no file tells of yet. */
+  isBackingUp = false;
   readonly #parts: SessionParts;
   readonly #changed: Wakeup;
   /** The items stay here until their file is stored. */
@@ -108,15 +117,15 @@ export class ChangeLog {
     return this.#queue.length > 0;
   }
 
+  /** Whether blocks were added that no round has ended with a mark yet. */
+  get hasUnmarkedBlocks(): boolean {
+    return this.#hasUnmarkedBlocks;
+  }
+
   /** Resolves once there is a `head`. */
   async whenOnChain(): Promise<ChangeFileHeader> {
     await this.#changed.until(this.#parts.signal, () => this.head !== undefined);
     return this.head as ChangeFileHeader;
-  }
-
-  /** Whether the archive is known to lack the note that the database has raw keys. */
-  get lacksRawNote(): boolean {
-    return this.head?.hasRawKeys === false && !this.#hasRawKeys;
   }
 
   /** Resolves when there is room for more. */
@@ -124,6 +133,7 @@ export class ChangeLog {
     const { limits, signal } = this.#parts;
     this.#enqueue({ block, bytes: sizeOf(block) });
     this.#hasUnmarkedBlocks = true;
+    if (block.type === 'raw') this.#hasRawKeys ||= block.raw.changes.some(({ isDeleted }) => !isDeleted);
     await this.#changed.until(signal, () => this.#queuedBytes < Math.max(limits.queueBytes, limits.fileBytes));
   }
 
@@ -242,7 +252,7 @@ export class ChangeLog {
     if (intervalMs > limits.roundMs) this.#holdUntilMs = runtime.clock.monotonicMs() + intervalMs;
     const { blocks, header, marks } = this.#compose(items);
     const name = changeFileOf(header.sequence);
-    const sealed = await files.seal(name, encodeChangeFile({ header, blocks }));
+    const sealed = await files.seal(name, encodeChangeFile({ header, blocks }), formatOf(blocks));
     const before = this.#known as KnownArchive;
     this.#known = { ...before, nextIds: [...before.nextIds, header.id].slice(-maxNextIds) };
     await this.#persist(() => ledger.saveArchive(this.#known as KnownArchive));
@@ -301,8 +311,11 @@ export class ChangeLog {
     let mark = before?.mark;
     let era = this.#head?.era;
     let changeBytes = 0;
+    const hasRawKeys = this.#hasRawKeys || before?.hasRawKeys === true;
     for (const item of items) {
       if ('block' in item) {
+        // A chain that has never had a raw key needs no word that there is none, and so stays readable for earlier releases.
+        if (item.block.type === 'raw' && !hasRawKeys && !this.isBackingUp) continue;
         blocks.push(item.block);
         changeBytes += item.bytes;
         continue;
@@ -337,7 +350,7 @@ export class ChangeLog {
       changeFiles: (before?.changeFiles ?? 0) + Math.sign(changeBytes),
       changeBytes: (before?.changeBytes ?? 0) + changeBytes,
       fullBackup: this.#fullBackup?.chain === chain ? this.#fullBackup.name : before?.fullBackup,
-      hasRawKeys: this.#hasRawKeys || before?.hasRawKeys === true,
+      hasRawKeys,
       isClosed: 'reason' in last && last.reason === 'closing',
       era,
       steadyMs: this.steadyMs,

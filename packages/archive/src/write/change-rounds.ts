@@ -14,7 +14,7 @@ import { CommitReader, HistoryGoneError } from './commit-reader.ts';
 import { LogPositions } from './log-positions.ts';
 import { MachineReader, type Revisions } from './machine-reader.ts';
 import { persist } from './persist.ts';
-import { hasRawKeys, rawRange } from './raw-digest.ts';
+import { RawFollower } from './raw-follower.ts';
 import { type LedRegion, RegionSurvey, rangesOutside, stateOf } from './region-survey.ts';
 import type { SessionParts } from './session-parts.ts';
 import { Wakeup } from './wakeup.ts';
@@ -45,15 +45,15 @@ export class ChangeRounds {
   readonly #survey: RegionSurvey;
   readonly #commits: CommitReader;
   readonly #machine: MachineReader;
+  readonly #raw: RawFollower;
   readonly #changed: Wakeup;
   #wishes: Wish[] = [];
   /** Everything up to here is in the log; `undefined` until a chain has begun. */
   #mark: Mark | undefined;
   /** For `#mark`. */
   #positions = new LogPositions();
-  /** The `stateOf` coordination's and of the raw keys before they were last read. */
+  /** The `stateOf` coordination's keys before they were last read. */
   #machineState: string | undefined;
-  #rawState: string | undefined;
   /** The monotonic time at which a quiet database gets its next round. */
   #idleNoteAtMs = 0;
 
@@ -65,6 +65,7 @@ export class ChangeRounds {
     this.#survey = new RegionSurvey(database.schedulerClient, database.routing.channels, limits.surveyTimeoutMs);
     this.#commits = new CommitReader(database.routing, database.timestamps, runtime);
     this.#machine = new MachineReader(database.machine, runtime, signal);
+    this.#raw = new RawFollower(parts, database, log);
     this.#changed = new Wakeup(runtime.timers);
   }
 
@@ -82,6 +83,7 @@ export class ChangeRounds {
     const { intervalMs, limits, runtime, signal } = this.#parts;
     this.#mark = from?.mark;
     this.#positions = LogPositions.fromIndexes(from?.logIndexes ?? {});
+    this.#raw.goOnFrom(from?.rawLogIndexes);
     while (true) {
       const nextMs = await persist(this.#parts, 'round', async () => {
         const beganMs = runtime.clock.monotonicMs();
@@ -127,18 +129,19 @@ export class ChangeRounds {
     const lookedMs = runtime.clock.monotonicMs();
     // This survey promises nothing, and so needs no timestamp, which would cost an idle scheduler a write to its disk.
     const led = await this.#survey.take({ after, upTo: 0n }, signal);
-    const hasNewRawKeys = await this.#findsRawKeys(led);
+    await this.#raw.read(led);
     const reason =
-      wishes.findLast((wish) => wish.reason !== undefined)?.reason ?? (hasNewRawKeys ? 'wanted' : undefined);
+      wishes.findLast((wish) => wish.reason !== undefined)?.reason ?? (this.#raw.wantsMark ? 'wanted' : undefined);
     const machineState = stateOf(coordinationRange, led);
     const isMachineQuiet = machineState !== undefined && machineState === this.#machineState;
-    const isQuiet = isMachineQuiet && changedRanges(led).length === 0 && wishes.length === 0 && reason === undefined;
+    const isUnchanged = isMachineQuiet && !this.#log.hasUnmarkedBlocks && changedRanges(led).length === 0;
+    const isQuiet = isUnchanged && wishes.length === 0 && reason === undefined;
     const isNoteDue = runtime.clock.monotonicMs() >= this.#idleNoteAtMs;
     if (isQuiet && !isNoteDue) {
       this.#log.noteQuiet(lookedMs);
       return undefined;
     }
-    // Coordination comes first, so that a mark stands behind no change that was made after its time.
+    // Raw keys and coordination come first, so that a mark stands behind no change that was made after its time.
     const revisions = isMachineQuiet ? before : await this.#machine.read(before, (block) => this.#log.add(block));
     const { mark, takenMs } = await this.#takeMark(revisions);
     const upTo = mark.timestamp;
@@ -146,7 +149,6 @@ export class ChangeRounds {
     const take = (packed: Uint8Array) => this.#log.add({ type: 'commits', packed });
     await this.#commits.read(ranges, { after, upTo, positions: this.#positions, signal, take });
     this.#machineState = machineState;
-    if (hasNewRawKeys) this.#log.noteRawKeys();
     const ending = this.#end({ mark, takenMs }, led, reason);
     if (isNoteDue) await this.#noteIdle(mark);
     return ending;
@@ -163,6 +165,7 @@ export class ChangeRounds {
     // This makes the leaders remember their commits, so that the first round needs no pass over their regions.
     await settle(await untilAborted(this.#database.timestamps.next(), signal));
     const led = await this.#survey.take({ after: maxTimestamp, upTo: 0n }, signal);
+    await this.#raw.beginChain();
     const taken = await this.#takeMark(await this.#machine.revisions());
     await settle(taken.mark.timestamp);
     return this.#end(taken, led, 'chainStart');
@@ -173,7 +176,7 @@ export class ChangeRounds {
     this.#mark = mark;
     this.#positions = this.#positions.advancedBy(led, rangesOutside(transactionRange, led).length === 0);
     const logIndexes = this.#positions.toIndexes(this.#parts.limits.savedLogPositions);
-    return this.#log.endRound({ mark, logIndexes }, takenMs, reason);
+    return this.#log.endRound({ mark, logIndexes, rawLogIndexes: this.#raw.endRound() }, takenMs, reason);
   }
 
   async #takeMark({ accountsRevision, revision }: Revisions): Promise<TakenMark> {
@@ -184,7 +187,9 @@ export class ChangeRounds {
     const wallMs = Math.floor(runtime.clock.wallMs());
     // Mostly the timestamp has the time of the clock, and tells best when it was given out.
     const agoMs = Math.max(0, Math.min(-leadOf({ timestamp, timeMs: wallMs }), Math.ceil(answeredMs - askedMs)));
-    return { mark: { timestamp, timeMs: wallMs - agoMs, revision, accountsRevision }, takenMs: answeredMs - agoMs };
+    const coversRawKeys = this.#raw.isFollowing || undefined;
+    const mark = { timestamp, timeMs: wallMs - agoMs, revision, accountsRevision, coversRawKeys };
+    return { mark, takenMs: answeredMs - agoMs };
   }
 
   /** Saves the position, and plans the next time, which has to come well within the lifetime of old versions. */
@@ -194,15 +199,6 @@ export class ChangeRounds {
     const safePointMs = await timestampCallsOf(this.#database.schedulerClient).getGcSafePoint(signal);
     const pauseMs = Math.max(leastIdleNoteMs, (tickOf(timestamp) - safePointMs) / 4);
     this.#idleNoteAtMs = runtime.clock.monotonicMs() + Math.min(pauseMs, limits.idleNoteMs);
-  }
-
-  /** A restore has to say that raw keys are those of the full backup, also if that backup has none. */
-  async #findsRawKeys(led: readonly LedRegion[]): Promise<boolean> {
-    const state = stateOf(rawRange, led);
-    if (!this.#log.lacksRawNote || (state !== undefined && state === this.#rawState)) return false;
-    if (await hasRawKeys(this.#database.records, this.#parts.signal)) return true;
-    this.#rawState = state;
-    return false;
   }
 }
 

@@ -5,10 +5,10 @@ import { assert } from '@flotilla/runtime';
 import { type ChangeFileHeader, encodeJson, type Manifest } from '../format/file-content.ts';
 import { manifestFileOf, partFileOf } from '../format/file-names.ts';
 import { isMachineRecord } from '../machine-records.ts';
+import { isRawKey } from '../raw-keys.ts';
 import type { ArchivedDatabase } from './archived-database.ts';
 import type { ChangeLog, StoredMark } from './change-log.ts';
 import type { ChangeRounds } from './change-rounds.ts';
-import { RawDigest } from './raw-digest.ts';
 import type { SessionParts } from './session-parts.ts';
 
 /** The parts of a session that a full backup needs. */
@@ -44,6 +44,11 @@ export async function writeFullBackup(parts: BackupParts, name: string, base: Ch
   await upload.end();
   const from = await marking;
   assert(from !== undefined, 'a round that is wanted has a mark');
+  // The deletion of such a key is archived only in a chain that is known to have raw keys, also by a later writer.
+  if (summary.hasRawKeys && log.head?.hasRawKeys !== true) {
+    log.noteRawKeys();
+    await parts.rounds.complete('wanted');
+  }
   if (from.header.chain !== base.chain) throw new UnavailableError('a new chain has begun during the full backup');
   const manifest: Manifest = {
     name,
@@ -56,7 +61,7 @@ export async function writeFullBackup(parts: BackupParts, name: string, base: Ch
     bytes,
     revision: summary.revision,
     accountsRevision: summary.accountsRevision,
-    rawDigest: summary.raw.text,
+    rawDigest: summary.hasRawKeys ? 'some' : '',
     steadyMs: from.header.steadyMs,
     keepMs: parts.keepMs,
   };
@@ -112,7 +117,7 @@ class PartUpload {
 
 /** What a manifest tells of the records of its backup. */
 class CutSummary {
-  readonly raw = new RawDigest();
+  hasRawKeys = false;
   revision = 0;
   accountsRevision = 0;
 
@@ -123,9 +128,9 @@ class CutSummary {
 
   async *#pages(cut: ClusterCut): AsyncGenerator<CutPage> {
     for await (const page of cut.pages()) {
-      for (const pair of page.columnFamily === 'default' ? page.pairs : []) {
-        if (isMachineRecord(pair.key)) this.#seeMachine(pair.key, pair.value);
-        else this.raw.see(pair);
+      for (const { key, value } of page.pairs) {
+        if (page.columnFamily === 'default' && isMachineRecord(key)) this.#seeMachine(key, value);
+        else this.hasRawKeys ||= isRawKey(key);
       }
       yield page;
     }

@@ -2,15 +2,16 @@ import type { metapb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
 import type { LedRegion } from './region-survey.ts';
 
-interface LogPosition {
+/** An entry of a region's log, and the range that the region had then. */
+export interface LogPosition {
   readonly index: number;
   /** Unknown for a position from the ledger. */
   readonly region?: metapb.Region;
 }
 
 /**
- * For each region, an entry of its raft log that was applied before some timestamp was given out. All commits after that timestamp lie
- * behind the entry, so a new leader finds them without a pass over its region.
+ * For each region, an entry of its raft log behind which all changes lie that the archive lacks. So a leader finds them without a pass over
+ * its region.
  */
 export class LogPositions {
   readonly #byRegion: ReadonlyMap<number, LogPosition>;
@@ -30,6 +31,10 @@ export class LogPositions {
     return new LogPositions(byRegion);
   }
 
+  indexOf(regionId: number): number | undefined {
+    return this.#byRegion.get(regionId)?.index;
+  }
+
   /** The region's position, or else that of the region from which it may have been split. The store checks whether it was. */
   of(region: metapb.Region): { readonly logRegionId: number; readonly logIndex: number } {
     const own = this.#byRegion.get(region.id);
@@ -41,7 +46,7 @@ export class LogPositions {
   }
 
   /** For the ledger, which is written with each file; none if there are more than `limit`. */
-  toIndexes(limit: number): Record<number, number> {
+  toIndexes(limit = Number.POSITIVE_INFINITY): Record<number, number> {
     if (this.#byRegion.size > limit) return {};
     return Object.fromEntries([...this.#byRegion].map(([id, { index }]) => [id, index]));
   }

@@ -5,7 +5,7 @@
 // survey's timestamp was, so a later leader is elected after that too, and commits beyond the timestamp.
 import type { StoreChannels } from '@flotilla/client';
 import { flotillapb, metapb } from '@flotilla/protocol';
-import { compareKeys, isJoint, type KeyRange } from '@flotilla/region';
+import { compareKeys, endsAfter, isJoint, type KeyRange, overlap } from '@flotilla/region';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 
 /** A region whose leader has been confirmed. */
@@ -13,8 +13,7 @@ export interface LedRegion extends Omit<flotillapb.SurveyedRegion, 'region'> {
   readonly region: metapb.Region;
 }
 
-/** The keys that an archive follows: those of coordination, raw keys, and those of transactions. */
-const followed: KeyRange = { startKey: Buffer.from('m'), endKey: Buffer.from('u') };
+const allKeys: KeyRange = { startKey: new Uint8Array(0), endKey: new Uint8Array(0) };
 
 /** Asks the stores of a cluster which of their regions have changed. */
 export class RegionSurvey {
@@ -55,7 +54,7 @@ export class RegionSurvey {
     );
     while (true) {
       const confirmed = claims.filter((claim): claim is LedRegion => isConfirmed(claim, termOfPeer));
-      if (rangesOutside(followed, confirmed).length === 0) return confirmed;
+      if (rangesOutside(allKeys, confirmed).length === 0) return confirmed;
       if (waiting.size === 0) {
         this.#storeIds = undefined;
         return confirmed;
@@ -71,26 +70,25 @@ function isConfirmed({ region, term }: flotillapb.SurveyedRegion, termOfPeer: Re
   return 2 * voters.filter(({ id }) => termOfPeer.get(id) === term).length > voters.length;
 }
 
-/** The parts of a range that lie in none of the regions. The range's end is not open. */
+/** The parts of a range that lie in none of the regions. */
 export function rangesOutside(range: KeyRange, led: readonly LedRegion[]): KeyRange[] {
   const regions = led.map(({ region }) => region).sort((left, right) => compareKeys(left.startKey, right.startKey));
   const outside: KeyRange[] = [];
   let from = range.startKey;
   for (const { endKey, startKey } of regions) {
-    if (compareKeys(startKey, range.endKey) >= 0) break;
+    if (!endsAfter(range, startKey)) break;
     if (compareKeys(from, startKey) < 0) outside.push({ startKey: from, endKey: startKey });
     if (endKey.length === 0) return outside;
     if (compareKeys(from, endKey) < 0) from = endKey;
   }
-  return compareKeys(from, range.endKey) < 0 ? [...outside, { startKey: from, endKey: range.endKey }] : outside;
+  return endsAfter(range, from) ? [...outside, { startKey: from, endKey: range.endKey }] : outside;
 }
 
-/** Changes whenever a write is applied to a range; `undefined` if the regions do not tell. */
+/** Changes whenever a write to a range is acknowledged; `undefined` if the regions do not tell. */
 export function stateOf(range: KeyRange, led: readonly LedRegion[]): string | undefined {
   if (rangesOutside(range, led).length > 0) return undefined;
-  const reachesIn = ({ region }: LedRegion): boolean =>
-    compareKeys(region.startKey, range.endKey) < 0 &&
-    (region.endKey.length === 0 || compareKeys(region.endKey, range.startKey) > 0);
-  const states = led.filter(reachesIn).map(({ appliedIndex, region }) => `${region.id}:${appliedIndex}`);
+  const within = led.filter(({ region }) => overlap(region, range));
+  if (within.some(({ isApplying }) => isApplying)) return undefined;
+  const states = within.map(({ appliedIndex, region }) => `${region.id}:${appliedIndex}`);
   return states.sort().join();
 }

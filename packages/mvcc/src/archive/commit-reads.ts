@@ -57,7 +57,7 @@ export class CommitReads {
   }
 
   #surveyRegion(
-    { peer, region }: flotillapb.RegionStatus,
+    { commitIndex, peer, region }: flotillapb.RegionStatus,
     after: bigint,
     pending: readonly Uint8Array[],
   ): flotillapb.SurveyedRegion | undefined {
@@ -67,14 +67,15 @@ export class CommitReads {
     if (seen.type === 'refused') return undefined;
     const view = seen.value;
     const { appliedIndex = 0, term } = view;
+    const progress = { region, term, appliedIndex, isApplying: commitIndex > appliedIndex };
     const { end, start } = transactionalRange(view);
-    if (compareKeys(start, end) >= 0) return { region, term, appliedIndex, isQuiet: true };
+    if (compareKeys(start, end) >= 0) return { ...progress, isQuiet: true };
     const { recent } = steps.knowledge.memory(view);
     recent.watchedAtMs = steps.runtime.clock.monotonicMs();
     const isUnlocked = recent.hasAllLocks && recent.locks?.size === 0;
     const isUnchanged = isUnlocked && remembers(steps, view, after) && recent.commits.latest <= after;
     const isQuiet = isUnchanged && !pending.some((key) => isKeyInRegion(key, view));
-    return { region, term, appliedIndex, isQuiet };
+    return { ...progress, isQuiet };
   }
 }
 

@@ -32,6 +32,11 @@ export function proposeCompaction(peer: Replica): void {
           : inactiveTicks * config.tickIntervalMs,
   }));
   const { appliedIndex } = peer;
+  const { logReader } = peer.timetable;
+  if (logReader !== undefined) {
+    if (logReader.sentIndex < appliedIndex) logReader.silentMs += config.logGcIntervalMs;
+    members.push(logReader);
+  }
   const catchUpIndex = followCatchingUp(peer, progress);
   const log = { firstIndex: storage.firstIndex(), appliedIndex, bytes: storage.logBytes, members, catchUpIndex };
   const compactIndex = compactionIndexOf(log, config);

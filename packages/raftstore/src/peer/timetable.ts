@@ -25,6 +25,11 @@ export class Timetable {
   lastSuccessor = 0;
   /** The end of the log that has been given to the log-GC worker. */
   collectedIndex = 0;
+  /**
+   * How far an archive has the log, as for a member: `match` is the last entry that it has for certain, and `sentIndex` the last that it was
+   * sent. `silentMs` grows only while there are later entries, since an archive does not ask a region that has not changed.
+   */
+  logReader: { readonly match: number; readonly sentIndex: number; silentMs: number } | undefined;
   /** Where in the log this leader has last put a delete while a disk was full. */
   lastDeleteIndex = 0;
   #retries: (() => void)[] = [];

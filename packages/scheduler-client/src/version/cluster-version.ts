@@ -26,6 +26,7 @@ const versions = [
   { version: 4, release: '0.4', directoryFormat: 5 },
   { version: 5, release: '0.5', directoryFormat: 5 },
   { version: 6, release: '0.6', directoryFormat: 5 },
+  { version: 7, release: '0.7', directoryFormat: 5 },
 ] as const;
 
 /** The first cluster version that allows each feature. */
@@ -56,6 +57,8 @@ const firstVersions = {
   'the previous values of a watch': 5,
   /** One request carries many gets and scans. An earlier store lacks the call. */
   batchReads: 6,
+  /** An archive reads the changes of raw keys from the leaders. An earlier store lacks the call, and cannot read such files. */
+  rawChanges: 7,
 } as const;
 
 /** Something that a cluster may use only from some version on. */

@@ -111,6 +111,7 @@ const tables = [
   }),
   rulesOf(flotillapb.Commits, {
     readCommits: storeCall(transaction.readCommits, admin),
+    readRawChanges: storeCall(transaction.readRawChanges, admin),
     surveyCommits: storeCall(transaction.surveyCommits, admin),
   }),
   rulesOf(flotillapb.Archives, {
@@ -185,7 +186,7 @@ export const largeAnswers: ReadonlySet<string> = new Set(
     schedulerpb.Scheduler.scanRegions,
     ...[flotillapb.Transactions.kvReadNearby, flotillapb.Transactions.kvBatchRead],
     ...[flotillapb.Transactions.kvReadChanges, flotillapb.Transactions.kvPessimisticLock],
-    flotillapb.Commits.readCommits,
+    ...[flotillapb.Commits.readCommits, flotillapb.Commits.readRawChanges],
     // A failed condition is answered with the value.
     flotillapb.Transactions.kvWriteEntry,
   ].map(({ path }) => path),

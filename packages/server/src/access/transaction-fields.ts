@@ -374,6 +374,17 @@ export const transactionFields = {
     logIndex: boundedByHandler,
   }),
 
+  readRawChanges: message<flotillapb.ReadRawChangesRequest>({
+    context,
+    ranges: list(
+      maxRanges,
+      message<flotillapb.RawRange, flotillapb.ReadRawChangesRequest>({ startKey: bound, endKey: bound }),
+    ),
+    logRegionId: compared,
+    logIndex: boundedByHandler,
+    maxBytes: boundedByHandler,
+  }),
+
   surveyCommits: message<flotillapb.SurveyCommitsRequest>({ after: compared, upTo: timestamp }),
 
   readFeed: message<kvrpcpb.FeedRequest>({ feed: ownFeed }),

@@ -22,7 +22,7 @@ export function registerArchiveMetrics(registry: Registry, status: () => flotill
   );
   gauge(
     'full_backup_timestamp_seconds',
-    "The Unix time of the archive's latest full backup, from which raw keys are restored; 0 while the changes follow none.",
+    "The Unix time of the archive's latest full backup; 0 while the changes follow none.",
     ({ fullBackupMs }) => fullBackupMs / 1_000,
   );
 }

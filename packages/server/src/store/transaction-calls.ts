@@ -9,6 +9,7 @@ import { type Sender, senderOf } from '../access/sender.ts';
 import type { ServerConfig } from '../config.ts';
 import { surveyCommits } from './commit-survey.ts';
 import { feedUserOf, steerFeed } from './feed-calls.ts';
+import { readRawChanges } from './raw-changes.ts';
 
 type Handler = (request: never) => Promise<unknown>;
 
@@ -43,7 +44,7 @@ const maxWaitMs = 10_000;
 export function transactionHandlers(
   store: TransactionStore,
   config: ServerConfig,
-  replicas: Pick<RaftStoreHandle, 'status'>,
+  replicas: Pick<RaftStoreHandle, 'execute' | 'leaderView' | 'status'>,
 ): ReadonlyMap<string, Handler> {
   const handlers = new Map<string, Handler>();
   const serve: Serve = (method, handle) => {
@@ -85,6 +86,7 @@ export function transactionHandlers(
   serveDataCalls(serve, store);
   serveResolutionCalls(serve, store, config);
   serve(Commits.readCommits, (request) => store.entries.commits.read(request));
+  serve(Commits.readRawChanges, (request) => readRawChanges(replicas, request));
   serve(Commits.surveyCommits, async (request) => surveyCommits(replicas, store, request));
   handlers.set(Transactions.kvSteerFeed.path, (request) => steerFeed(store, config, request));
   return handlers;

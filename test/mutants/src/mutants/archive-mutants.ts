@@ -23,6 +23,19 @@ export const archiveMutants: readonly Mutant[] = [
     edits: [{ module: 'mvcc/archive/commit-reads', find: 'recent.commits.latest <= after', replace: 'true' }],
   },
   {
+    id: 'compacted-raw-changes-skipped',
+    description:
+      'the writer of an archive does not copy the raw keys of a region whose log no longer tells their changes',
+    profile,
+    edits: [{ module: 'archive/write/raw-reader', find: 'of unknownRanges)', replace: 'of [])' }],
+  },
+  {
+    id: 'replaced-raw-key-restored',
+    description: 'a restore keeps a raw key that a later copy of its range lacks',
+    profile,
+    edits: [{ module: 'archive/read/decided-raw-keys', find: 'replaced !== undefined', replace: 'false' }],
+  },
+  {
     id: 'failed-upload-forgotten',
     description: 'a file of changes that the target has not taken counts as stored',
     profile,

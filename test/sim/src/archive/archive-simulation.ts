@@ -1,4 +1,5 @@
 import { ArchiveCatalog, ArchiveFiles, type ArchiveListing, openArchiveAt, verifyArchive } from '@flotilla/archive';
+import { createRawClient, type RawClient, rawKeyPrefix } from '@flotilla/client';
 import { flotillapb } from '@flotilla/protocol';
 import { isStrictlyWithin } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
@@ -15,6 +16,7 @@ import { ViolationError } from '../violation-error.ts';
 import { simulateDays } from './days/days-simulation.ts';
 import { checkHandover, cutWriterOff } from './handover-check.ts';
 import { checkMerge } from './merge-check.ts';
+import { RawLedger, rawKeyCount, rawKeyOf } from './raw-ledger.ts';
 import { readState, restoredState, transactOf } from './restored-state.ts';
 import { SimulatedArchive, type TargetState } from './simulated-archive.ts';
 import { accountCount, accountKeyOf, type LedgerState, TransferLedger } from './transfer-ledger.ts';
@@ -42,7 +44,7 @@ export async function simulateArchive(seed: number): Promise<SimulationOutcome> 
   return { ...outcome, counts, failure: failure === undefined ? undefined : { message: failure, tail: [] } };
 }
 
-/** Two tellers that live on and two that keep dying, over an archive whose target comes and goes. In the end the archive alone is judged. */
+/** Two tellers that live on, two that keep dying, and a writer of raw keys, over an archive whose target comes and goes. In the end the archive alone is judged. */
 class ArchivedBank implements SimulationExtension {
   readonly counts = { transfers: 0, restores: 0, 'full backups': 0, gaps: 0, 'troubles of the target': 0 };
   /** Some seeds keep their files for seconds only, and some their old versions. */
@@ -56,7 +58,11 @@ class ArchivedBank implements SimulationExtension {
   #cluster!: TestCluster;
   #archive!: SimulatedArchive;
   #ledger!: TransferLedger;
+  #rawLedger!: RawLedger;
   #clients: Client[] = [];
+  #rawClient!: RawClient;
+  /** When the archive was asked for all writes so far, and when it had them. */
+  readonly #flushes: { readonly askedMs: number; readonly doneMs: number }[] = [];
   #startedMs = 0;
   #births = 0;
 
@@ -72,11 +78,18 @@ class ArchivedBank implements SimulationExtension {
     this.#cluster = cluster;
     this.#clients = [1, 2].map((number) => cluster.createTransactionClient(`teller ${number}`, options));
     this.#ledger = new TransferLedger(() => this.#nowMs);
+    this.#rawLedger = new RawLedger(() => this.#nowMs);
+    this.#rawClient = createRawClient({
+      ...cluster.transactionClientOptions('raw writer'),
+      config: { requestTimeoutMs: 3_000 },
+    });
     this.#archive = new SimulatedArchive(cluster);
     await cluster.orders.split(clusterKeyOf(Buffer.from(accountKeyOf(accountCount / 2))));
     const random = cluster.world.random.fork('first transfers');
     const transact = transactOf(this.#clients[0] as Client);
     for (let count = 0; count < 5; count += 1) await cluster.run(this.#ledger.transfer(transact, random), limitMs);
+    for (let count = 0; count < 20; count += 1)
+      await cluster.run(this.#rawLedger.write(this.#rawClient, random), limitMs);
     const order = flotillapb.StartArchiveRequest.create({ url: this.#archive.target.url, keepMs: this.#keepMs });
     await cluster.run(
       this.#archive.order('start', (keeper) => keeper.startArchive(order)),
@@ -99,9 +112,12 @@ class ArchivedBank implements SimulationExtension {
         repeat(`teller ${at}`, plan.meanPauseMs, (random) => this.#ledger.transfer(transactOf(client), random)),
       ),
       ...[1, 2].map((at) => repeat(`mortal teller ${at}`, 1_000, (random) => this.#liveAndDie(random))),
+      ...[1, 2].map((at) =>
+        repeat(`raw writer ${at}`, 200, (random) => this.#rawLedger.write(this.#rawClient, random)),
+      ),
       repeat('target', 2_000, (random) => this.#troubleTarget(random)),
       this.#cutsNodes && repeat('gateway', 1_000, (random) => cutWriterOff(cluster, this.#archive, random)),
-      repeat('operator', 3_000, (random) => this.#split(random)),
+      repeat('operator', 1_500, (random) => this.#split(random)),
       repeat('collector', 500, () => this.#moveSafePoint()),
     ]);
   }
@@ -122,7 +138,10 @@ class ArchivedBank implements SimulationExtension {
       this.#archive.order('stop', (keeper) => keeper.stopArchive()),
       limitMs,
     );
-    await cluster.run(Promise.all([this.#archive.close(), ...this.#clients.map((client) => client.close())]), limitMs);
+    await cluster.run(
+      Promise.all([this.#archive.close(), ...[...this.#clients, this.#rawClient].map((client) => client.close())]),
+      limitMs,
+    );
     const hasTrueClocks = !plan.active.has('clockJumps') && !plan.active.has('clockDrift');
     await this.#judgeArchive(last, endMs, hasTrueClocks);
     this.counts.transfers = this.#ledger.acknowledged;
@@ -132,11 +151,13 @@ class ArchivedBank implements SimulationExtension {
     return this.#cluster.clock.clock.wallMs();
   }
 
-  #flush(): Promise<void> {
-    return this.#cluster.run(
+  async #flush(): Promise<void> {
+    const askedMs = this.#nowMs;
+    await this.#cluster.run(
       this.#archive.order('complete', (keeper) => keeper.flushArchive()),
       limitMs,
     );
+    this.#flushes.push({ askedMs, doneMs: this.#nowMs });
   }
 
   async #judgeArchive(last: LedgerState, endMs: number, hasTrueClocks: boolean): Promise<void> {
@@ -146,7 +167,11 @@ class ArchivedBank implements SimulationExtension {
     this.#judgeListing(listing, hasTrueClocks);
     const judge = async (atMs: number, asOfMs: number, slack: number): Promise<void> => {
       const state = await restoredState(await openArchiveAt(catalog, atMs));
-      const complaint = this.#ledger.judge(state, { atMs: asOfMs, last, slackMs: slack });
+      // Raw keys are as of the round before the moment, and faults can hold a round up for any time.
+      const hasUntilMs = this.#flushes.findLast(({ doneMs }) => doneMs + slack <= asOfMs)?.askedMs ?? 0;
+      const complaint =
+        this.#ledger.judge(state, { atMs: asOfMs, last, slackMs: slack }) ??
+        this.#rawLedger.judge(state, { hasUntilMs, lacksAfterMs: asOfMs + slack });
       this.counts.restores += 1;
       if (complaint === undefined) return;
       throw new ViolationError(`the restore to ${asOfMs - this.#startedMs} ms after the start is wrong: ${complaint}`);
@@ -193,7 +218,10 @@ class ArchivedBank implements SimulationExtension {
 
   #split(random: Random): void {
     const { scheduler } = this.#cluster;
-    const key = clusterKeyOf(Buffer.from(accountKeyOf(random.integer(1, accountCount))));
+    const key =
+      random.integer(0, 2) === 0
+        ? clusterKeyOf(Buffer.from(accountKeyOf(random.integer(1, accountCount))))
+        : Buffer.from(rawKeyPrefix + rawKeyOf(random.integer(1, rawKeyCount)));
     const region = scheduler.getRegion(key)?.region;
     if (region === undefined || !isStrictlyWithin(key, region)) return;
     const peerIds = region.peers.map(() => scheduler.allocId());

@@ -1,6 +1,8 @@
 import { type BackupFile, ClusterRecords, restoreBackup } from '@flotilla/archive';
+import { createRawClient } from '@flotilla/client';
 import { TestCluster } from '@flotilla/test-harness';
 import type { WholeTransactionClient } from '@flotilla/transaction';
+import { readRawState } from './raw-ledger.ts';
 import type { LedgerState, Transact } from './transfer-ledger.ts';
 
 /** Reads all transactional keys that belong to the ledger. */
@@ -44,12 +46,14 @@ export async function restoreInto(cluster: TestCluster, source: BackupFile): Pro
   await cluster.run(records.close());
 }
 
-/** Restores into a new cluster, in a world of its own, and reads that. */
+/** Restores into a new cluster, in a world of its own, and reads its transactional and raw keys. */
 export async function restoredState(source: BackupFile): Promise<LedgerState> {
   await using cluster = await TestCluster.start(1);
   await restoreInto(cluster, source);
   const client = cluster.createTransactionClient('reader');
   const state = await cluster.run(readState(client), 120_000);
-  await cluster.run(client.close());
-  return state;
+  const rawClient = createRawClient({ ...cluster.transactionClientOptions('raw reader'), config: {} });
+  const rawState = await cluster.run(readRawState(rawClient), 120_000);
+  await cluster.run(Promise.all([client.close(), rawClient.close()]));
+  return new Map([...state, ...rawState]);
 }

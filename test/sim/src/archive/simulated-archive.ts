@@ -6,6 +6,7 @@ import { mayLead } from '@flotilla/region';
 import { type Random, type TimerHandle, untilAborted } from '@flotilla/runtime';
 import type { TestCluster, TestNode } from '@flotilla/test-harness';
 import { ViolationError } from '../violation-error.ts';
+import { drawSizeLimits } from './tiny-limits.ts';
 
 /** How the target behaves. A `late` call fails at once and takes effect seconds later; an `unanswered` one takes effect and fails. */
 export type TargetState = 'well' | 'down' | 'slow' | 'late' | 'unanswered';
@@ -49,8 +50,8 @@ export class SimulatedArchive {
     };
     this.#limits = limits ?? {
       roundMs: oneOf(300, 1_000),
-      fileBytes: oneOf(700, 8_000),
-      queueBytes: oneOf(2_000, 1_000_000),
+      ...drawSizeLimits(random),
+      leastPauseMs: 2_000,
       fullBackupEveryMs: oneOf(2_500, 6_000, 86_400_000),
       retentionEveryMs: 1_000,
       surveyTimeoutMs: oneOf(0, 500, 500, 500),

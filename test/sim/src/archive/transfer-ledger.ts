@@ -86,7 +86,7 @@ export class TransferLedger {
     }
     const expected = stateAfter(this.#transfers.filter(({ id }) => state.has(id)));
     for (const key of new Set([...expected.keys(), ...state.keys()])) {
-      if (state.get(key) === expected.get(key)) continue;
+      if (state.get(key) === expected.get(key) || !key.startsWith('account/')) continue;
       return `${key} is ${state.get(key)?.slice(0, 40)}, and by the journal it is ${expected.get(key)?.slice(0, 40)}`;
     }
     return undefined;

@@ -1,4 +1,5 @@
 import { ClusterRecords, Ledger, type RestoreSource, restoreBackup, resumedSource } from '@flotilla/archive';
+import { createRawClient, type RawClient } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { type LocalNode, openLocalNode } from '@flotilla/server/local-node';
@@ -17,6 +18,7 @@ export interface Filling {
 export class MemoryDatabase {
   readonly reach: ClusterReach;
   readonly client: WholeTransactionClient<Uint8Array>;
+  readonly rawClient: RawClient;
   readonly #node: LocalNode;
   readonly #closeTransactions: () => void;
 
@@ -26,6 +28,7 @@ export class MemoryDatabase {
     const calls = createLocalStore(store, undefined, transactions, runtime);
     this.reach = { runtime, schedulerClient, localStore: { ...calls, isAlone: true } };
     this.client = createTransactionClient(this.reach);
+    this.rawClient = createRawClient(this.reach);
     this.#node = node;
     this.#closeTransactions = () => transactions.close();
   }
@@ -66,7 +69,7 @@ export class MemoryDatabase {
   }
 
   async close(): Promise<void> {
-    await this.client.close();
+    await Promise.all([this.client.close(), this.rawClient.close()]);
     this.#closeTransactions();
     await this.#node.close();
   }

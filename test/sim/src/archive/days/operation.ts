@@ -1,6 +1,7 @@
 import { ArchiveCatalog, ArchiveFiles, type ArchiveQuery, verifyArchive } from '@flotilla/archive';
 import type { Random, SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
 import { ViolationError } from '../../violation-error.ts';
+import { RawLedger, readRawState } from '../raw-ledger.ts';
 import { readState, transactOf } from '../restored-state.ts';
 import { type LedgerState, TransferLedger } from '../transfer-ledger.ts';
 import type { MemoryDatabase } from './memory-database.ts';
@@ -9,6 +10,8 @@ import { SimulatedMachine, type StartOptions } from './simulated-machine.ts';
 
 /** A mark's time may be off by the time that its timestamp has been on its way. */
 const slackMs = 50;
+/** Raw keys are as of the last round before a moment. */
+const roundMs = 1_000;
 const dayMs = 86_400_000;
 
 /** An application in production with its archive, and the ledger that judges whatever serves or is restored. */
@@ -24,6 +27,7 @@ export class Operation {
   readonly #world: SimulatedWorld;
   readonly #truth: SimulatedRuntime;
   readonly #ledger = new TransferLedger(() => this.nowMs);
+  readonly #rawLedger = new RawLedger(() => this.nowMs);
   #machines = 0;
 
   constructor(world: SimulatedWorld) {
@@ -58,11 +62,12 @@ export class Operation {
     return this.#truth.timers.sleep(ms);
   }
 
-  /** Production makes transfers for some time. */
+  /** Production makes transfers and writes raw keys for some time. */
   async work(forMs: number): Promise<void> {
     for (const endMs = this.nowMs + forMs; this.nowMs < endMs; await this.sleep(this.random.integer(100, 900))) {
       const isDone = await this.#ledger.transfer(transactOf(clientOf(this.production)), this.random);
       expect(isDone, `production does not serve: ${this.#ledger.lastFailure}`);
+      await this.#rawLedger.write(databaseOf(this.production).rawClient, this.random);
     }
   }
 
@@ -76,13 +81,15 @@ export class Operation {
   /** Makes a machine the one in production. It must have every write that was acknowledged before `sinceMs`. */
   async promote(machine: SimulatedMachine, sinceMs = this.nowMs + 1): Promise<void> {
     const state = await this.stateOf(machine);
-    this.#require(`${machine.name} serves a wrong state`, this.#ledger.judgeSuccessor(state, sinceMs));
+    const complaint = this.#ledger.judgeSuccessor(state, sinceMs) ?? this.#rawLedger.judgeSuccessor(state, sinceMs);
+    this.#require(`${machine.name} serves a wrong state`, complaint);
     if (machine !== this.production) await this.production.wipe();
     this.production = machine;
   }
 
-  stateOf(machine: SimulatedMachine): Promise<LedgerState> {
-    return readState(clientOf(machine));
+  async stateOf(machine: SimulatedMachine): Promise<LedgerState> {
+    const { client, rawClient } = databaseOf(machine);
+    return new Map([...(await readState(client)), ...(await readRawState(rawClient))]);
   }
 
   /** The state of a restore into a new machine, the time that the restore names, and its notes. */
@@ -109,6 +116,8 @@ export class Operation {
   async judgeState(what: string, state: LedgerState, atMs: number): Promise<void> {
     const last = await this.stateOf(this.production);
     this.#require(what, this.#ledger.judge(state, { atMs, last, slackMs }));
+    const hasUntilMs = atMs > this.nowMs ? atMs : atMs - roundMs - slackMs;
+    this.#require(what, this.#rawLedger.judge(state, { hasUntilMs, lacksAfterMs: atMs + slackMs }));
   }
 
   /** Closes production, and judges the archive alone. */
@@ -133,7 +142,11 @@ export function expect(holds: boolean, complaint: string): asserts holds {
 }
 
 /** The client of a machine's database. */
-export function clientOf({ database, name }: SimulatedMachine): MemoryDatabase['client'] {
+export function clientOf(machine: SimulatedMachine): MemoryDatabase['client'] {
+  return databaseOf(machine).client;
+}
+
+function databaseOf({ database, name }: SimulatedMachine): MemoryDatabase {
   expect(database !== undefined, `${name} has no database`);
-  return database.client;
+  return database;
 }

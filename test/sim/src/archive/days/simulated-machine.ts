@@ -13,6 +13,7 @@ import {
   restorePatience,
 } from '@flotilla/archive';
 import type { SimulatedRuntime } from '@flotilla/runtime';
+import { drawSizeLimits } from '../tiny-limits.ts';
 import { type Filling, MemoryDatabase } from './memory-database.ts';
 
 /** The option `archive` of `open`. */
@@ -24,7 +25,7 @@ export interface StartOptions {
 }
 
 const timeoutMs = 10_000;
-const limits = { retentionEveryMs: 1_000, fullBackupEveryMs: 8_000 };
+const limits = { retentionEveryMs: 1_000, fullBackupEveryMs: 8_000, fileBytes: 100_000 };
 const never = new AbortController().signal;
 
 /** A machine with a clock and a directory, on which a program calls `open` and `restore`. */
@@ -100,7 +101,8 @@ export class SimulatedMachine implements DatabasePlace {
       reach: this.database.reach,
       environment: {},
       warn: (text) => this.warnings.push(text),
-      limits,
+      // A full target is one of so many files, and a kill may take the writes of one file's upload.
+      limits: { ...drawSizeLimits(runtime.random), ...limits },
       access,
     });
     try {
