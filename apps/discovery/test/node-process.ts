@@ -47,7 +47,10 @@ export function startProcess(args: readonly string[], env: Readonly<Record<strin
       address ||= fields.address ?? '';
       if (line.includes('the node answers reads')) resolve(address);
     });
-    ended.then(({ code }) => reject(new Error(`ended with ${code} before it served: ${stderr}`)), reject);
+    ended.then(
+      ({ code }) => reject(new Error(`ended with ${code ?? child.signalCode} before it served: ${stderr}`)),
+      reject,
+    );
   });
   // A test that expects a refusal does not wait for this.
   serving.catch(() => {});

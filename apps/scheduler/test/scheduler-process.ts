@@ -49,7 +49,10 @@ export function startProcess(args: readonly string[], env: Readonly<Record<strin
       listen ??= fields.listen;
       if (listen !== undefined && fields.http !== undefined) resolve({ listen, http: fields.http });
     });
-    ended.then(({ code }) => reject(new Error(`ended with ${code} before it served: ${stderr}`)), reject);
+    ended.then(
+      ({ code }) => reject(new Error(`ended with ${code ?? child.signalCode} before it served: ${stderr}`)),
+      reject,
+    );
   });
   // A test that expects a refusal does not wait for this.
   serving.catch(() => {});

@@ -181,11 +181,17 @@ export class ProcessCluster {
     );
   }
 
-  /** @throws {HopelessError} with the end of its log when one of the members does not run, which ends a `waitUntil` at once. */
+  /** @throws {HopelessError} when one of the members does not run, which ends a `waitUntil` at once. The error says how the member ended. */
   async checkRunning(...members: readonly ClusterMember[]): Promise<void> {
     const ended = members.find((member) => !this.isRunning(member));
     if (ended === undefined) return;
-    throw new HopelessError(`${this.planOf(ended).name} does not run:\n${await this.logTail(ended)}`);
+    throw new HopelessError(`${this.planOf(ended).name} does not run: ${await this.#describeEnd(ended)}`);
+  }
+
+  async #describeEnd(member: ClusterMember): Promise<string> {
+    const child = this.#processes.get(member);
+    if (child === undefined) return 'it was never started';
+    return `${child.describeState()}. Its log ends with:\n${await this.logTail(member)}`;
   }
 
   /** Whether a member says that it is ready. */
@@ -255,8 +261,13 @@ export class ProcessCluster {
     return text.slice(-shownLog);
   }
 
-  /** Ends every process, by its id, and removes the directory unless it was the caller's. */
+  /**
+   * Ends every process, by its id, and removes the directory unless it was the caller's. A member that has ended unasked is named on the
+   * standard error first, since the test itself may have seen only calls that failed.
+   */
   async close(): Promise<void> {
+    for (const [member, child] of this.#processes)
+      if (child.hasEndedUnasked) process.stderr.write(`${await this.#describeEnd(member)}\n`);
     await Promise.all(this.members.map((member) => this.kill(member)));
     if (this.#options.directory === undefined) await rm(this.directory, { recursive: true, force: true });
   }

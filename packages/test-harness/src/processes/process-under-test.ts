@@ -29,6 +29,8 @@ export interface ProcessOptions {
   readonly cwd?: string | undefined;
 }
 
+const endingSignals = ['SIGINT', 'SIGTERM', 'SIGKILL'] as const;
+
 /** Processes that run, so that none outlives the tests, whatever becomes of them. */
 const running = new Set<ChildProcess>();
 process.once('exit', () => {
@@ -43,6 +45,7 @@ export class ProcessUnderTest {
   readonly #output: Buffer[] = [];
   readonly #errors: Buffer[] = [];
   readonly #waiters = new Set<() => void>();
+  readonly #sentSignals = new Set<NodeJS.Signals>();
   #hasEnded = false;
 
   /** Starts `node` with `args`. */
@@ -75,6 +78,21 @@ export class ProcessUnderTest {
     return this.#hasEnded;
   }
 
+  /** Whether the process has ended although nobody has sent it a signal to end through this object. */
+  get hasEndedUnasked(): boolean {
+    const { signalCode } = this.#child;
+    if (signalCode !== null) return !this.#sentSignals.has(signalCode);
+    return this.#hasEnded && !endingSignals.some((signal) => this.#sentSignals.has(signal));
+  }
+
+  /** Says whether the process runs, or by which signal or exit code it has ended. A crash of native code leaves no other trace. */
+  describeState(): string {
+    const { exitCode, signalCode } = this.#child;
+    if (!this.#hasEnded) return `${this.name} runs`;
+    if (signalCode === null) return `${this.name} ended with the exit code ${exitCode}`;
+    return `${this.name} ended by ${signalCode}, which the test ${this.hasEndedUnasked ? 'did not send' : 'sent'}`;
+  }
+
   /** Standard output so far, as text. */
   get output(): string {
     return Buffer.concat(this.#output).toString();
@@ -89,7 +107,7 @@ export class ProcessUnderTest {
   async heard(pattern: RegExp): Promise<void> {
     while (!pattern.test(this.output) && !pattern.test(this.errors)) {
       if (this.#hasEnded)
-        throw new Error(`${this.name} ended before it said ${pattern}:\n${this.output}${this.errors}`);
+        throw new Error(`${this.describeState()}, before it said ${pattern}:\n${this.output}${this.errors}`);
       await new Promise<void>((resolve) => this.#waiters.add(resolve));
     }
   }
@@ -102,7 +120,7 @@ export class ProcessUnderTest {
 
   /** Sends a signal, unless the process has ended. */
   signal(signal: NodeJS.Signals): void {
-    if (!this.#hasEnded) this.#child.kill(signal);
+    if (!this.#hasEnded && this.#child.kill(signal)) this.#sentSignals.add(signal);
   }
 
   /** Closes the reading end of standard output, as `head` does. */

@@ -78,7 +78,7 @@ export class S3Server implements AsyncDisposable {
     this.#process = child;
     const isReady = async (): Promise<boolean> => {
       if (child.hasEnded)
-        throw new HopelessError(`the S3 server has ended:\n${(await readFile(logPath, 'utf8')).slice(-4_000)}`);
+        throw new HopelessError(`${child.describeState()}:\n${(await readFile(logPath, 'utf8')).slice(-4_000)}`);
       // The filer makes the bucket with its first file.
       for (const bucket of [this.bucket, probeBucket]) {
         if (!(await takes(`${this.#urlOf('filer')}/buckets/${bucket}/probe`))) return false;

@@ -66,5 +66,5 @@ export async function awaitService({ callers, kinds }: Subject, limitMs: number)
 /** What the callers have found wrong, and the processes that have ended. */
 export function violationsOf({ callers, processes }: Subject): string[] {
   const wrong = callers.flatMap(({ logPath }) => readRecords(logPath)).flatMap(({ violation }) => violation ?? []);
-  return [...new Set(wrong), ...processes.filter(({ hasEnded }) => hasEnded).map(({ name }) => `${name} has ended`)];
+  return [...new Set(wrong), ...processes.filter(({ hasEnded }) => hasEnded).map((each) => each.describeState())];
 }

@@ -52,7 +52,7 @@ export class ControlPlane {
   /** @throws {HopelessError} when a component has exited, as one does that has lost its lease. */
   checkAlive(): void {
     const ended = this.#processes.find(({ hasEnded }) => hasEnded);
-    if (ended !== undefined) throw new HopelessError(`${ended.name} has exited`);
+    if (ended !== undefined) throw new HopelessError(ended.describeState());
   }
 
   /** Sends a request, and resolves when its answer begins. @throws when the answer is a refusal. */

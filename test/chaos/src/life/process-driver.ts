@@ -73,7 +73,7 @@ export class ProcessDriver implements LifeDriver {
       starting.map((place) => {
         const node = this.#spawn(place, join);
         const serves = async (): Promise<boolean> => {
-          if (node.hasEnded) throw new HopelessError(`node ${place} has ended with ${(await node.ended).code}`);
+          if (node.hasEnded) throw new HopelessError(node.describeState());
           return (await fetch(`http://${this.#at(place, 2)}/readyz`)).ok;
         };
         return waitUntil(`node ${place} to serve`, serves, startLimitMs);
@@ -137,7 +137,7 @@ export class ProcessDriver implements LifeDriver {
     const node = this.#spawn(place, join);
     await waitUntil(`node ${place}, which was given up, to stop`, () => node.hasEnded);
     const { code } = await node.ended;
-    if (code !== givenUp) throw new Error(`node ${place} was given up, and has ended with ${code}`);
+    if (code !== givenUp) throw new Error(`after it was given up, ${node.describeState()}`);
   }
 
   async backUp(): Promise<void> {

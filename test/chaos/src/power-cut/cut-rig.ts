@@ -64,7 +64,8 @@ export class CutRig {
     // Each change of the configuration is synced. It would take the place of the first sync that records raw keys as durable.
     const job = isAimed && isAtLogSwitch(moment.step) ? 'write' : 'write-and-configure';
     const processes = [...this.#subject.spawn(), this.#spawnWriter(job)];
-    const problem = await this.#awaitMoment(processes, isAimed ? 2 : moment);
+    const stall = await this.#awaitMoment(processes, isAimed ? 2 : moment);
+    const problems = [...endsAmong(processes, 'before the cut'), ...(stall === undefined ? [] : [stall])];
     // A stopped process acknowledges nothing more, so every acknowledgement in the journal was given before the cut.
     for (const each of processes) each.signal('SIGSTOP');
     this.#disks.cutPower(keepsJournal);
@@ -72,7 +73,7 @@ export class CutRig {
     this.#disks.restorePower();
     const acknowledged = this.#ledger.record(readFileSync(this.#journalPath, 'utf8'));
     const seen = { isReached: !isAimed || this.#steps.isReached, steps: this.#steps.counts() };
-    return { ...seen, acknowledged, complaints: problem === undefined ? await this.#audit() : [problem] };
+    return { ...seen, acknowledged, complaints: problems.length === 0 ? await this.#audit() : problems };
   }
 
   #spawnWriter(job: 'write' | 'write-and-configure'): ProcessUnderTest {
@@ -85,18 +86,14 @@ export class CutRig {
     });
   }
 
-  /** Waits for the aim, or until a share of a run's bytes is acknowledged. Returns what went wrong before that. */
+  /** Waits for the aim, the end of a process, or until a share of a run's bytes is acknowledged. Returns a complaint if writes stall. */
   async #awaitMoment(processes: readonly ProcessUnderTest[], share: number): Promise<string | undefined> {
     const wanted = (share * this.#subject.runBytes) / valueBytes;
     let progress = { acknowledged: 0, atMs: performance.now() };
     for (let turn = 1; !this.#steps.isReached; turn += 1) {
       await sleep(2);
       if (turn % 25 !== 0) continue;
-      const ended = processes.find(({ hasEnded }) => hasEnded);
-      if (ended !== undefined) {
-        const { code, signal } = await ended.ended;
-        return `${ended.name} ended before the cut, with ${signal ?? `the exit code ${code}`}`;
-      }
+      if (processes.some(({ hasEnded }) => hasEnded)) break;
       const acknowledged = parseJournal(readFileSync(this.#journalPath, 'utf8')).filter((line) => line.isAcknowledged);
       if (acknowledged.length >= wanted) break;
       if (acknowledged.length > progress.acknowledged) {
@@ -112,18 +109,27 @@ export class CutRig {
     try {
       await this.#subject.ready();
       const args = [clientProgram, 'read', ...this.#subject.clientArguments];
-      const { code, errors, output } = await new ProcessUnderTest('the reader', args, {
-        environment: packageEnvironment,
-      }).ended;
-      if (code !== 0) return [`the data cannot be read: ${errors}`];
+      const reader = new ProcessUnderTest('the reader', args, { environment: packageEnvironment });
+      const { code, errors, output } = await reader.ended;
+      if (code !== 0)
+        return [
+          ...endsAmong(processes, 'after the cut'),
+          `the data cannot be read: ${reader.describeState()}: ${errors}`,
+        ];
       const found = new Map(JSON.parse(output.toString()) as [string, KeyState][]);
-      return [...this.#ledger.audit(found), ...(await this.#subject.inspect())];
+      const complaints = [...this.#ledger.audit(found), ...(await this.#subject.inspect())];
+      return [...endsAmong(processes, 'after the cut'), ...complaints];
     } catch (error) {
-      return [`the cluster does not come back: ${error instanceof Error ? error.message : String(error)}`];
+      const reason = error instanceof Error ? error.message : String(error);
+      return [...endsAmong(processes, 'after the cut'), `the cluster does not come back: ${reason}`];
     } finally {
       await killAll(processes);
     }
   }
+}
+
+function endsAmong(processes: readonly ProcessUnderTest[], when: string): string[] {
+  return processes.filter(({ hasEnded }) => hasEnded).map((each) => `${when}, ${each.describeState()}`);
 }
 
 async function killAll(processes: readonly ProcessUnderTest[]): Promise<void> {

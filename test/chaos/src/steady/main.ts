@@ -93,7 +93,7 @@ async function run(directory: string, minutes: number, speed: number): Promise<[
     async () => node.hasEnded || (await fetch(`http://${http}/readyz`)).ok,
     180_000,
   );
-  if (node.hasEnded) throw new Error('the node has ended; see node.log');
+  if (node.hasEnded) throw new Error(`${node.describeState()}; see node.log`);
   const db = await (await importPackage()).connect(listen, { timeoutMs: 60_000 });
   const load = new SteadyLoad(db, speed);
   await load.fill();
