@@ -56,6 +56,7 @@ export class ChaosRun {
   readonly #windows: FaultWindow[] = [];
   readonly #violations: Violations = { process: [], recovery: [], client: [] };
   #startedAtMs = wallMs();
+  #faultSinceMs: number | undefined;
 
   constructor(options: ChaosOptions, runtime: Runtime, world: World, signal: AbortSignal, say: (line: string) => void) {
     this.#options = options;
@@ -76,7 +77,11 @@ export class ChaosRun {
       placementOf: (member) => this.#world.placementOf(member),
       isDetached: true,
     });
-    const members = new Members(cluster, (text) => this.#blame('process', text));
+    const members = new Members(
+      cluster,
+      (text) => this.#blame('process', text),
+      () => this.#calmMs(),
+    );
     let workload: WorkloadProcess | undefined;
     let reshaping: Reshaping | undefined;
     try {
@@ -137,11 +142,13 @@ export class ChaosRun {
     const label = faults.map(({ kind }) => kind).join(' + ');
     const fromMs = wallMs();
     this.#say(label);
+    this.#faultSinceMs = fromMs;
     const ended = await Promise.all(faults.map((fault) => makeFault(context, fault, faults.length === 1)));
     const hasRecovered = await this.#recover(context.members, workload);
     for (const { settle } of ended) settle();
     const toMs = wallMs();
     this.#windows.push({ label, fromMs, toMs });
+    this.#faultSinceMs = undefined;
     const { ok, failed, unknown } = workload.progress;
     const what = ended.map(({ detail }) => detail).join(' + ');
     this.#say(
@@ -150,6 +157,11 @@ export class ChaosRun {
     if (!hasRecovered && !this.#signal.aborted) {
       this.#blame('recovery', `not whole and writable ${seconds(recoveryLimitMs)} after ${label}: ${what}`);
     }
+  }
+
+  /** A clock that stands still from the start of a fault until the cluster is whole again. */
+  #calmMs(): number {
+    return this.#windows.reduce((ms, { fromMs, toMs }) => ms - (toMs - fromMs), this.#faultSinceMs ?? wallMs());
   }
 
   /** Waits until every member runs and is ready, and a write has been acknowledged since. */

@@ -17,13 +17,18 @@ setInterval(() => {
   process.exit(code);
 }, 5);`;
 
-test('a full disk excuses a late end of the process that met it, and no other end', async () => {
+test('a full disk excuses an end of the process that met it for a few seconds, and no other end', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'flotilla-members-'));
   const node = join(directory, 'node.cjs');
   await writeFile(node, program);
   const cluster = await ProcessCluster.create({ programs: { node, scheduler: node }, nodes: 1, directory });
   const violations: string[] = [];
-  const members = new Members(cluster, (text) => violations.push(text));
+  let calmMs = 0;
+  const members = new Members(
+    cluster,
+    (text) => violations.push(text),
+    () => calmMs,
+  );
   onTestFinished(async () => {
     await members.close();
     await rm(directory, { recursive: true, force: true });
@@ -36,15 +41,23 @@ test('a full disk excuses a late end of the process that met it, and no other en
   };
 
   members.ensureRunning(0);
-  members.excuseFullDisk(0);
+  members.excuseFullDisk(cluster.processOf(0)!);
+  calmMs += 5_000;
   await endWith(73);
   expect(cluster.isRunning(0)).toBe(true);
 
   await endWith(73);
   await until(() => violations.length === 1);
   members.ensureRunning(0);
-  members.excuseFullDisk(0);
+  members.excuseFullDisk(cluster.processOf(0)!);
   await endWith(1);
   await until(() => violations.length === 2);
-  expect(violations).toEqual([expect.stringContaining('with code 73'), expect.stringContaining('with code 1 ')]);
+
+  members.ensureRunning(0);
+  members.excuseFullDisk(cluster.processOf(0)!);
+  calmMs += 5_001;
+  await endWith(73);
+  expect(cluster.isRunning(0)).toBe(false);
+  await until(() => violations.length === 3);
+  expect(violations.map((text) => /exit code (\d+)/.exec(text)?.[1])).toEqual(['73', '1', '73']);
 });

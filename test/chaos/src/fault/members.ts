@@ -2,16 +2,22 @@ import type { ClusterMember, ProcessCluster, ProcessEnd, ProcessUnderTest } from
 
 /** The exit code of a node whose data directory has refused a write. */
 const directoryNotWritable = 73;
+/** How long such a node may go on in a whole cluster. Under the load of a run, its next write comes within about a second. */
+const lateEndMs = 5_000;
 
 /** The processes of the cluster, each of which must run unless a fault excuses its end. */
 export class Members {
   readonly cluster: ProcessCluster;
   readonly #onViolation: (text: string) => void;
   readonly #excuses = new Map<ClusterMember, number>();
-  readonly #metFullDisk = new WeakSet<ProcessUnderTest>();
+  readonly #calmMs: () => number;
+  /** The processes that have met a full disk, each with the reading of `calmMs` until which that excuses its end. */
+  readonly #fullDiskExcuses = new WeakMap<ProcessUnderTest, number>();
   #isOver = false;
 
-  constructor(cluster: ProcessCluster, onViolation: (text: string) => void) {
+  /** `calmMs` is a clock that stands still while a fault lasts, since a node that is paused or cut off writes nothing. */
+  constructor(cluster: ProcessCluster, onViolation: (text: string) => void, calmMs: () => number) {
+    this.#calmMs = calmMs;
     this.cluster = cluster;
     this.#onViolation = onViolation;
   }
@@ -37,12 +43,11 @@ export class Members {
   }
 
   /**
-   * Allows the member's present process to end for its full disk at any later time, and then starts it again. A node stops only with
-   * the next write that needs the failed database, which may come after the cluster has been found whole.
+   * Allows a process to end for its full disk within the next few seconds, and then starts its member again. A node stops only with the
+   * next write that needs the failed database, which may come after the cluster has been found whole.
    */
-  excuseFullDisk(member: ClusterMember): void {
-    const child = this.cluster.processOf(member);
-    if (child !== undefined) this.#metFullDisk.add(child);
+  excuseFullDisk(child: ProcessUnderTest): void {
+    this.#fullDiskExcuses.set(child, this.#calmMs() + lateEndMs);
   }
 
   /** Ends a member as a power cut would. */
@@ -66,13 +71,13 @@ export class Members {
     await Promise.all(this.cluster.members.map((member) => this.cluster.kill(member)));
   }
 
-  async #judgeEnd(member: ClusterMember, child: ProcessUnderTest, { code, signal }: ProcessEnd): Promise<void> {
+  async #judgeEnd(member: ClusterMember, child: ProcessUnderTest, { code }: ProcessEnd): Promise<void> {
     if (this.#isOver || (this.#excuses.get(member) ?? 0) > 0) return;
-    if (code === directoryNotWritable && this.#metFullDisk.has(child)) return this.ensureRunning(member);
-    const { name, logPath } = this.cluster.planOf(member);
-    const how = signal === null ? `with code ${code}` : `by ${signal}`;
+    const isExcused = this.#calmMs() <= (this.#fullDiskExcuses.get(child) ?? Number.NEGATIVE_INFINITY);
+    if (code === directoryNotWritable && isExcused) return this.ensureRunning(member);
+    const { logPath } = this.cluster.planOf(member);
     this.#onViolation(
-      `${name} ended ${how} though nothing was wrong; see ${logPath}:\n${await this.#lastLine(member)}`,
+      `${child.describeState()}, though nothing was wrong; see ${logPath}:\n${await this.#lastLine(member)}`,
     );
   }
 

@@ -16,7 +16,7 @@ export async function fillDisk(context: FaultContext, node: number, holdMs: numb
   const { members, world } = context;
   const disk = world.disks[node];
   if (disk === undefined) throw new Error('disks cannot be filled here');
-  const settle = members.excuse(node);
+  const endExcuse = members.excuse(node);
   const untilMs = performance.now() + holdMs;
   let ends = 0;
   try {
@@ -29,8 +29,12 @@ export async function fillDisk(context: FaultContext, node: number, holdMs: numb
     }
   } finally {
     disk.free();
-    members.excuseFullDisk(node);
   }
+  const lastOnFullDisk = members.cluster.processOf(node);
+  const settle = (): void => {
+    if (lastOnFullDisk !== undefined) members.excuseFullDisk(lastOnFullDisk);
+    endExcuse();
+  };
   const { name } = members.cluster.planOf(node);
   const became = ends === 0 ? 'went on' : `stopped ${ends} times`;
   return { detail: `${name} for ${seconds(holdMs)}; it ${became}`, settle };
