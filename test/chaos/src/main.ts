@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,6 +10,7 @@ import { runBusy } from './availability/busy-run.ts';
 import { busyUsage, parseBusyOptions, parsePartitionsOptions, partitionsUsage } from './availability/options.ts';
 import { runPartitions } from './availability/partitions-run.ts';
 import { ChaosRun } from './chaos-run.ts';
+import { commitSeed } from './commit-seed.ts';
 import { everythingUsage, parseEverythingOptions } from './everything/everything-options.ts';
 import { runEverything } from './everything/everything-run.ts';
 import { reportRun } from './judge/report.ts';
@@ -51,7 +51,7 @@ else await chaos(process.argv.slice(2));
 
 async function chaos(args: readonly string[]): Promise<void> {
   const parsed = parseOptions(args, {
-    seed: randomInt(2 ** 32),
+    seed: commitSeed,
     historyPathOf: (seed) => join(tmpdir(), `flotilla-chaos-${seed}.ndjson`),
   });
   if (parsed.type === 'help') process.stdout.write(usage);

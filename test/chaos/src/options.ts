@@ -43,7 +43,7 @@ The subcommands archive, busy, everything, large-requests, life, partitions and 
   --minutes M        how long there are faults, 0.1 to 120 (2)
   --nodes N          storage nodes, 3 to 5; replicas move only among 4 or more (4)
   --terminals N      terminals of the order-entry application, 1 to 256 (4)
-  --seed S           draws the faults and what the clients do (a new one, which is printed)
+  --seed S           draws the faults and what the clients do (the commit's seed, which is printed)
   --faults LIST      kinds of faults, by commas (all that this machine allows)
   --history FILE     where the history goes, as NDJSON (a file in the temporary directory)
   --summary-file F   where {"passed": N, "failed": M} goes

@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { runLockSoak } from './lock-soak.ts';
@@ -14,7 +13,7 @@ is "N passed, M failed".
                    etcd's Go client contend with each other (flotilla)
   --ttl-ms MS      of the lock, 2000 to 60000 (3000)
   --processes N    how many contend, 3 to 50 (5)
-  --seed S         draws the faults (a new one, which is printed)
+  --seed S         draws the faults (the commit's seed, which is printed)
   --help           this
 `;
 
@@ -25,7 +24,7 @@ const { values } = parseArgs({
     locks: { type: 'string', default: 'flotilla' },
     'ttl-ms': { type: 'string', default: '3000' },
     processes: { type: 'string', default: '5' },
-    seed: { type: 'string', default: String(randomInt(2 ** 31)) },
+    seed: { type: 'string', default: process.env['FLOTILLA_COMMIT_SEED'] ?? '1' },
     help: { type: 'boolean', default: false },
   },
 });

@@ -2,6 +2,7 @@
 // from the root, in this process with the arguments that follow. So a tool works on a fresh clone.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { presentCommit, seedOf } from './commit-seed.mjs';
 import { root, setUpAndBuild } from './setup.mjs';
 
 const [project, entry, ...rest] = process.argv.slice(2);
@@ -10,6 +11,7 @@ if (project === undefined || entry === undefined) {
   process.exit(64);
 }
 setUpAndBuild({ projects: [project], quiet: true });
+process.env.FLOTILLA_COMMIT_SEED = String(seedOf(presentCommit(root)));
 const program = join(root, entry);
 process.argv = [process.argv[0], program, ...rest];
 await import(pathToFileURL(program).href);

@@ -12,6 +12,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { checkTypes } from './check-types.mjs';
+import { presentCommit, seedOf } from './commit-seed.mjs';
 import { bin, root, runBeside, runToEnd, setUp } from './setup.mjs';
 import { simulationFlags, testGroups } from './test-groups.mjs';
 import { readTestReports } from './test-reports.mjs';
@@ -40,6 +41,7 @@ const isThorough = isSoak || options.thorough === true;
 // Tests and `vitest.config.ts` read these.
 process.env.FLOTILLA_THOROUGH = isThorough ? '1' : '0';
 process.env.FLOTILLA_SOAK = isSoak ? '1' : '0';
+process.env.FLOTILLA_COMMIT_SEED = String(seedOf(presentCommit(root)));
 /** Further `node` programs on which the installed package has to do its main job, separated as in `PATH`. */
 const otherNodes = (process.env.FLOTILLA_OTHER_NODES ?? '').split(delimiter).filter(Boolean);
 const endToEndProject = join(root, 'test', 'e2e');

@@ -1,5 +1,5 @@
-import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
+import { commitSeed } from '../commit-seed.ts';
 import { wholeNumber } from '../whole-number.ts';
 
 /** The options of `chaos archive`. */
@@ -22,7 +22,7 @@ taken the archive over from another; otherwise the run fails. It needs SeaweedFS
 
   --seconds S        how long faults begin (90)
   --moments N        the moments that are restored (20)
-  --seed S           draws the faults and the moments (a new one, which is printed)
+  --seed S           draws the faults and the moments (the commit's seed, which is printed)
   --help             this
 `;
 
@@ -38,7 +38,7 @@ export function parseArchiveOptions(
     return {
       seconds: wholeNumber('--seconds', values.seconds, 1) ?? 90,
       moments: wholeNumber('--moments', values.moments, 1) ?? 20,
-      seed: wholeNumber('--seed', values.seed, 0) ?? randomInt(2 ** 32),
+      seed: wholeNumber('--seed', values.seed, 0) ?? commitSeed,
     };
   } catch (error) {
     return { complaint: (error as Error).message };

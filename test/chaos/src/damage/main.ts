@@ -1,9 +1,10 @@
 // `npm run damage`.
-import { randomInt } from 'node:crypto';
+
 import { mkdtempSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { commitSeed } from '../commit-seed.ts';
 import { writeSummary } from '../judge/summary-file.ts';
 import { wholeNumber } from '../whole-number.ts';
 import type { RunResult } from './lane-main.ts';
@@ -17,7 +18,7 @@ end as right data or as a refusal that names the damage, and a cluster has to be
 "N passed, M failed".
 
   --runs N              the number of runs (1000)
-  --seed S              the seed of the first run; the others count up from it (a new one, which is printed)
+  --seed S              the seed of the first run; the others count up from it (the commit's seed, which is printed)
   --only WORD,...       only runs that are all of these:
                         ${subjectNames.join(', ')}; ${moments.join(', ')};
                         ${fileKinds.join(', ')}
@@ -38,7 +39,7 @@ function readOptions() {
   try {
     const texts = { runs: text, seed: text, only: text, parallel: text, 'first-port': text, 'summary-file': text };
     const { values } = parseArgs({ options: { ...texts, help: { type: 'boolean' } } });
-    const seed = wholeNumber('--seed', values.seed, 0) ?? randomInt(2 ** 31);
+    const seed = wholeNumber('--seed', values.seed, 0) ?? commitSeed;
     return {
       ...values,
       seed,

@@ -1,5 +1,5 @@
-import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
+import { commitSeed } from '../commit-seed.ts';
 import { wholeNumber } from '../whole-number.ts';
 
 const stageNames = ['memory', 'disk', 'cluster'] as const;
@@ -22,7 +22,7 @@ Plays the workload of the simulation's profile "everything" on the real product,
 subset of features, kinds of call and callers, and what the wall clocks do. The last line is "N passed, M failed".
 
   --on STAGE,...     memory or disk, for open(); cluster, for three nodes that some seeds kill and stop (all three)
-  --from S           the first seed (a new one, which is printed)
+  --from S           the first seed (the commit's seed, which is printed)
   --seeds N          the seeds for each stage (10)
   --seconds S        how long the callers of a seed work (3)
   --help             this
@@ -42,7 +42,7 @@ export function parseEverythingOptions(
     if (unknown !== undefined) return { complaint: `--on: expected ${stageNames.join(', ')}; got "${unknown}"` };
     return {
       stages: stages as readonly StageName[],
-      from: wholeNumber('--from', values.from, 0) ?? randomInt(2 ** 31),
+      from: wholeNumber('--from', values.from, 0) ?? commitSeed,
       seeds: wholeNumber('--seeds', values.seeds, 1) ?? 10,
       seconds: wholeNumber('--seconds', values.seconds, 1) ?? 3,
     };

@@ -1,5 +1,5 @@
 // `npm run soak:kubernetes`.
-import { randomInt } from 'node:crypto';
+
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createSeededRandom } from '@flotilla/runtime';
 import { waitUntil } from '@flotilla/test-harness';
+import { commitSeed } from '../commit-seed.ts';
 import { wholeNumber } from '../whole-number.ts';
 import { ControlPlane, components } from './control-plane.ts';
 import { Ledger } from './ledger.ts';
@@ -19,7 +20,7 @@ Runs Kubernetes' control plane on three nodes, rolls a deployment out again and 
 rollout it restarts the nodes one after another. The last line is "N passed, M failed".
 
   --rounds N   the number of rollouts with a kill (5)
-  --seed S     decides the moments of the kills (a new one, which is printed)
+  --seed S     decides the moments of the kills (the commit's seed, which is printed)
   --bin PATH   the directory of ${components.join(', ')} (found on the PATH)
   --lease S    seconds of the components' leases; a busy machine needs more than Kubernetes' default (15)
   --help       this text
@@ -40,7 +41,7 @@ function readOptions() {
     const places = values.bin === undefined ? (process.env['PATH'] ?? '').split(delimiter) : [values.bin];
     const binDirectory = places.find((place) => components.every((name) => existsSync(join(place, name))));
     if (binDirectory === undefined) throw new Error(`needs ${components.join(', ')} in one directory`);
-    const seed = wholeNumber('--seed', values.seed, 0) ?? randomInt(2 ** 31);
+    const seed = wholeNumber('--seed', values.seed, 0) ?? commitSeed;
     const leaseSeconds = wholeNumber('--lease', values.lease, 5) ?? 15;
     return { binDirectory, leaseSeconds, seed, rounds: wholeNumber('--rounds', values.rounds, 0) ?? 5 };
   } catch (error) {

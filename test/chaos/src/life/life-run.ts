@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +5,7 @@ import { parseArgs } from 'node:util';
 import { createSeededRandom, type Runtime } from '@flotilla/runtime';
 import { type LifeAction, LifeModel, lifeActions } from '@flotilla/sim/life';
 import { findFreePorts } from '@flotilla/test-harness';
+import { commitSeed } from '../commit-seed.ts';
 import { wholeNumber } from '../whole-number.ts';
 import { ProcessDriver, portCount } from './process-driver.ts';
 
@@ -26,7 +26,7 @@ killed as "flotilla status" says that the cluster tolerates, and it has to serve
 replicas at its start, and shrinks to three at half time. The last line is "N passed, M failed".
 
   --minutes M        how long actions begin (20)
-  --seed S           draws the actions (a new one, which is printed)
+  --seed S           draws the actions (the commit's seed, which is printed)
   --actions LIST     these actions in this order, by commas: ${lifeActions.join(', ')}
   --help             this
 `;
@@ -40,7 +40,7 @@ export function parseLifeOptions(args: readonly string[]): LifeOptions | 'help' 
     if (values.help) return 'help';
     return {
       minutes: wholeNumber('--minutes', values.minutes, 1) ?? 20,
-      seed: wholeNumber('--seed', values.seed, 0) ?? randomInt(2 ** 32),
+      seed: wholeNumber('--seed', values.seed, 0) ?? commitSeed,
       actions: values.actions?.split(',').map(actionNamed),
     };
   } catch (error) {

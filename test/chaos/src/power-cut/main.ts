@@ -1,10 +1,11 @@
 // `npm run power-cut`. The process starts itself again in namespaces of its own, so that no mount and no process outlives it.
-import { randomInt } from 'node:crypto';
+
 import { mkdtempSync, realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { commitSeed } from '../commit-seed.ts';
 import { writeSummary } from '../judge/summary-file.ts';
 import { wholeNumber } from '../whole-number.ts';
 import { runCommand, SystemCommandError } from '../world/command.ts';
@@ -24,7 +25,7 @@ acknowledged write. The last line is "N passed, M failed". The command needs Lin
   --only WHAT           embedded or cluster (both)
   --cuts N              the number of cuts for each of the two, 2 or more (as many as it takes to cut at every step)
   --share I/N           aims only at the I-th of N shares of the steps, so that a series can be run in pieces (1/1)
-  --seed S              chooses the order and the moments (a new one, which is printed)
+  --seed S              chooses the order and the moments (the commit's seed, which is printed)
   --summary-file PATH   also writes the two numbers there, as JSON
   --help                this text
 
@@ -62,7 +63,7 @@ function readOptions() {
     const { values } = parseArgs({ options });
     const names = subjectNames.filter((name) => values.only === undefined || name === values.only);
     if (names.length === 0) throw new Error(`--only must be ${subjectNames.join(' or ')}`);
-    const seed = wholeNumber('--seed', values.seed, 0) ?? randomInt(2 ** 32);
+    const seed = wholeNumber('--seed', values.seed, 0) ?? commitSeed;
     return {
       ...values,
       names,

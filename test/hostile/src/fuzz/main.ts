@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCommandLine } from '../command-line.ts';
@@ -10,11 +9,15 @@ const usage = `usage: npm run fuzz -- [--minutes N] [--seed S] [parser ...]
 Gives changed inputs to the parsers, one parser after the other. The last line is "N passed, M failed".
 
   --minutes N   the time for all parsers together (1)
-  --seed S      draws the inputs (a new one, which is printed)
+  --seed S      draws the inputs (the commit's seed, which is printed)
   parser        ${targetNames.join(', ')} (all)
 `;
 
-const { chosen, numbers } = readCommandLine(usage, { minutes: 1, seed: randomInt(1, 2 ** 31) }, targetNames);
+const { chosen, numbers } = readCommandLine(
+  usage,
+  { minutes: 1, seed: Number(process.env['FLOTILLA_COMMIT_SEED'] ?? 1) },
+  targetNames,
+);
 const seed = Math.ceil(numbers.seed);
 process.stdout.write(`seed ${seed}\n`);
 let failed = 0;
