@@ -89,6 +89,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   turnover: [],
   /** Setbacks that may leave something stuck, at the pace of the defaults. The profile draws a plan of its own. */
   recovery: [],
+  /** Situations that are arranged for rare planted bugs. The profile draws a plan of its own. */
+  scenes: [],
   /** Replicas are damaged, and have to be found and rebuilt. The profile draws a plan of its own. */
   healing: [],
   /** An operator adds, removes, moves, recovers and restores nodes. The profile draws a plan of its own. */

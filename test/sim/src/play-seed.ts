@@ -15,6 +15,7 @@ import { overtakenCommit } from './overtaken-commit.ts';
 import { describePlan, drawPlan } from './plan.ts';
 import { drawQueuesPlan, simulateQueues } from './queues/queue-simulation.ts';
 import { setbackOf, simulateRecovery } from './recovery/recovery-simulation.ts';
+import { sceneOf, simulateScene } from './scenes/scene-simulation.ts';
 import { simulateScheduling } from './scheduling-simulation.ts';
 import { type SimulationOutcome, simulate } from './simulation.ts';
 import { describeTurnover, simulateTurnover } from './turnover/turnover-simulation.ts';
@@ -33,6 +34,9 @@ const turnoverProfile = 'turnover';
 
 /** The profile whose seeds play one setback each. */
 const recoveryProfile = 'recovery';
+
+/** The profile whose seeds play one arranged scene each. */
+const scenesProfile = 'scenes';
 
 /** The profile whose seeds damage replicas. */
 const healingProfile = 'healing';
@@ -81,6 +85,7 @@ export function describeSeed(seed: number, profile: string): string {
   if (profile === schedulingProfile) return 'the scheduler over models of stores';
   if (profile === membersProfile) return 'the members of a replicated scheduler';
   if (profile === recoveryProfile) return setbackOf(seed).description;
+  if (profile === scenesProfile) return sceneOf(seed).description;
   if (profile === healingProfile) return describePlan(drawHealingPlan(seed));
   if (profile === everythingProfile) return describeSimulatedPlan(drawSimulatedPlan(seed));
   if (profile === collectionsProfile) return describePlan(drawCollectionsPlan(seed));
@@ -100,6 +105,7 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === lifeProfile) return simulateLife(seed);
   if (profile === livenessProfile) return simulateLiveness(seed);
   if (profile === recoveryProfile) return simulateRecovery(seed);
+  if (profile === scenesProfile) return simulateScene(seed);
   if (profile === healingProfile) return simulateHealing(seed, keepsHistory);
   if (profile === everythingProfile) return simulateEverything(seed);
   if (profile === collectionsProfile) return simulateCollections(seed, keepsHistory);

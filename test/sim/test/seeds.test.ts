@@ -3,6 +3,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { lifeActions } from '../dist/life/index.js';
 import { playSeed } from '../dist/play-seed.js';
 import { setbacks } from '../dist/recovery/recovery-simulation.js';
+import { scenes } from '../dist/scenes/scene-simulation.js';
 import { profiles } from '../src/plan.ts';
 import { lowerPriority } from '../src/priority.ts';
 import { seedsToPlay } from './remembered-seeds.ts';
@@ -21,6 +22,7 @@ const firstSeeds: Record<string, number> = {
   collections: 8,
   swarm: isSoak ? 20 : 8,
   recovery: setbacks.length,
+  scenes: scenes.length,
   life: lifeActions.length,
 };
 

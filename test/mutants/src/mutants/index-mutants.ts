@@ -13,7 +13,7 @@ export const indexMutants: readonly Mutant[] = [
   {
     id: 'stale-writer-let-in',
     description: 'a leader takes a transaction that keeps the indexes of an earlier generation',
-    profile,
+    profile: 'scenes',
     edits: [
       {
         module: 'mvcc/indexes/schema-versions',
@@ -25,7 +25,7 @@ export const indexMutants: readonly Mutant[] = [
   {
     id: 'gate-lost-at-split',
     description: 'a region that begins in the middle of a collection takes it to have no index',
-    profile,
+    profile: 'scenes',
     edits: [
       {
         module: 'mvcc/indexes/schema-versions',
@@ -67,7 +67,7 @@ export const indexMutants: readonly Mutant[] = [
   {
     id: 'lookup-ends-with-first-region',
     description: 'a lookup takes a short first page for all of its rows, although its range goes on in another region',
-    profile,
+    profile: 'scenes',
     edits: [{ module: 'txn-client/snapshot-reader', find: '|| !holdsRange', replace: '' }],
   },
   {
@@ -127,7 +127,7 @@ export const indexMutants: readonly Mutant[] = [
   {
     id: 'abandoned-build-left',
     description: 'no store finishes a build whose caller has died',
-    profile,
+    profile: 'scenes',
     edits: [{ module: 'transaction/store/index-agent', find: 'names.size === 0', replace: 'true' }],
   },
 ];

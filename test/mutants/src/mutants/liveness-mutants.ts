@@ -22,7 +22,7 @@ export const livenessMutants: readonly Mutant[] = [
     id: 'only-relay-not-asked',
     description:
       'the relay in use is not asked whether it is alive, so that a client with a single relay waits for a silent address',
-    profile,
+    profile: 'scenes',
     edits: [{ module: link, find: '.relays().map(', replace: '.relays().filter((via) => via !== this.#way.via).map(' }],
   },
   {

@@ -148,7 +148,7 @@ export const logMutants: readonly Mutant[] = [
   {
     id: 'joint-counts-incoming-only',
     description: 'while two configurations are in force, the majority of the new one is enough',
-    profile: 'upheaval',
+    profile: 'scenes',
     edits: [
       {
         module: 'raft/quorum/joint',

@@ -32,7 +32,7 @@ export const roundTripMutants: readonly Mutant[] = [
   {
     id: 'unanswered-read-taken-for-absent',
     description: 'a client takes a get for which a batch has brought no answer for one of an absent key',
-    profile: 'everything',
+    profile: 'scenes',
     edits: [
       {
         module: 'txn-client/turn-reads',

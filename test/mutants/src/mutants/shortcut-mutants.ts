@@ -133,7 +133,7 @@ export const shortcutMutants: readonly Mutant[] = [
   {
     id: 'overwritten-key-left-out',
     description: 'a scan that seeks past a key with many overwritten values leaves the key out',
-    profile: 'everything',
+    profile: 'scenes',
     edits: [
       {
         module: 'engine/level-reader',

@@ -5,7 +5,14 @@
 import { createCoordinationMachine } from '@flotilla/coordination';
 import { defaultRaftStoreConfig } from '@flotilla/raftstore';
 import type { Random } from '@flotilla/runtime';
-import { describeVerdict, isPassed, RaftMessageChecker, TestCluster, type TestNode } from '@flotilla/test-harness';
+import {
+  describeVerdict,
+  isPassed,
+  RaftMessageChecker,
+  TestCluster,
+  type TestClusterOptions,
+  type TestNode,
+} from '@flotilla/test-harness';
 import { EventTrace } from '../event-trace.ts';
 import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure, ViolationError } from '../violation-error.ts';
@@ -30,10 +37,19 @@ const client = 'client:1';
 /** A slow node runs once in so many milliseconds at most. */
 const longestSliceMs = 250;
 
+/** The options of a cluster that serves every kind of call. */
+export function livenessOptions(): TestClusterOptions {
+  return { config, machines: [createCoordinationMachine()], syncMs: { min: 0.1, max: 4 }, sweepsExpiredKeys: true };
+}
+
+/** Lets a client reach one follower only, and then stops the leader behind that relay. The cluster has to serve again. */
+export function playLoneRelay(cluster: TestCluster, trace: EventTrace): Promise<void> {
+  return new LivenessSimulation(cluster, trace).playLoneRelay();
+}
+
 /** Plays one seed of the profile `liveness`. A violation becomes part of the outcome; the promise does not reject. */
 export async function simulateLiveness(seed: number): Promise<SimulationOutcome> {
-  const machines = [createCoordinationMachine()];
-  const cluster = new TestCluster({ seed, config, machines, syncMs: { min: 0.1, max: 4 }, sweepsExpiredKeys: true });
+  const cluster = new TestCluster({ ...livenessOptions(), seed });
   const trace = new EventTrace(() => cluster.world.nowMs);
   const simulation = new LivenessSimulation(cluster, trace);
   const message = await simulation.play().then(() => undefined, describeFailure);
@@ -92,9 +108,28 @@ class LivenessSimulation {
     if (!isPassed(this.#messages.verdict())) throw new ViolationError(describeVerdict(this.#messages.verdict()));
     const failed = cluster.nodes.find(({ fatal }) => fatal !== undefined);
     if (failed !== undefined) throw new ViolationError(`${failed.name} stopped: ${failed.fatal?.message}`);
-    await cluster.run(callers.close(), 600_000);
-    for (const { links } of hosts) links.close();
+    await this.#disconnect(hosts);
     await cluster.close();
+  }
+
+  async playLoneRelay(): Promise<void> {
+    const cluster = this.#cluster;
+    await cluster.grow(3);
+    const hosts = this.#connect();
+    const leader = await cluster.awaitLeader();
+    const relay = cluster.nodes.filter((node) => node !== leader)[this.#random.integer(0, 2)];
+    for (const node of cluster.nodes) this.#mesh.set(client, addressOf(node.storeId), node === relay);
+    await this.#awaitService(servedWithinMs, 'through the relay');
+    await cluster.sleep(this.#random.integer(0, 1_500));
+    this.#setStopped(leader, true);
+    await this.#awaitService(servedWithinMs, 'after the leader behind the relay stood still');
+    await this.#heal();
+    await this.#disconnect(hosts);
+  }
+
+  async #disconnect(hosts: readonly MeshHost[]): Promise<void> {
+    await this.#cluster.run((this.callers as SteadyCallers).close(), 600_000);
+    for (const { links } of hosts) links.close();
   }
 
   /** Puts the stores and a client into the mesh. */
