@@ -1,9 +1,10 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
+import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { basename, dirname, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { checkoutRoot, type Package, publicPackages } from './workspace.ts';
 
@@ -50,9 +51,16 @@ const modules = join(checkoutRoot, 'node_modules');
 /** The main module of the compiler's command. */
 export const compiler = join(modules, 'typescript', 'bin', 'tsc');
 
+/** The functions of `tools/dev/src/user-cache.mjs`. That script is no package, because it runs before anything is installed. */
+interface UserCache {
+  findKept(name: string): { readonly folder: string } | undefined;
+  keep(name: string, fill: (folder: string) => Promise<unknown>): Promise<string>;
+}
+
 /**
- * Builds a release from the repository's history into `node_modules/.cache`, where it stays until the next `npm ci`. The release uses
- * the libraries that are installed in the checkout. Resolves to `undefined`, with a notice, if the history lacks the commit.
+ * Puts a built release into `node_modules/.cache`, where it stays until the next `npm ci`. It is copied from the user's cache, or else built
+ * from the repository's history. The release uses the libraries that are installed in the checkout.
+ * Resolves to `undefined`, with a notice, if the history lacks the commit.
  */
 export async function buildRelease(number: ReleaseNumber): Promise<Release | undefined> {
   const commit = commits[number];
@@ -109,22 +117,25 @@ function git(args: readonly string[], env = {}): Promise<unknown> {
   return run('git', args, { cwd: checkoutRoot, env: { ...process.env, ...env } });
 }
 
-/** Builds in a draft folder and renames it, so that no other process sees half a build. */
+/** Works in a draft folder and renames it, so that no other process sees half a build. */
 async function buildInto(root: string, commit: string): Promise<void> {
+  const cache: UserCache = await import(pathToFileURL(join(checkoutRoot, 'tools/dev/src/user-cache.mjs')).href);
+  const name = await cacheNameOf(commit);
+  const kept = cache.findKept(name);
   const draft = await mkdtemp(`${root}-`);
   try {
-    // A separate index leaves the checkout's index as it is.
-    const index = { GIT_INDEX_FILE: join(draft, 'index') };
-    await git(['read-tree', commit], index);
-    await git(['checkout-index', '--all', `--prefix=${draft}/`], index);
+    await (kept === undefined ? checkOut(commit, draft) : cp(kept.folder, draft, { recursive: true }));
     const packages = shippedPackages(draft);
     await linkLibraries(draft, packages);
-    await linkPackages(draft, packages, draft);
-    await build(draft, packages);
-    for (const { directory, manifest } of packages) {
-      // The compiler takes two packages of the same name and version for one, and would compare a type with itself.
-      const version = `${manifest.version}+${commit}`;
-      await writeFile(join(directory, 'package.json'), JSON.stringify({ ...manifest, version }));
+    if (kept === undefined) {
+      await linkPackages(draft, packages, draft);
+      await build(draft, packages);
+      await markVersions(packages, commit);
+      // The links lead into this checkout, so the cache goes without them.
+      const filter = (path: string) => basename(path) !== 'node_modules';
+      await cache
+        .keep(name, (folder) => cp(draft, folder, { recursive: true, filter }))
+        .catch((error: Error) => process.stderr.write(`the built release is not kept: ${error.message}\n`));
     }
     await linkPackages(draft, packages, root);
     await rename(draft, root).catch((error: unknown) => {
@@ -133,6 +144,29 @@ async function buildInto(root: string, commit: string): Promise<void> {
     });
   } finally {
     await rm(draft, { recursive: true, force: true });
+  }
+}
+
+/** A build depends on the commit, on the libraries and the compiler of the lockfile, on Node, and on this module. */
+async function cacheNameOf(commit: string): Promise<string> {
+  const hash = createHash('sha256').update(`${process.version} ${process.platform} ${process.arch}`);
+  for (const file of ['package-lock.json', 'test/compat/src/released-build.ts'])
+    hash.update(await readFile(join(checkoutRoot, file)));
+  return `release-${commit}-${hash.digest('hex').slice(0, 16)}`;
+}
+
+/** A separate index leaves the checkout's index as it is. */
+async function checkOut(commit: string, draft: string): Promise<void> {
+  const index = { GIT_INDEX_FILE: join(draft, 'index') };
+  await git(['read-tree', commit], index);
+  await git(['checkout-index', '--all', `--prefix=${draft}/`], index);
+}
+
+/** The compiler takes two packages of the same name and version for one, and would compare a type with itself. */
+async function markVersions(packages: readonly Package[], commit: string): Promise<void> {
+  for (const { directory, manifest } of packages) {
+    const version = `${manifest.version}+${commit}`;
+    await writeFile(join(directory, 'package.json'), JSON.stringify({ ...manifest, version }));
   }
 }
 
