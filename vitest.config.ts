@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig, type Plugin } from 'vitest/config';
 
 const asyncStorages = fileURLToPath(new URL('tools/dev/src/async-storages.mjs', import.meta.url));
+const busyLoops = fileURLToPath(new URL('tools/dev/src/busy-loops.mjs', import.meta.url));
 const failureReporter = fileURLToPath(new URL('tools/dev/src/failure-reporter.mjs', import.meta.url));
 const platformSkips = fileURLToPath(new URL('tools/dev/src/platform-skips.mjs', import.meta.url));
 const propertySeed = fileURLToPath(new URL('tools/dev/src/property-seed.mjs', import.meta.url));
@@ -50,7 +51,12 @@ export default defineConfig({
       ...(process.env['FLOTILLA_THOROUGH'] === '0' ? ['**/*.long.test.ts'] : []),
       ...(process.env['FLOTILLA_SOAK'] === '0' ? ['**/*.soak.test.ts'] : []),
     ],
-    setupFiles: [propertySeed, asyncStorages, ...(process.platform === 'linux' ? [] : [platformSkips])],
+    setupFiles: [
+      propertySeed,
+      asyncStorages,
+      ...(process.platform === 'linux' ? [] : [platformSkips]),
+      ...(process.env['FLOTILLA_BUSY_LOOPS'] === undefined ? [] : [busyLoops]),
+    ],
     reporters: [
       'default',
       ['json', { outputFile: join(reports, 'vitest.json') }],

@@ -1,28 +1,15 @@
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify, stripVTControlCharacters } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
-import { installedPackage } from '../src/installed-package.ts';
+import { compileExamples, docExamples, folderOf } from '../src/doc-examples.ts';
 
-// Every example of code in the manual or a README is a whole program, or a module of one, that compiles as it is pasted into a project; those that do
-// something by themselves are run.
+// The examples in the manual and the READMEs that do something by themselves are run. `examples-compile.test.ts` checks the types of all.
 
 const run = promisify(execFile);
 const minute = 60_000;
-const root = fileURLToPath(new URL('../../..', import.meta.url));
-const compilerOptions = {
-  module: 'nodenext',
-  target: 'es2022',
-  lib: ['es2023', 'esnext.disposable'],
-  types: ['node'],
-  strict: true,
-  skipLibCheck: false,
-  outDir: 'out',
-  rootDir: '.',
-};
 
 /** What programs print, by the page and the example's place in it. */
 const outputs: Readonly<Record<string, string>> = {
@@ -55,53 +42,13 @@ const outputs: Readonly<Record<string, string>> = {
   'packages/flotilla/docs/undo.md 1': 'Endurance\n',
 };
 
-let project: string;
-const examples = new Map<string, string>();
-beforeAll(async () => {
-  project = await mkdtemp(join(installedPackage().directory, 'examples-'));
-  await mkdir(join(project, 'node_modules'));
-  await symlink(join(root, 'node_modules', 'keyv'), join(project, 'node_modules', 'keyv'), 'junction');
-  await writeFile(join(project, 'package.json'), '{"type":"module"}');
-  await writeFile(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['*/*.ts'] }));
-  const { stdout } = await run('git', ['ls-files', '*.md', ':!test/'], { cwd: root });
-  for (const path of stdout.trim().split('\n')) {
-    const text = (await readFile(join(root, path), 'utf8')).replaceAll('\r\n', '\n');
-    for (const [index, [, code]] of [...text.matchAll(/^```(?:ts|js)\n([\s\S]*?)^```/gm)].entries()) {
-      examples.set(`${path} ${index + 1}`, code as string);
-    }
-  }
-});
-afterAll(() => rm(project, { recursive: true, force: true }));
-
-function folderOf(name: string): string {
-  return name.replace(/\W+/g, '-');
-}
-
-test('examples import nothing that only the checkout has', () => {
-  expect([...examples].filter(([, code]) => code.includes('@flotilla/')).map(([name]) => name)).toEqual([]);
-});
-
-test(
-  'examples compile as they are pasted',
-  async () => {
-    expect(examples.size).toBeGreaterThan(20);
-    for (const [name, code] of examples) {
-      await mkdir(join(project, folderOf(name)));
-      await writeFile(join(project, folderOf(name), 'program.ts'), code);
-    }
-    const { stdout } = await run(process.execPath, [
-      join(root, 'node_modules/typescript/bin/tsc'),
-      '-p',
-      project,
-    ]).catch((error) => error);
-    expect(stdout).toBe('');
-  },
-  2 * minute,
-);
-
 test(
   'programs print what they say',
   async () => {
+    const programs = [...docExamples()].filter(([name]) => name in outputs);
+    const { complaints, project } = await compileExamples(programs, '--noCheck');
+    onTestFinished(() => rm(project, { recursive: true, force: true }));
+    expect(complaints).toBe('');
     const cluster = await CommandCluster.start(1);
     try {
       const printed: Record<string, string> = {};

@@ -1,10 +1,13 @@
-import type { ExploreOptions } from './options.ts';
+import { defaultSeedSeconds, type ExploreOptions } from './options.ts';
 import { lowerPriority } from './priority.ts';
 import { playSeeds } from './seed-pool.ts';
-import { print, printFailure, replayCommand } from './seed-report.ts';
+import { print, printFailure, replayCommand, type SeedVerdict, verdictOf } from './seed-report.ts';
 import type { SeedTask } from './seed-thread.ts';
 
 const progressEveryMs = 15_000;
+
+/** Hears of each seed that has been played under the default limit of time. */
+export type SeedListener = (verdict: SeedVerdict) => void;
 
 /** One seed of each profile, then the next seed of each, for as long as `hasTime` says so. */
 export function* seedsInRounds(profiles: readonly string[], from: number, hasTime: () => boolean): Generator<SeedTask> {
@@ -20,7 +23,7 @@ export function* seedsInRounds(profiles: readonly string[], from: number, hasTim
  * Plays seeds of the profiles in turn until the time is over or `signal` aborts; answers the exit code. The seeds that are under way
  * when the time is over are played to their end, so that one which hangs is still reported.
  */
-export async function explore(options: ExploreOptions, signal: AbortSignal): Promise<number> {
+export async function explore(options: ExploreOptions, signal: AbortSignal, onSeed?: SeedListener): Promise<number> {
   const { profiles, from, minutes, jobs, nice } = options;
   lowerPriority(nice);
   const startedAt = performance.now();
@@ -40,6 +43,7 @@ export async function explore(options: ExploreOptions, signal: AbortSignal): Pro
     if (outcome.failure === undefined) passed += 1;
     else failed.push(task);
     printFailure(outcome, task, options);
+    if (options.seedSeconds === defaultSeedSeconds) onSeed?.(verdictOf(outcome, task));
   }).finally(() => clearInterval(progress));
 
   if (signal.aborted) print(`interrupted after ${clock(elapsedMs())}`);

@@ -1,4 +1,5 @@
-// Checks the types of what the build does not compile: the tests, the scripts of pages, and the release check.
+// Checks the types of what the build does not compile: the tests, the scripts of pages, and the scripts that run the checks. The projects
+// have to be built.
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectsWith } from './projects.mjs';
@@ -21,13 +22,9 @@ function writeTestsConfig(projects) {
   return file;
 }
 
-/** Prints every error, and returns whether there is none. The projects have to be built. */
-export function checkTypes() {
-  const projects = projectsWith('typecheck');
-  const pages = projects
-    .flatMap(({ directory }) => ['page', 'pages'].map((folder) => join(directory, folder, 'tsconfig.json')))
-    .filter((file) => existsSync(file));
-  return [writeTestsConfig(projects), ...pages, join(root, 'tools', 'dev', 'tsconfig.json')]
-    .map((config) => runToEnd(bin('tsc'), ['-p', config]).status)
-    .every((status) => status === 0);
-}
+const projects = projectsWith('typecheck');
+const pages = projects
+  .flatMap(({ directory }) => ['page', 'pages'].map((folder) => join(directory, folder, 'tsconfig.json')))
+  .filter((file) => existsSync(file));
+for (const config of [writeTestsConfig(projects), ...pages, join(root, 'tools', 'dev', 'tsconfig.json')])
+  if (runToEnd(bin('tsc'), ['-p', config]).status !== 0) process.exitCode = 1;

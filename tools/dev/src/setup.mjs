@@ -1,5 +1,5 @@
 // What every command of the checkout begins with: a Node that is new enough, and the packages of the lockfile.
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -56,20 +56,6 @@ export function runToEnd(command, args, { quiet = false } = {}) {
   });
 }
 
-/** Runs a command from the root, beside others and with further variables in its environment; resolves with its exit code. */
-export function runBeside(command, args, environment = {}) {
-  const options = {
-    cwd: root,
-    env: quietNx({ ...process.env, ...environment }),
-    stdio: ['ignore', 'inherit', 'inherit'],
-  };
-  return new Promise((resolve, reject) => {
-    spawn(...withoutShell(command, args), options)
-      .once('error', reject)
-      .once('close', resolve);
-  });
-}
-
 /**
  * The program and the arguments that run a command without a shell. On Windows `npm` and the programs in `node_modules/.bin` are batch
  * files, which only a shell can start, and a shell splits paths at their spaces. So Node runs the scripts behind them.
@@ -83,7 +69,7 @@ export function withoutShell(command, args) {
 }
 
 /** nx without a daemon, a process for each plugin, a terminal interface, questions or a network. */
-function quietNx(environment) {
+export function quietNx(environment) {
   return {
     ...environment,
     NX_DAEMON: 'false',
@@ -116,7 +102,10 @@ export function setUp() {
   installWhenNeeded();
 }
 
-/** Node, packages and every package's build in place; `projects` limits the build to those and what they need. */
+/**
+ * Node, packages and every package's build in place; `projects` limits the build to those and what they need.
+ * @param {{ projects?: string[], quiet?: boolean }} options
+ */
 export function setUpAndBuild({ projects = [], quiet = false } = {}) {
   setUp();
   if (quiet) process.stderr.write('Building ...\n');

@@ -1,5 +1,5 @@
 // @ts-check
-// The program of `small-release-check.mjs`. It notes each check that it begins in `.orders/begun`.
+// The program of `small-parts.mjs`. It notes each check that it begins in `.orders/begun`, and does what the file `.orders/CHECK` says.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -16,5 +16,7 @@ for (const check of process.argv.slice(2)) {
     writeFileSync('.orders/processes', JSON.stringify([process.pid, child.pid]));
     await once(process, 'SIGTERM');
   }
+  if (order === 'wait') await new Promise(() => setInterval(() => {}, 1_000));
+  if (order === 'skip') process.exit(69);
   console.log(`verdict ${JSON.stringify({ check, failure: order === 'fail' ? 'it is wrong' : undefined })}`);
 }

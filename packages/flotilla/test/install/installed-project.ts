@@ -29,8 +29,8 @@ export class InstalledProject {
     this.directory = directory;
   }
 
-  static async create(): Promise<InstalledProject> {
-    const directory = await realpath(await mkdtemp(join(tmpdir(), 'flotilla-project-')));
+  static async create(parent = tmpdir()): Promise<InstalledProject> {
+    const directory = await realpath(await mkdtemp(join(parent, 'flotilla-project-')));
     await writeFile(join(directory, 'package.json'), '{"name":"project","private":true}\n');
     return new InstalledProject(directory);
   }

@@ -1,5 +1,5 @@
 // @ts-check
-import { wordsOf } from './selection.mjs';
+import { wordsOf } from '../checks/words.mjs';
 
 /**
  * Divides checks, in their order, into batches of one section each. A batch saves the start of a process for each check.

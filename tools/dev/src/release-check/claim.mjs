@@ -2,13 +2,12 @@
 // One release check at a time runs in a checkout: a second would build under the first, and run the same checks.
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { recordsFolder } from './journal.mjs';
+import { Refusal } from '../checks/refusal.mjs';
 import { listProcesses } from './processes.mjs';
-import { Refusal } from './refusal.mjs';
 
 /** @param {string} root */
 function claimsIn(root) {
-  return join(root, recordsFolder, 'running');
+  return join(root, '.reports', 'release-checks');
 }
 
 /**

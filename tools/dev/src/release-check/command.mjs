@@ -1,32 +1,34 @@
 // @ts-check
 // The course of `npm run release-check`, whatever its parts are.
-/** @import { Part, Subject } from './part.ts' */
-/** @import { Task } from './run.mjs' */
+/** @import { Context, Part, Subject, Task, Timing } from '../checks/terms.ts' */
+/** @import { Launch } from '../checks/run.mjs' */
 /** @import { Selection } from './selection.mjs' */
-import { randomInt } from 'node:crypto';
-import { carriedEntries, requireRecords } from './carry.mjs';
-import { changesIn, commitOf, git, requireClean, short } from './checkout.mjs';
+import { contextOf } from '../checks/context.mjs';
+import { Journal } from '../checks/journal.mjs';
+import { Refusal } from '../checks/refusal.mjs';
+import { Run } from '../checks/run.mjs';
+import { Sources } from '../checks/sources.mjs';
+import { openChecks, tasksFor } from '../checks/tasks.mjs';
+import { describeTimes, say, section } from '../checks/words.mjs';
+import { changesIn, requireClean } from './checkout.mjs';
 import { claimCheckout } from './claim.mjs';
 import { interruption } from './interruption.mjs';
-import { Journal } from './journal.mjs';
 import { parseOptions, usage } from './options.mjs';
 import { runProgram } from './program.mjs';
-import { Refusal } from './refusal.mjs';
-import { describeLacks, report, say } from './report.mjs';
-import { Run } from './run.mjs';
+import { describeLacks, report } from './report.mjs';
 
 const exitCodes = { passed: 0, failed: 1, refused: 64, unfinished: 75, interrupted: 130 };
-/** Tests, hunts and runs by hand count their seeds from 1, and stay below these. */
-const freshSeeds = { from: 1_000_000, end: 2_000_000_000 };
+
+/** @typedef {Subject & { parts: readonly Part[] }} Release */
 
 /**
  * Does what the arguments ask, and resolves with the exit code.
- * @param {Subject} subject
+ * @param {Release} release
  * @param {readonly string[]} args
  */
-export async function releaseCheck(subject, args) {
+export async function releaseCheck(release, args) {
   try {
-    return exitCodes[await obey(subject, args)];
+    return exitCodes[await obey(release, args)];
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
     process.stderr.write(`release-check: ${error.message}\n`);
@@ -34,108 +36,116 @@ export async function releaseCheck(subject, args) {
   }
 }
 
+function nowSeconds() {
+  return performance.now() / 1_000;
+}
+
 /**
- * @param {Subject} subject
+ * @param {Release} release
  * @param {readonly string[]} args
  * @returns {Promise<keyof typeof exitCodes>}
  */
 async function obey({ root, build, parts: allParts }, args) {
   const allNames = allParts.map(({ name }) => name);
-  const { selection, carry, status, help, cores } = parseOptions(args, allNames);
+  const { selection, status, help, cores } = parseOptions(args, allNames);
   if (help) {
     say(usage(allNames));
     return 'passed';
   }
   const parts = allParts.filter(({ name }) => selection.hasPart(name));
-  const names = parts.map(({ name }) => name);
+  const notes = selection.isWhole ? [] : ['These are only the chosen checks, and not the whole release check.'];
+  const sources = new Sources(root);
+  const journal = new Journal(root);
   if (status) {
-    if (changesIn(root).length > 0) say('The checkout has changes, of which these results say nothing.');
-    return report(names, new Journal(root, commitOf(root, 'HEAD')), selection, new Map());
+    if (changesIn(root).length > 0) notes.push('The checkout has changes, which a run would refuse.');
+    return report(await chosenKeys(parts, selection, contextOf(sources, journal)), journal, notes);
   }
   if (process.platform === 'win32') throw new Refusal('this command needs POSIX signals, and most parts need Linux');
   requireClean(root);
   claimCheckout(root);
-  const journal = new Journal(root, commitOf(root, 'HEAD'));
-  const earlier = carry === undefined ? undefined : new Journal(root, commitOf(root, carry));
-  if (earlier !== undefined) requireRecords(parts, earlier, journal);
 
   const stop = interruption();
-  say(`Building ${short(journal.commit)} ...`);
+  say('Building ...');
   /** @param {string} line */
   const onLine = (line) => journal.log('build', line);
-  const built = await runProgram(build, { root, nice: 0, stop: stop.signal, onLine });
-  if (stop.signal.aborted) {
-    report(names, journal, selection, new Map());
-    return 'interrupted';
-  }
+  const built = await runProgram({ args: build }, { root, nice: 0, stop: stop.signal, onLine });
+  if (stop.signal.aborted) return 'interrupted';
   if (built.status !== 0) {
     say(`FAILED the build: ${built.description}\nrepeat with: npm run build\n0 passed, 1 failed`);
     return 'failed';
   }
 
-  if (earlier !== undefined) {
-    const entries = await Promise.all(parts.map((part) => carriedEntries(part, earlier, journal, selection)));
-    journal.add(entries.flat());
-    const count = entries.flat().filter(({ type }) => type === 'result').length;
-    say(`Carried ${count} results over from ${short(earlier.commit)}. These files have changed since:`);
-    for (const file of git(root, 'diff', '--name-only', earlier.commit, journal.commit, '--')) say(`    ${file}`);
-    report(names, journal, selection, new Map());
-    return 'passed';
-  }
-
-  const { tasks, lacks } = await openTasks(parts, journal, selection);
+  const context = contextOf(sources, journal);
+  const chosen = await chosenKeys(parts, selection, context);
+  const { tasks, lacks } = openTasks(parts, chosen, context);
   for (const [part, lacking] of lacks) say(describeLacks(part, lacking));
-  const run = new Run(root, journal, stop);
-  await run.play(tasks, cores);
-  if (run.isSpoilt)
-    say('The checkout has changed during the run, which ends here. Nothing was recorded after the change.');
-  const outcome = report(names, journal, selection, lacks);
-  if (run.isSpoilt) return 'refused';
+  /** @type {Timing[]} */
+  const timings = [{ name: 'the build', lane: 'preparation', fromSeconds: 0, toSeconds: nowSeconds(), results: [] }];
+  /** @type {Launch} */
+  const launch = (job, end, onLine) =>
+    runProgram(job, { root, nice: job.lane === 'background' ? 19 : 0, stop: end, onLine });
+  const run = new Run(context, { launch, stop: stop.signal, timings, nowSeconds, onChange: () => stop.abort() });
+  if (!(await run.play(tasks, cores))) notes.push('A certain check has failed, so the run has ended early.');
+  if (run.changedFile !== undefined)
+    notes.push(
+      `${run.changedFile} has changed during the run, which ends here. Nothing was recorded after the change.`,
+    );
+  say(section('times', describeTimes(timings)).join('\n'));
+  const outcome = report(chosen, journal, notes, lacks);
+  if (run.changedFile !== undefined) return 'refused';
   return outcome === 'unfinished' && stop.signal.aborted ? 'interrupted' : outcome;
 }
 
 /**
- * The jobs for all chosen checks that have not passed, and what the machine lacks for such checks. Checks that have failed come last, so
- * that they hold no others up, and each has a job of its own.
+ * The keys of the chosen checks of each part.
  * @param {readonly Part[]} parts
- * @param {Journal} journal
  * @param {Selection} selection
+ * @param {Context} context
  */
-async function openTasks(parts, journal, selection) {
+async function chosenKeys(parts, selection, context) {
+  /** @type {Map<string, Map<string, string>>} */
+  const chosen = new Map();
+  for (const part of parts) {
+    const keys = await part.checks(context);
+    const checks = selection.among(part.name, [...keys.keys()]);
+    chosen.set(part.name, new Map(checks.map((check) => [check, keys.get(check) ?? ''])));
+  }
+  return chosen;
+}
+
+/**
+ * The jobs for all chosen checks that have not passed, and what the machine lacks for such checks. Checks that have failed with the same
+ * inputs come last, so that they hold no others up.
+ * @param {readonly Part[]} parts
+ * @param {ReadonlyMap<string, ReadonlyMap<string, string>>} chosen
+ * @param {Context} context
+ */
+function openTasks(parts, chosen, context) {
   /** @type {{ fresh: Task[], repeated: Task[] }} */
   const tasks = { fresh: [], repeated: [] };
   /** @type {Map<string, string[]>} */
   const lacks = new Map();
   for (const part of parts) {
-    const { seed, checks } = await planOf(part, journal);
-    const { results, nextSeeds } = journal.stateOf(part.name);
-    const chosen = selection.among(part.name, checks);
-    const fresh = chosen.filter((check) => !results.has(check));
-    const failed = chosen.filter((check) => results.get(check)?.failure !== undefined);
-    if (fresh.length + failed.length === 0) continue;
+    const keys = chosen.get(part.name) ?? new Map();
+    const open = openChecks(part, keys, context);
+    if (open.length === 0) continue;
     const lacking = part.lacks();
     if (lacking.length > 0) {
       lacks.set(part.name, lacking);
       continue;
     }
-    /** @param {readonly string[]} some */
-    const tasksFor = (some) => part.jobs(some, seed, nextSeeds).map((job) => ({ part: part.name, job }));
-    tasks.fresh.push(...tasksFor(fresh));
-    tasks.repeated.push(...failed.flatMap((check) => tasksFor([check])));
+    /** @param {string} check */
+    const hasFailed = (check) =>
+      context.journal.standingOf(part.name, check, keys.get(check)).result?.failure !== undefined;
+    tasks.fresh.push(
+      ...tasksFor(
+        part,
+        open.filter((check) => !hasFailed(check)),
+        keys,
+        context,
+      ),
+    );
+    tasks.repeated.push(...tasksFor(part, open.filter(hasFailed), keys, context));
   }
   return { tasks: [...tasks.fresh, ...tasks.repeated], lacks };
-}
-
-/**
- * The seed and the checks of a part, which are settled once for a commit.
- * @param {Part} part
- * @param {Journal} journal
- */
-async function planOf(part, journal) {
-  const recorded = journal.stateOf(part.name).plan;
-  if (recorded !== undefined) return recorded;
-  const seed = randomInt(freshSeeds.from, freshSeeds.end);
-  const plan = { seed, checks: await part.checks(seed) };
-  journal.add([{ type: 'plan', part: part.name, ...plan }]);
-  return plan;
 }

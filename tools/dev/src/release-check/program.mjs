@@ -1,10 +1,12 @@
 // @ts-check
-/** @import { JobEnd } from './part.ts' */
+/** @import { JobEnd, Program } from '../checks/terms.ts' */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { quietNx } from '../setup.mjs';
 
 const keeper = fileURLToPath(new URL('keeper.mjs', import.meta.url));
 /** So many of a program's last lines explain its failure. */
@@ -14,13 +16,14 @@ const drainMs = 5_000;
 
 /**
  * Runs Node under a keeper, until the program ends or `stop` aborts. No process of the program is left then.
- * @param {readonly string[]} args
+ * @param {Program} program
  * @param {{ root: string, nice: number, stop: AbortSignal, onLine: (line: string) => void }} options
  * @returns {Promise<JobEnd>}
  */
-export async function runProgram(args, { root, nice, stop, onLine }) {
-  const env = { ...process.env, NO_COLOR: '1' };
-  const child = spawn(process.execPath, [keeper, String(nice), ...args], { cwd: root, env, detached: true });
+export async function runProgram({ args, node = process.execPath, environment }, { root, nice, stop, onLine }) {
+  if (!existsSync(node)) return { status: null, description: `there is no program ${node}` };
+  const env = quietNx({ ...process.env, ...environment, NO_COLOR: '1' });
+  const child = spawn(node, [keeper, String(nice), ...args], { cwd: root, env, detached: true });
   const release = () => child.stdin.destroy();
   stop.addEventListener('abort', release);
   /** @type {string[]} */

@@ -1,15 +1,6 @@
 // @ts-check
-import { Refusal } from './refusal.mjs';
-
-/**
- * The section of a check, and the rest of the check's name.
- * @param {string} check
- * @returns {[string, string]}
- */
-export function wordsOf(check) {
-  const [section = '', ...rest] = check.split(' ');
-  return [section, rest.join(' ')];
-}
+import { Refusal } from '../checks/refusal.mjs';
+import { wordsOf } from '../checks/words.mjs';
 
 /** The checks that `--only` and `--except` choose. An item of their lists is `PART` or `PART:SECTION`. */
 export class Selection {

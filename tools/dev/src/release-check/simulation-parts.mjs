@@ -1,12 +1,17 @@
 // @ts-check
 // The parts that run in simulated time: fresh seeds, and the hunt for planted bugs. A check is `PROFILE SEED` or `PROFILE BUG`.
-/** @import { Part } from './part.ts' */
+/** @import { Context, Part } from '../checks/terms.ts' */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { digestOf } from '../checks/inputs.mjs';
+import { hasPassed } from '../checks/journal.mjs';
+import { Refusal } from '../checks/refusal.mjs';
+import { wordsOf } from '../checks/words.mjs';
+import { freshSeeds } from '../commit-seed.mjs';
 import { root } from '../setup.mjs';
-import { simulationFlags } from '../test-groups.mjs';
+import { simulationFlags } from '../tiers/groups.mjs';
 import { inBatches } from './batches.mjs';
-import { wordsOf } from './selection.mjs';
 
 const seedsOfProfile = 200;
 /** A process is slow for its first seeds. But with few seeds in a job, even a short run plays all profiles. */
@@ -18,24 +23,60 @@ const lastSeedOfHunt = 2_000;
 
 /** @param {string} path */
 function importBuilt(path) {
+  if (!existsSync(join(root, path))) throw new Refusal('the checkout is not built; run npm run build');
   return import(pathToFileURL(join(root, path)).href);
+}
+
+/** @param {string} check */
+function seedOf(check) {
+  return Number(wordsOf(check)[1]);
+}
+
+/** @param {Context} context */
+export function simulationKey({ inputs }) {
+  return inputs.ofPackage('@flotilla/sim');
+}
+
+/** @param {string} check */
+export function replayCommand(check) {
+  return `npm run sim -- --seed ${seedOf(check)} --profile ${wordsOf(check)[0]}`;
+}
+
+/**
+ * The seeds that have to pass. Every fresh seed that has passed with the present key counts, whether this check or `npm run explore` has
+ * played it, and seeds from the commit's on fill each profile up. Every seed that has ever failed is among them too, to show that it is mended.
+ * @param {readonly string[]} profiles
+ * @param {string} key
+ * @param {Pick<Context, 'journal' | 'seed'>} context
+ */
+export function seedsToPass(profiles, key, { journal, seed: firstSeed }) {
+  const recorded = [...journal.latestOf('seeds').keys()];
+  const own = profiles.map((profile) => {
+    const known = recorded.filter((check) => wordsOf(check)[0] === profile);
+    const passed = known.filter((check) => hasPassed(journal.standingOf('seeds', check, key).result));
+    const counted = new Set(passed.filter((check) => seedOf(check) >= freshSeeds.from));
+    for (let seed = firstSeed; counted.size < seedsOfProfile; seed += 1) counted.add(`${profile} ${seed}`);
+    return [...counted];
+  });
+  const failed = [...journal.failuresOf('seeds')].filter((check) => profiles.includes(wordsOf(check)[0]));
+  // The profiles take turns.
+  const rounds = Math.ceil(Math.max(0, ...own.map(({ length }) => length)) / seedsOfJob);
+  const inTurns = Array.from({ length: rounds }, (_, round) =>
+    own.flatMap((checks) => checks.slice(round * seedsOfJob, (round + 1) * seedsOfJob)),
+  );
+  return [...new Set([...failed, ...inTurns.flat()])];
 }
 
 /** @type {Part} */
 export const seedsPart = {
   name: 'seeds',
   lacks: () => [],
-  async checks(firstSeed) {
+  async checks(context) {
     const profiles = Object.keys((await importBuilt('test/sim/dist/plan.js')).profiles);
-    const checks = [];
-    for (let from = firstSeed; from < firstSeed + seedsOfProfile; from += seedsOfJob)
-      for (const profile of profiles)
-        for (let seed = from; seed < from + seedsOfJob; seed += 1) checks.push(`${profile} ${seed}`);
-    return checks;
+    const key = simulationKey(context);
+    return new Map(seedsToPass(profiles, key, context).map((check) => [check, key]));
   },
   jobs(open) {
-    /** @param {string} check */
-    const seedOf = (check) => Number(wordsOf(check)[1]);
     const ranges = inBatches(
       open,
       (batch, check) => batch.length < seedsOfJob && seedOf(check) === seedOf(batch[0] ?? '') + batch.length,
@@ -48,7 +89,7 @@ export const seedsPart = {
         ...[`--profile=${section}`, `--from=${items[0]}`, `--seeds=${items.length}`, '--jobs=1', '--verdicts'],
       ],
       lane: 'background',
-      repeat: (check) => `npm run sim -- --seed ${seedOf(check)} --profile ${section}`,
+      repeat: replayCommand,
     }));
   },
 };
@@ -57,10 +98,19 @@ export const seedsPart = {
 export const mutantsPart = {
   name: 'mutants',
   lacks: () => [],
-  async checks() {
+  /** A bug's key has its own edits and seed in place of the lists of all, so a new bug leaves the results of the others as they are. */
+  async checks(context) {
     /** @type {{ mutants: readonly { id: string, profile: string }[] }} */
     const { mutants } = await importBuilt('test/mutants/dist/mutants.js');
-    return mutants.map(({ id, profile }) => `${profile} ${id}`).sort();
+    const seeds = (await importBuilt('test/mutants/dist/catching-seeds.js')).readCatchingSeeds();
+    const hunt = context.inputs.ofFiles((path) => /^test\/mutants\/(src|dist)\/(?!mutants[./])/.test(path));
+    const common = [simulationKey(context), hunt];
+    /** @type {[string, string][]} */
+    const keys = mutants.map((mutant) => [
+      `${mutant.profile} ${mutant.id}`,
+      digestOf([...common, JSON.stringify([mutant, seeds.get(mutant.id)])]),
+    ]);
+    return new Map(keys.sort());
   },
   jobs(open, _seed, nextSeeds) {
     const begun = open.filter((check) => nextSeeds.has(check));

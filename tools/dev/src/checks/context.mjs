@@ -1,0 +1,15 @@
+// @ts-check
+/** @import { Context } from './terms.ts' */
+import { presentCommit, seedOf } from '../commit-seed.mjs';
+import { Inputs } from './inputs.mjs';
+import { Journal } from './journal.mjs';
+
+/**
+ * Reads a checkout that has been built.
+ * @param {import('./sources.mjs').Sources} sources Listed before the build, so that a change during the build is noticed too.
+ * @param {Journal} journal
+ * @returns {Context}
+ */
+export function contextOf(sources, journal = new Journal(sources.root)) {
+  return { inputs: new Inputs(sources), journal, seed: seedOf(presentCommit(sources.root)) };
+}
