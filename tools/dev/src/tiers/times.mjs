@@ -8,17 +8,23 @@ import { hasPassed } from '../checks/journal.mjs';
 const file = new URL('times.json', import.meta.url);
 /** @type {Record<string, number>} */
 const measured = JSON.parse(readFileSync(file, 'utf8'));
-/** Shorter times would only make the file long. */
-const leastSeconds = 5;
+
+/**
+ * What a check is taken to need until it is measured.
+ * @param {string} check
+ */
+function usualSecondsOf(check) {
+  if (check.endsWith('.soak.test.ts')) return 120;
+  if (!check.endsWith('.test.ts')) return 60;
+  return check.endsWith('.long.test.ts') || check.includes(' test/e2e/') ? 8 : 0.4;
+}
 
 /**
  * The seconds that a check is expected to take.
  * @param {string} check
  */
 export function secondsOf(check) {
-  if (check.endsWith('.soak.test.ts')) return 120;
-  if (!check.endsWith('.test.ts')) return measured[check] ?? 60;
-  return measured[check] ?? (check.endsWith('.long.test.ts') || check.includes(' test/e2e/') ? 8 : 0.4);
+  return measured[check] ?? usualSecondsOf(check);
 }
 
 /**
@@ -31,7 +37,9 @@ export function rememberTimes(journal, checks) {
   const times = [...checks].sort().flatMap((check) => {
     const result = results.get(check);
     const seconds = hasPassed(result) ? result?.seconds : measured[check];
-    return seconds === undefined || seconds < leastSeconds ? [] : [[check, Math.round(seconds)]];
+    // The times that are about as usual would only make the file long.
+    const isUnusual = seconds !== undefined && Math.abs(seconds - usualSecondsOf(check)) >= 2;
+    return isUnusual ? [[check, Math.ceil(seconds)]] : [];
   });
   writeFileSync(file, `${JSON.stringify(Object.fromEntries(times), undefined, 2)}\n`);
   return checks.filter((check) => hasPassed(results.get(check))).length;
