@@ -102,7 +102,7 @@ function pathOf({ name, url }: Omit<FileIdentity, 'key'>): string {
 function keyRefusal(bytes: Buffer, { key, url }: FileIdentity): string | undefined {
   if (bytes[isEncryptedAt] === 0) return key && `the archive ${url} is not encrypted, but a key file was given`;
   if (key === undefined) return `the archive ${url} is encrypted; give its key file`;
-  const isSame = key.fingerprint.equals(bytes.subarray(plainHeadBytes, saltAt));
+  const isSame = key.adopts(bytes.subarray(plainHeadBytes, saltAt));
   return isSame ? undefined : `the archive ${url} is encrypted with another key than that of the key file`;
 }
 

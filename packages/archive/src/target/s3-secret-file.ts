@@ -1,4 +1,5 @@
 import { readFile, stat } from 'node:fs/promises';
+import { decodeSavedText } from '../saved-text.ts';
 
 /** The text of a file, or why there is none. */
 export type SecretText =
@@ -18,11 +19,7 @@ export async function readSecretFile(kind: string, path: string): Promise<Secret
     if (!found.isFile() || found.size > maxBytes) {
       return { problem: `${subject}: it is no file of at most 1 MiB`, isAbsent: false };
     }
-    const bytes = await readFile(path);
-    // Windows' tools save UTF-16. The decoder drops a byte order mark.
-    const mark = bytes.toString('hex', 0, 2);
-    if (mark === 'feff') bytes.subarray(0, bytes.length - (bytes.length % 2)).swap16();
-    return { text: new TextDecoder(mark === 'fffe' || mark === 'feff' ? 'utf-16le' : 'utf-8').decode(bytes) };
+    return { text: decodeSavedText(await readFile(path)) };
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     return { problem: `${subject}: ${code}`, isAbsent: code === 'ENOENT' || code === 'ENOTDIR' };
