@@ -9,6 +9,7 @@ import { answerOf, earlierReleaseError, type StartOptions } from './archive-call
 import { ArchiveHandover, type HandoverOptions } from './archive-handover.ts';
 import { type ArchiveSettings, checkedRemoteSettings, checkedSettings } from './archive-settings.ts';
 import { BackupError } from './backup-error.ts';
+import { directoryIdOf } from './directory-id.ts';
 import type { ArchiveWriter, ArchiveWriterOptions, WriterSurroundings } from './write/archive-writer.ts';
 import { Ledger, type LedgerStore } from './write/ledger.ts';
 
@@ -45,6 +46,7 @@ export class ArchiveKeeper {
   readonly #closing = new AbortController();
   readonly #subscriptions: readonly { unsubscribe(): void }[];
   readonly #handover: ArchiveHandover;
+  readonly #directoryId: string | undefined;
   #ledger: Ledger | undefined;
   #writer: ArchiveWriter | undefined;
   #timer: TimerHandle | undefined;
@@ -52,6 +54,7 @@ export class ArchiveKeeper {
   constructor(options: ArchiveKeeperOptions) {
     const { leadershipChanges, regionChanges } = options.store;
     this.#options = options;
+    this.#directoryId = directoryIdOf(options.dataDirectory);
     this.#handover = new ArchiveHandover(options);
     this.#subscriptions = [leadershipChanges.subscribe(this.#lookSoon), regionChanges.subscribe(this.#lookSoon)];
     this.#lookSoon();
@@ -149,7 +152,7 @@ export class ArchiveKeeper {
       await this.#endWriter();
       const taken = this.#closing.signal.aborted
         ? undefined
-        : Ledger.take(store, { isAlone: false, clock: runtime.clock });
+        : Ledger.take(store, { isAlone: false, clock: runtime.clock, directoryId: this.#directoryId });
       if (taken === 'notYet') this.#lookSoon();
       this.#ledger = taken === 'notYet' ? undefined : taken;
     }
@@ -174,7 +177,9 @@ export class ArchiveKeeper {
     }
     const running = this.#writer;
     const isSame = isDeepStrictEqual(running && checkedSettings(running.settings), settings);
-    if (!isSame || running?.status().problem !== '' || request.takeOver) {
+    // A writer that the node has begun by itself may not know yet whether it has the archive.
+    const isWell = running?.isSeated === true && running.status().problem === '';
+    if (!isSame || !isWell || request.takeOver) {
       if (!(await this.#restart(ledger, settings, request))) return undefined;
     }
     await ledger.save({ order: { ...settings, clusterId } });

@@ -15,6 +15,12 @@ export interface Position {
   readonly rawLogIndexes?: Readonly<Record<number, number>> | undefined;
 }
 
+/** Tells a database from a copy of its directory. */
+export interface WriterDirectory {
+  readonly storeId: number;
+  readonly id: string;
+}
+
 /** What a database knows of one archive. */
 export interface KnownArchive {
   readonly archiveId: string;
@@ -33,6 +39,8 @@ export interface KnownArchive {
   readonly takenWithKeepMs?: number | undefined;
   /** The archive's `steadyMs` when the record was written. */
   readonly steadyMs?: number | undefined;
+  /** The store that wrote the last file, and the `directoryIdOf` its directory, if the store had the only replica of this record. */
+  readonly directory?: WriterDirectory | undefined;
   /** Absent if the next writer has to begin a new chain. */
   readonly position?: Position | undefined;
 }

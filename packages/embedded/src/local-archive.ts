@@ -1,4 +1,4 @@
-import { ArchiveWriter, Ledger, type Opening } from '@flotilla/archive';
+import { ArchiveWriter, directoryIdOf, Ledger, type Opening } from '@flotilla/archive';
 import { type ArchiveSettings, answerOf, archiveWarningCodes } from '@flotilla/archive/calls';
 import type { ClusterReach } from '@flotilla/client/routing';
 import { flotillapb } from '@flotilla/protocol';
@@ -9,6 +9,8 @@ import { firstValueFrom } from 'rxjs';
 /** The archive of a database in this process. */
 export interface LocalArchiveOptions {
   readonly settings: ArchiveSettings;
+  /** That of the database. With it the writer notices that it runs on a copy. */
+  readonly directory?: string | undefined;
   /** How long opening and closing wait for a target that does not answer. */
   readonly timeoutMs: number;
   /** What the preparation of the directory has found, and the timeline that the program has named. */
@@ -51,7 +53,11 @@ export class LocalArchive {
   ): Promise<LocalArchive> {
     const { runtime } = reach;
     const ledger = await poll(runtime, { policy: retryPolicies.inProcess }, async () => {
-      const taken = Ledger.take(store, { isAlone: true, clock: runtime.clock });
+      const taken = Ledger.take(store, {
+        isAlone: true,
+        clock: runtime.clock,
+        directoryId: directoryIdOf(options.directory),
+      });
       if (taken instanceof Ledger) return taken;
       const health = await firstValueFrom(store.health);
       if (health.status === 'failed') throw health.error;

@@ -61,14 +61,14 @@ function durationOf(given: unknown, complaint: string): number | undefined {
 export class DatabaseArchive {
   readonly settings: ArchiveSettings;
   readonly timeoutMs: number;
-  readonly #directory: string;
+  readonly directory: string;
   readonly #takeOver: string | undefined;
   #prepared: PreparedDirectory | undefined;
 
   constructor(directory: string, settings: ArchiveSettings, timeoutMs: number, takeOver: string | undefined) {
     this.settings = settings;
     this.timeoutMs = timeoutMs;
-    this.#directory = directory;
+    this.directory = directory;
     this.#takeOver = takeOver;
   }
 
@@ -96,7 +96,7 @@ export class DatabaseArchive {
     const listeners = { onRestoreNote: warnOfRestoreNote, onRestoreWait: warnOfRestoreWait };
     const options = { settings, restoresIfEmpty, takeOver: this.#takeOver, timeoutMs, signal, ...listeners };
     while (true) {
-      const prepared = await prepareDirectory(this.#directory, options).catch((cause: unknown) => {
+      const prepared = await prepareDirectory(this.directory, options).catch((cause: unknown) => {
         throw signal?.aborted ? new CancelledError('the caller gave up', { cause: signal.reason }) : cause;
       });
       this.#prepared = prepared;

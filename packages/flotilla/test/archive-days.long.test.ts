@@ -149,6 +149,53 @@ test.each([{}, { listen: '127.0.0.1:0' }])(
   },
 );
 
+test.each([
+  { when: 'closed', options: {} },
+  { when: 'open', options: {} },
+  { when: 'closed', options: { listen: '127.0.0.1:0' } },
+])('a copy of the $when directory leaves a running database its archive, with $options', async ({ options, when }) => {
+  const { archive, at } = await place();
+  const warnings = warningTexts();
+  await addOrder(at('production'), { ...options, archive });
+  if (when === 'closed') await cp(at('production'), at('staging'), { recursive: true });
+  const production = await openAt(at('production'), { ...options, archive });
+  if (when === 'open') await cp(at('production'), at('staging'), { recursive: true });
+  await addOrder(at('staging'), { ...options, archive });
+  expect(warnings.splice(0)[0]).toMatch(/^This database serves without an archive.*may still be running/);
+  await production.collection('orders').put('of production', 0);
+  await production.close();
+  expect(warnings).toEqual([]);
+  await restore(archive, at('latest'));
+  expect(await (await openAt(at('latest'))).collection('orders').get('of production')).toBe(0);
+});
+
+test('a copy of the directory says that it takes the archive, and the original is told what each way on loses', async () => {
+  const { archive, at } = await place();
+  const warnings = warningTexts();
+  await addOrder(at('production'), { archive });
+  await cp(at('production'), at('copy'), { recursive: true });
+  await addOrder(at('copy'), { archive });
+  await addOrder(at('copy'), { archive });
+  expect(warnings.splice(0)).toEqual([expect.stringMatching(/is a copy or was moved, and has taken over the archive/)]);
+
+  await (await openAt(at('production'), { archive })).close();
+  const [told = ''] = warnings;
+  expect(told).toMatch(/archive has newer writes, up to .*, which this database lacks.*empty directory.*takeOver/);
+  expect(warnings.join()).not.toMatch(/is behind/);
+  const [, takeOver, time = ''] = /takeOver: '(.+?)'.*a restore to (\S+)/.exec(told) ?? [];
+  await (await openAt(at('production'), { archive: { url: archive, takeOver } })).close();
+  await restore(archive, at('of the copy'), { at: new Date(time) });
+  expect(await countOf(await openAt(at('of the copy')))).toBe(3);
+});
+
+test('a restored copy is refused while an idle database has its archive in a directory', async () => {
+  const { archive, at } = await place();
+  await addOrder(at('production'), { archive });
+  await openAt(at('production'), { archive });
+  await restore(archive, at('staging'));
+  await expect(openAt(at('staging'), { archive })).rejects.toMatchObject({ code: 'archiveInUse' });
+});
+
 test('no archive is begun in the place of a missing mount, until the operator asks for one', async () => {
   const { at } = await place();
   const archive = join(at('mnt'), 'shop');

@@ -106,7 +106,8 @@ test('nothing is missing after close, raw keys included, and another database is
   await db.close();
   const files = await filesIn(archive);
   await (await openAt(join(root, 'data'), { archive })).close();
-  expect(await filesIn(archive)).toEqual(files);
+  // One file tells of the opening, and one of the close.
+  expect(await filesIn(archive)).toHaveLength(files.length + 2);
   await expect(openAt(join(root, 'other'), { archive })).rejects.toMatchObject({ code: 'archiveInUse' });
 
   for (const source of ['archive', 'file']) {

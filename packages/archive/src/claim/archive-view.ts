@@ -14,9 +14,20 @@ export interface ArchiveView {
   readonly last: number;
   /** Not looked for where the database has found its own last files. */
   readonly hasFullBackups: boolean | undefined;
-  /** For a restored copy: whether the archive may have a write that came after the restore. */
-  readonly hasChangedSinceCopy: boolean;
+  /** Absent unless the database knows the archive that the head belongs to. */
+  readonly divergence: Divergence | undefined;
 }
+
+/** How an archive has gone on since a database last wrote it, or was restored from it. */
+export interface Divergence {
+  /** Whether the archive may have a write that the database lacks. */
+  readonly hasLaterWrites: boolean;
+  /** The Unix time up to which the archive has the database's own writes, if that is known. */
+  readonly sinceMs: number | undefined;
+}
+
+/** Each takes a request. Beyond so many, the archive counts as changed. */
+const maxEmptyChains = 64;
 
 /**
  * Reads the end of an archive. `archives` are those that the database knows.
@@ -31,14 +42,14 @@ export async function viewArchive(files: ArchiveFiles, archives: readonly KnownA
     return { hasFullBackups: false, sequences: [] };
   });
   const head = await lastReadable(files, sequences);
-  const copied = archives.find((known) => known.archiveId === head?.archiveId && known.formerClusterId !== undefined);
+  const known = archives.find(({ archiveId }) => archiveId === head?.archiveId);
   return {
     url,
     isEmpty: sequences.length === 0 && hasFullBackups === false,
     head,
     last: sequences.at(-1) ?? 0,
     hasFullBackups,
-    hasChangedSinceCopy: head !== undefined && copied !== undefined && (await hasChanged(files, copied, head)),
+    divergence: head && known && (await divergenceOf(files, known, head)),
   };
 }
 
@@ -59,13 +70,43 @@ async function tailOf(
   };
 }
 
-/** A file that tells of a close, or answers a knock, holds no change. Raw keys that no mark covers change with a full backup. */
-async function hasChanged(files: ArchiveFiles, copied: KnownArchive, head: ChangeFileHeader): Promise<boolean> {
-  if (head.id === copied.fileId) return false;
-  const file = await unlessDamaged(files.readChanges(copied.sequence));
-  if (file?.header.id !== copied.fileId) return true;
-  const { chain, changeBytes, fullBackup } = file.header;
-  const isMarked = file.blocks.at(-1)?.type === 'mark';
-  const hasSameRawKeys = !head.hasRawKeys || head.mark.coversRawKeys === true || head.fullBackup === fullBackup;
-  return !(isMarked && hasSameRawKeys && head.chain === chain && head.changeBytes === changeBytes);
+/** Compares the head with the last file that a database has written or was restored from. */
+async function divergenceOf(files: ArchiveFiles, known: KnownArchive, head: ChangeFileHeader): Promise<Divergence> {
+  if (head.id === known.fileId || known.nextIds.includes(head.id)) {
+    return { hasLaterWrites: false, sinceMs: known.position?.mark.timeMs };
+  }
+  const next = known.nextIds.length > 0 ? await unlessDamaged(files.readChanges(known.sequence + 1)) : undefined;
+  const isNextOwn = next !== undefined && known.nextIds.includes(next.header.id);
+  const own = isNextOwn ? next : await unlessDamaged(files.readChanges(known.sequence));
+  if (own === undefined || !(isNextOwn || own.header.id === known.fileId)) {
+    return { hasLaterWrites: true, sinceMs: known.position?.mark.timeMs };
+  }
+  const { chain, changeBytes, fullBackup, mark } = own.header;
+  const last = await beforeEmptyChains(files, head, chain);
+  // A file that tells of an opening or a close, or answers a knock, holds no change.
+  const isSame =
+    last?.chain === chain &&
+    last.changeBytes === changeBytes &&
+    (tellsOfRawKeys(last) || last.fullBackup === fullBackup) &&
+    own.blocks.at(-1)?.type === 'mark';
+  return { hasLaterWrites: !isSame, sinceMs: Math.max(mark.timeMs, known.position?.mark.timeMs ?? 0) };
+}
+
+/** Goes back over the chains of databases that were restored from the latest state and have written nothing, as after a failed deploy. */
+async function beforeEmptyChains(
+  files: ArchiveFiles,
+  head: ChangeFileHeader,
+  ownChain: number,
+): Promise<ChangeFileHeader | undefined> {
+  let last: ChangeFileHeader | undefined = head;
+  for (let count = 0; count < maxEmptyChains && last !== undefined && last.chain > ownChain; count += 1) {
+    if (last.isFresh !== true || last.changeFiles > 0 || !tellsOfRawKeys(last)) break;
+    last = (await unlessDamaged(files.readChanges(last.chain - 1)))?.header;
+  }
+  return last;
+}
+
+/** Raw keys that no mark covers change only with a full backup. */
+function tellsOfRawKeys({ hasRawKeys, mark }: ChangeFileHeader): boolean {
+  return !hasRawKeys || mark.coversRawKeys === true;
 }

@@ -110,6 +110,8 @@ function stepOf(
     expected: known.url === view.url ? known : undefined,
     known: known.archiveId === view.head?.archiveId ? known : undefined,
     isFresh: false,
+    isStarting: true,
+    isMoved: false,
     takeOver,
   });
   if (standing.type === 'succeeds') return 'succeed';

@@ -9,7 +9,9 @@
 //                      was begun by a database that never served a call             succeeds, if this one is as new
 //                      has other files                                              foreign
 //   has written it     has this database's file as its head                         writes
-//                      has another database's file as its head                      deposed
+//                      the same, but the directory is a copy or was moved           succeeds
+//                      went on with a restored database that has written nothing    succeeds, while the database is starting
+//                      has another database's file as its head otherwise            deposed
 //                      is empty                                                     vanished
 //   is a copy          has no change that the copy lacks                            succeeds
 //                      has later changes, and their writer may be running           stillWritten
@@ -23,15 +25,14 @@
 //
 // Invariants:
 // - A write leaves the archive's latest state only if somebody has asked for an earlier moment, or has named the timeline.
-// - A database knows its own head: it notes the id of each file before it sends the file. A copy of its directory does not.
+// - A database knows its own head: it notes the id of each file before it sends the file. A copy of its directory knows the head of the
+//   time of copying. Every writer begins with a file of its own, so the copy is deposed once the original has been opened again.
 // - No standing depends on the time of day.
 import type { KnownArchive } from '../archive-record.ts';
 import { BackupError } from '../backup-error.ts';
 import type { ChangeFileHeader } from '../format/file-content.ts';
 import type { ArchiveView } from './archive-view.ts';
-
-/** Why a database does not write an archive. */
-export type Refusal = 'foreign' | 'deposed' | 'vanished' | 'stillWritten' | 'overtaken' | 'trial';
+import { type Refusal, type RefusedView, refusalText } from './refusal-text.ts';
 
 /** What a database may do with an archive. `known` is what the database has to note before it writes. */
 export type Standing =
@@ -47,6 +48,10 @@ export interface Claimant {
   readonly known: KnownArchive | undefined;
   /** Whether its directory has just been made. */
   readonly isFresh: boolean;
+  /** Whether it has served no call since it was opened, or since the archive was ordered. */
+  readonly isStarting: boolean;
+  /** Whether its directory is not the one from which it last wrote the archive. */
+  readonly isMoved: boolean;
   /** The timeline that the operator has named. */
   readonly takeOver: string | undefined;
 }
@@ -55,11 +60,16 @@ export interface Claimant {
 export class StandingError extends BackupError {
   readonly refusal: Refusal;
 
-  constructor(refusal: Refusal, view: Pick<ArchiveView, 'url' | 'head'>, expected?: KnownArchive) {
+  constructor(refusal: Refusal, view: RefusedView, expected?: KnownArchive) {
     const timeline = refusal === 'vanished' ? emptyTimelineOf(expected) : view.head && timelineOf(view.head);
-    super(refusal === 'vanished' ? 'archiveUnavailable' : 'archiveInUse', textOf(refusal, view.url, timeline));
+    super(refusal === 'vanished' ? 'archiveUnavailable' : 'archiveInUse', refusalText(refusal, view, timeline));
     this.refusal = refusal;
   }
+}
+
+/** Whether a failure says that another database has taken the archive. Its message tells by itself what the archive lacks. */
+export function isDeposed(error: unknown): error is StandingError {
+  return error instanceof StandingError && error.refusal === 'deposed';
 }
 
 /** Applies the table above. */
@@ -79,7 +89,7 @@ export function standingOf(view: ArchiveView, claimant: Claimant): Standing {
     if (!claimant.isFresh || !isUnused(view)) return { type: 'foreign' };
     return { type: 'succeeds', known: { ...atHead(view, head), formerClusterId: head.clusterId } };
   }
-  const standing = standingAt(view, head, known, claimant.clusterId);
+  const standing = standingAt(view, head, known, claimant);
   if ('known' in standing || takeOver !== timelineOf(head)) return standing;
   return { type: 'takesOver', known: { ...known, ...atHead(view, head), url } };
 }
@@ -92,25 +102,32 @@ export function isUnused({ hasFullBackups, head }: ArchiveView): boolean {
 
 /** Whether a writer that stays silent is known to have gone. Otherwise it may merely be idle. */
 export function endsVisibly(head: ChangeFileHeader): boolean {
-  return head.answersKnocks === 'always';
+  return head.answersKnocks === 'always' || head.answersKnocks === 'whileRunning';
 }
 
-function standingAt(view: ArchiveView, head: ChangeFileHeader, known: KnownArchive, clusterId: number): Standing {
+function standingAt(view: ArchiveView, head: ChangeFileHeader, known: KnownArchive, claimant: Claimant): Standing {
+  const { clusterId, isMoved, isStarting } = claimant;
   const { last, url } = view;
+  const hasLaterWrites = view.divergence?.hasLaterWrites ?? true;
   const isOwn = head.clusterId === clusterId;
   const isCopy = !isOwn && known.formerClusterId !== undefined;
   const goesOn = (from: KnownArchive): Standing =>
-    isCopy ? { type: 'succeeds', known: from } : { type: 'writes', known: withoutOrigin(from) };
-  if (!isOwn && !isCopy) return { type: 'deposed' };
-  if (head.sequence === last && head.id === known.fileId) return goesOn({ ...known, url });
+    isCopy ? { type: 'succeeds', known: from } : { type: isMoved ? 'succeeds' : 'writes', known: withoutOrigin(from) };
   const followed = { ...known, ...atHead(view, head) };
+  if (!isOwn && !isCopy) {
+    const hasEnded = head.sequence === last && (head.isClosed || endsVisibly(head));
+    return isStarting && !isMoved && hasEnded && !hasLaterWrites
+      ? { type: 'succeeds', known: followed }
+      : { type: 'deposed' };
+  }
+  if (head.sequence === last && head.id === known.fileId) return goesOn({ ...known, url });
   if (head.sequence === last && known.nextIds.includes(head.id))
     return goesOn({ ...followed, position: known.position });
   const isBehindKnown = head.sequence < known.sequence || head.id === known.fileId;
   if (isBehindKnown && last <= known.sequence + 1) return goesOn(afterLoss(known, view));
   if (!isCopy) return { type: 'deposed' };
-  if (!head.isClosed && !endsVisibly(head) && view.hasChangedSinceCopy) return { type: 'stillWritten' };
-  return view.hasChangedSinceCopy && known.copyOf !== 'moment' ? { type: 'overtaken' } : goesOn(followed);
+  if (!head.isClosed && !endsVisibly(head) && hasLaterWrites) return { type: 'stillWritten' };
+  return hasLaterWrites && known.copyOf !== 'moment' ? { type: 'overtaken' } : goesOn(followed);
 }
 
 function atHead({ last, url }: ArchiveView, { archiveId, id }: ChangeFileHeader): KnownArchive {
@@ -134,22 +151,4 @@ function timelineOf({ archiveId, chain }: Pick<ChangeFileHeader, 'archiveId' | '
 /** The name by which the operator confirms that an archive has gone for good. */
 function emptyTimelineOf(expected: KnownArchive | undefined): string | undefined {
   return expected && timelineOf({ archiveId: expected.archiveId, chain: 0 });
-}
-
-function textOf(refusal: Refusal, url: string, timeline: string | undefined): string {
-  const option = `give the archive the option takeOver: '${timeline}', or run flotilla archive start with --take-over ${timeline}`;
-  switch (refusal) {
-    case 'foreign':
-      return `the archive ${url} belongs to another database. Two databases never share an archive: choose another place, or restore from it`;
-    case 'deposed':
-      return `another database, or another copy of this one, has taken the archive ${url}. To take the archive back, which keeps both histories, ${option}`;
-    case 'vanished':
-      return `${url} is missing or empty, but this database has had its archive there. Mount it, or check the endpoint. To begin a new archive there, ${option}`;
-    case 'stillWritten':
-      return `the archive ${url} is still written by another database; close that one or stop its archive first. If that database is gone, restore again. To leave its later writes behind, ${option}`;
-    case 'overtaken':
-      return `the archive ${url} has writes that this restored copy lacks; restore again, into an empty directory. To leave those writes behind, ${option}`;
-    case 'trial':
-      return `this database was restored for a trial, and never writes the archive ${url}`;
-  }
 }

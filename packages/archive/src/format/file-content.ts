@@ -45,8 +45,11 @@ export interface ChangeFileHeader {
   readonly era?: { readonly sequence: number; readonly fromMs: number } | undefined;
   /** For how long the archive's writers had been running in all, by their monotonic clocks. */
   readonly steadyMs?: number | undefined;
-  /** Whether the writer looks for knocks: at all times, or only while it holds changes back for its interval. */
-  readonly answersKnocks?: 'always' | 'whileBusy' | undefined;
+  /**
+   * Whether the writer looks for knocks: at all times, or only while it holds changes back for its interval. `always` is the word of a
+   * database with `restore: 'ifEmpty'`, which also serves only once its chain has a full backup. Any other database says `whileRunning`.
+   */
+  readonly answersKnocks?: 'always' | 'whileRunning' | 'whileBusy' | undefined;
   /** Whether the chain began before its database had served a call. */
   readonly isFresh?: boolean | undefined;
 }

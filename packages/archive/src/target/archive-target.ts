@@ -12,6 +12,8 @@ export interface NamePage {
 export interface ArchiveTarget {
   /** Names the place to people. */
   readonly url: string;
+  /** Whether requests cost no money, so that an idle writer may look for knocks. */
+  readonly isFreeOfCharge?: boolean | undefined;
   /** Makes the place, where that is needed. */
   prepare(signal: AbortSignal): Promise<void>;
   /** Writes a file durably, unless the name is taken. Of two calls for one name, at most one resolves with true. */

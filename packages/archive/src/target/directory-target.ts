@@ -33,6 +33,7 @@ const callsUnderWay = new Semaphore<string>(2);
 /** An archive in a directory, which may be a mount of another machine. The files are private to their owner. */
 export class DirectoryTarget implements ArchiveTarget {
   readonly url: string;
+  readonly isFreeOfCharge = true;
   readonly #runtime: Runtime;
 
   /** `path` is absolute. */

@@ -1,5 +1,5 @@
 import { formatTime, type Random } from '@flotilla/runtime';
-import type { KnownArchive } from '../archive-record.ts';
+import { hasWritten, type KnownArchive } from '../archive-record.ts';
 import { type ArchiveView, viewArchive } from '../claim/archive-view.ts';
 import { knock, staysSilent } from '../claim/former-writer.ts';
 import type { Opening } from '../claim/opening.ts';
@@ -15,6 +15,8 @@ export interface Claim {
   readonly head: ChangeFileHeader | undefined;
   /** What the operator is told once the database has written that file. */
   readonly note: string | undefined;
+  /** The id of the head, if its writer is known to have gone. */
+  readonly silentFileId?: string | undefined;
 }
 
 /** What the caller of a writer has found out, or has been told by the operator. */
@@ -41,14 +43,14 @@ export function drawId(random: Random): string {
 
 /**
  * Finds out the database's standing, and notes in the ledger from where the database goes on. `makeRoom` is called when the target takes
- * no knock, as a full one does.
+ * no knock, as a full one does, and `onWait` before the wait for a former writer's silence.
  *
  * @throws {StandingError}; {BackupError} that the target fails with; {UnavailableError} of the ledger.
  */
 export async function claimArchive(
   parts: SessionParts,
   options: ClaimOptions,
-  makeRoom: (claim: Claim) => Promise<void>,
+  { makeRoom, onWait }: { readonly makeRoom: (claim: Claim) => Promise<void>; readonly onWait: () => void },
 ): Promise<Claim> {
   const { files, ledger, runtime } = parts;
   if (ledger.archiveAt(files.url)?.copyOf === 'trial')
@@ -58,24 +60,36 @@ export async function claimArchive(
     const claim = claimOf(view, parts, options);
     if (claim.isSuccession && view.head?.id !== options.silentFileId) {
       // The sign of life may have been the former writer's close.
-      if (hasSeenLife && view.head?.isClosed !== true) throw new StandingError('stillWritten', view);
+      const refusal = hasWritten(ledger.archiveAt(files.url)) ? 'deposed' : 'stillWritten';
+      if (hasSeenLife && view.head?.isClosed !== true) throw new StandingError(refusal, view);
+      onWait();
       await knock(files, view).catch((error: unknown) => makeRoom(claim).then(() => Promise.reject(error)));
       if (!(await staysSilent(files, view, runtime))) continue;
     }
     await ledger.saveArchive(claim.known);
-    return claim;
+    return { ...claim, silentFileId: claim.isSuccession ? view.head?.id : undefined };
   }
 }
 
 function claimOf(
   view: ArchiveView,
-  { keepMs, ledger, runtime }: SessionParts,
+  { isStarting, keepMs, ledger, runtime }: SessionParts,
   { isFresh = false, mayBeginAnew = false, takeOver }: ClaimOptions,
 ): Claim & { readonly isSuccession: boolean } {
   const { head, url } = view;
   const expected = ledger.archiveAt(url);
   const own = head && ledger.archiveOf(head.archiveId);
-  const found = standingOf(view, { clusterId: ledger.clusterId, expected, known: own, isFresh, takeOver });
+  const isMoved = ledger.isMovedFrom(own?.directory);
+  const { clusterId } = ledger;
+  const found = standingOf(view, {
+    clusterId,
+    expected,
+    known: own,
+    isFresh,
+    isStarting: isStarting(),
+    isMoved,
+    takeOver,
+  });
   const standing: Standing = found.type === 'vanished' && mayBeginAnew ? { type: 'begins' } : found;
   if (standing.type === 'begins') {
     const known = { archiveId: drawId(runtime.random), url, sequence: 0, fileId: '', nextIds: [] };
@@ -86,11 +100,14 @@ function claimOf(
     const note = view.isEmpty ? beginningNote(url, ledger.record.archives) : undefined;
     return { known: standing.known, head, note, isSuccession: false };
   }
-  const isInDoubt = standing.type === 'takesOver' || !endsVisibly(head);
+  // A former writer that has closed may be opened again, unless it belongs to a deploy without a lasting disk.
+  const isInDoubt = standing.type === 'takesOver' || head.answersKnocks !== 'always';
+  const isOfDirectory = standing.type === 'succeeds' && head.clusterId === clusterId;
+  const leavesWrites = standing.type === 'takesOver' || own?.copyOf === 'moment';
   return {
     known: { ...standing.known, takenWithKeepMs: isInDoubt ? keepMs : undefined },
     head,
-    note: own && takeoverNote(view, head, standing.type === 'takesOver' || own.copyOf === 'moment'),
+    note: isOfDirectory ? movedNote(url) : own && takeoverNote(view, head, leavesWrites),
     isSuccession: standing.type === 'succeeds',
   };
 }
@@ -99,6 +116,10 @@ function beginningNote(url: string, archives: readonly KnownArchive[]): string |
   const former = archives.find(({ sequence }) => sequence > 0);
   const where = former?.url === url ? 'is no longer there' : `was ${former?.url || 'elsewhere'}`;
   return former && `The database has begun a new archive at ${url}; its former archive ${where}`;
+}
+
+function movedNote(url: string): string {
+  return `The directory of this database is a copy or was moved, and has taken over the archive ${url}. If the original directory is still in use, that database has no archive any more. For tests and staging, restore the archive with the option trial`;
 }
 
 function takeoverNote({ url }: ArchiveView, head: ChangeFileHeader, leavesWrites: boolean): string {

@@ -20,6 +20,8 @@ export interface SessionOptions extends Omit<SessionParts, 'files' | 'patientFil
   /** Whether the target's place is made if it is missing. */
   readonly makesPlace: boolean;
   readonly claiming: ClaimOptions;
+  /** Hears that the session waits for a former writer's silence. */
+  readonly onSuccession: () => void;
   readonly onClaimed: (claim: Claim) => void;
   /** Hears that the archive's last file is this database's, so that no other database goes on from an earlier one. */
   readonly onSeated: () => void;
@@ -84,7 +86,7 @@ export class ArchiveSession {
       start(this.log.run(claim));
       start(this.schedule.runBackups());
       start(this.schedule.runRetention(claim));
-      start(this.#showPresence());
+      start(this.#showPresence(claim));
       await Promise.race(tasks);
     } finally {
       this.#ending.abort(new Error('the session of the archive has ended'));
@@ -109,7 +111,7 @@ export class ArchiveSession {
 
   /** Waits for a target that is down. */
   #claim(): Promise<Claim> {
-    const { claiming, makesPlace } = this.#options;
+    const { claiming, makesPlace, onSuccession: onWait } = this.#options;
     const { files, runtime } = this.#parts;
     const beganMs = runtime.clock.monotonicMs();
     const makeRoom = (claim: Claim): Promise<void> => {
@@ -117,7 +119,7 @@ export class ArchiveSession {
       return removeOldFiles(this.#parts, this.shelf, { known: claim.known, steadyMs }).catch(() => {});
     };
     const claim = async (): Promise<Claim> => {
-      const claimed = await claimArchive(this.#parts, claiming, makeRoom);
+      const claimed = await claimArchive(this.#parts, claiming, { makeRoom, onWait });
       if (makesPlace) await files.prepare();
       return claimed;
     };
@@ -127,15 +129,14 @@ export class ArchiveSession {
   }
 
   /** Shows a database that wants to succeed this one that this one is still there. */
-  async #showPresence(): Promise<never> {
+  async #showPresence(claim: Claim): Promise<never> {
     const { answersKnocks, files, runtime, signal } = this.#parts;
-    const first = await this.log.whenOnChain();
-    // A successor would neither knock nor wait behind such a file.
-    if (answersKnocks && (first.isClosed || first.answersKnocks !== 'always')) await this.#rounds.complete('wanted');
+    // A copy of the directory knows the former writer's last file too, and a successor would not wait behind a file that tells of a close.
+    if ((await this.log.whenOnChain()).id === claim.head?.id) await this.#rounds.complete('wanted');
     this.#options.onSeated();
     await repeat(runtime, { firstPauseMs: knockLookMs, pauseMs: knockLookMs, signal }, async () => {
       const { hasChanges, head } = this.log;
-      const isListening = answersKnocks || (hasChanges && head?.answersKnocks !== undefined);
+      const isListening = answersKnocks === 'whileBusy' ? hasChanges : answersKnocks !== undefined;
       if (head === undefined || head.isClosed || !isListening) return;
       if (await files.has(knockFileOf(head.sequence)).catch(() => false)) await this.#rounds.complete('wanted');
     });

@@ -1,7 +1,7 @@
 import { flotillapb } from '@flotilla/protocol';
 import { formatTime, type Runtime } from '@flotilla/runtime';
 import { isBackupError } from '../backup-error.ts';
-import { StandingError } from '../claim/standing.ts';
+import { isDeposed, StandingError } from '../claim/standing.ts';
 import type { Failure, Progress } from './progress.ts';
 
 /** `behind` means that writes do not reach the archive. A `note` tells anything else that the operator has to know. */
@@ -72,8 +72,11 @@ export class ArchiveWarnings {
   #tell({ error, task }: Failure, condition: Condition): void {
     const { message } = error;
     // Names of files, ports and times do not make another cause.
-    if (!this.#isNews(task, message.replace(/[\da-f]{6,}|\d{4,}/g, ''))) return;
-    if (task === 'retention') this.#warn(`The old files of the archive ${this.#url} stay: ${message}`, 'note');
+    if (!this.#isNews(task, isDeposed(error) ? 'deposed' : message.replace(/[\da-f]{6,}|\d{4,}/g, ''))) return;
+    if (isDeposed(error)) {
+      this.#isBehind = true;
+      this.#warn(`This database serves without an archive: ${message}`, 'behind');
+    } else if (task === 'retention') this.#warn(`The old files of the archive ${this.#url} stay: ${message}`, 'note');
     else if (task === 'backup' && condition.hasFullBackup)
       this.#warn(`The archive ${this.#url} gets no new full backup: ${message}`, 'note');
     else this.#warnBehind(message, condition);

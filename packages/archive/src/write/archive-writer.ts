@@ -16,7 +16,7 @@ import { type ArchiveLimits, defaultArchiveLimits } from '../archive-limits.ts';
 import { hasWritten } from '../archive-record.ts';
 import { type ArchiveSettings, defaultIntervalMs, type Environment } from '../archive-settings.ts';
 import { BackupError, isBackupError } from '../backup-error.ts';
-import { StandingError } from '../claim/standing.ts';
+import { isDeposed, StandingError } from '../claim/standing.ts';
 import type { ClaimOptions } from './archive-claim.ts';
 import { ArchiveSession } from './archive-session.ts';
 import { ArchiveWarnings, troubleOf, type Warn } from './archive-warnings.ts';
@@ -84,7 +84,12 @@ export class ArchiveWriter {
   readonly #isEstablished: boolean;
   #session: ArchiveSession | undefined;
   #isClaimed = false;
+  /** Whether the writer goes on with a chain of its database. */
+  #goesOn = false;
   #isSeated = false;
+  /** Whether the writer has had to wait for a former one, and the head behind which that one has stayed silent. */
+  #isSucceeding = false;
+  #silentFileId: string | undefined;
   #isRestorable = false;
   /** Whether a caller is waiting in `outcomeOfStart`, before which the database serves nothing. */
   #isStarting = false;
@@ -128,6 +133,11 @@ export class ArchiveWriter {
     return this.#isClaimed && !this.#isHalted;
   }
 
+  /** Whether the archive has taken a file of this writer. */
+  get isSeated(): boolean {
+    return this.#isSeated;
+  }
+
   /**
    * Resolves when the database has the archive, and the times from now on will be restorable. With `allowsOutage` it also resolves, after a
    * warning, if the database may serve without the archive; the writer goes on trying then. A trial copy gives `trial`, and needs no writer.
@@ -143,15 +153,23 @@ export class ArchiveWriter {
   }): Promise<'started' | 'trial'> {
     this.#isStarting = true;
     const isFinal = (): boolean => this.#isHalted || isBackupError(this.#targetFailure, 'archiveDenied');
-    const isOver = (): boolean => this.#isSeated || (isFinal() && !this.#mayBeFull) || this.#refusal === 'vanished';
+    const isOver = (): boolean =>
+      this.#isSeated ||
+      (this.#goesOn && this.#targetFailure !== undefined) ||
+      (isFinal() && !this.#mayBeFull) ||
+      this.#refusal === 'vanished';
     await this.#within(Math.min(timeoutMs, knownTargetWaitMs), isOver);
     const mayHurry = (): boolean =>
-      allowsOutage && !this.#needsSeat && (this.#isEstablished || this.#targetFailure !== undefined);
-    const seatMs = timeoutMs + (this.#needsSeat ? successionMs : 0) - knownTargetWaitMs;
+      allowsOutage &&
+      !this.#needsSeat &&
+      ((this.#isEstablished && !this.#isSucceeding) || this.#targetFailure !== undefined);
+    const seatMs = timeoutMs + (this.#needsSeat || this.#isSucceeding ? successionMs : 0) - knownTargetWaitMs;
     await this.#within(Math.max(0, seatMs), () => isOver() || mayHurry());
     if (this.#isSeated) await this.#within(timeoutMs, () => this.#isRestorable || this.#targetFailure !== undefined);
     this.#isStarting = false;
-    if (this.#isSeated && !this.#isHalted) return 'started';
+    // The first file takes its time if there is much to catch up with, or if old files have to make room for it.
+    const isCatchingUp = this.#goesOn && this.isClaimed && (this.#targetFailure === undefined || !allowsOutage);
+    if ((this.#isSeated && !this.#isHalted) || isCatchingUp) return 'started';
     const silence = `the archive ${this.settings.url} has not answered within ${formatDuration(timeoutMs)}`;
     const failure = this.#targetFailure ?? new BackupError('archiveUnavailable', silence);
     if (!allowsOutage || !this.#mayServeAfter(failure)) throw failure;
@@ -271,13 +289,16 @@ export class ArchiveWriter {
   async #runSession(): Promise<void> {
     const { beginsAnew, claiming, environment, ledger, limits, warn } = this.#options;
     const { answersKnocks = false, intervalMs = defaultIntervalMs, keepMs } = this.settings;
+    const access = this.#options.access ?? (await accessArchive(this.settings, environment, this.#runtime));
+    const whileBusy = intervalMs > defaultIntervalMs ? 'whileBusy' : undefined;
     const session = new ArchiveSession({
-      access: this.#options.access ?? (await accessArchive(this.settings, environment, this.#runtime)),
+      access,
       database: this.#database,
       ledger,
       keepMs,
       intervalMs,
-      answersKnocks,
+      answersKnocks: answersKnocks ? 'always' : access.target.isFreeOfCharge === true ? 'whileRunning' : whileBusy,
+      isStarting: () => this.#isStarting,
       isUnused: () => claiming?.isUnused === true && this.#isStarting,
       note: (text) => warn(text, 'note'),
       limits: { ...defaultArchiveLimits, ...limits },
@@ -287,8 +308,17 @@ export class ArchiveWriter {
       makesPlace: !this.#isSeated,
       claiming: this.#isSeated
         ? { mayBeginAnew: beginsAnew === 'always' }
-        : { ...claiming, mayBeginAnew: beginsAnew !== 'never' },
-      onClaimed: ({ note }) => {
+        : {
+            ...claiming,
+            silentFileId: this.#silentFileId ?? claiming?.silentFileId,
+            mayBeginAnew: beginsAnew !== 'never',
+          },
+      onSuccession: () => {
+        this.#isSucceeding = true;
+      },
+      onClaimed: ({ known, note, silentFileId }) => {
+        this.#goesOn = known.position !== undefined;
+        this.#silentFileId = silentFileId;
         this.#isClaimed = true;
         this.#isHalted = false;
         this.#targetFailure = undefined;
@@ -327,7 +357,8 @@ export class ArchiveWriter {
 
   #incomplete(): BackupError {
     const cause = this.#progress.failure?.error;
-    const text = `the archive ${this.settings.url} lacks the writes since ${formatTime(this.#safeMs)}: ${cause?.message ?? 'it has fallen behind'}`;
+    const lacking = `the archive ${this.settings.url} lacks the writes since ${formatTime(this.#safeMs)}`;
+    const text = isDeposed(cause) ? cause.message : `${lacking}: ${cause?.message ?? 'it has fallen behind'}`;
     return new BackupError(cause instanceof BackupError ? cause.code : 'archiveUnavailable', text, { cause });
   }
 

@@ -143,12 +143,13 @@ export class BackupSchedule {
     const { limits, log, runtime } = this.#parts;
     const { current } = this;
     if (current === undefined || current === 'unknown') return 'overdue';
-    const weight =
-      this.#changeBytes(current) +
-      limits.bytesPerFile * ((log.head as ChangeFileHeader).changeFiles - current.base.changeFiles);
+    const changeBytes = this.#changeBytes(current);
+    // Each opening and each close adds a file, also without a change.
+    const fileCount = (log.head as ChangeFileHeader).sequence - current.fromSequence;
+    const weight = changeBytes + limits.bytesPerFile * fileCount;
     const bySize =
       runtime.clock.monotonicMs() < this.#restUntilMs ? 0 : weight / Math.max(current.bytes, limits.leastChangeBytes);
-    const byAge = weight === 0 && !this.#lacksRawChanges ? 0 : this.#periodsSince(current);
+    const byAge = changeBytes === 0 && !this.#lacksRawChanges ? 0 : this.#periodsSince(current);
     if (Math.max(bySize, byAge) < 1) return 'none';
     return bySize >= 4 || byAge >= 2 ? 'overdue' : 'due';
   }

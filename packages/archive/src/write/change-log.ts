@@ -7,7 +7,6 @@
 // - The ledger's position is never ahead of what the archive has. A new writer may repeat changes, and readers expect that.
 import { assert } from '@flotilla/runtime';
 import { hasWritten, type KnownArchive, type Position } from '../archive-record.ts';
-import { defaultIntervalMs } from '../archive-settings.ts';
 import { BackupError, isBackupError } from '../backup-error.ts';
 import {
   type Block,
@@ -285,6 +284,7 @@ export class ChangeLog {
       nextIds: [],
       position,
       steadyMs,
+      directory: this.#parts.ledger.directory,
       ...(isSameKeep && { takenWithKeepMs }),
     };
   }
@@ -335,7 +335,7 @@ export class ChangeLog {
     assert(mark !== undefined, 'a chain begins with a mark');
     const chain = before?.chain ?? sequence;
     const last = items.at(-1) as Item;
-    const { answersKnocks, intervalMs, isUnused } = this.#parts;
+    const { answersKnocks, isUnused } = this.#parts;
     const header: ChangeFileHeader = {
       archiveId: known.archiveId,
       id: drawId(this.#parts.runtime.random),
@@ -354,7 +354,7 @@ export class ChangeLog {
       isClosed: 'reason' in last && last.reason === 'closing',
       era,
       steadyMs: this.steadyMs,
-      answersKnocks: answersKnocks ? 'always' : intervalMs > defaultIntervalMs ? 'whileBusy' : undefined,
+      answersKnocks,
       isFresh: (isChainStart ? isUnused() : before?.isFresh) || undefined,
     };
     return { header, blocks, marks };

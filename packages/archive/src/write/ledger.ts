@@ -9,6 +9,7 @@ import {
   decodeRecord,
   encodeRecord,
   type KnownArchive,
+  type WriterDirectory,
 } from '../archive-record.ts';
 
 /** The store through which the record is read and written. */
@@ -26,6 +27,7 @@ export class Ledger {
   /** The Unix time at which the store took the record over. */
   readonly takenMs: number;
   readonly #store: LedgerStore;
+  readonly #directoryId: string | undefined;
   /** `undefined` for a store that is its whole cluster, which nobody can depose. */
   readonly #lead: { readonly regionId: number; readonly term: number } | undefined;
   readonly #writes = new Semaphore(1);
@@ -36,7 +38,9 @@ export class Ledger {
     leader: flotillapb.RegionStatus | undefined,
     record: ArchiveRecord,
     takenMs: number,
+    directoryId: string | undefined,
   ) {
+    this.#directoryId = directoryId;
     this.clusterId = store.clusterId;
     this.takenMs = takenMs;
     this.#store = store;
@@ -47,14 +51,24 @@ export class Ledger {
   /** The ledger, if the store leads its region; `notYet` while it leads, and has not applied what earlier leaders wrote. */
   static take(
     store: LedgerStore,
-    { clock, isAlone }: { readonly isAlone: boolean; readonly clock: Clock },
+    {
+      clock,
+      directoryId,
+      isAlone,
+    }: { readonly isAlone: boolean; readonly clock: Clock; readonly directoryId?: string | undefined },
   ): Ledger | 'notYet' | undefined {
     const leader = store.status().find(leadsRecord);
     if (leader === undefined) return undefined;
     const seen = store.leaderView(headerOf(leader));
     if (seen.type === 'refused') return 'notYet';
     const record = decodeRecord(seen.view.get('default', archiveRecordKey));
-    return new Ledger(store, isAlone ? undefined : leader, ownRecord(record, store.clusterId), clock.wallMs());
+    return new Ledger(
+      store,
+      isAlone ? undefined : leader,
+      ownRecord(record, store.clusterId),
+      clock.wallMs(),
+      directoryId,
+    );
   }
 
   /** Whether the store leads both the record's region and the region that has just absorbed it. */
@@ -70,6 +84,19 @@ export class Ledger {
   /** With the changes whose write is under way, or has failed. */
   get record(): ArchiveRecord {
     return this.#record;
+  }
+
+  /** Absent if other stores have the record too. The directory of one of several replicas may be moved at any time. */
+  get directory(): WriterDirectory | undefined {
+    const { peers = [] } = this.#leader()?.region ?? {};
+    const [id, storeId] = [this.#directoryId, peers[0]?.storeId];
+    return peers.length === 1 && id !== undefined && storeId !== undefined ? { storeId, id } : undefined;
+  }
+
+  /** Whether this store has had another directory. */
+  isMovedFrom(former: WriterDirectory | undefined): boolean {
+    const { directory } = this;
+    return former !== undefined && directory?.storeId === former.storeId && directory.id !== former.id;
   }
 
   archiveAt(url: string): KnownArchive | undefined {

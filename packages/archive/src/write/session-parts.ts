@@ -1,6 +1,7 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { ArchiveFiles } from '../archive-files.ts';
 import type { ArchiveLimits } from '../archive-limits.ts';
+import type { ChangeFileHeader } from '../format/file-content.ts';
 import type { Ledger } from './ledger.ts';
 import type { Progress } from './progress.ts';
 
@@ -13,7 +14,10 @@ export interface SessionParts {
   readonly ledger: Ledger;
   readonly keepMs: number;
   readonly intervalMs: number;
-  readonly answersKnocks: boolean;
+  /** When the writer looks for knocks, as its files tell. */
+  readonly answersKnocks: ChangeFileHeader['answersKnocks'];
+  /** Whether a caller is waiting for the writer's start. */
+  readonly isStarting: () => boolean;
   /** Whether the database has not served a call yet. */
   readonly isUnused: () => boolean;
   /** Tells the operator something. */

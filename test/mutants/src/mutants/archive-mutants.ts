@@ -78,6 +78,12 @@ export const archiveMutants: readonly Mutant[] = [
     edits: [{ module: 'archive/claim/standing', find: "known.copyOf !== 'moment'", replace: 'false' }],
   },
   {
+    id: 'old-disk-takes-newer-archive',
+    description: 'an instance on its old disk takes the archive back although its successor has written',
+    profile,
+    edits: [{ module: 'archive/claim/standing', find: 'hasEnded && !hasLaterWrites', replace: 'hasEnded' }],
+  },
+  {
     id: 'idle-writer-taken-for-lost',
     description: 'an idle instance answers no knock, so that its successor serves beside it',
     profile,

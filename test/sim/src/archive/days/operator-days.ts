@@ -9,6 +9,7 @@ const stagingKey = 'account/staging';
 /** By their names. */
 export const operatorDays: Readonly<Record<string, (operation: Operation) => Promise<void>>> = {
   'a deploy with overlap': deployWithOverlap,
+  'a deploy that is rolled back': rollBack,
   'a stale copy': openStaleCopy,
   'a lost machine': loseMachine,
   'a killed restore': killRestore,
@@ -40,6 +41,33 @@ async function deployWithOverlap(operation: Operation): Promise<void> {
     await successor.start(options);
   }
   await operation.promote(successor);
+}
+
+/** The new instance starts, perhaps writes, and ends. Then the old instance is started again on its disk. */
+async function rollBack(operation: Operation): Promise<void> {
+  const old = operation.production;
+  const options = { ...operation.options, restoresIfEmpty: true };
+  await restart(operation, options);
+  await old.stop();
+  const successor = operation.newMachine();
+  await successor.start(options);
+  const hasWritten = operation.draw(true, false);
+  if (hasWritten) {
+    operation.production = successor;
+    await operation.work(1_000);
+  }
+  await (hasWritten || operation.draw(true, false) ? successor.stop() : successor.kill());
+  old.warnings.length = 0;
+  await old.start(options);
+  const told = old.warnings.join();
+  if (!hasWritten) {
+    expect(/has taken over/.test(told), `the old instance does not take its unchanged archive back: ${told}`);
+    return successor.wipe();
+  }
+  expect(/has newer writes/.test(told), `the old instance is not told that it lacks writes: ${told}`);
+  await old.wipe();
+  await old.start(options);
+  await operation.promote(old);
 }
 
 /** The latest state is restored, production writes on and closes, and then the copy is opened. */
