@@ -221,8 +221,9 @@ test.for(testedReleasesSince('0.5'))(
     const jobs = written.jobs.map(({ id, state, value, attempts }) => ({ id, state, value, attempts }));
     expect(await contentsOf(second)).toMatchObject({ ...written, jobs });
     expect(await second.queue('mails').counts()).toEqual(counts);
-    // That release knows of no compatible steps.
-    await expect(second.migrate({ 1: nothing })).rejects.toMatchObject({ code: 'outdated' });
+    // Release 0.5 knows of no compatible steps.
+    if (number === '0.5') await expect(second.migrate({ 1: nothing })).rejects.toMatchObject({ code: 'outdated' });
+    else expect(await second.migrate({ 1: nothing })).toMatchObject({ ran: [] });
     expect(await second.migrate({ 1: nothing, 2: nothing, 3: nothing })).toEqual({ version: 3, ran: [3] });
     await second.collection('users').put('eve', { email: 'Eve' });
     for (const { id } of await second.queue('mails').failed()) await second.queue('mails').retry(id);
@@ -242,5 +243,31 @@ test.for(testedReleasesSince('0.5'))(
       expect(await db.queue('mails').get('dated'), name).toMatchObject({ state: 'delayed', dueAt });
       await db.close();
     }
+  },
+);
+
+test.for(testedReleasesSince('0.6'))(
+  'deploys take raw keys from %s to this version and back',
+  async (number, context) => {
+    const entry = join(await earlierRoot(number, context), 'packages/flotilla/dist/main/index.js');
+    const earlier: { open: typeof open } = await import(pathToFileURL(entry).href);
+    const root = await temporaryDirectory();
+    const options = { archive: { url: join(root, 'archive'), restore: 'ifEmpty' }, ...patience } as const;
+    /** Resolves with the keys that the instance has found. */
+    const deploy = async (openIn: typeof open, disk: string, key?: string): Promise<string> => {
+      const db = closedAfterTest(await openIn(join(root, disk), options));
+      const found = await collect(db.scan());
+      if (key !== undefined) await db.put(key, 'value');
+      await db.close();
+      return found.map((pair) => pair.key).join('');
+    };
+    await deploy(earlier.open, 'first', 'a');
+    expect(await deploy(open, 'first', 'b')).toBe('a');
+    await expect(deploy(earlier.open, 'refused')).rejects.toThrow('its format is 2');
+    expect(await deploy(earlier.open, 'first', 'c')).toBe('ab');
+    expect(await deploy(open, 'second', 'd')).toBe('abc');
+    // The manual's way back.
+    await deploy(open, 'third');
+    expect(await deploy(earlier.open, 'fourth')).toBe('abcd');
   },
 );

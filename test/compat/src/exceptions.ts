@@ -74,4 +74,5 @@ export const exceptions: Readonly<Record<ReleaseNumber, readonly Exception[]>> =
   '0.3': [],
   '0.4': [],
   '0.5': [],
+  '0.6': [],
 };

@@ -112,7 +112,8 @@ test.for(testedReleasesSince('0.5'))('a worker of %s runs no job that was remove
   newer.queue.work(handler);
   await pass(1_000);
   expect(ran.sort()).toEqual(['hangs', 'resolves', 'throws']);
-  // That worker wanted to try the job again, and found no value.
-  expect(await cluster.run(newer.queue.counts())).toEqual({ ...empty, failed: 1 });
-  expect(await cluster.run(newer.queue.remove('throws'))).toBe(true);
+  // A worker of 0.5 wants to try the job again, and finds no value.
+  const isLeft = number === '0.5';
+  expect(await cluster.run(newer.queue.counts())).toEqual({ ...empty, failed: Number(isLeft) });
+  expect(await cluster.run(newer.queue.remove('throws'))).toBe(isLeft);
 });

@@ -254,6 +254,7 @@ const waysBack = [
   ['0.3', { version: 3, format: 4 }],
   ['0.4', { version: 4, format: 5 }],
   ['0.5', { version: 5, format: 5 }],
+  ['0.6', { version: 6, format: 5 }],
 ] as const;
 
 test.for(waysBack.filter(([number]) => testedReleases.includes(number)))(
