@@ -296,10 +296,16 @@ export function readInt64Big(reader: Reader): bigint {
   return BigInt.asIntN(64, readUint64Big(reader));
 }
 
+/** @throws {WireError} unless the fields of the message `name` have ended exactly at `end`. */
+export function checkEnd(reader: Reader, end: number, name: string): void {
+  if (reader.pos !== end) throw new WireError(`a field runs past the end of ${name}`);
+}
+
 /** Writes a field's tag. Most take one byte, for which the writer would make three calls. */
-export function writeTag(writer: Writer, tag: number): void {
+export function writeTag(writer: Writer, tag: number): Writer {
   if (tag < 0x80 && writer.pos < writer.buf.length) writer.buf[writer.pos++] = tag;
   else writer.uint32(tag);
+  return writer;
 }
 
 /** Writes an unsigned 32-bit varint. @throws {WireError} for any other number, which would be cut to fit. */

@@ -35,7 +35,7 @@ test('writes fields in the order of their numbers, and imports only what it uses
   const text = read();
   expect(text).toMatch(/readonly first: bigint;\s+readonly second: string;/);
   expect(text).toContain(
-    'import { type Codec, WireError, decodeWhole, encodeWhole, readString, readUint64Big, writeTag, writeUint64Big } from',
+    'import { type Codec, checkEnd, decodeWhole, encodeWhole, readString, readUint64Big, writeTag, writeUint64Big } from',
   );
 });
 

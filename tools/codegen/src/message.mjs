@@ -117,10 +117,11 @@ function readExpression(field) {
   return field.read === undefined ? `reader.${field.type}()` : `${field.read}(reader)`;
 }
 
-function writeStatement(field, value) {
-  if (field.kind === 'message') return `${field.reference}.encodeTo(${value}, writer.fork()).ldelim();`;
-  if (field.kind === 'enum') return `writer.int32(${value});`;
-  return field.write === undefined ? `writer.${field.type}(${value});` : `${field.write}(writer, ${value});`;
+/** `writer` is an expression that gives the writer, and may write the field's tag first. */
+function writeStatement(field, value, writer) {
+  if (field.kind === 'message') return `${field.reference}.encodeTo(${value}, ${writer}.fork()).ldelim();`;
+  if (field.kind === 'enum') return `${writer}.int32(${value});`;
+  return field.write === undefined ? `${writer}.${field.type}(${value});` : `${field.write}(${writer}, ${value});`;
 }
 
 function isSetExpression(field, value) {
@@ -135,15 +136,16 @@ function encodeField(field) {
   if (field.later && !field.optional) {
     return `    if (${value} !== undefined) {\n${encodeField({ ...field, later: false }).replace(/^/gm, '  ')}\n    }`;
   }
-  const tag = (wire) => `writeTag(writer, ${((field.id << 3) | wire) >>> 0});`;
+  const tag = (wire) => `writeTag(writer, ${((field.id << 3) | wire) >>> 0})`;
   if (!field.repeated)
-    return `    if (${isSetExpression(field, value)}) {\n      ${tag(field.wire)}\n      ${writeStatement(field, value)}\n    }`;
+    return `    if (${isSetExpression(field, value)}) ${writeStatement(field, value, tag(field.wire))}`;
   if (field.wire === 2) {
-    return `    for (const item of ${value}) {\n      ${tag(2)}\n      ${writeStatement(field, 'item')}\n    }`;
+    return `    for (const item of ${value}) ${writeStatement(field, 'item', tag(2))}`;
   }
-  return `    if (${value}.length > 0) {\n      ${tag(2)}\n      writer.fork();\n      for (const item of ${value}) ${writeStatement(
+  return `    if (${value}.length > 0) {\n      ${tag(2)}.fork();\n      for (const item of ${value}) ${writeStatement(
     field,
     'item',
+    'writer',
   )}\n      writer.ldelim();\n    }`;
 }
 
@@ -207,7 +209,7 @@ ${fields.map(decodeField).join('\n')}
           reader.skipType(tag & 7, 0, tag >>> 3);
       }
     }
-    if (reader.pos !== end) throw new WireError('a field runs past the end of ${packageName}.${name}');
+    checkEnd(reader, end, '${packageName}.${name}');
     return message;
   },
 };

@@ -56,6 +56,7 @@ export const ${service.name} = {\n${methods.join('\n')}\n} as const;\n`;
 /** What a module may need of the codecs' own primitives. */
 const wireNames = [
   'WireError',
+  'checkEnd',
   'complete',
   'completeAll',
   'countPart',
