@@ -5,7 +5,14 @@ import type { LocalStore } from '@flotilla/client';
 import { createCoordinationMachine } from '@flotilla/coordination/machine';
 import { restoreNames } from '@flotilla/engine';
 import { flotillapb } from '@flotilla/protocol';
-import { createSystemRuntime, keepProcessAlive, type Runtime, silentLogger, syncDirectory } from '@flotilla/runtime';
+import {
+  type CloseOptions,
+  createSystemRuntime,
+  keepProcessAlive,
+  type Runtime,
+  silentLogger,
+  syncDirectory,
+} from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { openLocalNode } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
@@ -38,7 +45,8 @@ export interface LocalDatabase {
   behindArchive(collector: Collector): Collector;
   /** Makes the database the successor of those that a backup came from. */
   inherit(timestampMs: number, formerClusterIds: readonly number[]): Promise<void>;
-  close(): Promise<void>;
+  /** The options limit the wait for the archive. The files are closed however long that takes. */
+  close(options?: CloseOptions): Promise<void>;
 }
 
 /** Starts a cluster of one inside this process, in a directory or in memory. A `versionLifetimeMs` becomes its scheduler's setting. */

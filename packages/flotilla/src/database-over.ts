@@ -15,7 +15,7 @@ export interface DatabasePlan {
   /** The metrics of a store that no node serves. */
   readonly storeMetrics?: DatabaseParts['storeMetrics'];
   /** Closes what `reach` names, after all clients. */
-  readonly close: () => Promise<void>;
+  readonly close: DatabaseParts['close'];
 }
 
 /** A database whose clients of raw keys, transactions and coordination share one cache of regions and one connection to each store. */
@@ -39,9 +39,9 @@ export function databaseOver(
     cluster: shared,
     storeMetrics,
     timeoutMs,
-    close() {
+    close(closing) {
       routes.close();
-      return close();
+      return close(closing);
     },
   });
 }

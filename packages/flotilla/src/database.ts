@@ -1,14 +1,23 @@
 import type { BackupSize, WholeRawClient } from '@flotilla/client';
 import type {
-  CallOptions as ClosingCall,
   ConfigCenter,
+  CallOptions as CoordinationCall,
   Coordinator,
   DistributedLock,
   Election,
   ServiceRegistry,
 } from '@flotilla/coordination';
 import { prefixEnd } from '@flotilla/region';
-import { optionCheck, rangeFlawOf, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
+import {
+  type CloseOptions,
+  type Closing,
+  closeOptionCheck,
+  optionCheck,
+  rangeFlawOf,
+  SingleClose,
+  utf8BytesOf,
+  utf8TextOf,
+} from '@flotilla/runtime';
 import type {
   BeginOptions,
   CollectionCallOptions,
@@ -78,6 +87,7 @@ const checkRange = optionCheck<ScanRange<TextOrBytes>>('scan', {
   limit: true,
   reverse: true,
 });
+const checkCloseOptions = closeOptionCheck('close');
 const checkElectionOptions = optionCheck<object>('election', {});
 
 /** Keys and values as they are stored, whatever the keys are given as. */
@@ -102,8 +112,8 @@ export interface DatabaseParts {
   readonly storeMetrics?: ((signal: AbortSignal) => Promise<string>) | undefined;
   /** The default timeout of calls. */
   readonly timeoutMs?: number | undefined;
-  /** Closes the resources that the client and the coordinator use. */
-  readonly close: () => Promise<void>;
+  /** Closes the resources that the client and the coordinator use, in what is left of the time of the database's close. */
+  readonly close: (closing: Closing) => Promise<void>;
 }
 
 /**
@@ -136,14 +146,15 @@ export class Database implements AsyncDisposable {
   readonly queue = ((name: string, options?: undefined) => this.#transact().queue(name, options)) as WholeQueueFactory;
   readonly #parts: DatabaseParts;
   readonly #closing = new AbortController();
+  readonly #singleClose: SingleClose;
   #coordinator: Coordinator | undefined;
   #textTransactions: (IndexingClient<string> & WholeQueueCalls) | undefined;
   #byteTransactions: IndexingClient<Uint8Array> | undefined;
-  #closed: Promise<void> | undefined;
 
   /** For `open` and `connect`. */
   constructor(parts: DatabaseParts) {
     this.#parts = parts;
+    this.#singleClose = new SingleClose(parts.cluster.runtime);
     this.bytes = {
       get: (key, options) => parts.client.get(bytesOf(key), options),
       scan: (range, options) => parts.client.scan(byteRangeOf(range ?? {}), options),
@@ -263,7 +274,7 @@ export class Database implements AsyncDisposable {
   }
 
   /** Resolves when the cluster has answered. */
-  ping(options?: ClosingCall): Promise<void> {
+  ping(options?: CoordinationCall): Promise<void> {
     return this.coordinator.ping(options);
   }
 
@@ -300,9 +311,9 @@ export class Database implements AsyncDisposable {
   }
 
   /** Closes workers, whose running jobs get five seconds, releases locks, takes registrations out and lets go of the data; idempotent. */
-  close(): Promise<void> {
-    this.#closed ??= this.#close();
-    return this.#closed;
+  async close(options?: CloseOptions): Promise<void> {
+    checkCloseOptions(options);
+    await this.#singleClose.run(options, (closing) => this.#close(closing));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -325,7 +336,7 @@ export class Database implements AsyncDisposable {
     return part;
   }
 
-  async #close(): Promise<void> {
+  async #close(closing: Closing): Promise<void> {
     // The running jobs may still use every part of the database.
     const queues = this.#textTransactions?.closeQueues();
     if (queues !== undefined) await queues;
@@ -335,7 +346,7 @@ export class Database implements AsyncDisposable {
     } finally {
       await Promise.all([this.#textTransactions?.close(), this.#byteTransactions?.close()]);
       await this.#parts.client.close();
-      await this.#parts.close();
+      await this.#parts.close(closing);
     }
   }
 }

@@ -1,6 +1,6 @@
 export type { BackupProgress, BackupSize } from '@flotilla/client';
 export type { Lock } from '@flotilla/coordination';
-export { FlotillaError } from '@flotilla/runtime';
+export { type CloseOptions, FlotillaError } from '@flotilla/runtime';
 export {
   type BatchWrite,
   type Change,

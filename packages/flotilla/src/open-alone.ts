@@ -32,11 +32,11 @@ export async function openAlone(
         local.runtime,
       );
     },
-    close() {
+    close(closing) {
       // From now on none begins.
       stopGarbageCollection ??= () => {};
       stopGarbageCollection();
-      return local.close();
+      return local.close(closing);
     },
   });
 }

@@ -10,6 +10,15 @@ export {
   writeCheckedFile,
 } from './checked-file.ts';
 export { type Clock, processClock, systemClock } from './clock.ts';
+export { CloseWaits, type GiveUpReason } from './close-waits.ts';
+export {
+  type CloseOptions,
+  Closing,
+  type ClosingStep,
+  closeOptionCheck,
+  defaultCloseMs,
+  SingleClose,
+} from './closing.ts';
 export { ConfigError, type ConfigRules, checkConfig, wholeNumberViolations } from './config.ts';
 export { Deadline, type DeadlineEnd, type DeadlineErrors, type DeadlineLimits } from './deadline.ts';
 export { DeadlineQueue, type QueuedDeadline } from './deadline-queue.ts';

@@ -1,4 +1,5 @@
 import type { LocalStore } from '@flotilla/client';
+import type { CloseOptions } from '@flotilla/runtime';
 import type { Identity, SchedulerCall } from './question.ts';
 
 /** How a process reaches the database of a shared directory at present: as the holder, which is its server, or as a client of the holder. */
@@ -6,7 +7,7 @@ export interface DirectoryTransport extends Required<Pick<LocalStore, 'call' | '
   readonly identity: Identity;
   askScheduler(call: SchedulerCall, args: readonly unknown[]): Promise<unknown>;
   metrics(): Promise<string>;
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
 }
 
 /** A call has lost its connection to the holder. */

@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { LocalStore } from '@flotilla/client';
-import type { Runtime } from '@flotilla/runtime';
+import type { CloseOptions, Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { SharedDirectory, type SharingOptions } from './shared-directory.ts';
 import { schedulerOf } from './shared-scheduler.ts';
@@ -17,7 +17,7 @@ export interface OpenedDirectory {
   /** The metrics of the holder's store, in Prometheus's text format. */
   readonly metrics: (signal: AbortSignal) => Promise<string>;
   /** Comes after the closing of all clients. */
-  readonly close: () => Promise<void>;
+  readonly close: (options?: CloseOptions) => Promise<void>;
 }
 
 /**
@@ -33,6 +33,6 @@ export async function openSharedDirectory(path: string, options: SharingOptions)
   return {
     reach: { runtime: options.runtime, schedulerClient: schedulerOf(directory), localStore: directory },
     metrics: (signal) => directory.metrics(signal),
-    close: () => directory.close(),
+    close: (limits) => directory.close(limits),
   };
 }

@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:net';
 import type { LocalStream } from '@flotilla/client';
 import { flotillapb } from '@flotilla/protocol';
-import { Deadline, nextTurn, type Runtime, untilAborted } from '@flotilla/runtime';
+import { type CloseOptions, Closing, nextTurn, type Runtime } from '@flotilla/runtime';
 import { createTransactionClient } from '@flotilla/transaction';
 import { type LocalDatabase, openLocalDatabase } from '../local-database.ts';
 import { startLocalGarbageCollection } from '../local-garbage-collection.ts';
@@ -11,10 +11,10 @@ import { type Holder, ServedClient } from './served-client.ts';
 import { listenIn, type Protocol } from './socket-file.ts';
 import { serveV8 } from './v8-protocol.ts';
 
-/** The longest that a holder which leaves waits for the calls under way. Only a stalled disk takes long, and closing waits for that anyway. */
-const answeringMs = 20_000;
-/** The longest that the holder then waits for its clients to go. */
-const partingMs = 2_000;
+/** A holder that leaves waits for the calls under way. Only a stalled disk makes that take long. */
+const answering = { reserveMs: 300, leastMs: 500 };
+/** The holder then waits for its clients to go. */
+const parting = { leastMs: 300, usualMs: 2_000 };
 
 /** Reaches a shared directory in the process that holds it, and serves the other processes. */
 export class ServerTransport implements Holder {
@@ -102,19 +102,20 @@ export class ServerTransport implements Holder {
   }
 
   /** Answers what it has begun, so that no client is left with an unknown outcome, and then lets go of the directory. */
-  async close(): Promise<void> {
+  async close(options?: CloseOptions): Promise<void> {
+    const closing = Closing.of(this.#runtime, options);
     try {
       for (const server of this.#servers) server.close();
       for (const client of this.#clients) client.isListenedTo = false;
-      await this.#atMost(answeringMs, Promise.allSettled([...this.#underWay, this.#stopCollecting()]));
+      await closing.step(answering).wait(Promise.allSettled([...this.#underWay, this.#stopCollecting()]));
       // The answers are sent by now.
       await nextTurn(this.#runtime.timers);
       for (const client of this.#clients) client.dismiss();
-      await this.#atMost(partingMs, Promise.all([...this.#clients].map(({ gone }) => gone)));
+      await closing.step(parting).wait(Promise.all([...this.#clients].map(({ gone }) => gone)));
       for (const client of this.#clients) client.cutOff();
       for (const remove of this.#socketRemovals) await remove();
     } finally {
-      await this.#local.close();
+      await this.#local.close(closing);
     }
   }
 
@@ -130,10 +131,5 @@ export class ServerTransport implements Holder {
     this.#socketRemovals.push(await listenIn(directory, protocol, server));
     // A connection that cannot be accepted, for want of descriptors, is tried again by its client.
     server.on('error', () => {});
-  }
-
-  async #atMost(timeoutMs: number, work: Promise<unknown>): Promise<void> {
-    using deadline = new Deadline(this.#runtime, { timeoutMs });
-    await untilAborted(work, deadline.signal).catch(() => {});
   }
 }

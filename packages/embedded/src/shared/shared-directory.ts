@@ -9,7 +9,15 @@ import {
   type LocalStream,
 } from '@flotilla/client';
 import { EngineError } from '@flotilla/engine';
-import { Deadline, hasCode, pauseAfter, type Runtime, retryPolicies, untilAborted } from '@flotilla/runtime';
+import {
+  type CloseOptions,
+  Deadline,
+  hasCode,
+  pauseAfter,
+  type Runtime,
+  retryPolicies,
+  untilAborted,
+} from '@flotilla/runtime';
 import { ownerOtherThanRoot } from '../directory-owner.ts';
 import type { LocalArchiveOptions } from '../local-archive.ts';
 import type { LocalDatabase } from '../local-database.ts';
@@ -137,10 +145,10 @@ export class SharedDirectory implements LocalStore {
     return stream;
   }
 
-  async close(): Promise<void> {
+  async close(options?: CloseOptions): Promise<void> {
     this.#closing.abort(new ClosedError('the database is closed'));
     await this.#finding?.catch(() => {});
-    await this.#leave();
+    await this.#leave(options);
   }
 
   async #onTransport<Result>(
@@ -271,12 +279,12 @@ export class SharedDirectory implements LocalStore {
   /** A script that has not closed its database hands the directory over in order too. A later call searches again. */
   readonly #leaveAtExit = (): void => void this.#leave()?.catch(() => {});
 
-  #leave(): Promise<void> | undefined {
+  #leave(options?: CloseOptions): Promise<void> | undefined {
     const transport = this.#transport;
     this.#transport = undefined;
     this.connectionChanges += 1;
     if (leavers.delete(this.#leaveAtExit) && leavers.size === 0) process.off('beforeExit', leaveAll);
-    if (transport !== undefined) this.#leaving = transport.close();
+    if (transport !== undefined) this.#leaving = transport.close(options);
     return this.#leaving;
   }
 
