@@ -1,3 +1,4 @@
+export type { CloseOptions } from '@flotilla/runtime';
 export { BackendError, type BackendErrorCode } from './backend/backend-error.ts';
 export type {
   BackendLocation,

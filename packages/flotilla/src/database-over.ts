@@ -1,6 +1,7 @@
 import { createRawClient, resolveRawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRoutes, prepareRoutes } from '@flotilla/client/routing';
 import { coordinatorOver } from '@flotilla/coordination';
+import { CloseWaits } from '@flotilla/runtime';
 import { createTransactionClient, type TransactionClient } from '@flotilla/transaction';
 import { Database, type DatabaseParts } from './database.ts';
 
@@ -28,15 +29,17 @@ export function databaseOver(
   const routes = createRoutes({ ...reach, config });
   if (schedulers !== undefined) prepareRoutes(routes, schedulerClient);
   const shared = { runtime, schedulerClient, routes };
+  const closeWaits = new CloseWaits(runtime, warnOfClose);
   return new Database({
     client: createRawClient({ ...shared, config }),
     transact(encoding) {
-      const client = createTransactionClient({ ...shared, encoding, config: { timeoutMs } });
+      const client = createTransactionClient({ ...shared, closeWaits, encoding, config: { timeoutMs } });
       onTransact?.(client);
       return client;
     },
-    coordinate: () => coordinatorOver({ ...shared, schedulers, timeoutMs }),
+    coordinate: () => coordinatorOver({ ...shared, closeWaits, schedulers, timeoutMs }),
     cluster: shared,
+    closeWaits,
     storeMetrics,
     timeoutMs,
     close(closing) {
@@ -44,4 +47,8 @@ export function databaseOver(
       return close(closing);
     },
   });
+}
+
+function warnOfClose(text: string): void {
+  process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_CLOSE_INCOMPLETE' });
 }

@@ -10,6 +10,7 @@ import type {
 import { prefixEnd } from '@flotilla/region';
 import {
   type CloseOptions,
+  type CloseWaits,
   type Closing,
   closeOptionCheck,
   optionCheck,
@@ -38,6 +39,7 @@ import type {
   WholeQueueCalls,
   WholeQueueFactory,
 } from '@flotilla/transaction';
+import { closeWaitsOf } from './adapted-database.ts';
 import { type BackupOptions, backUp } from './backup.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import { NotTextError } from './not-text-error.ts';
@@ -90,6 +92,10 @@ const checkRange = optionCheck<ScanRange<TextOrBytes>>('scan', {
 const checkCloseOptions = closeOptionCheck('close');
 const checkElectionOptions = optionCheck<object>('election', {});
 
+/** The shares of a close's time. The workers come first and leave 1.4 s, and the node or the holder of a shared directory gets the rest. */
+const releasing = { reserveMs: 900, leastMs: 500 };
+const cleaningUp = { reserveMs: 700, leastMs: 200 };
+
 /** Keys and values as they are stored, whatever the keys are given as. */
 export interface ByteView extends Pick<IndexingClient<Uint8Array>, 'transaction' | 'begin' | 'snapshot'> {
   /** The value of a key; `undefined` when there is none. */
@@ -110,6 +116,8 @@ export interface DatabaseParts {
   readonly cluster: ClusterAccess;
   /** The metrics of the store in Prometheus's text format, where no node serves them. */
   readonly storeMetrics?: ((signal: AbortSignal) => Promise<string>) | undefined;
+  /** What the closes of all parts share. */
+  readonly closeWaits?: CloseWaits | undefined;
   /** The default timeout of calls. */
   readonly timeoutMs?: number | undefined;
   /** Closes the resources that the client and the coordinator use, in what is left of the time of the database's close. */
@@ -155,6 +163,7 @@ export class Database implements AsyncDisposable {
   constructor(parts: DatabaseParts) {
     this.#parts = parts;
     this.#singleClose = new SingleClose(parts.cluster.runtime);
+    if (parts.closeWaits) closeWaitsOf.set(this, { runtime: parts.cluster.runtime, waits: parts.closeWaits });
     this.bytes = {
       get: (key, options) => parts.client.get(bytesOf(key), options),
       scan: (range, options) => parts.client.scan(byteRangeOf(range ?? {}), options),
@@ -310,7 +319,11 @@ export class Database implements AsyncDisposable {
     );
   }
 
-  /** Closes workers, whose running jobs get five seconds, releases locks, takes registrations out and lets go of the data; idempotent. */
+  /**
+   * Closes workers, releases locks, takes registrations out and lets go of the data. Running jobs get all but the last two seconds of the
+   * time, which is five seconds by default. At a limit the database is closed all the same, no acknowledged write is lost, and the warning
+   * `FLOTILLA_CLOSE_INCOMPLETE` names what was given up. A later call waits for the first, and its limits can shorten that one.
+   */
   async close(options?: CloseOptions): Promise<void> {
     checkCloseOptions(options);
     await this.#singleClose.run(options, (closing) => this.#close(closing));
@@ -337,16 +350,25 @@ export class Database implements AsyncDisposable {
   }
 
   async #close(closing: Closing): Promise<void> {
+    const closeClients = (): Promise<void> => this.#closeClients(closing);
+    try {
+      await (this.#parts.closeWaits?.gather(closeClients) ?? closeClients());
+    } finally {
+      await this.#parts.close(closing);
+    }
+  }
+
+  async #closeClients(closing: Closing): Promise<void> {
     // The running jobs may still use every part of the database.
-    const queues = this.#textTransactions?.closeQueues();
+    const queues = this.#textTransactions?.closeQueues(closing);
     if (queues !== undefined) await queues;
     this.#closing.abort();
     try {
-      await this.#coordinator?.close();
+      await this.#coordinator?.close(closing.step(releasing));
     } finally {
-      await Promise.all([this.#textTransactions?.close(), this.#byteTransactions?.close()]);
+      const cleanUp = closing.step(cleaningUp);
+      await Promise.all([this.#textTransactions?.close(cleanUp), this.#byteTransactions?.close(cleanUp)]);
       await this.#parts.client.close();
-      await this.#parts.close(closing);
     }
   }
 }

@@ -1,6 +1,7 @@
+import { type CloseOptions, Closing, closeOptionCheck } from '@flotilla/runtime';
 import type { BatchWrite, KeyCollection } from '@flotilla/transaction';
 import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from 'abstract-level';
-import { type AdaptedDatabase, checkDatabase } from './adapted-database.ts';
+import { type AdaptedDatabase, checkDatabase, closeWaitsOf } from './adapted-database.ts';
 import type { Database } from './database.ts';
 import { LevelIterator, type LevelIteratorOptions, type LevelView } from './level-iterator.ts';
 import { type Bounds, boundsOf, type LevelRange, limitOf } from './level-range.ts';
@@ -24,6 +25,10 @@ const manifest = {
 
 /** How many keys `clear` deletes at a time when it has to list them. */
 const keysPerPiece = 1000;
+
+/** A read of any key tells whether the cluster answers. */
+const probedKey = Uint8Array.of(0);
+const checkCloseOptions = closeOptionCheck('FlotillaLevel.close');
 
 /** The declarations of abstract-level leave out the argument of this constructor. */
 const OwnedSnapshot = AbstractSnapshot as new (options: object) => AbstractSnapshot;
@@ -57,6 +62,22 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
     super(manifest, options);
     this.#database = database;
     this.#collection = collection;
+  }
+
+  /** Waits for the calls under way within the limits of a database's `close`. Calls that outlast them go on until the database closes. */
+  override async close(options?: CloseOptions): Promise<void> {
+    checkCloseOptions(options);
+    const closed = super.close();
+    const shared = closeWaitsOf.get(this.#database);
+    if (shared === undefined) return closed;
+    const answers = (signal: AbortSignal): Promise<boolean> =>
+      this.#collection.has(probedKey, { signal }).then(
+        () => true,
+        () => false,
+      );
+    const what = `the calls of the Level database ${JSON.stringify(this.#collection.name)}`;
+    shared.waits.follow(closed, answers);
+    await shared.waits.waitOrWarn(closed, Closing.of(shared.runtime, options), what);
   }
 
   protected async _close(): Promise<void> {

@@ -1,12 +1,13 @@
-import { type CollectionCallOptions, callOptions, checkOptions } from '@flotilla/collection';
+import { type CollectionCallOptions, callOptions, checkOptions, shown } from '@flotilla/collection';
 import {
   assert,
+  Closing,
+  type GiveUpReason,
   InvariantError,
   keepProcessAlive,
   nextTurn,
   pauseAfter,
   type TimerHandle,
-  whenAborted,
 } from '@flotilla/runtime';
 import { TransactionError } from '@flotilla/txn-client';
 import { HandlerContext } from './handler-context.ts';
@@ -14,7 +15,8 @@ import { type ClockReading, type JobOffer, localMsBefore } from './job-offer.ts'
 import { JobPoller } from './job-poller.ts';
 import { JobRunner } from './job-runner.ts';
 import { OwnLease } from './own-lease.ts';
-import type { QueueWorker, RunningJob } from './queue-calls.ts';
+import type { ClientWorker } from './queue-activity.ts';
+import type { RunningJob } from './queue-calls.ts';
 import type { QueueClock } from './queue-clock.ts';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
@@ -32,7 +34,7 @@ import { blocksFor, soleShard } from './worker-shards.ts';
  * Invariants: one round is under way at a time. After a round that is known to have committed, the runner holds exactly the claims of the
  * stored lease. The worker stops trusting its lease before any other worker may end it. Every outcome is recorded, or its loss is reported.
  */
-export class LeasingWorker<Value> implements QueueWorker {
+export class LeasingWorker<Value> implements ClientWorker {
   /** Resolves when the worker has stopped. */
   readonly ended: Promise<void>;
   readonly #store: QueueStore<Value>;
@@ -44,6 +46,8 @@ export class LeasingWorker<Value> implements QueueWorker {
   readonly #schedules: ScheduleTimer;
   readonly #lease: OwnLease;
   readonly #closing = new AbortController();
+  readonly #cutOff = new AbortController();
+  #hasWarnedOfUnrecorded = false;
   #leaseTimers: TimerHandle[] = [];
   #trustedUntilMs = Number.NEGATIVE_INFINITY;
   #mustRenew = false;
@@ -101,24 +105,23 @@ export class LeasingWorker<Value> implements QueueWorker {
 
   async close(options?: CollectionCallOptions): Promise<void> {
     // Unlike other calls, this one can do with no time at all.
-    checkOptions('close', options?.timeoutMs === 0 ? { ...options, timeoutMs: undefined } : options, callOptions);
+    if (!(options instanceof Closing))
+      checkOptions('close', options?.timeoutMs === 0 ? { ...options, timeoutMs: undefined } : options, callOptions);
     const caller = HandlerContext.current;
+    if (!this.#isClosing) this.#store.closeWaits.follow(this.ended, (signal) => this.#store.answers(signal));
     this.#closing.abort();
     this.#poller.close();
     void this.#schedules.close();
     this.#runner.giveBack();
-    const abandon = (): void => this.#runner.abandon(new TransactionError('closed', 'the worker is closed'));
-    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = options ?? {};
-    const { timers } = this.#store.runtime;
-    const timer = timeoutMs > limits.maxTimerMs ? undefined : timers.after(timeoutMs, abandon);
-    const unlisten = whenAborted(signal, abandon);
-    const closed = this.ended.then(() => {
-      timer?.cancel();
-      unlisten();
-    });
-    await nextTurn(timers);
+    const closed = this.#awaitEnd(this.#store.closingOf(options), options instanceof Closing);
+    await nextTurn(this.#store.runtime.timers);
     // A handler that has made this call and has not ended by now may be waiting for it, and so for itself.
     if (!this.#runner.isRunning(caller)) await closed;
+  }
+
+  async cutOff(reason: GiveUpReason): Promise<void> {
+    this.#cutOff.abort();
+    await this.#warnOfUnrecorded(reason);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -135,6 +138,38 @@ export class LeasingWorker<Value> implements QueueWorker {
 
   get #renews(): boolean {
     return this.#unknownOutcomes !== undefined || (this.#mustRenew && this.#runner.holdsJobs);
+  }
+
+  /** The close of a client waits for the last records by itself. */
+  async #awaitEnd(closing: Closing, isOfClient: boolean): Promise<void> {
+    const { closeWaits, name } = this.#store;
+    let abandoned = 0;
+    const abandon = (): void => {
+      abandoned += this.#settings.concurrency - this.#runner.freeSlots;
+      this.#runner.abandon(new TransactionError('closed', 'the worker is closed'));
+    };
+    const unlisten = closing.deadline().onEnd(abandon);
+    const reason = await closeWaits.wait(this.ended, closing).finally(unlisten);
+    if (reason !== undefined) abandon();
+    const what = `the end of ${jobsText(abandoned)} of the queue ${shown(name)}`;
+    const cause = reason ?? (closing.signal?.aborted === true ? 'signal' : 'timeout');
+    const warning = abandoned > 0 ? closeWaits.warn(what, cause) : undefined;
+    if (reason !== undefined && !isOfClient) {
+      const lastReason = await closeWaits.wait(this.ended, this.#store.closingOf({}), limits.returningSilenceMs);
+      if (lastReason !== undefined) await this.#warnOfUnrecorded(lastReason);
+    }
+    await warning;
+  }
+
+  async #warnOfUnrecorded(reason: GiveUpReason): Promise<void> {
+    const { size } = this.#runner.held;
+    if (size === 0 || this.#hasWarnedOfUnrecorded) return;
+    this.#hasWarnedOfUnrecorded = true;
+    this.#reportUnrecorded(undefined);
+    await this.#store.closeWaits.warn(
+      `the records of ${jobsText(size)} of the queue ${shown(this.#store.name)}`,
+      reason,
+    );
   }
 
   async #work(): Promise<void> {
@@ -165,9 +200,10 @@ export class LeasingWorker<Value> implements QueueWorker {
         failures += 1;
         // Also a lease that is no longer trusted may have held, so the last outcomes get some time.
         if (isOver) giveUpAtMs = Math.min(giveUpAtMs, this.#clock.localMs() + limits.closingGraceMs);
-        await this.#recover(error, failures);
-        if (this.#clock.localMs() <= Math.max(giveUpAtMs, this.#trustedUntilMs)) continue;
-        this.#reportUnrecorded(error);
+        if (!this.#cutOff.signal.aborted) await this.#recover(error, failures);
+        if (!this.#cutOff.signal.aborted && this.#clock.localMs() <= Math.max(giveUpAtMs, this.#trustedUntilMs))
+          continue;
+        if (!this.#hasWarnedOfUnrecorded) this.#reportUnrecorded(error);
         break;
       }
     }
@@ -323,7 +359,7 @@ export class LeasingWorker<Value> implements QueueWorker {
       backoffMaxMs: Math.min(isConflict ? 100 : 2_000, this.#settings.leaseMs / 10),
     };
     const counted = failures - (isConflict ? limits.conflictsWithoutPause : 0);
-    const signal = this.#isClosing ? undefined : this.#closing.signal;
+    const signal = this.#isClosing ? this.#cutOff.signal : this.#closing.signal;
     await pauseAfter(this.#store.runtime, policy, counted, signal).catch(() => {});
   }
 }

@@ -1,4 +1,5 @@
 import type { CollectionCallOptions, InputOf, OutputOf, ValueSchema, Values } from '@flotilla/collection';
+import type { CloseOptions } from '@flotilla/runtime';
 
 /** When a job is due, and what it is called. */
 export interface JobOptions {
@@ -178,7 +179,8 @@ export interface WorkOptions<Value = unknown> {
 export interface QueueWorker extends AsyncDisposable {
   /**
    * Takes no more jobs, and waits for those that run. Once `timeoutMs` is over or `signal` aborts, the signals of those jobs abort, and the
-   * jobs return to the queue without losing an attempt. A call by a handler of this worker does not wait for that handler: if the
+   * jobs return to the queue without losing an attempt. Without `timeoutMs` the same happens once the cluster has been silent for four
+   * seconds. A warning names what was given up. A call by a handler of this worker does not wait for that handler: if the
    * handler goes on or awaits the call, the call resolves at once, and the worker ends after its running jobs.
    */
   close(options?: CollectionCallOptions): Promise<void>;
@@ -285,7 +287,7 @@ export interface QueueCalls {
   /** The names of the queues that have ever had a job, in ascending order. */
   queues(options?: CollectionCallOptions): Promise<string[]>;
   /** Ends the work of queues while the client still takes calls, as `close` does first; `undefined` if nothing is under way. */
-  closeQueues(): Promise<void> | undefined;
+  closeQueues(options?: CloseOptions): Promise<void> | undefined;
 }
 
 /** What a client does with queues that have all their calls. */

@@ -60,7 +60,9 @@ export const limits = {
   failuresBeforeLine: 3, // After so many failed rounds in a row, a round waits in line. Shards do not help against calls that change the first jobs.
   deathsOfPoisonJob: 2, // A job is not taken for poison before so many workers in a row have died with it.
   maxPoisonCrowd: 16, // Jobs that were lost among more than these are not taken for poison before their attempts are used up.
-  closingGraceMs: 5_000, // For the handlers when a client closes, and for a closed worker's last records.
+  closingGraceMs: 5_000, // For the handlers when a client closes in its default time, and for a closed worker's last records.
+  returningSilenceMs: 1_500, // Once its time is over, a worker's close waits for the return of its jobs until the cluster is silent for so long.
+  probeMs: 2_000, // The timeout of the reads by which a closing worker learns whether the cluster answers.
 
   // Prefetching.
   quickJobMs: 50, // Only quicker jobs are prefetched.

@@ -12,7 +12,7 @@ import {
   shown,
   type WholeCollectionOptions,
 } from '@flotilla/collection';
-import { type Runtime, utf8TextOf } from '@flotilla/runtime';
+import { type CloseOptions, CloseWaits, Closing, type Runtime, utf8TextOf } from '@flotilla/runtime';
 import { type RetryPermit, type TimestampSource, weightOf } from '@flotilla/txn-client';
 import { queueCollectionPrefix, storedValue } from '@flotilla/txn-format';
 import type { JobOffer } from './job-offer.ts';
@@ -37,6 +37,7 @@ const recordCodec = { encode: (text: string) => text, decode: (content: Buffer) 
 /** What the queues of one client share. */
 export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime' | 'retryQueue' | 'leaderTimestamps'> {
   readonly activity: QueueActivity;
+  readonly closeWaits?: CloseWaits | undefined;
   /** Tells the lead of timestamps over the clock. Without it, they are taken to have none. */
   readonly timestamps?: Pick<TimestampSource, 'leadAt'> | undefined;
   /** The time of a call that has none of its own. */
@@ -55,6 +56,7 @@ export class QueueStore<Value> implements QueueCollections {
   readonly name: string;
   readonly runtime: Omit<Runtime, 'clock'>;
   readonly clock: QueueClock;
+  readonly closeWaits: CloseWaits;
   readonly records: Collection<string>;
   readonly values: Collection<Uint8Array>;
   /** Encodes and decodes the values of jobs. */
@@ -72,6 +74,7 @@ export class QueueStore<Value> implements QueueCollections {
     this.name = name;
     this.runtime = deps.runtime;
     this.clock = new QueueClock(deps.runtime);
+    this.closeWaits = deps.closeWaits ?? new CloseWaits(deps.runtime);
     this.shape = new CollectionShape(collectionName, options);
     this.records = deps.collection(collectionName, { values: recordCodec });
     this.values = deps.collection(collectionName, { values: 'bytes' });
@@ -90,6 +93,21 @@ export class QueueStore<Value> implements QueueCollections {
   /** Runs steps in a transaction of their own. */
   edit<Result>(steps: (edit: QueueEdit) => Result | Promise<Result>, options: EditOptions = {}): Promise<Result> {
     return this.#deps.transact(async (tx) => steps(new QueueEdit(this, tx)), options);
+  }
+
+  /** Reads a record, and resolves with whether the cluster has answered. */
+  async answers(signal: AbortSignal): Promise<boolean> {
+    try {
+      await this.edit((edit) => edit.records.get(prefixOf.lease), { attempts: 1, signal, timeoutMs: limits.probeMs });
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  /** The limits of a worker's close, which waits for its handlers without a limit unless given one. */
+  closingOf(options: CloseOptions | undefined): Closing {
+    return Closing.of(this.#deps.runtime, options, Number.POSITIVE_INFINITY);
   }
 
   /** Whether the stores check presumptions, as `editForOffer` needs. */

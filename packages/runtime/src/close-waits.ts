@@ -10,7 +10,7 @@ const tickMs = 100;
 /** What is known of the silence is relied on for this long. After that the cluster gets `newChanceMs` to answer. */
 const freshMs = 1_000;
 const newChanceMs = 300;
-const probeEveryMs = 500;
+const probeEveryMs = 250;
 /** The timers of waits that share a deadline fire within this time. */
 const timerSpreadMs = 5;
 /** A warning names no more than this many of the things that were given up. */
@@ -35,6 +35,7 @@ export class CloseWaits {
   /** Each hears of every tick. */
   readonly #waiters = new Set<() => void>();
   readonly #givenUp = new Map<GiveUpReason, string[]>();
+  #gatherings = 0;
   #telling: Promise<void> | undefined;
   #followed = 0;
   #ticks: TimerHandle | undefined;
@@ -46,10 +47,6 @@ export class CloseWaits {
   constructor(runtime: Runtime, warn = (text: string): void => runtime.logger.warn(text)) {
     this.#runtime = runtime;
     this.#warn = warn;
-  }
-
-  get isSilent(): boolean {
-    return this.#silentMs >= silenceMs && !this.#isOutdated;
   }
 
   /**
@@ -122,8 +119,21 @@ export class CloseWaits {
     const things = this.#givenUp.get(reason) ?? [];
     things.push(what);
     this.#givenUp.set(reason, things);
+    if (this.#gatherings > 0) return Promise.resolve();
     this.#telling ??= this.#tell(reason);
     return this.#telling;
+  }
+
+  /** Runs the steps of one close, and warns of all that they give up at once. */
+  async gather(close: () => Promise<void>): Promise<void> {
+    this.#gatherings += 1;
+    try {
+      await close();
+    } finally {
+      this.#gatherings -= 1;
+      const [reason] = this.#givenUp.keys();
+      if (reason !== undefined) await this.#tell(reason);
+    }
   }
 
   /** Whether nothing has been asked of the cluster lately. */
@@ -153,7 +163,7 @@ export class CloseWaits {
       const more = things.length > maxNamed ? [`${things.length - maxNamed} more`] : [];
       const list = [...things.slice(0, maxNamed), ...more].join('; ');
       this.#warn(
-        `Closed without waiting for ${list}, because ${reasons[reason]}. What is still held is freed when its lease ends`,
+        `Closed without waiting for ${list}, because ${reasons[reason]}. Leases that were not ended run out by themselves, and unfinished jobs run again`,
       );
     }
     this.#givenUp.clear();

@@ -23,6 +23,7 @@ import {
 } from '@flotilla/collection';
 import type { QueueDependencies, QueueOptions, WholeQueueCalls, WholeQueueFactory } from '@flotilla/queue';
 import { QueueActivity, queueCollectionPrefix, StoredQueue } from '@flotilla/queue';
+import { type CloseOptions, Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { ReadView, Transaction, TransactionBody } from '@flotilla/txn-client';
 import {
@@ -70,7 +71,7 @@ export interface TransactionClient<Data> {
    */
   collect(lifetimeMs: number, signal?: AbortSignal): Promise<GarbageCollectionResult>;
   /** Waits for what goes on in the background, then ends the connections. */
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
 }
 
 /** A `TransactionClient` with collections. */
@@ -110,6 +111,8 @@ export function createTransactionClient<Encoding extends TransactionEncoding = '
   return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
+const checkCloseOptions = closeOptionCheck('close');
+
 const ofProgram: RunPlan = { weight: transactionWeight };
 
 class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, WholeQueueCalls {
@@ -122,6 +125,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
   readonly #queues: QueueDependencies;
   readonly #transactions: TransactionRunner<Data>;
   readonly #schedulerClient: SchedulerClient;
+  readonly #singleClose: SingleClose;
 
   constructor(options: TransactionClientOptions, codec: DataCodec<Data>) {
     const { runtime, schedulerClient } = options;
@@ -132,6 +136,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       transactions.run(body, options, { weight, beginsWithoutSnapshot: true });
     this.#transactions = transactions;
     this.#schedulerClient = schedulerClient;
+    this.#singleClose = new SingleClose(runtime);
     this.#entries = {
       ...transactions.deps,
       home: transactions.home,
@@ -149,6 +154,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       runtime,
       retryQueue,
       activity: new QueueActivity(),
+      closeWaits: transactions.closeWaits,
       timeoutMs: transactions.deps.config.timeoutMs,
       collection: this.collection,
       leaderTimestamps: transactions.deps.leaderTimestamps,
@@ -163,8 +169,10 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
     return names.map((name) => name.slice(queueCollectionPrefix.length)).filter((name) => name !== '');
   }
 
-  closeQueues(): Promise<void> | undefined {
-    return this.#queues.activity.close();
+  closeQueues(options?: CloseOptions): Promise<void> | undefined {
+    checkCloseOptions(options);
+    const { activity, runtime } = this.#queues;
+    return activity.close(Closing.of(runtime, options), this.#transactions.closeWaits);
   }
 
   collections(options?: CollectionCallOptions): Promise<string[]> {
@@ -202,10 +210,14 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
     );
   }
 
-  async close(): Promise<void> {
-    const queues = this.closeQueues();
-    if (queues !== undefined) await queues;
-    this.#entries.feeds.close();
-    await this.#transactions.close();
+  async close(options?: CloseOptions): Promise<void> {
+    checkCloseOptions(options);
+    await this.#singleClose.run(options, async (closing) => {
+      const queues = this.closeQueues(closing);
+      if (queues !== undefined)
+        await queues.then(() => this.#queues.activity.cutOff(closing, this.#transactions.closeWaits));
+      this.#entries.feeds.close();
+      await this.#transactions.close(closing);
+    });
   }
 }

@@ -3,7 +3,7 @@ import { type CallKind, type ClusterReach, createRouting, type Routing } from '@
 import type { Home } from '@flotilla/collection';
 import { type CollectionCalls, WholeSnapshot, WholeTransaction } from '@flotilla/collection';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
-import { backoffMs, optionCheck, TransientMap } from '@flotilla/runtime';
+import { backoffMs, type CloseOptions, CloseWaits, Closing, optionCheck, TransientMap } from '@flotilla/runtime';
 import { ClusterVersionTracker, type SchedulerClient } from '@flotilla/scheduler-client';
 import type { Beginning, ClientDependencies, FirstScan, IndexUpkeep, Transaction } from '@flotilla/txn-client';
 import {
@@ -40,6 +40,8 @@ export interface TransactionClientOptions extends ClusterReach {
   readonly config?: Partial<TransactionConfig> | undefined;
   /** How stores are asked. */
   readonly routing?: Partial<RawClientConfig> | undefined;
+  /** Shared with the program's other clients, so that their closes wait for a silent cluster only once. */
+  readonly closeWaits?: CloseWaits | undefined;
 }
 
 /** How the closure of `transaction` is run. */
@@ -110,6 +112,7 @@ export class TransactionRunner<Data> {
   readonly deps: ClientDependencies;
   readonly home: Home;
   readonly channels: StoreChannels;
+  readonly closeWaits: CloseWaits;
   readonly #codec: DataCodec<Data>;
   readonly #routing: Routing;
   readonly #schedulerClient: SchedulerClient;
@@ -134,6 +137,7 @@ export class TransactionRunner<Data> {
     this.#routing = routing;
     this.#schedulerClient = schedulerClient;
     this.channels = routing.channels;
+    this.closeWaits = options.closeWaits ?? new CloseWaits(runtime);
     this.home = {
       clusterId: schedulerClient.clusterId,
       soleStore: options.localStore?.isAlone === true ? options.localStore : undefined,
@@ -156,6 +160,7 @@ export class TransactionRunner<Data> {
       historyStart: historyStart(schedulerClient),
       followUse: (snapshot) => this.#hold.followUse(snapshot),
       isClosed: () => this.#isClosed,
+      closeWaits: this.closeWaits,
       onEnd: (transaction) => this.#hold.forget(transaction),
       inBackground: (work) => this.#follow(work()),
     };
@@ -338,13 +343,25 @@ export class TransactionRunner<Data> {
   }
 
   /** Waits for what goes on in the background, then ends the connections. */
-  async close(): Promise<void> {
+  async close(options?: CloseOptions): Promise<void> {
     this.#isClosed = true;
     this.#hold.close();
     this.deps.heartBeats.close();
-    while (this.#background.size > 0) await Promise.allSettled(this.#background.values());
+    if (this.#background.size > 0) {
+      const settled = this.#settleBackground();
+      const what = 'the removal of the locks of ended transactions';
+      this.closeWaits.follow(settled);
+      await this.closeWaits.waitOrWarn(settled, Closing.of(this.deps.runtime, options), what);
+    }
     this.deps.nearby.close();
     this.#routing.close();
+  }
+
+  async #settleBackground(): Promise<void> {
+    const noteAnswer = (): void => this.closeWaits.noteAnswer();
+    while (this.#background.size > 0) {
+      await Promise.allSettled([...this.#background.values()].map((work) => work.then(noteAnswer)));
+    }
   }
 
   #checkOpen(): void {

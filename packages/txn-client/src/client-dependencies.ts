@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import type { CloseWaits, Runtime } from '@flotilla/runtime';
 import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
@@ -79,6 +79,8 @@ export interface ClientDependencies {
   readonly followUse: (snapshot: bigint | { readonly version: bigint }) => () => void;
   /** Whether `close` was called. */
   readonly isClosed: () => boolean;
+  /** Limits the wait of a rollback by hand. */
+  readonly closeWaits?: CloseWaits | undefined;
   /** Called for each transaction that reads nothing any more. */
   readonly onEnd: (transaction: Reader) => void;
   /** Runs work in the background. If the work fails, other clients complete it. */

@@ -1,3 +1,4 @@
+import type { CloseOptions } from '@flotilla/runtime';
 import type { LockOptions } from './begin-options.ts';
 import type { DataInput } from './data-codec.ts';
 import type { ReadView, ViewReader } from './read-view.ts';
@@ -37,6 +38,6 @@ export interface Transaction<Data> extends TransactionBody<Data>, AsyncDisposabl
    * @throws {TransactionError} with code `outcomeUnknown` when nobody can tell; with any other, nothing was written.
    */
   commit(): Promise<void>;
-  /** Gives everything up. Never fails, also after a failure and when it is called again. */
-  rollback(): Promise<void>;
+  /** Gives everything up. Never fails, also after a failure and when it is called again. Locks that are left at the limits end with their ttl. */
+  rollback(options?: CloseOptions): Promise<void>;
 }

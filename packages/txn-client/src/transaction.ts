@@ -1,6 +1,6 @@
 import type { AdmittedCall } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { optionCheck } from '@flotilla/runtime';
+import { type CloseOptions, Closing, closeOptionCheck, optionCheck } from '@flotilla/runtime';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import type { BytePair } from './byte-pair.ts';
 import { CallTime } from './call-time.ts';
@@ -50,6 +50,7 @@ export interface Beginning {
 }
 
 const checkOptionsOf = {
+  rollback: closeOptionCheck('rollback'),
   put: optionCheck<object>('tx.put', {}),
   delete: optionCheck<object>('tx.delete', {}),
   getForUpdate: optionCheck<LockOptions>('tx.getForUpdate', { waitMs: true }),
@@ -332,7 +333,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#enter({ type: 'committed', start, commit: committer.committedAt });
   }
 
-  async rollback(): Promise<void> {
+  async rollback(options?: CloseOptions): Promise<void> {
+    checkOptionsOf.rollback(options);
     const { type } = this.#state;
     if (type === 'committed' || type === 'committing') {
       throw new TransactionError(
@@ -341,9 +343,17 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       );
     }
     if (type === 'active') this.#enter({ type: 'rolledBack' });
-    await this.#locks.rollBack(false).catch((error: unknown) => {
-      this.#deps.runtime.logger.debug('locks of a transaction are left to their ttl', { error });
-    });
+    const { closeWaits, inBackground, runtime } = this.#deps;
+    // The call that runs a closure limits the wait by itself.
+    const isLimited = this.#call === undefined && this.#locks.primary !== undefined && closeWaits !== undefined;
+    const undoing = this.#locks.rollBack(false).then(
+      () => (isLimited ? closeWaits.noteAnswer() : undefined),
+      (error: unknown) => runtime.logger.debug('locks of a transaction are left to their ttl', { error }),
+    );
+    if (!isLimited) return undoing;
+    inBackground(() => undoing);
+    closeWaits.follow(undoing);
+    await closeWaits.waitOrWarn(undoing, Closing.of(runtime, options), 'the rollback of a transaction');
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,3 +1,4 @@
+import type { CloseOptions } from '@flotilla/runtime';
 import type { KeyRange, KeyValue } from './key-value.ts';
 
 /** The target of a watch. */
@@ -40,5 +41,5 @@ export type WatchUpdate =
 export interface Watch extends AsyncIterableIterator<WatchUpdate>, AsyncDisposable {
   /** Asks for a `progress` update soon, with a revision of at least the one that is current now. */
   requestProgress(): void;
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
 }

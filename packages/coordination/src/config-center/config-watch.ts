@@ -1,4 +1,4 @@
-import { whenAborted } from '@flotilla/runtime';
+import { type CloseOptions, whenAborted } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyRange, KeyValue } from '../backend/key-value.ts';
 import type { Watch, WatchEvent, WatchUpdate } from '../backend/watch.ts';
@@ -14,7 +14,7 @@ import type { ConfigChange, ConfigValue } from './config-value.ts';
 export interface ConfigWatch extends AsyncIterableIterator<ConfigChange>, AsyncDisposable {
   /** Resolves with a revision once the watch is established: every later change is delivered. */
   ready(): Promise<bigint>;
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
 }
 
 /** The initial state of a watch of configuration. */

@@ -1,6 +1,6 @@
 import type { LocalStore } from '@flotilla/client';
 import type { Routes } from '@flotilla/client/routing';
-import type { Runtime } from '@flotilla/runtime';
+import type { CloseWaits, Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { backendOver, clusterLocation } from '../embedded/embedded-coordination.ts';
 import { resolveCoordinationConfig } from './config.ts';
@@ -19,6 +19,8 @@ export interface CoordinatedCluster {
   readonly routes?: Routes | undefined;
   /** The default timeout of calls; 5,000 ms unless given. */
   readonly timeoutMs?: number | undefined;
+  /** Shared with the program's other clients, so that their closes wait for a silent cluster only once. */
+  readonly closeWaits?: CloseWaits | undefined;
 }
 
 /**
@@ -26,7 +28,7 @@ export interface CoordinatedCluster {
  * cluster answers.
  */
 export function coordinatorOver(cluster: CoordinatedCluster): Coordinator {
-  const { runtime, schedulerClient, schedulers, localStore, routes, timeoutMs } = cluster;
+  const { closeWaits, runtime, schedulerClient, schedulers, localStore, routes, timeoutMs } = cluster;
   const reach = { schedulerClient, runtime, localStore, routes };
   const backend = backendOver(reach, {
     name: schedulers === undefined ? 'inside this process' : `the cluster at ${schedulers.join(', ')}`,
@@ -34,5 +36,12 @@ export function coordinatorOver(cluster: CoordinatedCluster): Coordinator {
     location: () =>
       schedulers === undefined ? { type: 'here' } : clusterLocation(schedulerClient.endpoints ?? schedulers, runtime),
   });
-  return new Coordinator({ config: resolveCoordinationConfig(), runtime, options: {}, backend, isOwn: true });
+  return new Coordinator({
+    config: resolveCoordinationConfig(),
+    runtime,
+    options: {},
+    backend,
+    isOwn: true,
+    closeWaits,
+  });
 }

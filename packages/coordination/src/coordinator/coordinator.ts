@@ -1,4 +1,13 @@
-import { createPinoLogger, createSystemRuntime, type Runtime } from '@flotilla/runtime';
+import {
+  type CloseOptions,
+  type CloseWaits,
+  type Closing,
+  closeOptionCheck,
+  createPinoLogger,
+  createSystemRuntime,
+  type Runtime,
+  SingleClose,
+} from '@flotilla/runtime';
 import { trace } from '@opentelemetry/api';
 import type { Registry } from 'prom-client';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
@@ -8,6 +17,8 @@ import { DistributedLock } from '../lock/distributed-lock.ts';
 import { Election } from '../lock/election.ts';
 import { createServiceRegistry } from '../registry/backend-service-registry.ts';
 import type { ServiceRegistry } from '../registry/service-registry.ts';
+import { type BackendSessions, sessionsOf } from '../session/backend-sessions.ts';
+import { inBackground } from '../session/session.ts';
 import { CallObserver } from './call-observer.ts';
 import { type CoordinationConfig, type PartialCoordinationConfig, resolveCoordinationConfig } from './config.ts';
 import { CoordinationMetrics } from './coordination-metrics.ts';
@@ -56,7 +67,11 @@ interface CoordinatorParts {
   readonly backend: CoordinationBackend;
   /** Whether the backend is closed with the coordinator. */
   readonly isOwn: boolean;
+  /** Shared with the program's other clients of the same cluster. */
+  readonly closeWaits?: CloseWaits | undefined;
 }
+
+const checkCloseOptions = closeOptionCheck('coordinator.close');
 
 /** Registry, locks and configuration of one backend; made by `create`. */
 export class Coordinator implements AsyncDisposable {
@@ -67,11 +82,12 @@ export class Coordinator implements AsyncDisposable {
   readonly metrics: Registry | undefined;
   readonly #parts: CoordinatorParts;
   readonly #observer: CallObserver;
+  readonly #sessions: BackendSessions;
+  readonly #singleClose: SingleClose;
   #registry: { readonly inner: ServiceRegistry; readonly outer: ServiceRegistry } | undefined;
   #locks: { readonly inner: DistributedLock; readonly outer: DistributedLock } | undefined;
   readonly #elections = new Set<Election>();
   #configCenter: ConfigCenter | undefined;
-  #closed: Promise<void> | undefined;
 
   /** Use `create` to make a coordinator. */
   constructor(parts: CoordinatorParts) {
@@ -91,6 +107,8 @@ export class Coordinator implements AsyncDisposable {
       observer: this.#observer,
       retry: new RetryPolicy(config.retry, runtime),
     });
+    this.#sessions = sessionsOf(this.backend, runtime, parts.closeWaits);
+    this.#singleClose = new SingleClose(runtime);
     runtime.logger.debug('a coordinator was made', { backend: parts.backend.name });
   }
 
@@ -159,22 +177,33 @@ export class Coordinator implements AsyncDisposable {
     await withCoordinationErrors('asking for a sign of life', () => this.backend.ping(options));
   }
 
-  /** Releases locks, takes registrations out, ends watches and closes the backend unless it was passed in; idempotent. */
-  close(): Promise<void> {
-    this.#closed ??= this.#close();
-    return this.#closed;
+  /**
+   * Releases locks, takes registrations out and ends watches; idempotent. Unless the backend was passed in, it also closes all other
+   * sessions over `backend`, and then the backend.
+   */
+  async close(options?: CloseOptions): Promise<void> {
+    checkCloseOptions(options);
+    await this.#singleClose.run(options, (closing) => this.#close(closing));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #close(): Promise<void> {
+  async #close(closing: Closing): Promise<void> {
+    const { backend, isOwn } = this.#parts;
+    const { closed, unrevoked } = this.#sessions;
     try {
       const parts = [this.#registry?.inner, this.#locks?.inner, ...this.#elections];
-      await Promise.all(parts.map((part) => part?.close()));
+      await Promise.all(parts.map((part) => part?.close(closing)));
+      if (isOwn) await Promise.all([...unrevoked].map((session) => session.close(closing)));
     } finally {
-      if (this.#parts.isOwn) await this.#parts.backend.close();
+      if (isOwn) {
+        closed.abort(new ClosedError('the coordinator was closed'));
+        // These were opened meanwhile.
+        for (const session of unrevoked) session.close(inBackground).catch(() => {});
+        await backend.close();
+      }
     }
   }
 
@@ -190,6 +219,6 @@ export class Coordinator implements AsyncDisposable {
   }
 
   #checkOpen(): void {
-    if (this.#closed !== undefined) throw new ClosedError('the coordinator was closed');
+    if (this.#singleClose.hasBegun) throw new ClosedError('the coordinator was closed');
   }
 }

@@ -1,3 +1,4 @@
+import type { CloseOptions } from '@flotilla/runtime';
 import type { CallOptions } from '../backend/coordination-backend.ts';
 import type { ConfigCallOptions, ConfigSetOptions } from '../config-center/config-options.ts';
 import type { ConfigValue } from '../config-center/config-value.ts';
@@ -48,11 +49,11 @@ export async function ping(call?: CallOptions): Promise<void> {
 }
 
 /** Closes the default coordinator, if there is one. */
-export async function close(): Promise<void> {
+export async function close(limits?: CloseOptions): Promise<void> {
   const closing = opening;
   opening = undefined;
   const coordinator = await closing?.catch(() => undefined);
-  await coordinator?.close();
+  await coordinator?.close(limits);
 }
 
 /** Registers an instance of a service and keeps it registered until it is closed. */

@@ -1,4 +1,4 @@
-import { assert, onceAborted, optionCheck, untilAborted } from '@flotilla/runtime';
+import { assert, type CloseOptions, onceAborted, optionCheck, untilAborted } from '@flotilla/runtime';
 import type { ScopeOptions } from '../call-scope.ts';
 import { ValidationError } from '../coordination-error.ts';
 import { HeldLock } from './held-lock.ts';
@@ -155,8 +155,8 @@ export class DistributedLock implements AsyncDisposable {
   }
 
   /** Ends all waits with a `ClosedError` and releases all locks that were acquired here; idempotent. */
-  close(): Promise<void> {
-    return this.#keeper.close();
+  close(options?: CloseOptions): Promise<void> {
+    return this.#keeper.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -8,7 +8,6 @@ import { type Session, SessionLostError } from '../session/session.ts';
 import { awaitChange } from './await-change.ts';
 import { leaseKeysOf } from './line-layout.ts';
 import { defaultTtlMs, type LineOptions, lineName } from './line-options.ts';
-import type { LockCallOptions } from './lock.ts';
 import { intervalWithin } from './session-hold.ts';
 
 /** How a double barrier is entered. */
@@ -21,8 +20,8 @@ export interface EnterOptions extends ScopeOptions {
 export interface Participant extends AsyncDisposable {
   /** Aborts with an error when the participant's lease is lost, and without one when the participant leaves. */
   readonly signal: AbortSignal;
-  /** Leaves, and resolves once all others have left or are gone. Idempotent. */
-  leave(options?: LockCallOptions): Promise<void>;
+  /** Leaves, and resolves once all others have left or are gone. Idempotent. Like `enter`, it has no time limit unless given one. */
+  leave(options?: ScopeOptions): Promise<void>;
 }
 
 /**
@@ -61,7 +60,11 @@ export class DoubleBarrier {
     const ttlMs = options.ttlMs ?? this.#options.defaultTtlMs ?? defaultTtlMs;
     using bounds = callScope(runtime, `entering ${this.#what}`, options);
     const interval = intervalWithin(renewIntervalMs, ttlMs);
-    const session = await openSessionWithin(backend, { ttlMs, renewIntervalMs: interval, runtime }, bounds);
+    const session = await openSessionWithin(
+      backend,
+      { ttlMs, renewIntervalMs: interval, runtime, what: this.#what },
+      bounds,
+    );
     try {
       using scope = callScope(runtime, `entering ${this.#what}`, {}, [bounds.signal, session.signal]);
       await this.#enter(session, scope.signal);
@@ -110,10 +113,10 @@ export class DoubleBarrier {
    * Leaves. The oldest stays until it is the last, and all others wait for it alone: so one key is watched by each, and the last
    * to leave takes `ready` away with it.
    */
-  async #leave(session: Session, { signal: given }: LockCallOptions): Promise<void> {
+  async #leave(session: Session, options: ScopeOptions): Promise<void> {
     const { backend, runtime } = this.#options;
     const action = `leaving ${this.#what}`;
-    using scope = callScope(runtime, action, { signal: given });
+    using scope = callScope(runtime, action, options);
     const { signal } = scope;
     const key = this.#keyOf(session);
     for (;;) {
@@ -186,10 +189,10 @@ export class DoubleBarrier {
 
 class BarrierParticipant implements Participant {
   readonly #session: Session;
-  readonly #leave: (options: LockCallOptions) => Promise<void>;
+  readonly #leave: (options: ScopeOptions) => Promise<void>;
   #isOut = false;
 
-  constructor(session: Session, leave: (options: LockCallOptions) => Promise<void>) {
+  constructor(session: Session, leave: (options: ScopeOptions) => Promise<void>) {
     this.#session = session;
     this.#leave = leave;
   }
@@ -198,7 +201,7 @@ class BarrierParticipant implements Participant {
     return this.#session.signal;
   }
 
-  async leave(options: LockCallOptions = {}): Promise<void> {
+  async leave(options: ScopeOptions = {}): Promise<void> {
     if (this.#isOut) return;
     await this.#leave(options);
     this.#isOut = true;

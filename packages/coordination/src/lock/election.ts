@@ -1,4 +1,4 @@
-import { assert, optionCheck } from '@flotilla/runtime';
+import { assert, type CloseOptions, optionCheck } from '@flotilla/runtime';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { ScopeOptions } from '../call-scope.ts';
 import { callPersistently } from '../persistent-call.ts';
@@ -56,7 +56,7 @@ export class Leadership extends SessionHold {
   }
 
   /** Lets the next in line lead; idempotent. */
-  resign(options?: LockCallOptions): Promise<void> {
+  resign(options?: CloseOptions): Promise<void> {
     return this.release(options);
   }
 }
@@ -128,8 +128,8 @@ export class Election implements AsyncDisposable {
   }
 
   /** Ends campaigns and observers with a `ClosedError` and resigns what was won here; idempotent. */
-  close(): Promise<void> {
-    return this.#keeper.close();
+  close(options?: CloseOptions): Promise<void> {
+    return this.#keeper.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

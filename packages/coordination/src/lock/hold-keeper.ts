@@ -1,6 +1,8 @@
-import { type Deadline, whenAborted } from '@flotilla/runtime';
+import { type CloseOptions, Closing, closeOptionCheck, type Deadline, whenAborted } from '@flotilla/runtime';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ClosedError } from '../coordination-error.ts';
+import { sessionsOf } from '../session/backend-sessions.ts';
+import { inBackground } from '../session/session.ts';
 import { defaultTtlMs, type LineOptions } from './line-options.ts';
 import type { PlaceRequest } from './place-in-line.ts';
 import type { SessionHold, SessionHoldOptions } from './session-hold.ts';
@@ -17,6 +19,8 @@ export interface Wanted extends ScopeOptions {
   readonly onlyIfFree?: boolean;
   readonly enter?: LineRequest['enter'];
 }
+
+const checkCloseOptions = closeOptionCheck('close');
 
 /** Tracks the holds that were acquired through one object. Closing it releases all of them and ends all waits. */
 export class HoldKeeper implements AsyncDisposable {
@@ -58,7 +62,7 @@ export class HoldKeeper implements AsyncDisposable {
   /** Keeps a hold until it ends. @throws {ClosedError} when this was closed meanwhile; the hold is released. */
   keep<Hold extends SessionHold>(hold: Hold): Hold {
     if (this.#closed.signal.aborted) {
-      hold.release().catch(() => {});
+      hold.release(inBackground).catch(() => {});
       throw this.#closed.signal.reason;
     }
     this.#held.add(hold);
@@ -66,11 +70,16 @@ export class HoldKeeper implements AsyncDisposable {
     return hold;
   }
 
-  /** Idempotent. Resolves when all was released and nothing is left of abandoned waits. */
-  async close(): Promise<void> {
+  /** Idempotent. Resolves when all was released and nothing is left of abandoned waits, or at the limits. */
+  async close(options?: CloseOptions): Promise<void> {
+    checkCloseOptions(options);
+    const { backend, runtime } = this.options;
+    const closing = Closing.of(runtime, options);
     this.#closed.abort(new ClosedError(`${this.#what} closed`));
-    await Promise.all([...this.#held].map((hold) => hold.release()));
-    await Promise.all(this.#tidying);
+    await Promise.all([...this.#held].map((hold) => hold.release(closing)));
+    if (this.#tidying.size === 0) return;
+    const { waits } = sessionsOf(backend, runtime);
+    await waits.waitOrWarn(Promise.all(this.#tidying), closing, 'the removal of abandoned places in a line');
   }
 
   [Symbol.asyncDispose](): Promise<void> {

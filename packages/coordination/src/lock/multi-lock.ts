@@ -1,4 +1,4 @@
-import { whenAborted } from '@flotilla/runtime';
+import { type CloseOptions, whenAborted } from '@flotilla/runtime';
 import type { Lock, LockCallOptions } from './lock.ts';
 
 /** Several locks that are held together: all of them, or it does not count as held. */
@@ -37,7 +37,7 @@ export class MultiLock implements AsyncDisposable {
   }
 
   /** Releases all of them, also when one of them fails; idempotent. */
-  async release(options?: LockCallOptions): Promise<void> {
+  async release(options?: CloseOptions): Promise<void> {
     const outcomes = await Promise.allSettled(this.locks.map((lock) => lock.release(options)));
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
   }

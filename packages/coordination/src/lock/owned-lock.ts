@@ -1,3 +1,4 @@
+import type { CloseOptions } from '@flotilla/runtime';
 import type { TransactionRequest, TransactionResult } from '../backend/transaction.ts';
 import type { GuardedPutOptions, Lock, LockCallOptions, ReentrantLock } from './lock.ts';
 import { NotHeldError } from './lock-error.ts';
@@ -52,7 +53,7 @@ export class OwnedLock implements ReentrantLock {
     return this.#lock.renew(ttlMs, options);
   }
 
-  async release(options?: LockCallOptions): Promise<void> {
+  async release(options?: CloseOptions): Promise<void> {
     if (this.#count > 0) this.#count -= 1;
     if (this.#count === 0) await this.#lock.release(options);
   }

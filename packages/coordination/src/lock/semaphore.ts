@@ -1,4 +1,4 @@
-import { assert } from '@flotilla/runtime';
+import { assert, type CloseOptions } from '@flotilla/runtime';
 import type { CallOptions } from '../backend/coordination-backend.ts';
 import type { ScopeOptions } from '../call-scope.ts';
 import { ValidationError } from '../coordination-error.ts';
@@ -75,8 +75,8 @@ export class Semaphore implements AsyncDisposable {
   }
 
   /** Ends waits with a `ClosedError` and releases the permits that were acquired here; idempotent. */
-  close(): Promise<void> {
-    return this.#keeper.close();
+  close(options?: CloseOptions): Promise<void> {
+    return this.#keeper.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

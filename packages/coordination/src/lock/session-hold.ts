@@ -1,12 +1,11 @@
-import { assert, optionCheck, type Runtime, whenAborted } from '@flotilla/runtime';
+import { assert, type CloseOptions, closeOptionCheck, optionCheck, type Runtime, whenAborted } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Compare, Operation, TransactionRequest, TransactionResult } from '../backend/transaction.ts';
 import { callScope } from '../call-scope.ts';
-import { unlessCancelled } from '../cancellation.ts';
 import { ValidationError, withCoordinationErrors } from '../coordination-error.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { openSession } from '../session/open-session.ts';
-import type { Session } from '../session/session.ts';
+import { inBackground, type Session } from '../session/session.ts';
 import type { GuardedPutOptions, LockCallOptions } from './lock.ts';
 import { NotHeldError } from './lock-error.ts';
 
@@ -27,7 +26,7 @@ export interface SessionHoldOptions {
 
 const checkOptionsOf = {
   renew: optionCheck<LockCallOptions>('renew', { signal: true }),
-  release: optionCheck<LockCallOptions>('release', { signal: true }),
+  release: closeOptionCheck('release'),
   guardedTransact: optionCheck<LockCallOptions>('guardedTransact', { signal: true }),
   guardedPut: optionCheck<GuardedPutOptions>('guardedPut', { signal: true, leaseId: true }),
 };
@@ -45,7 +44,8 @@ export class SessionHold implements AsyncDisposable {
   #next: Session | undefined;
   #ttlMs: number;
   #unfollow = (): void => {};
-  #releasing: Promise<void> | undefined;
+  /** Whether the hold had been lost when it was first released. */
+  #wasLost: boolean | undefined;
   /** Changes of the lease, one after another. */
   #moving: Promise<void> = Promise.resolve();
 
@@ -82,12 +82,15 @@ export class SessionHold implements AsyncDisposable {
     await move;
   }
 
-  async release(options: LockCallOptions = {}): Promise<void> {
+  async release(options?: CloseOptions): Promise<void> {
     checkOptionsOf.release(options);
-    const { signal } = options;
-    this.#releasing ??= this.#release();
-    const { what } = this.#options;
-    await unlessCancelled(this.#releasing, signal, `releasing ${what}`);
+    this.#wasLost ??= this.#controller.signal.aborted;
+    this.#end(new DOMException(`${this.#options.what} was released`, 'AbortError'));
+    // A change of the lease that is under way ends soon, and may end with another session.
+    await this.#moving;
+    // A lost one is not waited for: the server frees it, or has done so.
+    if (this.#wasLost) this.#session.close(inBackground).catch(() => {});
+    else await this.#session.close(options);
   }
 
   async guardedPut(
@@ -150,7 +153,7 @@ export class SessionHold implements AsyncDisposable {
     const action = `renewing ${what}`;
     using opening = callScope(runtime, action, { signal }, [this.signal]);
     const renewIntervalMs = intervalWithin(this.#options.renewIntervalMs, ttlMs);
-    const options = { ttlMs, renewIntervalMs, runtime, signal: opening.signal };
+    const options = { ttlMs, renewIntervalMs, runtime, signal: opening.signal, what };
     const next = await openSession(backend, options).catch((error: unknown) => {
       throw opening.signal.aborted ? opening.signal.reason : error;
     });
@@ -164,14 +167,14 @@ export class SessionHold implements AsyncDisposable {
       if (!result.succeeded) throw new NotHeldError(what);
     } catch (error) {
       this.#giveUp(error);
-      next.close().catch(() => {});
+      next.close(inBackground).catch(() => {});
       throw error;
     }
     const former = this.#session;
     this.#next = undefined;
     this.#follow(next);
     this.#ttlMs = ttlMs;
-    former.close().catch(() => {});
+    former.close(inBackground).catch(() => {});
   }
 
   #isOurs(): Compare {
@@ -194,24 +197,13 @@ export class SessionHold implements AsyncDisposable {
   /** Ends a hold that is known to be lost, and the renewal of its lease; returns the reason. */
   #giveUp(reason: unknown): unknown {
     this.#end(reason);
-    this.#session.close().catch(() => {});
+    this.#session.close(inBackground).catch(() => {});
     return reason;
   }
 
   #end(reason: unknown): void {
     this.#unfollow();
     this.#controller.abort(reason);
-  }
-
-  async #release(): Promise<void> {
-    const wasLost = this.#controller.signal.aborted;
-    this.#end(new DOMException(`${this.#options.what} was released`, 'AbortError'));
-    // A change of the lease that is under way ends soon, and may end with another session.
-    await this.#moving;
-    const closing = this.#session.close();
-    // A lost one is not waited for: the server frees it, or has done so.
-    if (wasLost) closing.catch(() => {});
-    else await closing;
   }
 }
 

@@ -4,7 +4,7 @@ import type { TransactionResult } from '../backend/transaction.ts';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ConnectionError, TimeoutError, ValidationError } from '../coordination-error.ts';
 import { openSessionWithin, type SessionOptions } from '../session/open-session.ts';
-import { type Session, SessionLostError } from '../session/session.ts';
+import { inBackground, type Session, SessionLostError } from '../session/session.ts';
 import { EarlyPlace } from './early-place.ts';
 import { PlaceInLine, type PlaceRequest } from './place-in-line.ts';
 import { intervalWithin, type SessionHoldOptions } from './session-hold.ts';
@@ -81,7 +81,7 @@ export async function standInLine(
   for (let isAgain = false; ; isAgain = true) {
     const isEarly = !isAgain && backend.keepsOrder === true;
     const early = isEarly ? new EarlyPlace(backend, runtime, stand.place, onlyIfFree) : undefined;
-    const opening = openWithin(stand, { ttlMs, renewIntervalMs, runtime }, scope, isAgain, early);
+    const opening = openWithin(stand, { ttlMs, renewIntervalMs, runtime, what }, scope, isAgain, early);
     const session = await opening.catch(async (error: unknown) => {
       if (early?.removal !== undefined) await abandon(stand, early.removal);
       throw error;
@@ -146,7 +146,7 @@ async function waitForTurn(
 
 function tidy(stand: LineRequest, session: Session): Promise<void> {
   const { runtime, what } = stand;
-  const closing = session.close().catch((error: unknown) => {
+  const closing = session.close(inBackground).catch((error: unknown) => {
     runtime.logger.warn('the lease of an abandoned place in line is left to run out', { what, error });
   });
   return abandon(stand, closing);

@@ -1,4 +1,11 @@
-import { optionCheck, type Runtime } from '@flotilla/runtime';
+import {
+  type CloseOptions,
+  type Closing,
+  closeOptionCheck,
+  optionCheck,
+  type Runtime,
+  SingleClose,
+} from '@flotilla/runtime';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { throwIfCancelled } from '../cancellation.ts';
@@ -58,6 +65,7 @@ export function createServiceRegistry(options: ServiceRegistryOptions): ServiceR
 const call = { signal: true } as const;
 const query = { ...call, metadata: true, where: true, includeUnhealthy: true } as const;
 const checkOptionsOf = {
+  close: closeOptionCheck('services.close'),
   register: optionCheck<RegisterOptions>('services.register', { ...call, onConflict: true, check: true }),
   registration: optionCheck<ServiceRegistration>('services.register', {
     name: true,
@@ -101,15 +109,17 @@ class BackendServiceRegistry implements ServiceRegistry {
   readonly #checks: HealthChecks;
   readonly #registrations = new Set<KeptRegistration>();
   readonly #watches = new Set<FeedWatch>();
+  readonly #singleClose: SingleClose;
   #channels: Promise<ServiceChannels> | undefined;
-  #closed: Promise<void> | undefined;
 
   constructor(options: ServiceRegistryOptions) {
     const { backend, runtime, config, prober = networkProber } = options;
     this.#backend = backend;
     this.#runtime = runtime;
+    this.#singleClose = new SingleClose(runtime);
     this.#config = resolveServiceRegistryConfig(config);
-    this.#openSession = options.openSession ?? ((ttlMs, signal) => openSession(backend, { ttlMs, runtime, signal }));
+    this.#openSession =
+      options.openSession ?? ((ttlMs, signal, what) => openSession(backend, { ttlMs, runtime, signal, what }));
     this.#layout = new ServiceLayout(this.#config.keyPrefix);
     this.#store = new RecordStore(backend, this.#layout);
     this.#feeds = new FeedPool({ backend, runtime, layout: this.#layout, config: this.#config });
@@ -271,20 +281,21 @@ class BackendServiceRegistry implements ServiceRegistry {
     return (await this.#channels).open(name, strategy, options);
   }
 
-  close(): Promise<void> {
-    this.#closed ??= this.#close();
-    return this.#closed;
+  async close(options?: CloseOptions): Promise<void> {
+    checkOptionsOf.close(options);
+    await this.#singleClose.run(options, (closing) => this.#close(closing));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #close(): Promise<void> {
+  async #close(closing: Closing): Promise<void> {
     (await this.#channels)?.close();
     await Promise.all([...this.#watches].map((watch) => watch.close()));
-    await this.#checks.close();
-    await Promise.all([...this.#registrations].map((registration) => registration.close()));
+    // The report of a check that is under way ends with its registration.
+    const checks = closing.wait(this.#checks.close());
+    await Promise.all([checks, ...[...this.#registrations].map((registration) => registration.close(closing))]);
     this.#feeds.close();
   }
 
@@ -295,7 +306,7 @@ class BackendServiceRegistry implements ServiceRegistry {
   }
 
   #checkOpen(): void {
-    if (this.#closed !== undefined) throw new ClosedError('the service registry is closed');
+    if (this.#singleClose.hasBegun) throw new ClosedError('the service registry is closed');
   }
 
   #firstInfo(registration: ServiceRegistration, health: HealthStatus): ServiceInfo {

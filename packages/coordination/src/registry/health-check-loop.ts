@@ -47,6 +47,7 @@ export class HealthCheckLoop {
       try {
         await report(status);
       } catch (error) {
+        if (signal.aborted) return;
         runtime.logger.warn('reporting the result of a health check failed', { service: instance().name, error });
       }
     });

@@ -32,7 +32,7 @@ export class HealthChecks {
       check,
       instance: () => registration.info,
       initial: registration.info.health,
-      report: (health) => registration.reportHealth(health),
+      report: (health) => registration.reportHealth(health, { signal: registration.signal }),
       firstDelayMs: 0,
     });
     this.#loops.add(loop);

@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import { type CloseOptions, Closing, type Runtime } from '@flotilla/runtime';
 import type { ServiceRegistryConfig } from './config.ts';
 import type { FeedLease } from './feed-pool.ts';
 import type { HealthCheck, HealthProber } from './health-check.ts';
@@ -38,13 +38,13 @@ export class HealthMonitor implements AsyncDisposable {
     this.#follow();
   }
 
-  async close(): Promise<void> {
+  async close(options?: CloseOptions): Promise<void> {
     if (this.#closing.signal.aborted) return;
     this.#closing.abort();
     this.#unsubscribe();
-    const { feed, onEnd } = this.#options;
+    const { feed, onEnd, runtime } = this.#options;
     for (const id of this.#loops.keys()) feed.feed.setLocalHealth(id, undefined);
-    await Promise.all([...this.#loops.values()].map((loop) => loop.close()));
+    await Closing.of(runtime, options).wait(Promise.all([...this.#loops.values()].map((loop) => loop.close())));
     this.#loops.clear();
     feed.release();
     onEnd();

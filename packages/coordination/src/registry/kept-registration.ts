@@ -1,10 +1,19 @@
-import { backoffMs, Deadline, optionCheck, type Runtime } from '@flotilla/runtime';
+import {
+  backoffMs,
+  type CloseOptions,
+  Closing,
+  closeOptionCheck,
+  Deadline,
+  optionCheck,
+  type Runtime,
+} from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { throwIfCancelled } from '../cancellation.ts';
 import { withCoordinationErrors } from '../coordination-error.ts';
-import type { Session } from '../session/session.ts';
+import { sessionsOf } from '../session/backend-sessions.ts';
+import { inBackground, type Session } from '../session/session.ts';
 import type { ServiceRegistryConfig } from './config.ts';
 import type { RecordStore } from './record-store.ts';
 import type {
@@ -21,8 +30,8 @@ import { type HealthStatus, isSettled, type ServiceInfo } from './service-info.t
 import type { ServiceLayout } from './service-layout.ts';
 import { checkHealth, checkMetadata } from './service-validation.ts';
 
-/** Opens a session of the given time to live. */
-export type SessionOpener = (ttlMs: number, signal: AbortSignal | undefined) => Promise<Session>;
+/** Opens a session of the given time to live. `what` names the registration in messages. */
+export type SessionOpener = (ttlMs: number, signal: AbortSignal | undefined, what?: string) => Promise<Session>;
 
 /** The dependencies of a registration. */
 export interface KeptRegistrationOptions {
@@ -40,6 +49,7 @@ export interface KeptRegistrationOptions {
 const ownLeases = 16;
 
 const checkOptionsOf = {
+  close: closeOptionCheck('registration.close'),
   updateHealth: optionCheck<RegistrationCallOptions>('registration.updateHealth', { signal: true }),
   setDraining: optionCheck<RegistrationCallOptions>('registration.setDraining', { signal: true }),
   setMetadata: optionCheck<RegistrationCallOptions>('registration.setMetadata', { signal: true }),
@@ -50,6 +60,8 @@ export class KeptRegistration implements Registration {
   readonly #options: KeptRegistrationOptions;
   readonly #events = new Subject<RegistrationEvent>();
   readonly #closing = new AbortController();
+  /** Aborts when a close no longer waits for the mark. */
+  readonly #hurry = new AbortController();
   readonly #over = new AbortController();
   readonly #leases: bigint[] = [];
   #info: ServiceInfo;
@@ -57,7 +69,7 @@ export class KeptRegistration implements Registration {
   #revision = 0n;
   #stands = false;
   #loop: Promise<void> = Promise.resolve();
-  #closed: Promise<void> | undefined;
+  #marked: Promise<void> | undefined;
 
   constructor(options: KeptRegistrationOptions) {
     this.#options = options;
@@ -106,7 +118,7 @@ export class KeptRegistration implements Registration {
       this.#stand(result, false);
     } catch (error) {
       // Unheard: where the backend is away it takes as long as the lease, which then runs out by itself.
-      session.close().catch((reason: unknown) => this.#ignore(reason));
+      session.close(inBackground).catch((reason: unknown) => this.#ignore(reason));
       throw error;
     }
     this.#loop = this.#keep();
@@ -135,9 +147,14 @@ export class KeptRegistration implements Registration {
     await this.#modify('changing metadata', (info) => ({ ...info, metadata: { ...metadata } }), options);
   }
 
-  close(): Promise<void> {
-    this.#closed ??= this.#close();
-    return this.#closed;
+  async close(options?: CloseOptions): Promise<void> {
+    checkOptionsOf.close(options);
+    const { backend, runtime } = this.#options;
+    const closing = Closing.of(runtime, options);
+    this.#marked ??= this.#markLeaving();
+    const reason = await sessionsOf(backend, runtime).waits.wait(this.#marked, closing);
+    if (reason !== undefined) this.#hurry.abort();
+    if (this.#over.signal.reason !== 'backendClosed') await this.#session?.close(closing);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -169,7 +186,9 @@ export class KeptRegistration implements Registration {
   }
 
   async #openSession(signal: AbortSignal | undefined): Promise<Session> {
-    const session = await this.#options.openSession(this.#options.config.ttlMs, signal);
+    const { instanceId, name } = this.#target;
+    const what = `the instance ${JSON.stringify(instanceId)} of the service ${JSON.stringify(name)}`;
+    const session = await this.#options.openSession(this.#options.config.ttlMs, signal, what);
     this.#session = session;
     this.#leases.push(session.leaseId);
     if (this.#leases.length > ownLeases) this.#leases.shift();
@@ -194,7 +213,7 @@ export class KeptRegistration implements Registration {
       }
       const reason = verdict.type === 'ended' ? verdict.reason : await this.#registerAgain();
       if (reason === undefined) continue;
-      await this.#finish(reason);
+      this.#finish(reason);
       return;
     }
   }
@@ -247,7 +266,7 @@ export class KeptRegistration implements Registration {
           isOwn,
           onForeign: 'giveWay',
         });
-        if (before !== session) before?.close().catch((error: unknown) => this.#ignore(error));
+        if (before !== session) before?.close(inBackground).catch((error: unknown) => this.#ignore(error));
         if (result.type !== 'claimed') return result.type;
         this.#stand(result, true);
         return undefined;
@@ -267,7 +286,7 @@ export class KeptRegistration implements Registration {
     return 'closed';
   }
 
-  async #finish(reason: RegistrationEnd): Promise<void> {
+  #finish(reason: RegistrationEnd): void {
     this.#stands = false;
     if (reason === 'superseded' || reason === 'deregistered') {
       this.#options.runtime.logger.warn('an instance is registered no more', { service: this.#info.name, reason });
@@ -276,19 +295,23 @@ export class KeptRegistration implements Registration {
     this.#events.complete();
     this.#over.abort(reason);
     this.#options.onEnd();
-    if (reason !== 'closed') await this.#session?.close().catch((error: unknown) => this.#ignore(error));
+    if (reason !== 'closed') this.#session?.close(inBackground).catch((error: unknown) => this.#ignore(error));
   }
 
-  async #close(): Promise<void> {
+  /** Stops keeping the registration, and tells the readers of its record that it leaves on purpose. */
+  async #markLeaving(): Promise<void> {
+    const { backend, runtime, store } = this.#options;
     this.#closing.abort();
     await this.#loop;
     const session = this.#session;
-    if (session === undefined || this.#over.signal.reason === 'backendClosed') return;
-    if (session.isAlive) {
-      const leaving = this.#options.store.markLeaving(this.#target, session.leaseId);
-      await leaving.catch((error: unknown) => this.#ignore(error));
-    }
-    await session.close();
+    if (session?.isAlive !== true) return;
+    const { waits } = sessionsOf(backend, runtime);
+    const leaving = store.markLeaving({ ...this.#target, signal: this.#hurry.signal }, session.leaseId);
+    waits.follow(leaving);
+    await leaving.then(
+      () => waits.noteAnswer(),
+      (error: unknown) => this.#ignore(error),
+    );
   }
 
   /** Ignores a failed cleanup, which the expiry of the lease makes up for. */

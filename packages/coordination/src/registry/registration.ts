@@ -1,3 +1,4 @@
+import type { CloseOptions } from '@flotilla/runtime';
 import type { Observable } from 'rxjs';
 import type { KeptInstance } from './service-directory.ts';
 import type { HealthStatus, ServiceInfo } from './service-info.ts';
@@ -52,6 +53,6 @@ export interface Registration extends KeptInstance {
   setDraining(isDraining: boolean, options?: RegistrationCallOptions): Promise<void>;
   /** Replaces the metadata. */
   setMetadata(metadata: Readonly<Record<string, string>>, options?: RegistrationCallOptions): Promise<void>;
-  /** Takes the instance out, which frees its lease; idempotent. Resolves when that is done or its lease has expired. */
-  close(): Promise<void>;
+  /** Takes the instance out, which frees its lease; idempotent. Resolves when that is done or with a warning when the wait is given up. */
+  close(options?: CloseOptions): Promise<void>;
 }

@@ -1,3 +1,4 @@
+import type { CloseOptions } from '@flotilla/runtime';
 import type { LoadBalanceStrategy } from './balancer/balancing-strategy.ts';
 import type { ServiceChannel } from './balancer/service-channel.ts';
 import type {
@@ -15,7 +16,7 @@ export interface KeptInstance extends AsyncDisposable {
   /** Whether it is certainly registered now. */
   readonly isRegistered: boolean;
   /** Takes the instance out; idempotent. */
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
 }
 
 /**
@@ -32,5 +33,5 @@ export interface ServiceDirectory extends AsyncDisposable {
   /** A gRPC channel that follows the service. Resolves at once: calls wait for the first list. */
   getConnection(name: string, strategy: LoadBalanceStrategy, options?: ConnectionOptions): Promise<ServiceChannel>;
   /** Deregisters the instances that were registered here, and ends watches and channels. */
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
 }

@@ -1,3 +1,4 @@
+import type { CloseOptions } from '@flotilla/runtime';
 import type { LoadBalanceStrategy } from './balancer/balancing-strategy.ts';
 import type { ServiceChannel } from './balancer/service-channel.ts';
 import type { HealthCheck } from './health-check.ts';
@@ -80,5 +81,5 @@ export interface ServiceRegistry extends ServiceDirectory {
   /** A gRPC channel that follows the service. Resolves at once: calls wait for the first list. */
   getConnection(name: string, strategy: LoadBalanceStrategy, options?: ConnectionOptions): Promise<ServiceChannel>;
   /** Deregisters the instances that were registered here, and ends watches, monitors and channels. The backend stays open. */
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
 }

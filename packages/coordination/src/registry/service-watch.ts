@@ -1,4 +1,4 @@
-import { whenAborted } from '@flotilla/runtime';
+import { type CloseOptions, whenAborted } from '@flotilla/runtime';
 import { ClosableIterator } from '../closable-iterator.ts';
 import { callerError } from '../coordination-error.ts';
 import type { InstanceFeed } from './instance-feed.ts';
@@ -10,7 +10,7 @@ import type { ServiceList, ServiceQuery } from './service-info.ts';
  * permanent failure.
  */
 export interface ServiceWatch extends AsyncIterableIterator<ServiceList>, AsyncDisposable {
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
 }
 
 interface Reader {

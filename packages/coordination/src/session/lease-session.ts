@@ -1,6 +1,15 @@
-import { type Clock, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
+import {
+  type Clock,
+  type CloseOptions,
+  Closing,
+  closeOptionCheck,
+  type Runtime,
+  type TimerHandle,
+  untilAborted,
+} from '@flotilla/runtime';
 import type { CoordinationBackend, LeaseGrant } from '../backend/coordination-backend.ts';
 import { throwIfCancelled, unlessCancelled } from '../cancellation.ts';
+import { sessionsOf } from './backend-sessions.ts';
 import { LeaseExpiry, type Moment } from './lease-expiry.ts';
 import type { Renewal, RenewalService } from './renewal-service.ts';
 import { revokeLease } from './revoke-lease.ts';
@@ -16,7 +25,11 @@ export interface LeaseSessionOptions {
   /** When the lease was asked for. */
   readonly sentAt: Moment;
   readonly renewIntervalMs: number;
+  /** For messages: `the lock "a"`. */
+  readonly what: string;
 }
+
+const checkCloseOptions = closeOptionCheck('session.close');
 
 /** A session over a lease that was granted. */
 export class LeaseSession implements Session {
@@ -27,6 +40,7 @@ export class LeaseSession implements Session {
   readonly #clock: Clock;
   readonly #deadline = new LeaseExpiry();
   readonly #marginMs: number;
+  readonly #what: string;
   readonly #renewal: Renewal;
   readonly #controller = new AbortController();
   #timer: TimerHandle | undefined;
@@ -35,6 +49,8 @@ export class LeaseSession implements Session {
   /** When the renewal ended, by loss or by `close`. */
   #endedAtMs = 0;
   #closing: Promise<void> | undefined;
+  /** Whether a warning has said that the revocation was not waited for. */
+  #isGivenUp = false;
 
   constructor(options: LeaseSessionOptions) {
     const { backend, runtime, renewals, grant, marginMs, sentAt, renewIntervalMs } = options;
@@ -44,6 +60,8 @@ export class LeaseSession implements Session {
     this.#runtime = runtime;
     this.#clock = renewals.clock;
     this.#marginMs = marginMs;
+    this.#what = options.what;
+    sessionsOf(backend, runtime).unrevoked.add(this);
     const { leaseId, ttlMs } = grant;
     this.#deadline.set(sentAt, ttlMs - marginMs);
     const lease = { leaseId, ttlMs, deadline: this.#deadline.memory, renewIntervalMs, marginMs };
@@ -76,10 +94,18 @@ export class LeaseSession implements Session {
     await unlessCancelled(renewed, signal, 'renewing a session');
   }
 
-  async close(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
-    const { signal } = options;
+  async close(options?: CloseOptions): Promise<void> {
+    checkCloseOptions(options);
+    const { waits } = sessionsOf(this.#backend, this.#runtime);
     this.#closing ??= this.#shutDown();
-    await unlessCancelled(this.#closing, signal, 'closing a session');
+    const reason = await waits.wait(this.#closing, Closing.of(this.#runtime, options));
+    if (reason === undefined) return;
+    // A part of a larger close must not fail it.
+    if (reason === 'signal' && !(options instanceof Closing))
+      throwIfCancelled(options?.signal, `releasing ${this.#what}`);
+    if (this.#isGivenUp) return;
+    this.#isGivenUp = true;
+    await waits.warn(`the release of ${this.#what}`, reason);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -93,6 +119,7 @@ export class LeaseSession implements Session {
   #lose(error: SessionLostError): void {
     if (this.#controller.signal.aborted) return;
     this.#loss = error;
+    sessionsOf(this.#backend, this.#runtime).unrevoked.delete(this);
     this.#end(error);
   }
 
@@ -112,6 +139,10 @@ export class LeaseSession implements Session {
   async #shutDown(): Promise<void> {
     if (!this.#controller.signal.aborted) this.#end(new DOMException('the session was closed', 'AbortError'));
     const giveUpAtMs = this.#endedAtMs + this.ttlMs + this.#marginMs;
-    await revokeLease(this.#backend, this.leaseId, this.#runtime, () => giveUpAtMs - this.#clock.monotonicMs());
+    try {
+      await revokeLease(this.#backend, this.leaseId, this.#runtime, () => giveUpAtMs - this.#clock.monotonicMs());
+    } finally {
+      sessionsOf(this.#backend, this.#runtime).unrevoked.delete(this);
+    }
   }
 }

@@ -8,6 +8,7 @@ import {
   ValidationError,
   withCoordinationErrors,
 } from '../coordination-error.ts';
+import { sessionsOf } from './backend-sessions.ts';
 import { type Moment, momentOf } from './lease-expiry.ts';
 import { LeaseSession } from './lease-session.ts';
 import { RenewalService } from './renewal-service.ts';
@@ -24,6 +25,8 @@ export interface SessionOptions {
   readonly signal?: AbortSignal | undefined;
   /** The longest that the opening may take; the backend's own unless given. */
   readonly timeoutMs?: number | undefined;
+  /** What the lease holds, for messages: `the lock "a"`. */
+  readonly what?: string | undefined;
 }
 
 /** Whoever asks for a session's lease. */
@@ -72,6 +75,8 @@ async function openSessionBy(
   throwIfCancelled(signal, 'opening a session');
   const renewals = RenewalService.for(backend, runtime);
   const { grant, sentAt } = await grantLease(grantor, ttlMs, { signal, timeoutMs }, renewals.clock);
+  // Nobody would end the renewal.
+  sessionsOf(backend, runtime).closed.signal.throwIfAborted();
   const marginMs = marginOf(grant.ttlMs);
   return new LeaseSession({
     backend,
@@ -81,6 +86,7 @@ async function openSessionBy(
     marginMs,
     sentAt,
     renewIntervalMs: renewIntervalMs ?? grant.ttlMs / 3,
+    what: options.what ?? `the lease ${grant.leaseId.toString(16)}`,
   });
 }
 

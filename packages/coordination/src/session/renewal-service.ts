@@ -1,4 +1,4 @@
-import { type Clock, type Runtime, unreachable } from '@flotilla/runtime';
+import { type Clock, type Runtime, type TimerHandle, unreachable } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { SessionLostError } from './session.ts';
 import type { KeptLease, LossReason, RenewerEvent } from './worker/message.ts';
@@ -46,7 +46,8 @@ export class RenewalService {
   readonly #served = new Map<number, Served>();
   #lastSessionId = 0;
   #lastRequestId = 0;
-  #isLooking = false;
+  /** Checks the deadlines while there are leases. */
+  #looks: TimerHandle | undefined;
 
   private constructor(backend: CoordinationBackend, runtime: Runtime, spawn: typeof spawnInlineRenewer) {
     this.#runtime = runtime;
@@ -78,23 +79,24 @@ export class RenewalService {
     const served: Served = { lease, owner, requests: new Map() };
     this.#served.set(sessionId, served);
     this.#renewer.send({ type: 'keep', sessionId, ...lease });
-    this.#isLooking ||= this.#lookLater();
+    this.#looks ??= this.#runtime.timers.every(lookEveryMs, () => {
+      for (const { owner } of [...this.#served.values()]) owner.look();
+    });
     return {
       renew: () => this.#renew(sessionId, served),
       stop: () => {
-        if (this.#served.delete(sessionId)) this.#renewer.send({ type: 'forget', sessionId });
+        if (this.#forget(sessionId)) this.#renewer.send({ type: 'forget', sessionId });
       },
     };
   }
 
-  /** Schedules the next check of deadlines while there are leases. */
-  #lookLater(): boolean {
-    if (this.#served.size === 0) return false;
-    this.#runtime.timers.after(lookEveryMs, () => {
-      for (const { owner } of [...this.#served.values()]) owner.look();
-      this.#isLooking = this.#lookLater();
-    });
-    return true;
+  #forget(sessionId: number): boolean {
+    const wasServed = this.#served.delete(sessionId);
+    if (this.#served.size === 0) {
+      this.#looks?.cancel();
+      this.#looks = undefined;
+    }
+    return wasServed;
   }
 
   #renew(sessionId: number, served: Served): Promise<void> {
@@ -122,7 +124,7 @@ export class RenewalService {
         return;
       }
       case 'lost':
-        this.#served.delete(event.sessionId);
+        this.#forget(event.sessionId);
         served.owner.lost(new SessionLostError(lossMessages[event.reason]));
         return;
       default:

@@ -1,7 +1,8 @@
 import { poll, type Runtime, retryPolicies } from '@flotilla/runtime';
-import { BackendError } from '../backend/backend-error.ts';
+import { BackendError, isPassing } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { coordinationErrorOf } from '../coordination-error.ts';
+import { sessionsOf } from './backend-sessions.ts';
 
 /** The longest that one attempt may take. */
 const attemptMs = 1_000;
@@ -11,21 +12,28 @@ const attemptMs = 1_000;
  *
  * @throws {ClosedError} when the backend is closed.
  */
-export async function revokeLease(
+export function revokeLease(
   backend: CoordinationBackend,
   leaseId: bigint,
-  runtime: Pick<Runtime, 'clock' | 'timers'>,
+  runtime: Runtime,
   leftMs: () => number,
 ): Promise<void> {
-  await poll(runtime, { policy: retryPolicies.call, timeoutMs: leftMs() }, async () => {
+  const { closed, waits } = sessionsOf(backend, runtime);
+  const plan = { policy: retryPolicies.call, timeoutMs: leftMs(), signal: closed.signal };
+  const revoking = poll(runtime, plan, async () => {
     const timeoutMs = Math.min(leftMs(), attemptMs);
+    if (timeoutMs <= 0) return true;
     try {
-      if (timeoutMs > 0) await backend.revokeLease(leaseId, { timeoutMs });
+      await backend.revokeLease(leaseId, { timeoutMs });
+      waits.noteAnswer();
       return true;
     } catch (error) {
       if (!(error instanceof BackendError)) throw error;
       if (error.code === 'closed') throw coordinationErrorOf(error, 'closing a session');
+      if (!isPassing(error)) waits.noteAnswer();
       return error.code === 'leaseNotFound';
     }
   });
+  waits.follow(revoking);
+  return revoking.then(() => {});
 }

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/runtime';
+import { type CloseOptions, FlotillaError } from '@flotilla/runtime';
 
 /**
  * A lease that is kept alive for as long as its owner means to hold it. Anything attached to it (a lock, a registration) is to be trusted
@@ -23,12 +23,15 @@ export interface Session extends AsyncDisposable {
    */
   renew(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
   /**
-   * Revokes the lease, which deletes its keys; idempotent. Resolves when that is done, or when no server could be asked for a whole ttl, so
-   * that the lease runs out by itself. When `signal` aborts it rejects with a `CancelledError`, and the lease is revoked in the background;
-   * it rejects with a `ClosedError` when the backend was closed before, which leaves the lease to run out.
+   * Revokes the lease, which deletes its keys; idempotent. Resolves when that is done, or with a warning when the wait is given up, and
+   * rejects with a `CancelledError` when `signal` aborts. The lease is then revoked in the background, or runs out by itself.
+   * It rejects with a `ClosedError` when the backend was closed before, which leaves the lease to run out.
    */
-  close(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
 }
+
+/** The limits of a close that no caller waits for. It ends when the lease is revoked or has run out, and warns of nothing. */
+export const inBackground: CloseOptions = { timeoutMs: Number.POSITIVE_INFINITY };
 
 /** The lease of a session can be trusted no more. */
 export class SessionLostError extends FlotillaError {

@@ -270,12 +270,12 @@ describe('close', () => {
     expect(server.calls).toHaveLength(4);
   });
 
-  it('resolves when no server answers for so long that the lease runs out', async () => {
+  it('without a limit, resolves when no server answers for so long that the lease runs out', async () => {
     const { world, server, open, run } = build();
     const session = await open();
     await world.advance(1_000);
     server.isCut = true;
-    await run(session.close());
+    await run(session.close({ timeoutMs: Number.POSITIVE_INFINITY }));
     expect(server.holds(session.leaseId)).toBe(false);
     expect(world.nowMs).toBeLessThan(1_010 + ttlMs + marginMs + 1_000);
   });

@@ -22,7 +22,17 @@ import {
   ValidationError,
   WeightedPicker,
 } from '@flotilla/coordination/directory';
-import { createSystemRuntime, type Random, type Runtime, silentLogger } from '@flotilla/runtime';
+import {
+  type CloseOptions,
+  CloseWaits,
+  type Closing,
+  closeOptionCheck,
+  createSystemRuntime,
+  type Random,
+  type Runtime,
+  SingleClose,
+  silentLogger,
+} from '@flotilla/runtime';
 import { standardDurations } from '../durations.ts';
 import type { PeerNetwork } from '../peer/peer-network.ts';
 import { PeerClient } from '../server/peer-client.ts';
@@ -83,6 +93,8 @@ interface Chooser {
   release(): void;
 }
 
+const checkCloseOptions = closeOptionCheck('close');
+
 class HttpDiscoveryClient implements DiscoveryClient {
   readonly #options: Readonly<Record<'env' | 'zone' | 'region', string>> & { readonly renewMs: number };
   readonly #runtime: Runtime;
@@ -96,13 +108,17 @@ class HttpDiscoveryClient implements DiscoveryClient {
   /** Registrations that are on their way; `close` waits for them, so that it can cancel them. */
   readonly #opening = new Set<Promise<unknown>>();
   readonly #watches = new Set<FeedWatch>();
-  #closed: Promise<void> | undefined;
+  readonly #closeWaits: CloseWaits;
+  readonly #singleClose: SingleClose;
+  readonly #closed = new AbortController();
 
   constructor(options: DiscoveryClientOptions) {
     const { env = 'dev', zone = 'zone01', region = '', renewMs = standardDurations.renewMs } = options;
     if (options.nodes.length === 0) throw new ValidationError('nodes: name at least one node of the registry');
     this.#options = { env, zone, region, renewMs };
     this.#runtime = options.runtime ?? createSystemRuntime({ logger: silentLogger });
+    this.#closeWaits = new CloseWaits(this.#runtime);
+    this.#singleClose = new SingleClose(this.#runtime);
     this.#ownNetwork = options.network === undefined ? new PeerClient(this.#runtime) : undefined;
     this.#network = options.network ?? (this.#ownNetwork as PeerClient);
     const random = this.#runtime.random.fork('discovery client');
@@ -142,10 +158,14 @@ class HttpDiscoveryClient implements DiscoveryClient {
       runtime: this.#runtime,
       renewMs,
       onClose: () => this.#kept.delete(kept),
+      closeWaits: this.#closeWaits,
+      clientClosed: this.#closed.signal,
     });
     const opening = kept.open(signal).then(() => this.#kept.add(kept));
     this.#opening.add(opening);
     await opening.finally(() => this.#opening.delete(opening));
+    // The close has not waited for this registration.
+    if (this.#closed.signal.aborted) await kept.close();
     this.#checkOpen();
     return kept;
   }
@@ -198,22 +218,25 @@ class HttpDiscoveryClient implements DiscoveryClient {
     return this.#channels.open(name, strategy, { ...options, zone });
   }
 
-  close(): Promise<void> {
-    this.#closed ??= this.#end();
-    return this.#closed;
+  async close(options?: CloseOptions): Promise<void> {
+    checkCloseOptions(options);
+    await this.#singleClose.run(options, (closing) => this.#end(closing));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #end(): Promise<void> {
+  async #end(closing: Closing): Promise<void> {
     this.#channels.close();
     for (const watch of [...this.#watches]) await watch.close();
     for (const { release } of this.#choosers.values()) release();
     this.#feeds.close();
-    await Promise.allSettled(this.#opening);
-    await Promise.all([...this.#kept].map((kept) => kept.close()));
+    const opened = Promise.allSettled(this.#opening);
+    this.#closeWaits.follow(opened);
+    await this.#closeWaits.waitOrWarn(opened, closing, 'registrations that were under way');
+    await Promise.all([...this.#kept].map((kept) => kept.close(closing)));
+    this.#closed.abort();
     this.#ownNetwork?.close();
   }
 
@@ -240,6 +263,6 @@ class HttpDiscoveryClient implements DiscoveryClient {
   }
 
   #checkOpen(): void {
-    if (this.#closed !== undefined) throw new ClosedError('the discovery client is closed');
+    if (this.#singleClose.hasBegun) throw new ClosedError('the discovery client is closed');
   }
 }

@@ -1,6 +1,14 @@
 import { stringify } from 'node:querystring';
 import { CancelledError, type KeptInstance } from '@flotilla/coordination/directory';
-import { type Runtime, repeat, whenAborted } from '@flotilla/runtime';
+import {
+  type CloseOptions,
+  type CloseWaits,
+  Closing,
+  closeOptionCheck,
+  type Runtime,
+  repeat,
+  whenAborted,
+} from '@flotilla/runtime';
 import { type Instance, instanceStatus } from '../instance.ts';
 import type { PeerNetwork } from '../peer/peer-network.ts';
 import { resultCode } from '../wire/result-code.ts';
@@ -16,12 +24,17 @@ export interface KeptAppInstanceOptions {
   readonly runtime: Runtime;
   readonly renewMs: number;
   readonly onClose: () => void;
+  readonly closeWaits: CloseWaits;
+  /** Aborts when the client has closed, which ends a cancel that is still under way. */
+  readonly clientClosed: AbortSignal;
 }
 
 /** Nodes answer writes at once. */
 const callTimeoutMs = 3_000;
 /** The pause after all nodes have failed. */
 const pauseMs = 1_000;
+
+const checkCloseOptions = closeOptionCheck('registration.close');
 
 /** Keeps an instance registered: renews it, registers it again where it is not known, and changes nodes when one fails. */
 export class KeptAppInstance implements KeptInstance {
@@ -67,9 +80,15 @@ export class KeptAppInstance implements KeptInstance {
     void this.#keep();
   }
 
-  close(): Promise<void> {
-    this.#closed ??= this.#cancel();
-    return this.#closed;
+  async close(options?: CloseOptions): Promise<void> {
+    checkCloseOptions(options);
+    const { closeWaits, instance, runtime } = this.#options;
+    if (this.#closed === undefined) {
+      this.#closed = this.#cancel();
+      closeWaits.follow(this.#closed);
+    }
+    const what = `the cancel of the instance ${JSON.stringify(instance.hostname)} of ${JSON.stringify(instance.appid)}`;
+    await closeWaits.waitOrWarn(this.#closed, Closing.of(runtime, options), what);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -82,7 +101,8 @@ export class KeptAppInstance implements KeptInstance {
     // The cancel is sent after failed renewals too: the nodes may still list the instance.
     this.#isRegistered = false;
     try {
-      await this.#ask('cancel', this.#id, new AbortController().signal);
+      await this.#ask('cancel', this.#id, this.#options.clientClosed);
+      this.#options.closeWaits.noteAnswer();
     } catch (error) {
       const { appid, hostname } = this.#options.instance;
       this.#options.runtime.logger.warn('an instance could not be cancelled: its lease runs out', {

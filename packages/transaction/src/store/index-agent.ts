@@ -114,7 +114,7 @@ export class IndexAgent implements CatalogSource {
     if (this.#closing.signal.aborted) return;
     this.#closing.abort(new Error('the store is closed'));
     this.#timer?.cancel();
-    void this.#opened?.transactions.close();
+    void this.#opened?.transactions.close({ timeoutMs: 0 });
   }
 
   #open(): Opened {
