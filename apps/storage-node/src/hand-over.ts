@@ -1,6 +1,6 @@
 import { flotillapb } from '@flotilla/protocol';
 import type { RaftStore } from '@flotilla/raftstore';
-import { Deadline, type Runtime } from '@flotilla/runtime';
+import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { SchedulerHost } from '@flotilla/server';
 import type { ServingStore } from './store.ts';
 
@@ -22,15 +22,18 @@ export async function handOver(
   { archive, host, store }: NodeDuties,
   runtime: Runtime,
   timeoutMs: number,
+  signal?: AbortSignal,
 ): Promise<void> {
-  using deadline = new Deadline(runtime, { timeoutMs });
+  using deadline = new Deadline(runtime, { signal, timeoutMs });
   store.announceStop?.();
   // This node may be the last, or the only one.
-  await archive.finish(timeoutMs / 3);
+  await untilAborted(archive.finish(timeoutMs / 3), signal).catch(() => {});
   const leaderships = (): number =>
     store.status().filter(({ role }) => role === flotillapb.RaftRole.Leader).length + (host.member?.core ? 1 : 0);
   const before = leaderships();
-  await host.member?.handOver();
+  await host.member?.handOver(deadline.signal);
   await store.transferLeadershipAway(deadline.signal);
+  if (deadline.signal.aborted)
+    runtime.logger.warn('the stop had no time to hand over every leadership; the other nodes elect leaders');
   if (leaderships() < before) await runtime.timers.sleep(redirectingMs, deadline.signal).catch(() => {});
 }

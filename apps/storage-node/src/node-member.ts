@@ -30,7 +30,7 @@ export class NodeMember {
 
   constructor(options: NodeMemberOptions) {
     this.#options = options;
-    options.cleanup.push('the scheduler', () => options.host.close().finally(() => this.#closeEngine()));
+    options.cleanup.push('the scheduler', (hurry) => options.host.close(hurry).finally(() => this.#closeEngine()));
   }
 
   /** Opens the first member of a cluster, one that is invited, or the one that was there before. */

@@ -1,7 +1,7 @@
 import type { EngineReader } from '@flotilla/engine';
 import { isDirectoryLocked } from '@flotilla/engine';
 import type { RaftStore } from '@flotilla/raftstore';
-import type { Runtime } from '@flotilla/runtime';
+import { Closing, type Runtime } from '@flotilla/runtime';
 import type { AskedStore } from '@flotilla/scheduler-client';
 import { AccessList } from '@flotilla/security';
 import {
@@ -32,7 +32,6 @@ import { openClientPorts } from './etcd/client-ports.ts';
 import { forceNewCluster, forgetForcing } from './etcd/force-new-cluster.ts';
 import { withStandby } from './etcd/standby.ts';
 import { Founding } from './founding.ts';
-import { handOver } from './hand-over.ts';
 import { toPartError } from './healing/damage-of-error.ts';
 import { damageReportOf } from './healing/damage-report.ts';
 import { DamageWatch, type RunEnd } from './healing/damage-watch.ts';
@@ -44,6 +43,7 @@ import { resumeSettingAside } from './healing/set-aside.ts';
 import { markerPath, updateMarker } from './marker.ts';
 import { NodeConsole, overhear } from './node-console.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
+import { stopMsOf, stopNode } from './node-stop.ts';
 import type { PlaygroundLink } from './playground-link.ts';
 import { hasQueueRecords } from './queue-records.ts';
 import type { ReadinessProbe } from './readiness-probe.ts';
@@ -86,7 +86,7 @@ export interface NodeRun {
   /** Resolves when the run has to be stopped. */
   readonly ended: Promise<RunEnd>;
   /** Hands leadership over and closes everything. May be called twice. */
-  stop(): Promise<void>;
+  stop(closing?: Closing): Promise<void>;
 }
 
 /** The resources that a starting node has opened so far. */
@@ -279,7 +279,7 @@ function runOf(
   const { runtime, watch } = context;
   const localStore = createLocalStore(store, defaultServerConfig, transactions);
   const collector = createTransactionClient({ schedulerClient: link.client, runtime, localStore });
-  context.cleanup.push('the transaction client', () => collector.close());
+  context.cleanup.push('the transaction client', (signal) => collector.close({ signal }));
   registerQueueMetrics(context.registry, collector, runtime, () => hasQueueRecords(data));
   const { versionLifetimeMs = defaultStorageNodeConfig.versionLifetimeMs } = context.config;
   const collection = { client: collector, schedulerClient: link.client, defaultLifetimeMs: versionLifetimeMs, runtime };
@@ -296,26 +296,12 @@ function runOf(
     link,
     addresses: { ...addresses, scheduler: link.address },
     ended: watch.ended,
-    stop() {
-      stopping ??= stop(context, hasFailed ? undefined : store, archive);
+    stop(closing = Closing.of(runtime, undefined, stopMsOf(context.config))) {
+      if (stopping === undefined) context.probe.phase = 'stopping';
+      stopping ??= stopNode(context, hasFailed ? undefined : { archive, host: context.host, store }, closing);
       return stopping;
     },
   };
-}
-
-/**
- * Hands over first, so that the cluster need not wait for an election; a store that has failed cannot, and is not given. Then
- * closes the servers, then their dependencies.
- */
-async function stop(
-  { config, runtime, cleanup, host, probe }: StartContext & { readonly host: SchedulerHost },
-  store: RaftStore | undefined,
-  archive: ServingStore['archive'],
-): Promise<void> {
-  probe.phase = 'stopping';
-  if (store !== undefined && config.shutdownTimeoutMs > 0)
-    await handOver({ store, host, archive }, runtime, config.shutdownTimeoutMs);
-  await cleanup.run();
 }
 
 /** Resolves with the address that is served. */

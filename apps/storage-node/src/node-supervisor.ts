@@ -1,5 +1,13 @@
 import { insecureWarning, portOf } from '@flotilla/program';
-import { type Runtime, untilAborted, withSharedBeat } from '@flotilla/runtime';
+import {
+  type CloseOptions,
+  type Closing,
+  closeOptionCheck,
+  type Runtime,
+  SingleClose,
+  untilAborted,
+  withSharedBeat,
+} from '@flotilla/runtime';
 import { CertificateFiles } from '@flotilla/security';
 import { registerProcessMetrics, watchLinks } from '@flotilla/server';
 import { Registry } from 'prom-client';
@@ -10,6 +18,7 @@ import { FoundDamage } from './healing/found-damage.ts';
 import { HealingState } from './healing/healing-state.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
 import { type NodeRun, type RunOptions, startRun } from './node-run.ts';
+import { stopMsOf } from './node-stop.ts';
 import { ReadinessProbe } from './readiness-probe.ts';
 import { tlsLimitsOf } from './tls-limits.ts';
 
@@ -28,6 +37,8 @@ type SupervisorOptions = Pick<
 };
 type LastingParts = Omit<RunOptions, 'signal' | 'onWait'>;
 
+const checkCloseOptions = closeOptionCheck('close');
+
 /** Runs a node, and starts it again on the same addresses whenever damage ends a run. */
 export class NodeSupervisor {
   /** Resolves when the node cannot go on. */
@@ -36,13 +47,14 @@ export class NodeSupervisor {
   readonly #cleanup: CleanupStack;
   readonly #closing = new AbortController();
   readonly #supervising: Promise<NodeError | undefined>;
+  readonly #singleClose: SingleClose;
   #run: NodeRun;
   #isRestarting = false;
-  #closed: Promise<void> | undefined;
 
   private constructor(parts: LastingParts, run: NodeRun, cleanup: CleanupStack) {
     this.#parts = { ...parts, config: withBoundAddresses(parts.config, run) };
     this.#run = run;
+    this.#singleClose = new SingleClose(parts.runtime);
     this.#cleanup = cleanup;
     this.#supervising = this.#supervise();
     this.failed = this.#supervising.then((error) => error ?? new Promise<never>(() => {}));
@@ -87,15 +99,16 @@ export class NodeSupervisor {
   }
 
   /** Ends the run, or the restart that is under way. May be called twice. */
-  close(): Promise<void> {
-    this.#closed ??= (async () => {
+  async close(options?: CloseOptions): Promise<void> {
+    checkCloseOptions(options);
+    const close = async (closing: Closing): Promise<void> => {
       this.#closing.abort(new Error('the node is closing'));
-      await Promise.all([this.#run.stop(), this.#supervising]);
+      await Promise.all([this.#run.stop(closing), this.#supervising]);
       // A restart may have come through meanwhile.
-      await this.#run.stop();
+      await this.#run.stop(closing);
       await this.#cleanup.run();
-    })();
-    return this.#closed;
+    };
+    await this.#singleClose.run(options, close, stopMsOf(this.#parts.config));
   }
 
   /** Resolves with the failure that ends the node, or with `undefined` when the node is closed. */

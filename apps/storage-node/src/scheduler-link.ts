@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { addressList } from '@flotilla/program';
-import { poll, retryPolicies } from '@flotilla/runtime';
+import { poll, retryPolicies, untilAborted } from '@flotilla/runtime';
 import {
   type Invitation,
   MemberSchedulerClient,
@@ -107,7 +107,10 @@ export async function linkScheduler(parts: SchedulerLinkOptions): Promise<Schedu
     },
     closing.signal,
   );
-  cleanup.push('the survey of other nodes', () => survey.whenRivalsKnow().finally(() => closing.abort()));
+  cleanup.push('the survey of other nodes', async (hurry) => {
+    await untilAborted(survey.whenRivalsKnow(), hurry).catch(() => {});
+    closing.abort();
+  });
   const awaited = () => knownEndpoints(config, members).filter((each) => each !== address);
   const waitsFor = () => awaitedNodes(awaited(), survey, standing().isEmpty);
   using _wait = awaited().length === 0 ? undefined : parts.onWait?.(waitsFor);
@@ -247,7 +250,7 @@ async function serveApart(options: SchedulerLinkOptions): Promise<string | undef
     access,
     clusterAddresses,
   });
-  cleanup.push("the scheduler's server", () => server.close());
+  cleanup.push("the scheduler's server", (signal) => server.close({ signal }));
   return formatListenAddress(server.address);
 }
 

@@ -68,7 +68,7 @@ export async function startStorageNode(
     createTransactionClient: (clientOptions) => createTransactionClient({ ...clientParts, ...clientOptions }),
     readiness: () => supervisor.probe.read(),
     failed: supervisor.failed,
-    close: () => supervisor.close(),
+    close: (limits) => supervisor.close(limits),
   };
 }
 

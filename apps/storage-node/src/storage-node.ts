@@ -1,6 +1,6 @@
 import type { LocalStore, RawClient, RawClientConfig } from '@flotilla/client';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
-import type { Runtime } from '@flotilla/runtime';
+import type { CloseOptions, Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { Readiness } from '@flotilla/server';
 import type { DataOf, TransactionClient, TransactionConfig, TransactionEncoding } from '@flotilla/transaction';
@@ -56,6 +56,9 @@ export interface StorageNode {
   readiness(): Readiness;
   /** Resolves when the node cannot go on; it must be closed then. */
   readonly failed: Promise<NodeError>;
-  /** Hands leadership to other stores, answers what is pending, and lets go of ports and directories. May be called twice. */
-  close(): Promise<void>;
+  /**
+   * Hands leadership to other stores, answers what is pending, and lets go of ports and directories. May be called twice. Without
+   * `timeoutMs` it waits for other processes for `shutdownTimeoutMs` and two more seconds at most.
+   */
+  close(options?: CloseOptions): Promise<void>;
 }

@@ -265,7 +265,10 @@ async function serve(
   grpc.serveMore({ services, neighbour, protocols: [raft, createCommandProtocol({ ...common, access })] });
   if (runtime.certificates !== undefined) followUsers(parts, store);
   // Calls end before what they stand on.
-  cleanup.push('the gRPC server', () => grpc.close());
+  cleanup.push('the gRPC server', async (signal) => {
+    if ((await grpc.close({ signal })) === 'cutOff')
+      runtime.logger.warn('the stop has cut off calls that were under way');
+  });
   cleanup.push("the ports of etcd's clients", async () => parts.etcdPorts.close());
 }
 

@@ -1,4 +1,4 @@
-import { createSystemRuntime, notLoadedError, silentLogger } from '@flotilla/runtime';
+import { type CloseOptions, createSystemRuntime, notLoadedError, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver } from './database-over.ts';
@@ -53,7 +53,7 @@ export async function openNode(
   });
   if (wait.signal.aborted) await node.close();
   wait.signal.throwIfAborted();
-  const close = (): Promise<void> => node.close();
+  const close = (limits?: CloseOptions): Promise<void> => node.close(limits);
   await applyLifetime(options, node.clientParts.schedulerClient, close);
   const closeDatabase = (await archive?.startInCluster(node.clientParts, options.signal, close)) ?? close;
   // A program need not have a logger, and its calls would fail without telling why.

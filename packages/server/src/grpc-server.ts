@@ -20,10 +20,10 @@ export interface GrpcServer {
   /** Where it listens, with the real port. */
   readonly address: ListenAddress;
   /**
-   * Refuses new calls, ends endless ones, waits for the others for at most `shutdownTimeoutMs`, then cuts off what is left.
+   * Refuses new calls, ends endless ones, waits for the others for at most `shutdownTimeoutMs` or until `signal` aborts, then cuts off what is left.
    * Resolves with whether everything had ended by itself. May be called twice.
    */
-  close(): Promise<'ended' | 'cutOff'>;
+  close(options?: { readonly signal?: AbortSignal | undefined }): Promise<'ended' | 'cutOff'>;
   /** Serves more on the same port; for a server that began with `awaitsMore`, once. */
   serveMore(more: ServedOnPort): void;
 }
@@ -122,14 +122,14 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       serve(more);
       isWhole = true;
     },
-    close() {
+    close({ signal } = {}) {
       closing ??= (async () => {
         port.close();
         openings.close();
         const [, ...outcomes] = await Promise.all([
           neighbour?.close(),
-          methods.shutDown(runtime.timers),
-          ...protocols.map((protocol) => protocol.shutDown?.(config.shutdownTimeoutMs)),
+          methods.shutDown(runtime.timers, signal),
+          ...protocols.map((protocol) => protocol.shutDown?.(config.shutdownTimeoutMs, signal)),
         ]);
         return outcomes.includes('cutOff') ? 'cutOff' : 'ended';
       })();

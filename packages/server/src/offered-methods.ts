@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { descriptorBudget } from '@flotilla/rpc';
 import { answerOf, type BoundMethod, GrpcConnection, type GrpcService, handlerOverFrames } from '@flotilla/rpc/server';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, whenAborted } from '@flotilla/runtime';
 import type { Identity } from '@flotilla/security';
 import type { MethodDefinition, UntypedHandleCall } from '@grpc/grpc-js';
 import type { CallGuard, GrpcHandler, OfferedAnswer, Peer } from './access/call-guard.ts';
@@ -73,19 +73,22 @@ export class OfferedMethods {
     connection.serve(socket);
   }
 
-  /** Ends endless calls, waits for the other calls of gRPC for at most `shutdownTimeoutMs`, and cuts off what is left. */
-  shutDown(timers: Runtime['timers']): Promise<'ended' | 'cutOff'> {
+  /** Ends endless calls, waits for the other calls of gRPC for at most `shutdownTimeoutMs` or until `signal` aborts, and cuts off what is left. */
+  shutDown(timers: Runtime['timers'], signal?: AbortSignal): Promise<'ended' | 'cutOff'> {
     const connections = [...this.#connections.keys()];
     return new Promise((resolve) => {
-      const timer = timers.after(this.#config.shutdownTimeoutMs, () => {
-        resolve('cutOff');
+      const cutOff = (): void => {
+        timer.cancel();
+        resolve(connections.length === 0 ? 'ended' : 'cutOff');
         for (const connection of connections) connection.destroy();
-      });
+      };
+      const timer = timers.after(this.#config.shutdownTimeoutMs, cutOff);
       for (const service of this.#services) service.drain?.();
       void Promise.all(connections.map((connection) => connection.close())).then(() => {
         timer.cancel();
         resolve('ended');
       });
+      whenAborted(signal, cutOff);
     });
   }
 

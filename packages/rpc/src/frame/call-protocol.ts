@@ -96,12 +96,16 @@ export function createCallProtocol(options: CallProtocolOptions): PortProtocol {
   });
   return {
     ...protocol,
-    shutDown: (timeoutMs) =>
-      protocol.closeAfter(timeoutMs, (end) => {
-        isDraining = true;
-        drained = end;
-        if (underWay === 0) end();
-      }),
+    shutDown: (timeoutMs, signal) =>
+      protocol.closeAfter(
+        timeoutMs,
+        (end) => {
+          isDraining = true;
+          drained = end;
+          if (underWay === 0) end();
+        },
+        signal,
+      ),
   };
 }
 

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import { type Runtime, type TimerHandle, whenAborted } from '@flotilla/runtime';
 import type { Identity } from '@flotilla/security';
 import type { PortProtocol } from '../port/port-protocol.ts';
 import { emptyFrame, FrameReader, textFrame } from './frame.ts';
@@ -31,8 +31,8 @@ export interface FramedProtocol extends PortProtocol {
 
 /** A framed protocol that can wait for its calls. */
 export interface DrainedProtocol extends FramedProtocol {
-  /** Closes when `drain` calls back, or after `timeoutMs`. Resolves with which of the two it was. */
-  closeAfter(timeoutMs: number, drain: (end: () => void) => void): Promise<'ended' | 'cutOff'>;
+  /** Closes when `drain` calls back, or is cut off by `timeoutMs` or `signal`. Resolves with which of the two it was. */
+  closeAfter(timeoutMs: number, drain: (end: () => void) => void, signal?: AbortSignal): Promise<'ended' | 'cutOff'>;
 }
 
 /** A caller says something at least every few seconds; one that is silent for so long has gone. */
@@ -66,7 +66,7 @@ export function createFramedProtocol(options: FramedProtocolOptions): DrainedPro
       receive(socket, identity, options);
     },
     close,
-    closeAfter: (timeoutMs, drain) =>
+    closeAfter: (timeoutMs, drain, signal) =>
       new Promise((resolve) => {
         const end = (outcome: 'ended' | 'cutOff'): void => {
           timer.cancel();
@@ -75,6 +75,7 @@ export function createFramedProtocol(options: FramedProtocolOptions): DrainedPro
         };
         const timer = options.runtime.timers.after(timeoutMs, () => end('cutOff'));
         drain(() => end('ended'));
+        whenAborted(signal, () => end('cutOff'));
       }),
   };
 }

@@ -16,10 +16,10 @@ export interface PortProtocol {
   /** Takes over a connection, from its first byte on; `identity` is the client's, on a port with certificates. */
   serve(socket: Socket, identity?: Identity): void;
   /**
-   * Waits up to `timeoutMs` for calls under way, then ends every connection. Resolves with whether all calls had ended
+   * Waits for calls under way until `timeoutMs` is over or `signal` aborts, then ends every connection. Resolves with whether all calls had ended
    * by themselves.
    */
-  shutDown?(timeoutMs: number): Promise<'ended' | 'cutOff'>;
+  shutDown?(timeoutMs: number, signal?: AbortSignal): Promise<'ended' | 'cutOff'>;
 }
 
 /** The protocol that a connection's first bytes belong to; `undefined` while they fit several. */

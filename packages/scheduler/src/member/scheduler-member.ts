@@ -353,20 +353,20 @@ export class SchedulerMember {
   }
 
   /** Hands leadership over where another member can take it, and ends. The engine may be closed then. */
-  async close(): Promise<void> {
+  async close(signal?: AbortSignal): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     // Not awaited, as the core's close would: the other members may have gone already.
     void this.#core?.timestamps.release();
     await this.#endSession();
-    await this.handOver();
+    await this.handOver(signal);
     await this.#raft.stop();
     await this.#ending;
     if (this.#failure === undefined) this.#cores.complete();
   }
 
-  /** Asks another member to lead, if this one does. Resolves when that member is elected, which may need this one's vote, or is not in time. */
-  async handOver(): Promise<void> {
+  /** Asks another member to lead, if this one does. Resolves when that member is elected, which may need this one's vote, or is not in time, or when `signal` aborts. */
+  async handOver(signal?: AbortSignal): Promise<void> {
     const { progress, role } = this.#raft.status();
     const alive = progress.filter((each) => each.id !== this.#memberId && !each.isLearner && isAlive(each));
     // A member that has only just stopped still counts as alive.
@@ -374,7 +374,11 @@ export class SchedulerMember {
     const heir = alive.find(({ id }) => this.#raft.behindMsOf(id) < stuckMs) ?? alive[0];
     if (role !== 'leader' || heir === undefined) return;
     this.#transferLead(heir.id);
-    await poll(this.#options.runtime, { policy: retryPolicies.inProcess }, () => !this.#raft.isChangingLeader);
+    await poll(
+      this.#options.runtime,
+      { policy: retryPolicies.inProcess },
+      () => signal?.aborted === true || !this.#raft.isChangingLeader,
+    );
   }
 
   /** The heir gets the release of the timestamps with the log, and so gives out its own without a wait. */

@@ -162,9 +162,9 @@ export class SchedulerHost {
   }
 
   /** Ends the member. The servers of its services end before it, its engine after it. */
-  async close(): Promise<void> {
+  async close(signal?: AbortSignal): Promise<void> {
     this.#closing.abort();
-    await this.#member?.close();
+    await this.#member?.close(signal);
     this.#network?.close();
   }
 

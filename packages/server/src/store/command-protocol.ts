@@ -58,12 +58,16 @@ export function createCommandProtocol(options: CommandProtocolOptions): PortProt
   return {
     ...protocol,
     isForClients: true,
-    shutDown: (timeoutMs) =>
-      protocol.closeAfter(timeoutMs, (end) => {
-        isDraining = true;
-        drained = end;
-        if (streams.size === 0) drained();
-        for (const stream of streams) stream.drain();
-      }),
+    shutDown: (timeoutMs, signal) =>
+      protocol.closeAfter(
+        timeoutMs,
+        (end) => {
+          isDraining = true;
+          drained = end;
+          if (streams.size === 0) drained();
+          for (const stream of streams) stream.drain();
+        },
+        signal,
+      ),
   };
 }
