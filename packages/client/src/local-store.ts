@@ -11,6 +11,8 @@ export interface LocalStore {
   readonly storeId: number;
   /** Whether the store is its whole cluster. It then loses no request, so none is repeated and a write is awaited beyond its deadline. */
   readonly isAlone?: boolean | undefined;
+  /** Whether a timestamp was given to a process that is known to be dead, so that nobody need wait for what that process has begun. */
+  readonly isOfDeadProcess?: ((timestamp: bigint) => boolean) | undefined;
   /** Rises whenever the process that answers for the store may have changed, as the holder of a shared directory does. */
   readonly connectionChanges?: number | undefined;
   /**

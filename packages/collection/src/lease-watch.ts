@@ -1,5 +1,6 @@
 // The one rule by which a migration or a schema change passes to another process: its holder keeps changing a record, and a waiter takes over
 // once it has seen that record unchanged for the time of the lease, by its own monotonic clock. So no two clocks are ever compared.
+// Nobody waits for a holder that is known to be dead, as after a directory is opened alone again.
 //
 // The rule only decides when. A holder that was merely slow may go on, so each user of the rule keeps its data safe by transactions.
 import type { Runtime } from '@flotilla/runtime';

@@ -14,7 +14,7 @@ import {
   syncDirectory,
 } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { openLocalNode } from '@flotilla/server/local-node';
+import { openLocalNode, type Predecessors } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
 import type { TransactionClient } from '@flotilla/transaction';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
@@ -27,6 +27,8 @@ type Collector = Pick<TransactionClient<unknown>, 'collect'>;
 export interface LocalDatabase {
   readonly schedulerClient: SchedulerClient;
   readonly localStore: LocalStore;
+  /** Set for a directory that serves only this process. */
+  readonly sessions: Predecessors['sessions'] | undefined;
   /** Its timers do not keep the process alive. Those of a client do, while the client has a call, a watch or a lease. */
   readonly runtime: Runtime;
   /** Resolves when calls are served without a retry, or after a short time. */
@@ -49,16 +51,23 @@ export interface LocalDatabase {
   close(options?: CloseOptions): Promise<void>;
 }
 
-/** Starts a cluster of one inside this process, in a directory or in memory. A `versionLifetimeMs` becomes its scheduler's setting. */
+/**
+ * Starts a cluster of one inside this process, in a directory or in memory. A `versionLifetimeMs` becomes its scheduler's setting.
+ * With `servesOnlyThisProcess` nobody waits for what earlier such processes have left.
+ */
 export async function openLocalDatabase(
   directory: string | undefined,
   versionLifetimeMs?: number,
+  { servesOnlyThisProcess = false } = {},
 ): Promise<LocalDatabase> {
   const runtime = createSystemRuntime({ logger: silentLogger, unref: true });
   const machines = [createCoordinationMachine()];
   const storeConfig = { maxKeyBytes: maxRecordKeyBytes };
-  const node = await keepingAlive(runtime, openLocalNode({ runtime, dataDirectory: directory, machines, storeConfig }));
-  const { kvEngine, schedulerClient, store } = node;
+  const node = await keepingAlive(
+    runtime,
+    openLocalNode({ runtime, dataDirectory: directory, machines, servesOnlyThisProcess, storeConfig }),
+  );
+  const { kvEngine, predecessors, schedulerClient, store } = node;
   try {
     if (versionLifetimeMs !== undefined) await schedulerClient.changeVersionLifetime?.(versionLifetimeMs);
   } catch (error) {
@@ -78,6 +87,7 @@ export async function openLocalDatabase(
     ...calls,
     call: (path, request) => calls.call(path, request) ?? archive?.call(path) ?? withoutArchive(path),
     isAlone: true,
+    isOfDeadProcess: predecessors?.isOfDeadProcess,
   };
   const closeNode = (): Promise<void> => {
     transactions.close();
@@ -100,6 +110,7 @@ export async function openLocalDatabase(
   return {
     schedulerClient,
     localStore,
+    sessions: predecessors?.sessions,
     runtime,
     whenLeading: () => keepingAlive(runtime, awaitFirstLeaders(store, runtime.timers)),
     metrics: async () =>

@@ -5,6 +5,7 @@
 //   db/      the database, whose mark tells how far the restore has come
 //   files/   the files that were fetched from a server
 //   MOVING   exists while the database is being moved, so all files of a database in the directory are the restore's own
+
 import { existsSync } from 'node:fs';
 import { readdir, readFile, rm, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
@@ -28,6 +29,7 @@ import {
   silentLogger,
   syncDirectory,
 } from '@flotilla/runtime';
+import { sessionFileName } from '@flotilla/server/local-node';
 import { openLocalDatabase } from './local-database.ts';
 import { noteUnusedCopy, unusedCopyIn } from './unused-copy.ts';
 
@@ -49,7 +51,7 @@ export interface DirectoryOptions
 
 /** The files and folders of a database that `open` has made. The marker comes last, since it says that all others exist. */
 export const databaseNames: readonly string[] = [
-  ...['kv', 'log', 'scheduler', 'snapshots', restoreNames.unused],
+  ...['kv', 'log', 'scheduler', 'snapshots', sessionFileName, restoreNames.unused],
   ...[`${nodeFormats.markerName}.copy`, nodeFormats.markerName],
 ];
 const wantedName = 'WANTED';

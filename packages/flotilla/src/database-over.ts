@@ -1,6 +1,6 @@
 import { createRawClient, resolveRawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRoutes, prepareRoutes } from '@flotilla/client/routing';
-import { coordinatorOver } from '@flotilla/coordination';
+import { coordinatorOver, type SessionList } from '@flotilla/coordination';
 import { CloseWaits } from '@flotilla/runtime';
 import { createTransactionClient, type TransactionClient } from '@flotilla/transaction';
 import { Database, type DatabaseParts } from './database.ts';
@@ -15,6 +15,8 @@ export interface DatabasePlan {
   readonly onTransact?: ((client: TransactionClient<unknown>) => void) | undefined;
   /** The metrics of a store that no node serves. */
   readonly storeMetrics?: DatabaseParts['storeMetrics'];
+  /** The list of a directory that this process has alone. */
+  readonly sessions?: SessionList | undefined;
   /** Closes what `reach` names, after all clients. */
   readonly close: DatabaseParts['close'];
 }
@@ -22,7 +24,7 @@ export interface DatabasePlan {
 /** A database whose clients of raw keys, transactions and coordination share one cache of regions and one connection to each store. */
 export function databaseOver(
   reach: ClusterReach,
-  { close, onTransact, schedulers, storeMetrics, timeoutMs }: DatabasePlan,
+  { close, onTransact, schedulers, sessions, storeMetrics, timeoutMs }: DatabasePlan,
 ): Database {
   const { runtime, schedulerClient } = reach;
   const config = resolveRawClientConfig({ requestTimeoutMs: timeoutMs });
@@ -37,7 +39,7 @@ export function databaseOver(
       onTransact?.(client);
       return client;
     },
-    coordinate: () => coordinatorOver({ ...shared, closeWaits, schedulers, timeoutMs }),
+    coordinate: () => coordinatorOver({ ...shared, closeWaits, schedulers, sessions, timeoutMs }),
     cluster: shared,
     closeWaits,
     storeMetrics,

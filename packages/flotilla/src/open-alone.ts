@@ -1,29 +1,33 @@
+import { revokeFormerSessions } from '@flotilla/coordination';
 import { openLocalDatabase, ownerOtherThanRoot, startLocalGarbageCollection } from '@flotilla/embedded';
 import { EngineError } from '@flotilla/engine';
 import { createSystemRuntime, hasCode, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver } from './database-over.ts';
+import type { WaitLimits } from './node-wait.ts';
 import type { LifetimeOption } from './version-lifetime.ts';
 
 /** Opens a cluster of one inside this process, in a directory or in memory. */
 export async function openAlone(
   directory: string | undefined,
-  options: LifetimeOption,
+  options: LifetimeOption & WaitLimits,
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
   if (directory !== undefined) await warnOfOwner(directory);
-  const local = await openLocalDatabase(directory, options.versionLifetimeMs).catch(adviseSharing);
+  const alone = { servesOnlyThisProcess: true };
+  const local = await openLocalDatabase(directory, options.versionLifetimeMs, alone).catch(adviseSharing);
   await local.whenLeading();
   if (archive !== undefined) await local.startArchive(archive, true);
   await local.beginServing();
-  const { localStore, schedulerClient } = local;
+  const { localStore, schedulerClient, sessions } = local;
   const runtime = createSystemRuntime({ logger: silentLogger });
   let stopGarbageCollection: (() => void) | undefined;
   const reach = { runtime, schedulerClient, localStore };
-  return databaseOver(reach, {
+  const database = databaseOver(reach, {
     timeoutMs,
+    sessions,
     storeMetrics: local.metrics,
     onTransact(client) {
       stopGarbageCollection ??= startLocalGarbageCollection(
@@ -39,6 +43,10 @@ export async function openAlone(
       return local.close(closing);
     },
   });
+  if (sessions !== undefined && sessions.former.length > 0) {
+    await revokeFormerSessions(database.coordinator.backend, sessions, runtime, { signal: options.signal, timeoutMs });
+  }
+  return database;
 }
 
 async function warnOfOwner(directory: string): Promise<void> {

@@ -24,17 +24,25 @@ export function mainKeyOf(key: string): string {
   return key.startsWith(pagePrefix) ? prefixOf.lease + key.slice(pagePrefix.length, key.lastIndexOf('/')) : key;
 }
 
+/** The timestamp after which the worker of a record is named; `undefined` for a key that no worker has written. */
+export function workerNameOf(key: string): bigint | undefined {
+  const name = mainKeyOf(key).slice(prefixOf.lease.length);
+  return /^[0-9a-f]{16}$/.test(name) ? BigInt(`0x${name}`) : undefined;
+}
+
 /** When the jobs of a record may be taken by others. `leases` are all records of the queue. */
 export function endMsOf(key: string, leases: Leases): number {
   return leases.get(mainKeyOf(key))?.untilMs ?? 0;
 }
 
-/** Reads all records, or those with a longer prefix. */
+/** Reads all records, or those with a longer prefix. The time of a dead worker's lease is over. */
 export async function scanLeases(edit: QueueEdit, prefix: string = prefixOf.lease): Promise<Leases> {
   const leases: Leases = new Map();
   for await (const { key, value } of edit.records.scan({ prefix })) {
     const lease = edit.parse(key, value, isLease);
-    if (lease !== undefined) leases.set(key, withTimes(lease));
+    if (lease === undefined) continue;
+    const isCutShort = lease.untilMs > edit.nowMs && edit.isOfDeadWorker(key);
+    leases.set(key, withTimes(isCutShort ? { ...lease, untilMs: edit.nowMs } : lease));
   }
   return leases;
 }

@@ -36,6 +36,8 @@ export interface QueueCollections {
   readonly onCounted: () => void;
   /** How far a timestamp of about now is ahead of calendar time. */
   readonly leadAt: (timestamp: bigint) => number;
+  /** Whether the worker to which a record of a lease belongs is known to be dead. */
+  readonly isOfDeadWorker?: (leaseKey: string) => boolean;
 }
 
 /** The steps of one transaction in one queue. The jobs that it puts into `due/`, and its counts, are written just before the commit. */
@@ -82,6 +84,10 @@ export class QueueEdit {
   noteChoice(from: string, to: string): void {
     const { shape } = this.#collections;
     this.#tx.noteChoice({ start: shape.storedKey(prefixOf.due + from), end: shape.storedKey(prefixOf.due + to) });
+  }
+
+  isOfDeadWorker(leaseKey: string): boolean {
+    return this.#collections.isOfDeadWorker?.(leaseKey) === true;
   }
 
   /** The number of the transaction's next job. */

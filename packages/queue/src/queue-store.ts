@@ -16,6 +16,7 @@ import { type CloseOptions, CloseWaits, Closing, type Runtime, utf8TextOf } from
 import { type RetryPermit, type TimestampSource, weightOf } from '@flotilla/txn-client';
 import { queueCollectionPrefix, storedValue } from '@flotilla/txn-format';
 import type { JobOffer } from './job-offer.ts';
+import { workerNameOf } from './lease-records.ts';
 import type { QueueActivity } from './queue-activity.ts';
 import { QueueClock } from './queue-clock.ts';
 import { foldCounts } from './queue-counts.ts';
@@ -35,7 +36,8 @@ const keysPerJob = 3;
 const recordCodec = { encode: (text: string) => text, decode: (content: Buffer) => utf8TextOf(content) ?? '' };
 
 /** What the queues of one client share. */
-export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime' | 'retryQueue' | 'leaderTimestamps'> {
+export interface QueueDependencies
+  extends Pick<CollectionDependencies, 'runtime' | 'retryQueue' | 'leaderTimestamps' | 'isOfDeadProcess'> {
   readonly activity: QueueActivity;
   readonly closeWaits?: CloseWaits | undefined;
   /** Tells the lead of timestamps over the clock. Without it, they are taken to have none. */
@@ -156,6 +158,12 @@ export class QueueStore<Value> implements QueueCollections {
 
   leadAt(timestamp: bigint): number {
     return this.#deps.timestamps?.leadAt(timestamp) ?? 0;
+  }
+
+  isOfDeadWorker(leaseKey: string): boolean {
+    const { isOfDeadProcess } = this.#deps;
+    const name = isOfDeadProcess && workerNameOf(leaseKey);
+    return name !== undefined && isOfDeadProcess?.(name) === true;
   }
 
   onCounted(): void {

@@ -25,11 +25,14 @@ export class RateWindow {
     this.#edit = edit;
     this.#rate = rate;
     this.#worker = worker;
-    this.#hasCorrections = stored.some(([, , owner]) => owner === worker);
+    // The jobs of a dead worker have begun by now, or never will.
+    const haveBegun = (owner?: string): boolean =>
+      owner === worker || (typeof owner === 'string' && edit.isOfDeadWorker(owner));
+    this.#hasCorrections = stored.some(([, , owner]) => haveBegun(owner));
     this.#starts = stored
       .filter(([atMs]) => atMs + rate.perMs >= edit.nowMs)
       .map(([atMs, jobs, owner], at, all) =>
-        owner === worker ? [Math.min(atMs, edit.nowMs), jobs] : (all[at] as Starts),
+        haveBegun(owner) ? [Math.min(atMs, edit.nowMs), jobs] : (all[at] as Starts),
       );
   }
 

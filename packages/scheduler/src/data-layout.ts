@@ -28,8 +28,9 @@ import type { StateStorage } from './state-storage.ts';
  * | `j` | the members of the roster that have not started or are learners, as a JSON array |
  * | `u` | physical part, in ms, at which `t` was written; too low if a build that does not know it wrote `t` last |
  * | `h` | the leads that timestamps have had over the clock, as a JSON object |
+ * | `x` | two physical parts, in ms, between which only processes that had the database alone have got timestamps |
  *
- * Builds that do not know the last ten go on without them. What a member keeps for itself alone stands before all of these, in keys
+ * Builds that do not know the last eleven go on without them. What a member keeps for itself alone stands before all of these, in keys
  * that begin with the byte 1.
  */
 export const layoutKeys = {
@@ -39,6 +40,7 @@ export const layoutKeys = {
   timestampMark: letter('t'),
   reservationStart: letter('u'),
   leads: letter('h'),
+  aloneTicks: letter('x'),
   gcSafePoint: letter('g'),
   cluster: letter('c'),
   store: (storeId: number): Uint8Array => Buffer.concat([letter('s'), encodeNumber(storeId)]),

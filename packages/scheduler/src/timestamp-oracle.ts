@@ -1,6 +1,7 @@
 import { type LeadHistory, type schedulerpb, ticksIn } from '@flotilla/protocol';
 import type { Clock, Logger, TimerHandle, Timers } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
+import { continuedSpan, decodeSpan, encodeSpan, type TickSpan } from './alone-ticks.ts';
 import { decodeNumber, encodeNumber, layoutKeys } from './data-layout.ts';
 import type { DurableWriter } from './durable-writer.ts';
 import { LeadLog } from './lead-log.ts';
@@ -39,6 +40,7 @@ interface World {
 interface Reservation {
   readonly startMs: number;
   readonly mark: number;
+  readonly aloneTicks: TickSpan;
 }
 
 /**
@@ -64,6 +66,9 @@ export class TimestampOracle {
   readonly #userTurnsMs = new Map<string, number>();
   readonly #windowMs: number;
   readonly #leads: LeadLog;
+  readonly #former: Reservation;
+  /** Set while this oracle serves only its own process. */
+  #aloneTicks: TickSpan | undefined;
   #timeMs: number;
   /** No timestamp of a former oracle or a former cluster has a later tick. */
   #inheritedTick: number;
@@ -101,6 +106,7 @@ export class TimestampOracle {
     this.#mark = former.mark;
     this.#inheritedTick = Math.max(0, former.mark - 1);
     this.#leads = leads;
+    this.#former = former;
     // The former oracle's time had reached both. The window bounds the wait behind release 0.4, which does not record the start.
     const reachedMs = Math.max(former.startMs, clock.wallMs());
     const unusedMs = Math.max(0, Math.min(former.mark - reachedMs, windowMs));
@@ -123,12 +129,23 @@ export class TimestampOracle {
     const mark = await read(layoutKeys.timestampMark, 'the timestamp mark');
     const startMs = await read(layoutKeys.reservationStart, 'the start of the reserved timestamps');
     const leads = new LeadLog(await reader.get(layoutKeys.leads), Math.max(startMs, mark - windowMs));
-    return new TimestampOracle(writer, world, windowMs, { startMs, mark }, leads);
+    const aloneTicks = decodeSpan(await reader.get(layoutKeys.aloneTicks));
+    return new TimestampOracle(writer, world, windowMs, { startMs, mark, aloneTicks }, leads);
   }
 
   /** The leads that timestamps have had over the clock, up to the last one that was given out. */
   get leadHistory(): LeadHistory {
     return this.#leads.history;
+  }
+
+  /**
+   * Says that all timestamps of this oracle go to its own process, which has the database alone. Returns the ticks that earlier such
+   * processes have got.
+   */
+  serveAlone(): TickSpan {
+    const { aloneTicks, mark } = this.#former;
+    this.#aloneTicks = continuedSpan(aloneTicks, mark);
+    return aloneTicks;
   }
 
   /** Takes over the history of the database whose data this one has. The next reservation stores it. */
@@ -286,6 +303,7 @@ export class TimestampOracle {
       .write((batch) => {
         batch.put(layoutKeys.timestampMark, encodeNumber(mark));
         batch.put(layoutKeys.reservationStart, encodeNumber(this.#timeMs));
+        if (this.#aloneTicks) batch.put(layoutKeys.aloneTicks, encodeSpan({ ...this.#aloneTicks, until: mark }));
         const leads = this.#leads.takeChanged();
         if (leads !== undefined) batch.put(layoutKeys.leads, leads);
       })

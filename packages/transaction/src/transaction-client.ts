@@ -155,6 +155,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       retryQueue,
       activity: new QueueActivity(),
       closeWaits: transactions.closeWaits,
+      isOfDeadProcess: transactions.deps.isOfDeadProcess,
       timeoutMs: transactions.deps.config.timeoutMs,
       collection: this.collection,
       leaderTimestamps: transactions.deps.leaderTimestamps,

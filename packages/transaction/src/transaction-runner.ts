@@ -127,7 +127,8 @@ export class TransactionRunner<Data> {
     const routing = createRouting({ ...options, config: routingConfig });
     const requests = new RegionRequests(routing.caller, routing.directory);
     const timestamps = new TimestampSource(schedulerClient, runtime.timers);
-    const resolver = new LockResolver(requests, timestamps);
+    const isOfDeadProcess = (options.routes ?? options).localStore?.isOfDeadProcess;
+    const resolver = new LockResolver(requests, timestamps, isOfDeadProcess);
     const clusterVersion = new ClusterVersionTracker(
       schedulerClient,
       runtime,
@@ -156,6 +157,7 @@ export class TransactionRunner<Data> {
       timestamps,
       leaderTimestamps: new LeaderTimestamps(timestamps, clusterVersion, runtime, config.leaderTimestamps ?? true),
       isOwn: (start) => this.#hold.isFollowed(start),
+      isOfDeadProcess,
       clusterVersion,
       historyStart: historyStart(schedulerClient),
       followUse: (snapshot) => this.#hold.followUse(snapshot),

@@ -72,6 +72,8 @@ export interface ClientDependencies {
   readonly runtime: Runtime;
   /** Whether a transaction, by its start timestamp, is one of this client that has not ended. */
   readonly isOwn: (start: bigint) => boolean;
+  /** See `LocalStore.isOfDeadProcess`. */
+  readonly isOfDeadProcess?: ((timestamp: bigint) => boolean) | undefined;
   readonly clusterVersion: ClusterVersionTracker;
   /** A timestamp before which the history is certainly gone. */
   readonly historyStart: () => Promise<bigint>;

@@ -48,20 +48,24 @@ export class LockResolver {
   readonly claims: ClaimLine = new ClaimLine();
   readonly #requests: RegionRequests;
   readonly #timestamps: TimestampSource;
+  readonly #isOfDeadProcess: ((timestamp: bigint) => boolean) | undefined;
   readonly #known = new Map<bigint, { readonly transaction: string; readonly fate: TransactionFate }>();
 
-  constructor(requests: RegionRequests, timestamps: TimestampSource) {
+  constructor(requests: RegionRequests, timestamps: TimestampSource, isOfDeadProcess?: (timestamp: bigint) => boolean) {
     this.#requests = requests;
     this.#timestamps = timestamps;
+    this.#isOfDeadProcess = isOfDeadProcess;
   }
 
   /**
-   * Asks for the fate of a lock's transaction, and ends it when its client has been silent for too long. `reader` is the snapshot
+   * Asks for the fate of a lock's transaction, and ends it when its client is dead or has been silent for too long. `reader` is the snapshot
    * that the lock is in the way of; 0 for a writer.
    */
   async fateOf(lock: kvrpcpb.LockInfo, reader: bigint, time: CallTime): Promise<TransactionFate> {
     const known = this.#knownFateOf(lock);
     if (known !== undefined) return known;
+    if (this.#isOfDeadProcess?.(lock.lockVersion) === true)
+      return this.finish(lock.lockVersion, lock.primaryLock, time);
     const now = await time.timestamp(this.#timestamps);
     const question = { currentTs: now, callerStartTs: reader };
     const fate = await this.#ask(lock, { ...question, failIfNotExist: true }, time);

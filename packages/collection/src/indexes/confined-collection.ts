@@ -92,6 +92,11 @@ export class ConfinedCollection {
     return readState(await this.#deps.snapshotReader(this.#options), this.name);
   }
 
+  /** Whether the last step of a schema change was taken by a process that is known to be dead. */
+  hasDeadRunner(changedAt: SchemaState['changedAt']): boolean {
+    return changedAt !== undefined && this.#deps.isOfDeadProcess?.(changedAt) === true;
+  }
+
   /** Runs `body` in a transaction, again after a conflict. */
   transact(body: (tx: ConfinedTransaction) => Promise<void>): Promise<void> {
     const run = (tx: ClientTransaction<unknown>): Promise<void> => {

@@ -78,7 +78,7 @@ export class SchemaChangeRunner {
   /** Takes the step that follows a state which was just read. Resolves with false if there is none, or another runner is at work. */
   async advance({ catalog, change, changedAt }: SchemaState): Promise<boolean> {
     if (change === undefined) return false;
-    const hasRunOut = this.#watch.look(String(changedAt), leaseMs);
+    const hasRunOut = this.#watch.look(String(changedAt), leaseMs) || this.#collection.hasDeadRunner(changedAt);
     if (!hasRunOut && change.runner !== 0 && change.runner !== this.#id) return false;
     const [droppedId] = catalog.dropped;
     if (change.enforcedVersion !== catalog.generation) await this.#enforce(catalog.generation);

@@ -11,6 +11,7 @@ import { entryValue, maxCollectionNameLength } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';
 import type { CollectionDependencies } from '../collection-dependencies.ts';
 import { CollectionShape } from '../entries/collection-shape.ts';
+import { parseVersion } from '../entries/version.ts';
 import { withWriteFence, writeFencesOf } from '../entries/write-fence.ts';
 import { LeaseWatch, leasePollMs, renewalsPerLease } from '../lease-watch.ts';
 import { RoutedCollection } from '../routed-collection.ts';
@@ -138,6 +139,8 @@ class Migration {
   /** Takes one look at another process's lease. */
   async #hasRunOut(lease: Lease, step: number, { version }: Stored): Promise<boolean> {
     const { onProgress, signal, timeoutMs } = this.#options;
+    // The state was last written when the lease was taken.
+    if (version !== null && this.#deps.isOfDeadProcess?.(parseVersion('version', version).commit) === true) return true;
     if (this.#awaitedStep !== step) onProgress?.({ step, state: 'waiting' });
     this.#awaitedStep = step;
     const heartbeat = await this.#persist(() => this.#records.getEntry('heartbeat', { signal, timeoutMs }));

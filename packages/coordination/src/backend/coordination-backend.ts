@@ -24,6 +24,8 @@ export interface LeaseRequest {
   readonly ttlMs: number;
   /** Chosen by the backend unless given; above 0. */
   readonly leaseId?: bigint | undefined;
+  /** Says that the lease is only meant to last while this process lives. A backend that knows of the process's death may then end it early. */
+  readonly endsWithProcess?: boolean | undefined;
 }
 
 /** A lease as granted. */

@@ -49,6 +49,6 @@ export const checkRequestOf = {
   }),
   delete: optionCheck<DeleteRequest>('backend.delete', { ...keys, previous: true }),
   transact: optionCheck<TransactionRequest>('backend.transact', { compare: true, success: true, failure: true }),
-  grantLease: optionCheck<LeaseRequest>('backend.grantLease', { ttlMs: true, leaseId: true }),
+  grantLease: optionCheck<LeaseRequest>('backend.grantLease', { ttlMs: true, leaseId: true, endsWithProcess: true }),
   watch: optionCheck<WatchRequest>('backend.watch', { ...keys, startRevision: true, previous: true, ignore: true }),
 };

@@ -3,6 +3,7 @@ import type { Routes } from '@flotilla/client/routing';
 import type { CloseWaits, Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { backendOver, clusterLocation } from '../embedded/embedded-coordination.ts';
+import type { SessionList } from '../embedded/session-list.ts';
 import { resolveCoordinationConfig } from './config.ts';
 import { Coordinator } from './coordinator.ts';
 
@@ -21,6 +22,8 @@ export interface CoordinatedCluster {
   readonly timeoutMs?: number | undefined;
   /** Shared with the program's other clients, so that their closes wait for a silent cluster only once. */
   readonly closeWaits?: CloseWaits | undefined;
+  /** The list of a directory that this process has alone. */
+  readonly sessions?: SessionList | undefined;
 }
 
 /**
@@ -28,11 +31,12 @@ export interface CoordinatedCluster {
  * cluster answers.
  */
 export function coordinatorOver(cluster: CoordinatedCluster): Coordinator {
-  const { closeWaits, runtime, schedulerClient, schedulers, localStore, routes, timeoutMs } = cluster;
+  const { closeWaits, runtime, schedulerClient, schedulers, localStore, routes, sessions, timeoutMs } = cluster;
   const reach = { schedulerClient, runtime, localStore, routes };
   const backend = backendOver(reach, {
     name: schedulers === undefined ? 'inside this process' : `the cluster at ${schedulers.join(', ')}`,
     timeoutMs,
+    sessions,
     location: () =>
       schedulers === undefined ? { type: 'here' } : clusterLocation(schedulerClient.endpoints ?? schedulers, runtime),
   });

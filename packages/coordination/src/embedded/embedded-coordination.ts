@@ -7,6 +7,7 @@ import { type CoordinationMachineConfig, defaultCoordinationMachineConfig } from
 import { machineRange } from '../machine/record-key.ts';
 import { ClientChannel } from './client-channel.ts';
 import { MachineBackend, type MachineBackendOptions } from './machine-backend.ts';
+import { revokeFormerSessions } from './session-list.ts';
 
 /** Where an embedded node keeps its data: in memory, or in a directory that no other process uses meanwhile. */
 export type EmbeddedPlace = { readonly memory: true } | { readonly dataDirectory: string };
@@ -48,7 +49,8 @@ const afterLoadMs = 30_000;
 
 /**
  * Opens a cluster of one inside this process and resolves once it answers: the real store, scheduler and machine, without a
- * socket. It waits for as long as the data take to load. Closing the backend closes them.
+ * socket. It waits for as long as the data take to load. Closing the backend closes them. The sessions of a directory's earlier
+ * processes have ended by then.
  *
  * @throws {EngineError} when the directory is in use, cannot be written to or is damaged; {BackendError} as a call does.
  */
@@ -64,12 +66,13 @@ export async function openEmbeddedCoordination(options: EmbeddedCoordinationOpti
   const kind = createCoordinationMachine(machine, (load) => {
     loading = load;
   });
-  const node = await openLocalNode({ runtime, dataDirectory, machines: [kind] });
+  const node = await openLocalNode({ runtime, dataDirectory, machines: [kind], servesOnlyThisProcess: true });
+  const sessions = node.predecessors?.sessions;
   const { localStore, schedulerClient } = node;
   const name = dataDirectory === undefined ? 'embedded in memory' : `embedded in ${dataDirectory}`;
   const backend = backendOver(
     { schedulerClient, runtime, localStore: { ...localStore, isAlone: true } },
-    { name, location: { type: 'here' }, timeoutMs },
+    { name, location: { type: 'here' }, sessions, timeoutMs },
     () => node.close(),
   );
   const ping = backend.ping().catch(async (error: unknown) => {
@@ -77,7 +80,9 @@ export async function openEmbeddedCoordination(options: EmbeddedCoordinationOpti
     await loading?.catch(() => Promise.reject(error));
     await backend.ping({ timeoutMs: afterLoadMs });
   });
-  return answering(backend, ping);
+  await answering(backend, ping);
+  if (sessions !== undefined) await revokeFormerSessions(backend, sessions, runtime, { timeoutMs: afterLoadMs });
+  return backend;
 }
 
 /**

@@ -36,6 +36,7 @@ import { MachineCaller } from './machine-caller.ts';
 import type { MachineChannel } from './machine-channel.ts';
 import { MachineWatch } from './machine-watch.ts';
 import { readInPages } from './paged-range.ts';
+import type { SessionList } from './session-list.ts';
 
 /** The dependencies of a backend over a channel. */
 export interface MachineBackendOptions {
@@ -47,6 +48,8 @@ export interface MachineBackendOptions {
   readonly timeoutMs?: number | undefined;
   /** A watch that hears nothing for this long takes its connection for dead; 15,000 ms by default, three progress intervals. */
   readonly watchSilenceMs?: number | undefined;
+  /** Lists the leases with `endsWithProcess`, where this process has a directory alone. */
+  readonly sessions?: SessionList | undefined;
 }
 
 /** Implements `CoordinationBackend` over a coordination machine. Owns the channel. */
@@ -58,6 +61,7 @@ export class MachineBackend implements CoordinationBackend {
   readonly #caller: MachineCaller;
   readonly #runtime: Runtime;
   readonly #watchSilenceMs: number;
+  readonly #sessions: SessionList | undefined;
   readonly #watches = new Set<MachineWatch>();
   #isClosed = false;
 
@@ -68,6 +72,7 @@ export class MachineBackend implements CoordinationBackend {
     this.#runtime = options.runtime;
     this.#caller = new MachineCaller(channel, options.runtime, options.timeoutMs ?? 5_000);
     this.#watchSilenceMs = options.watchSilenceMs ?? 15_000;
+    this.#sessions = options.sessions;
   }
 
   get location(): BackendLocation {
@@ -102,17 +107,19 @@ export class MachineBackend implements CoordinationBackend {
   }
 
   async grantLease(request: LeaseRequest, options: CallOptions = {}): Promise<LeaseGrant> {
-    const { ttlMs, leaseId } = request;
+    const { endsWithProcess, ttlMs, leaseId } = request;
     if (!(ttlMs >= 1) || (leaseId !== undefined && leaseId <= 0n)) {
       throw new BackendError('invalidArgument', 'a lease must last at least 1 ms, and its id must be above 0');
     }
     const { clock, random } = this.#runtime;
     for (;;) {
       const grant = { TTL: BigInt(Math.ceil(ttlMs / 1_000)), ID: leaseId ?? datedLeaseId(clock.wallMs(), random) };
+      const isListed = endsWithProcess === true && this.#sessions?.add(grant.ID) === true;
       try {
         const { header, ID, TTL } = await this.#caller.command('leaseGrant', grant, options);
         return { leaseId: ID, ttlMs: Number(TTL) * 1_000, revision: header?.revision ?? 0n };
       } catch (error) {
+        if (isListed && !isBackendError(error, 'outcomeUnknown')) this.#sessions?.delete(grant.ID);
         // Two have come to the same id in the same millisecond.
         if (leaseId === undefined && isBackendError(error, 'leaseExists')) continue;
         throw error;
@@ -127,7 +134,13 @@ export class MachineBackend implements CoordinationBackend {
   }
 
   async revokeLease(leaseId: bigint, options: CallOptions = {}): Promise<void> {
-    await this.#caller.command('leaseRevoke', { ID: leaseId }, options);
+    try {
+      await this.#caller.command('leaseRevoke', { ID: leaseId }, options);
+      this.#sessions?.delete(leaseId);
+    } catch (error) {
+      if (isBackendError(error, 'leaseNotFound')) this.#sessions?.delete(leaseId);
+      throw error;
+    }
   }
 
   async leaseStatus(leaseId: bigint, options: CallOptions & { readonly keys?: boolean } = {}): Promise<LeaseStatus> {

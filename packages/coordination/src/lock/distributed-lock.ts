@@ -18,7 +18,7 @@ export interface DistributedLockOptions extends LineOptions {
 
 /** How a lock is acquired. */
 export interface AcquireOptions extends ScopeOptions {
-  /** How long the lock outlasts its holder's process, at least 1; the default of these locks unless given. */
+  /** The longest that the lock outlasts its holder's process, at least 1; the default of these locks unless given. */
   readonly ttlMs?: number | undefined;
   /** The owner of the lock: stored with the lock for people to read, and compared by `acquireReentrant`; `host:pid` unless given. */
   readonly owner?: string | undefined;

@@ -22,7 +22,7 @@ export interface Leader {
 
 /** The options of a campaign. */
 export interface CampaignOptions extends ScopeOptions {
-  /** How long the leadership outlasts its process, at least 1; the default of the election unless given. */
+  /** The longest that the leadership outlasts its process, at least 1; the default of the election unless given. */
   readonly ttlMs?: number | undefined;
 }
 

@@ -13,7 +13,7 @@ import type { HeldKey, Turn } from './stand-in-line.ts';
 
 /** How a permit is acquired. */
 export interface PermitOptions extends ScopeOptions {
-  /** How long the permit outlasts its process, at least 1; the default of the semaphore unless given. */
+  /** The longest that the permit outlasts its process, at least 1; the default of the semaphore unless given. */
   readonly ttlMs?: number | undefined;
   /** Stored with the permit, for people to read; `host:pid` unless given. */
   readonly owner?: string | undefined;

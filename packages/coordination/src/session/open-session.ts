@@ -16,7 +16,7 @@ import type { Session } from './session.ts';
 
 /** The dependencies of a session. */
 export interface SessionOptions {
-  /** How long the lease lasts unrenewed, at least 1; the server may grant more. */
+  /** How long the lease lasts unrenewed, at least 1; the server may grant more. It ends earlier if its process is known to be dead. */
   readonly ttlMs: number;
   /** From one renewal to the next: above 0 and less than what is trusted of the ttl; a third of it unless given. */
   readonly renewIntervalMs?: number | undefined;
@@ -119,7 +119,8 @@ async function grantLease(
     const sentAt = momentOf(clock);
     const options = { signal, timeoutMs: leftMs };
     try {
-      return { grant: await withCoordinationErrors(action, () => grantor.grantLease({ ttlMs }, options)), sentAt };
+      const request = { ttlMs, endsWithProcess: true };
+      return { grant: await withCoordinationErrors(action, () => grantor.grantLease(request, options)), sentAt };
     } catch (error) {
       if (!(error instanceof OutcomeUnknownError)) throw error;
       throwIfCancelled(signal, action);

@@ -5,6 +5,7 @@
 //   log/           raft logs, in segment files
 //   scheduler/     the scheduler's database
 //   snapshots/     snapshots of regions
+//   SESSIONS       the leases of a process that has the directory alone; see `session-file.ts`
 //
 // The directories of earlier versions, whose marker is COORDINATION, are taken over when they are opened.
 import { existsSync } from 'node:fs';
@@ -41,6 +42,8 @@ class UnfinishedRestoreError extends CodedError<'restoreRefused'> {
 
 /** The open databases of a directory. */
 export interface LocalDirectory {
+  /** Without symbolic links. */
+  readonly path: string;
   readonly kvEngine: Engine;
   readonly raftEngine: Engine;
   readonly schedulerEngine: Engine;
@@ -100,7 +103,7 @@ export async function openLocalDirectory(
   const formerLogs = join(path, 'raft');
   if (existsSync(formerLogs)) await rm(formerLogs, { recursive: true, force: true });
   const snapshotDirectory = join(path, 'snapshots');
-  return { kvEngine, raftEngine, schedulerEngine, snapshotDirectory, directoryFormat: { format, mark } };
+  return { path, kvEngine, raftEngine, schedulerEngine, snapshotDirectory, directoryFormat: { format, mark } };
 }
 
 async function makeDirectory(directory: string): Promise<void> {

@@ -1,4 +1,5 @@
 import { type Damage, describeDamage, type Engine, type Integrity, MemoryEngine } from '@flotilla/engine';
+import { tickOf } from '@flotilla/protocol';
 import {
   MemorySnapshotDirectory,
   openRaftStore,
@@ -14,6 +15,9 @@ import { createLocalStore, type LocalStoreCalls } from '../store/local-store.ts'
 import { damageAdvice, nameDamage } from './damaged-directory.ts';
 import { openLocalDirectory } from './local-directory.ts';
 import { noAddress, openLocalScheduler } from './local-scheduler.ts';
+import { SessionFile } from './session-file.ts';
+
+export { sessionFileName } from './session-file.ts';
 
 /** The options of a node inside this process. */
 export interface LocalNodeOptions {
@@ -22,6 +26,15 @@ export interface LocalNodeOptions {
   readonly dataDirectory?: string | undefined;
   readonly machines: readonly RegionMachineKind[];
   readonly storeConfig?: Partial<RaftStoreConfig>;
+  /** Promises that no other process is served through this node, so that whatever is begun on it dies with this process. */
+  readonly servesOnlyThisProcess?: boolean | undefined;
+}
+
+/** What has died with the earlier processes that had a directory alone, and will die with this one. */
+export interface Predecessors {
+  /** Whether such an earlier process has got this timestamp. */
+  readonly isOfDeadProcess: (timestamp: bigint) => boolean;
+  readonly sessions: Pick<SessionFile, 'add' | 'delete' | 'former'>;
 }
 
 /** A store and its scheduler in this process, without a socket: a cluster of one. */
@@ -30,6 +43,8 @@ export interface LocalNode {
   readonly kvEngine: Engine;
   readonly schedulerClient: SchedulerClient;
   readonly localStore: Required<LocalStoreCalls>;
+  /** Set for a directory with `servesOnlyThisProcess`. */
+  readonly predecessors?: Predecessors | undefined;
   /** Makes the database the successor of those that a backup came from: its timestamps go on after `timestampMs`. */
   inherit?(timestampMs: number, formerClusterIds: readonly number[]): Promise<void>;
   close(): Promise<void>;
@@ -58,14 +73,21 @@ export async function openLocalNode(options: LocalNodeOptions): Promise<LocalNod
 }
 
 async function openParts(
-  { dataDirectory, machines, runtime, storeConfig = {} }: LocalNodeOptions,
+  { dataDirectory, machines, runtime, servesOnlyThisProcess, storeConfig = {} }: LocalNodeOptions,
   closing: (() => Promise<void>)[],
   close: () => Promise<void>,
 ): Promise<LocalNode> {
   const onOpen = (part: { close(): Promise<void> }): void => void closing.push(() => part.close());
-  const { schedulerEngine, ...storage } =
+  const { path, schedulerEngine, ...storage } =
     dataDirectory === undefined ? memoryStorage(runtime) : await openLocalDirectory(dataDirectory, runtime, onOpen);
   const core = await openLocalScheduler(schedulerEngine, runtime, onOpen, dataDirectory);
+  let predecessors: Predecessors | undefined;
+  if (path !== undefined && servesOnlyThisProcess === true) {
+    const { from, until } = core.timestamps.serveAlone();
+    const sessions = await SessionFile.open(path);
+    onOpen(sessions);
+    predecessors = { sessions, isOfDeadProcess: (timestamp) => tickOf(timestamp) >= from && tickOf(timestamp) < until };
+  }
   const schedulerClient = new LocalSchedulerClient(core, runtime.timers);
   closing.push(() => schedulerClient.close());
   const store = await openRaftStore({
@@ -87,6 +109,7 @@ async function openParts(
     kvEngine: storage.kvEngine,
     schedulerClient,
     localStore: createLocalStore(store),
+    predecessors,
     inherit: (timestampMs, formerClusterIds) => core.inherit(timestampMs, { formerClusterIds, givenUpClusterIds: [] }),
     close() {
       isClosing ??= close();
@@ -109,6 +132,7 @@ function warnOfDamage(integrity: Integrity, directory: string): void {
 
 function memoryStorage({ clock }: Runtime) {
   return {
+    path: undefined,
     kvEngine: new MemoryEngine(),
     raftEngine: new MemoryEngine(),
     schedulerEngine: new MemoryEngine(),

@@ -2,7 +2,7 @@
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix, entriesPrefix, indexCatalogKey, indexJobKey, indexRowsPrefix } from '@flotilla/region';
 import { ProtocolClient, TestCluster, userOf } from '@flotilla/test-harness';
-import { clusterKeyOf, encodeTuple } from '@flotilla/transaction';
+import { clusterKeyOf, createTransactionClient, encodeTuple } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 
 type Mutation = readonly [key: Uint8Array, value: Uint8Array];
@@ -126,3 +126,16 @@ test("rows that a user has written, with an impossible or a very large owner, do
   await cluster.sleep(5_000);
   expect(await cluster.run(shop.checkIndex('n'))).toMatchObject({ indexed: 40, faults: [] });
 });
+
+test.each([true, false])(
+  'a build whose runner is known to be dead (%s) is taken over without a wait',
+  async (isDead) => {
+    await using cluster = await start();
+    await write(cluster, buildOf('shop', { runner: 7 }));
+    const localStore = { storeId: 0, call: () => undefined, isOfDeadProcess: () => isDead };
+    const client = createTransactionClient({ ...cluster.transactionClientOptions('heir'), localStore });
+    const startMs = cluster.world.nowMs;
+    await cluster.run(client.collection('shop').createIndex('n', { on: ['n'] }));
+    expect(cluster.world.nowMs - startMs < 1_000).toBe(isDead);
+  },
+);
