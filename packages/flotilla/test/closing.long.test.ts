@@ -60,3 +60,14 @@ test.each([
     warnings: [expect.stringContaining("a job of the queue 'jobs'")],
   });
 });
+
+test('a call that waits for the holder of a shared directory ends with the close', async () => {
+  const { code, left } = await run(`
+    const holder = await open(directory, { shared: true });
+    const db = await open(directory, { shared: true, hold: false });
+    await holder.close();
+    const call = db.transaction(async (tx) => tx.get('key')).catch((error) => error.code);
+    await db.close();
+    result.code = await call;`);
+  expect({ code, left }).toEqual({ code: 'closed', left: [] });
+});

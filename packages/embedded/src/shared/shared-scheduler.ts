@@ -1,3 +1,4 @@
+import { ClosedError } from '@flotilla/client';
 import type { LeadHistory } from '@flotilla/protocol';
 import { untilAborted } from '@flotilla/runtime';
 import { type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
@@ -17,7 +18,9 @@ export function schedulerOf(directory: SharedDirectory): SchedulerClient {
         return (await (signal === undefined ? answer : untilAborted(answer, signal))) as Result;
       } catch (cause) {
         if (cause instanceof SchedulerError) throw cause;
-        const code = signal?.aborted === true ? 'cancelled' : 'unavailable';
+        // Callers repeat what is unavailable, and would keep the process of a closed database alive.
+        const failure = cause instanceof ClosedError ? 'closed' : 'unavailable';
+        const code = signal?.aborted === true ? 'cancelled' : failure;
         throw new SchedulerError(code, `${call}: ${(cause as Error)?.message}`, { cause });
       }
     };
