@@ -17,13 +17,13 @@ export interface NodeDuties {
  */
 const redirectingMs = 400;
 
-/** Resolves when a node may close its ports. The scheduler goes before the regions, whose new leaders need its timestamps at once. */
+/** Resolves when a node may close its ports, with whether the time was enough. The scheduler goes before the regions, whose new leaders need its timestamps at once. */
 export async function handOver(
   { archive, host, store }: NodeDuties,
   runtime: Runtime,
   timeoutMs: number,
   signal?: AbortSignal,
-): Promise<void> {
+): Promise<boolean> {
   using deadline = new Deadline(runtime, { signal, timeoutMs });
   store.announceStop?.();
   // This node may be the last, or the only one.
@@ -33,7 +33,11 @@ export async function handOver(
   const before = leaderships();
   await host.member?.handOver(deadline.signal);
   await store.transferLeadershipAway(deadline.signal);
-  if (deadline.signal.aborted)
-    runtime.logger.warn('the stop had no time to hand over every leadership; the other nodes elect leaders');
+  const isCutShort = deadline.signal.aborted && store.status().some(hasHeirs);
   if (leaderships() < before) await runtime.timers.sleep(redirectingMs, deadline.signal).catch(() => {});
+  return !isCutShort;
+}
+
+function hasHeirs({ region, role }: flotillapb.RegionStatus): boolean {
+  return role === flotillapb.RaftRole.Leader && (region?.peers.length ?? 0) > 1;
 }

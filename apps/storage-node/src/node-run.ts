@@ -71,6 +71,7 @@ export interface RunOptions {
   readonly signal: AbortSignal;
   readonly onWait?: WaitListener | undefined;
   readonly onArchiveWarning?: ((text: string, kind: 'behind' | 'note') => void) | undefined;
+  readonly onStopWarning?: ((text: string) => void) | undefined;
   readonly probe: ReadinessProbe;
   readonly healing: HealingState;
   /** The metrics of the process, whose collection cannot be stopped and so is begun only once. */

@@ -4,6 +4,17 @@ import type { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';
 import { handOver, type NodeDuties } from './hand-over.ts';
 
+/** What a stop needs of its node. */
+interface StoppingNode {
+  readonly cleanup: CleanupStack;
+  readonly config: StorageNodeConfig;
+  readonly runtime: Runtime;
+  readonly onStopWarning?: ((text: string) => void) | undefined;
+}
+
+const handOverWarning =
+  'the node has stopped before it had handed over all regions that it led, so the other nodes have to elect leaders';
+
 /** The shares of a stop's time: the hand-over, and then the calls under way. */
 const handingOver = { reserveMs: 200, leastMs: 500 };
 const finishingCalls = { leastMs: 200 };
@@ -24,17 +35,16 @@ export function stopMsOf({ shutdownTimeoutMs }: StorageNodeConfig): number {
  * the servers, then their dependencies. The limits end the waits for other processes, and the files are closed in any case.
  */
 export async function stopNode(
-  {
-    cleanup,
-    config,
-    runtime,
-  }: { readonly cleanup: CleanupStack; readonly config: StorageNodeConfig; readonly runtime: Runtime },
+  { cleanup, config, onStopWarning, runtime }: StoppingNode,
   duties: NodeDuties | undefined,
   closing: Closing,
 ): Promise<void> {
   if (duties !== undefined && config.shutdownTimeoutMs > 0) {
     const timeoutMs = Math.min(config.shutdownTimeoutMs, closing.step(handingOver).timeoutMs);
-    await handOver(duties, runtime, timeoutMs, closing.signal);
+    if (!(await handOver(duties, runtime, timeoutMs, closing.signal))) {
+      runtime.logger.warn(handOverWarning);
+      onStopWarning?.(handOverWarning);
+    }
   }
   using deadline = closing.step(finishingCalls).deadline();
   const looks = duties && endWithoutLeaders(deadline, duties.store, runtime);

@@ -30,6 +30,7 @@ type SupervisorOptions = Pick<
   | 'withoutSchedulerPort'
   | 'onWait'
   | 'onArchiveWarning'
+  | 'onStopWarning'
   | 'holdsAllData'
   | 'forceNewCluster'
 > & {

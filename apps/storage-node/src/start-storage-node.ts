@@ -27,6 +27,8 @@ export interface StartOptions {
   readonly onWait?: WaitListener | undefined;
   /** Hears, beside the log, when the cluster's archive has fallen behind while this node writes it, and what else its operator has to know. */
   readonly onArchiveWarning?: ((text: string, kind: 'behind' | 'note') => void) | undefined;
+  /** Hears, beside the log, when a stop has had no time for the hand-over. */
+  readonly onStopWarning?: ((text: string) => void) | undefined;
   /** Where the node was started by a playground. */
   readonly playground?: PlaygroundLink | undefined;
 }

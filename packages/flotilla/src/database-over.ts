@@ -51,6 +51,7 @@ export function databaseOver(
   });
 }
 
-function warnOfClose(text: string): void {
+/** Tells what a close has given up. */
+export function warnOfClose(text: string): void {
   process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_CLOSE_INCOMPLETE' });
 }

@@ -65,7 +65,7 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
   }
 
   /** Waits for the calls under way within the limits of a database's `close`. Calls that outlast them go on until the database closes. */
-  override async close(options?: CloseOptions): Promise<void> {
+  override close(options?: CloseOptions): Promise<void> {
     checkCloseOptions(options);
     const closed = super.close();
     const shared = closeWaitsOf.get(this.#database);
@@ -77,7 +77,8 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
       );
     const what = `the calls of the Level database ${JSON.stringify(this.#collection.name)}`;
     shared.waits.follow(closed, answers);
-    await shared.waits.waitOrWarn(closed, Closing.of(shared.runtime, options), what);
+    // The order of Level's events and promises leaves no room for more promises behind `closed`.
+    return Promise.race([closed, shared.waits.waitOrWarn(closed, Closing.of(shared.runtime, options), what)]);
   }
 
   protected async _close(): Promise<void> {

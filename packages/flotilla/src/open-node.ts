@@ -1,7 +1,7 @@
 import { type CloseOptions, createSystemRuntime, notLoadedError, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
-import { databaseOver } from './database-over.ts';
+import { databaseOver, warnOfClose } from './database-over.ts';
 import { NodeWait, type WaitLimits } from './node-wait.ts';
 import { applyLifetime, type LifetimeOption } from './version-lifetime.ts';
 
@@ -47,6 +47,7 @@ export async function openNode(
     withoutSchedulerPort: true,
     signal: wait.signal,
     onWait: (waitsFor) => wait.begin(waitsFor),
+    onStopWarning: (text) => warnOfClose(`Closed ${dataDir}: ${text}`),
     onArchiveWarning: (text, kind) => {
       process.emitWarning(text, { type: 'FlotillaWarning', code: archiveWarningCodes[kind] });
     },

@@ -10,7 +10,7 @@ const attemptMs = 1_000;
 /**
  * Revokes a lease, and tries again while no server answers. `leftMs` tells when the lease will have run out by itself, which ends the tries.
  *
- * @throws {ClosedError} when the backend is closed.
+ * @throws {ClosedError} when the backend is closed, unless by its coordinator.
  */
 export function revokeLease(
   backend: CoordinationBackend,
@@ -35,5 +35,11 @@ export function revokeLease(
     }
   });
   waits.follow(revoking);
-  return revoking.then(() => {});
+  return revoking.then(
+    () => {},
+    (error: unknown) => {
+      // The coordinator that has closed the backend has said what it leaves.
+      if (!closed.signal.aborted) throw error;
+    },
+  );
 }
