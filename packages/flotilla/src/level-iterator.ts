@@ -18,13 +18,15 @@ export class LevelIterator<Owner> extends AbstractIterator<Owner, Uint8Array, Ui
   readonly #view: Promise<LevelView>;
   readonly #options: LevelIteratorOptions;
   readonly #bounds: Bounds;
+  readonly #onClose: () => void;
   #entries: AsyncGenerator<LevelEntry>;
   /** The step that failed. A generator ends after an error, which would look like the end of the range. */
   #failure: { readonly error: unknown } | undefined;
 
-  constructor(owner: Owner, options: LevelIteratorOptions, view: Promise<LevelView>) {
+  constructor(owner: Owner, options: LevelIteratorOptions, view: Promise<LevelView>, onClose: () => void) {
     super(owner, options);
     this.#view = view;
+    this.#onClose = onClose;
     this.#options = options;
     this.#bounds = boundsOf(options);
     this.#entries = this.#read(this.#bounds);
@@ -47,6 +49,7 @@ export class LevelIterator<Owner> extends AbstractIterator<Owner, Uint8Array, Ui
   }
 
   protected async _close(): Promise<void> {
+    this.#onClose();
     await this.#entries.return(undefined);
   }
 

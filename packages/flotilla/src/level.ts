@@ -50,6 +50,8 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
   readonly #snapshots = new Set<Promise<unknown>>();
   /** The calls that `close` waits for. */
   readonly #calls = new Set<Promise<unknown>>();
+  /** The open iterators, for whose reads `close` waits too. */
+  #iterators = 0;
 
   /** @throws {TransactionError} with code `invalidArgument` for what is no database, and for a name that has not 1 to 128 characters. */
   constructor(
@@ -69,7 +71,8 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
     checkCloseOptions(options);
     const closed = super.close();
     const shared = closeWaitsOf.get(this.#database);
-    if (shared === undefined) return closed;
+    // Level's own promise keeps its order among Level's events.
+    if (shared === undefined || this.#calls.size + this.#snapshots.size + this.#iterators === 0) return closed;
     const answers = (signal: AbortSignal): Promise<boolean> =>
       this.#collection.has(probedKey, { signal }).then(
         () => true,
@@ -77,8 +80,7 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
       );
     const what = `the calls of the Level database ${JSON.stringify(this.#collection.name)}`;
     shared.waits.follow(closed, answers);
-    // The order of Level's events and promises leaves no room for more promises behind `closed`.
-    return Promise.race([closed, shared.waits.waitOrWarn(closed, Closing.of(shared.runtime, options), what)]);
+    return shared.waits.waitOrWarn(closed, Closing.of(shared.runtime, options), what);
   }
 
   protected async _close(): Promise<void> {
@@ -124,7 +126,10 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
   }
 
   protected _iterator(options: LevelIteratorOptions & ReadOptions): LevelIterator<this> {
-    return new LevelIterator(this, options, options.snapshot?.view ?? this.#takeView());
+    this.#iterators += 1;
+    return new LevelIterator(this, options, options.snapshot?.view ?? this.#takeView(), () => {
+      this.#iterators -= 1;
+    });
   }
 
   protected _snapshot(options: object): AbstractSnapshot {

@@ -4,6 +4,7 @@ import { findFreePorts } from '@flotilla/test-harness';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from './databases.ts';
 
+const levelEntry = new URL('../dist/main/level.js', import.meta.url).href;
 const entry = new URL('../dist/main/index.js', import.meta.url).href;
 
 /** Runs a program that has to end by itself. `left` are the timers and sockets that would keep it alive after its last line. */
@@ -61,13 +62,19 @@ test.each([
   });
 });
 
-test('a call that waits for the holder of a shared directory ends with the close', async () => {
-  const { code, left } = await run(`
+test('calls that wait for the holder of a shared directory hold up no close, and end with the database', async () => {
+  const { code, left, warnings } = await run(`
     const holder = await open(directory, { shared: true });
     const db = await open(directory, { shared: true, hold: false });
+    const { FlotillaLevel } = await import(${JSON.stringify(levelEntry)});
+    const level = new FlotillaLevel(db, 'ships');
+    await level.open();
     await holder.close();
+    level.get('key').catch(() => {});
+    await level.close({ timeoutMs: 50 });
     const call = db.transaction(async (tx) => tx.get('key')).catch((error) => error.code);
     await db.close();
     result.code = await call;`);
   expect({ code, left }).toEqual({ code: 'closed', left: [] });
+  expect(warnings).toEqual([expect.stringContaining('the Level database "ships"')]);
 });

@@ -65,6 +65,20 @@ export const schedulingMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'served-processes-taken-for-dead',
+    description: 'the ticks of dead processes span an opening that has served other processes',
+    profile: 'scenes',
+    edits: [
+      { module: 'scheduler/alone-ticks', find: 'stored.until === mark ? stored.from : mark', replace: 'stored.from' },
+    ],
+  },
+  {
+    id: 'earlier-dead-processes-forgotten',
+    description: 'an opening alone knows only of the death of the last process before it',
+    profile: 'scenes',
+    edits: [{ module: 'scheduler/alone-ticks', find: 'stored.until === mark ? stored.from : mark', replace: 'mark' }],
+  },
+  {
     id: 'ids-from-the-last-batch',
     description: 'a restart gives out ids of the batch that was under way again',
     profile,

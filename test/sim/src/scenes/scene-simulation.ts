@@ -6,6 +6,7 @@ import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure, ViolationError } from '../violation-error.ts';
 import { abandonedBuild, lookupAcrossRegions, writerBehindSplit, writerOfFormerIndexes } from './index-scenes.ts';
 import { formerVotersCutOff } from './joint-scene.ts';
+import { openingsAloneAndServed } from './openings-scene.ts';
 import { batchBeyondAnswer, scanOverOverwrittenKey } from './read-scenes.ts';
 import { loneRelay } from './relay-scene.ts';
 import type { Scene } from './scene.ts';
@@ -20,6 +21,7 @@ export const scenes: readonly Scene[] = [
   batchBeyondAnswer,
   scanOverOverwrittenKey,
   loneRelay,
+  openingsAloneAndServed,
 ];
 
 /** The scene that a seed of the profile `scenes` plays. */
