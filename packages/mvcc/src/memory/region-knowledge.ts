@@ -101,7 +101,11 @@ export class RegionKnowledge {
     known.learning ??= this.#learn(view.regionId, known).finally(() => {
       known.learning = undefined;
     });
-    return Promise.race([known.learning, this.#timers.sleep(maxLearningMs)]);
+    const { learning } = known;
+    return new Promise<unknown>((resolve, reject) => {
+      const timer = this.#timers.after(maxLearningMs, () => resolve(undefined));
+      learning.then(resolve, reject).finally(() => timer.cancel());
+    });
   }
 
   /** Whether a commit that is computed here lies after everything that was ever read of the region. */
