@@ -1,4 +1,4 @@
-import { type CloseWaits, type Closing, defaultCloseMs, type GiveUpReason } from '@flotilla/runtime';
+import { type CloseOptions, type CloseWaits, type Closing, defaultCloseMs, type GiveUpReason } from '@flotilla/runtime';
 import { TransactionError } from '@flotilla/txn-client';
 import type { QueueWorker } from './queue-calls.ts';
 import { limits } from './queue-limits.ts';
@@ -9,6 +9,12 @@ export interface ClientWorker extends QueueWorker {
   readonly ended: Promise<void>;
   /** Makes a closed worker stop at its next failure, because the client is about to refuse all calls. Resolves when it has warned. */
   cutOff?(reason: GiveUpReason): Promise<void>;
+}
+
+/** The close of the client to which the queues belong. */
+export interface ClientClose {
+  readonly closing: Closing;
+  readonly waits: CloseWaits;
 }
 
 /** The shares of the handlers, and then of the records of their ends, in the close of a client. */
@@ -37,10 +43,14 @@ export class QueueActivity {
     void work.then(() => this.#underWay.delete(work));
   }
 
-  /** Closes the workers, and leaves time for the other steps of `closing`. Returns `undefined` if nothing is under way. */
-  close(closing: Closing, waits: CloseWaits): Promise<void> | undefined {
+  /**
+   * Closes the workers, and leaves time for the other steps of the client's close. Without one it waits for the workers' end. Returns
+   * `undefined` if nothing is under way.
+   */
+  close(client?: ClientClose): Promise<void> | undefined {
     this.#isClosed = true;
-    if (this.#underWay.size > 0) this.#closed ??= this.#close(closing, waits);
+    if (this.#underWay.size === 0) return this.#closed;
+    this.#closed ??= client ? this.#close(client) : this.#closeWorkers({ timeoutMs: limits.closingGraceMs });
     return this.#closed;
   }
 
@@ -50,12 +60,16 @@ export class QueueActivity {
     if (reason !== undefined) await Promise.all([...this.#workers].map((worker) => worker.cutOff?.(reason)));
   }
 
-  async #close(closing: Closing, waits: CloseWaits): Promise<void> {
+  async #close({ closing, waits }: ClientClose): Promise<void> {
     // A handler may never end, or may itself be waiting for the client to close.
     const handlers = closing.step(handling);
-    for (const worker of this.#workers) void worker.close(handlers);
-    const ended = Promise.all(this.#underWay);
+    const ended = this.#closeWorkers(handlers);
     waits.follow(ended);
     if ((await waits.wait(ended, handlers)) !== undefined) await waits.wait(ended, closing.step(recording));
+  }
+
+  async #closeWorkers(options: CloseOptions): Promise<void> {
+    for (const worker of this.#workers) void worker.close(options);
+    await Promise.all(this.#underWay);
   }
 }

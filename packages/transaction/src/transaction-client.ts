@@ -173,7 +173,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
   closeQueues(options?: CloseOptions): Promise<void> | undefined {
     checkCloseOptions(options);
     const { activity, runtime } = this.#queues;
-    return activity.close(Closing.of(runtime, options), this.#transactions.closeWaits);
+    return activity.close({ closing: Closing.of(runtime, options), waits: this.#transactions.closeWaits });
   }
 
   collections(options?: CollectionCallOptions): Promise<string[]> {
