@@ -1,22 +1,26 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { explore as playExploration } from '../dist/exploration.js';
+import { parseExploreOptions } from '../dist/options.js';
 import { seedsInRounds } from '../src/exploration.ts';
 import { plantedBugs } from './remembered-seeds.ts';
 
 const root = new URL('../../../', import.meta.url);
-const { scripts } = JSON.parse(readFileSync(new URL('package.json', root), 'utf8'));
 const preloading = (file: string) => ({ NODE_OPTIONS: `--import ${new URL(file, import.meta.url)}` });
 /** At its default priority, an exploration would hardly run beside the other tests. */
 const explore = 'npm run explore -- --nice 1';
 
-/** Starts what `npm run SCRIPT -- …` starts, without the build, which would replace modules under the other tests. */
+/**
+ * Starts what `npm run SCRIPT -- …` starts. It does so without the build, which would replace modules under the other tests, and without
+ * the journal, which would record the planted failures.
+ */
 function start(command: string, environment: Record<string, string> = {}) {
   const [, script = '', args = ''] = /^npm run (\S+) -- (.*)$/.exec(command) ?? [];
-  const [, entry] = scripts[script].split('run-tool.mjs @flotilla/sim ');
+  const entry = `test/sim/dist/main.js${script === 'explore' ? ' explore' : ''}`;
   const options = { cwd: fileURLToPath(root), env: { ...process.env, ...environment } };
   const child = spawn(process.execPath, `${entry} ${args}`.split(' '), options);
   onTestFinished(() => void child.kill('SIGKILL'));
@@ -53,6 +57,15 @@ it('npm run sim plays a range of seeds on two threads, and says what they reache
 });
 
 describe('npm run explore', () => {
+  it('tells the journal of a seed, unless the seed had another limit of time', async () => {
+    const told: unknown[] = [];
+    for (const more of ['--from 2', '--from 3 --seed-seconds 999']) {
+      const options = parseExploreOptions(`--profile scenes --minutes 0.00001 --jobs 1 --nice 0 ${more}`.split(' '));
+      expect(await playExploration(options, new AbortController().signal, (verdict) => told.push(verdict))).toBe(0);
+    }
+    expect(told).toEqual([{ check: 'scenes 2', failure: undefined }]);
+  });
+
   it('takes the profiles in turn until its time is over', () => {
     let left = 5;
     const tasks = [...seedsInRounds(['crash', 'life'], 7, () => --left > 0)];
