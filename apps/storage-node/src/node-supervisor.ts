@@ -9,7 +9,7 @@ import {
   withSharedBeat,
 } from '@flotilla/runtime';
 import { CertificateFiles } from '@flotilla/security';
-import { registerProcessMetrics, watchLinks } from '@flotilla/server';
+import { registerLogMetrics, registerProcessMetrics, watchLinks } from '@flotilla/server';
 import { Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';
@@ -69,6 +69,7 @@ export class NodeSupervisor {
       const { close, clusterAddresses, runtime } = watchLinks(await protect(config, withSharedBeat(world), cleanup));
       cleanup.push('the links', close);
       const processMetrics = new Registry();
+      registerLogMetrics(processMetrics, runtime.logger);
       const stopSampling = registerProcessMetrics(processMetrics, runtime);
       cleanup.push('the metrics of the process', async () => stopSampling());
       const [probe, healing] = [new ReadinessProbe(runtime.clock), new HealingState(runtime.clock)];

@@ -58,6 +58,7 @@ export { silentLogger } from './silent-logger.ts';
 export { SimulatedClock } from './simulated-clock.ts';
 export { type SimulatedRuntime, SimulatedWorld } from './simulated-world.ts';
 export { sleepOn } from './sleep.ts';
+export { StandardLog } from './standard-log.ts';
 export { createSystemRuntime, type SystemRuntimeOptions } from './system-runtime.ts';
 export { createSystemTimers } from './system-timers.ts';
 export { ThreadClock } from './thread-clock.ts';

@@ -16,4 +16,6 @@ export interface Logger {
   child(fields: LogFields): Logger;
   /** Whether a line of `level` would be written; lets hot paths skip building its fields. */
   isEnabled(level: LogLevel): boolean;
+  /** How many lines the log has dropped so far, because its output did not take them. */
+  droppedLines?(): number;
 }

@@ -1,7 +1,8 @@
 import { createRequire } from 'node:module';
-import { destination as openDestination, type Logger as Pino, pino, stdSerializers } from 'pino';
+import { type Logger as Pino, pino, stdSerializers } from 'pino';
 import { type Clock, systemClock } from './clock.ts';
 import type { LogFields, Logger, LogLevel } from './logger.ts';
+import { StandardLog } from './standard-log.ts';
 
 /** Where log lines go: anything that takes whole lines, such as a stream. */
 export interface LogDestination {
@@ -17,7 +18,7 @@ export interface PinoLoggerOptions {
   readonly pretty: boolean;
   /** Colours in pretty lines; by default not. */
   readonly color?: boolean;
-  /** By default the standard output, written synchronously, so that no line is lost when the process ends. */
+  /** By default the standard output, as a {@link StandardLog}: it never blocks, and writes its last lines when the process ends. */
   readonly destination?: LogDestination;
   /** Fields of every line; by default none. */
   readonly base?: LogFields;
@@ -31,27 +32,33 @@ export interface PinoLoggerOptions {
  * The fields `error` and `cause` are written with type, message, code, stack and causes when they hold an Error.
  */
 export function createPinoLogger(options: PinoLoggerOptions): Logger {
-  const { clock = systemClock } = options;
-  const lines = options.destination ?? openStandardOutput();
-  const logger = pino(
+  const lines = options.destination ?? StandardLog.of(1);
+  const format = options.pretty ? createPrettyFormat(options.color ?? false) : (line: string) => line;
+  const logger = createPino(options, (line) => lines.write(format(line)));
+  if (!(lines instanceof StandardLog)) return wrap(logger, () => 0);
+  let notice = '';
+  let notices: Pino | undefined;
+  lines.tellDropsBy((count) => {
+    // Whatever the level is, the log tells of its own gaps.
+    notices ??= createPino({ ...options, level: 'warn' }, (line) => {
+      notice = format(line);
+    });
+    notices.warn({ droppedLines: count }, `${count} log lines were dropped here, because the output did not take them`);
+    return notice;
+  });
+  return wrap(logger, () => lines.droppedLines);
+}
+
+function createPino({ base, clock = systemClock, level }: PinoLoggerOptions, write: (line: string) => unknown): Pino {
+  return pino(
     {
-      level: options.level,
-      base: { ...options.base },
+      level,
+      base: { ...base },
       serializers: { error: stdSerializers.err, cause: stdSerializers.err },
       timestamp: () => `,"time":${clock.wallMs()}`,
     },
-    options.pretty
-      ? createPrettyDestination(lines, options.color ?? false)
-      : { write: (line) => void lines.write(line) },
+    { write },
   );
-  return wrap(logger);
-}
-
-/** A log that nobody reads any more, as when the terminal has gone, is no reason to stop. */
-function openStandardOutput(): LogDestination {
-  const lines = openDestination({ fd: 1, sync: true });
-  lines.on('error', () => {});
-  return lines;
 }
 
 /** Loaded when asked for only: each thread would pay 12 ms for it, and most log JSON or nothing. */
@@ -59,7 +66,7 @@ function loadPretty(): typeof import('pino-pretty') {
   return createRequire(import.meta.url)('pino-pretty');
 }
 
-function createPrettyDestination(lines: LogDestination, color: boolean): { write(line: string): void } {
+function createPrettyFormat(color: boolean): (line: string) => string {
   const { prettyFactory } = loadPretty();
   const prettify = prettyFactory({
     colorize: color,
@@ -68,14 +75,10 @@ function createPrettyDestination(lines: LogDestination, color: boolean): { write
     singleLine: true,
     translateTime: 'SYS:HH:MM:ss.l',
   });
-  return {
-    write: (line) => {
-      lines.write(prettify(line) ?? line);
-    },
-  };
+  return (line) => prettify(line) ?? line;
 }
 
-function wrap(logger: Pino): Logger {
+function wrap(logger: Pino, droppedLines: () => number): Logger {
   const at = (level: LogLevel) => (message: string, fields?: LogFields) => {
     if (fields === undefined) logger[level](message);
     else logger[level](fields, message);
@@ -87,7 +90,8 @@ function wrap(logger: Pino): Logger {
     warn: at('warn'),
     error: at('error'),
     fatal: at('fatal'),
-    child: (fields) => wrap(logger.child(fields)),
+    child: (fields) => wrap(logger.child(fields), droppedLines),
+    droppedLines,
     isEnabled: (level) => logger.isLevelEnabled(level),
   };
 }

@@ -18,6 +18,7 @@ const edges = [
   'packages/runtime/src/real-timers.ts',
   'packages/runtime/src/clock.ts',
   'packages/runtime/src/durable-files.ts',
+  'packages/runtime/src/standard-log.ts',
   'packages/runtime/src/system-runtime.ts',
   'packages/runtime/src/simulated-world.ts',
   'packages/engine/src/shared-databases.ts',

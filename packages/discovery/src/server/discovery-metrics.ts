@@ -1,8 +1,9 @@
-import { Gauge, Registry } from 'prom-client';
+import type { Logger } from '@flotilla/runtime';
+import { Counter, Gauge, Registry } from 'prom-client';
 import type { DiscoveryNodeStatus } from '../node/discovery-node.ts';
 
 /** The figures of a node for Prometheus, read from its status when they are asked for. */
-export function createDiscoveryMetrics(status: () => DiscoveryNodeStatus | undefined): Registry {
+export function createDiscoveryMetrics(status: () => DiscoveryNodeStatus | undefined, logger: Logger): Registry {
   const registry = new Registry();
   const gauge = (name: string, help: string, read: (status: DiscoveryNodeStatus) => number): void => {
     new Gauge({
@@ -27,5 +28,14 @@ export function createDiscoveryMetrics(status: () => DiscoveryNodeStatus | undef
   gauge('peer_backlog', 'Changes that peers are still to hear.', ({ peers }) =>
     peers.reduce((sum, { waiting }) => sum + waiting, 0),
   );
+  new Counter({
+    name: 'flotilla_log_lines_dropped_total',
+    help: 'Log lines that were dropped because the output did not take them.',
+    registers: [registry],
+    collect() {
+      this.reset();
+      this.inc(logger.droppedLines?.() ?? 0);
+    },
+  });
   return registry;
 }

@@ -33,7 +33,7 @@ export interface SiteOptions {
 export async function createSite(options: SiteOptions): Promise<OtherRequests> {
   const { logger } = options;
   const app = fastify({ logger: false, bodyLimit: 1_024 });
-  const registry = createDiscoveryMetrics(() => options.node()?.status());
+  const registry = createDiscoveryMetrics(() => options.node()?.status(), logger);
   app.get('/livez', async (_request, reply) => reply.type('text/plain').send('ok\n'));
   app.get('/readyz', async (_request, reply) => {
     const isReady = options.node()?.status().isReadable === true;

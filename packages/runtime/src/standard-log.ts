@@ -1,0 +1,188 @@
+// A write to the standard output blocks when a pipe or a socket is full, a terminal is paused, or a file's disk hangs.
+//
+// Pipes, sockets and terminals are written at once, without blocking, so that a crash loses no line. A file has no such mode, and is
+// written by the thread pool, as is everything on Windows and in worker threads. Rejected: the thread pool for all of them, because Node
+// cannot exit while a write of the pool blocks; and a thread for the log, which an idle node would have to keep.
+import { write, writeSync } from 'node:fs';
+import { backoffMs } from './backoff.ts';
+import { processClock } from './clock.ts';
+import { hasCode } from './error-code.ts';
+import { LogBacklog } from './log-backlog.ts';
+import { realNextTick, realTimers } from './real-timers.ts';
+
+/** About 25,000 lines. */
+const maxBacklogLength = 4 * 1024 * 1024;
+/** Up to this size a pipe keeps a write apart from those of other processes. */
+const atomicWriteLength = 512;
+const poolWriteLength = 256 * 1024;
+const retryPauses = { backoffInitialMs: 5, backoffMaxMs: 1_000 };
+/** How long an exit waits for the reader: once for all lines, and once more for the last ones. */
+const exitWaitMs = 500;
+const lastLinesLength = 16 * 1024;
+const exitPauseMs = 10;
+/** A write of the thread pool that takes longer is taken to hang. */
+const hangMs = 2_000;
+
+/** What a log needs of `process.stdout`. Node has the handle for a pipe, a socket or a terminal. */
+interface StandardStream {
+  readonly isTTY?: boolean;
+  readonly _handle?: { setBlocking?(blocks: boolean): unknown } | null;
+}
+
+/** The standard output or error as a destination of log lines that never blocks its thread. Lines that cannot be written are dropped and counted. */
+export class StandardLog {
+  static readonly #logs = new Map<number, StandardLog>();
+  readonly #descriptor: number;
+  readonly #backlog = new LogBacklog(maxBacklogLength);
+  /** Where the descriptor has a mode that does not block. */
+  readonly #writeAtOnce: ((bytes: Buffer) => number) | undefined;
+  #poolWrite: { readonly sinceMs: number; readonly done: Promise<void> } | undefined;
+  #isMoveDue = false;
+  #refusals = 0;
+  #exitsAtMs: number | undefined;
+
+  private constructor(descriptor: 1 | 2) {
+    this.#descriptor = descriptor;
+    this.#writeAtOnce = writerWithoutBlocking(descriptor, descriptor === 1 ? process.stdout : process.stderr);
+    process.once('exit', () => this.#finish());
+  }
+
+  /** The one log of this thread for the standard output (1) or error (2). */
+  static of(descriptor: 1 | 2): StandardLog {
+    const log = StandardLog.#logs.get(descriptor) ?? new StandardLog(descriptor);
+    StandardLog.#logs.set(descriptor, log);
+    return log;
+  }
+
+  get droppedLines(): number {
+    return this.#backlog.dropped;
+  }
+
+  /** Whether a write of the thread pool does not return. Node then waits for that write when it exits. */
+  get hangs(): boolean {
+    return this.#poolWrite !== undefined && processClock.monotonicMs() - this.#poolWrite.sinceMs >= hangMs;
+  }
+
+  /** Sets how the line is made that tells of dropped lines. */
+  tellDropsBy(noticeOf: (count: number) => string): void {
+    this.#backlog.noticeOf = noticeOf;
+  }
+
+  write(line: string): void {
+    this.#backlog.add(line);
+    if (this.#exitsAtMs !== undefined) this.#finish();
+    else if (this.#writeAtOnce !== undefined) this.#move();
+    // The lines of one turn share a write, and keep their order if the process exits in that turn.
+    else this.#moveLater(realNextTick);
+  }
+
+  /** Resolves when the thread pool has written all lines, or hangs. An exit that does not wait for this may itself hang on a file. */
+  async settle(): Promise<void> {
+    const endMs = processClock.monotonicMs() + hangMs;
+    this.#move();
+    while (this.#poolWrite !== undefined && !this.hangs) {
+      if (processClock.monotonicMs() > endMs) this.#backlog.cutTo(lastLinesLength);
+      if (processClock.monotonicMs() > endMs + hangMs) return;
+      const { done } = this.#poolWrite;
+      await new Promise<void>((resolve) => {
+        const timer = realTimers.setTimeout(resolve, 100);
+        void done.then(() => realTimers.clearTimeout(timer)).then(resolve);
+      });
+    }
+  }
+
+  #moveLater(schedule: (callback: () => void) => void): void {
+    if (this.#isMoveDue) return;
+    this.#isMoveDue = true;
+    schedule(() => {
+      this.#isMoveDue = false;
+      this.#move();
+    });
+  }
+
+  #move(): void {
+    if (this.#writeAtOnce === undefined) this.#moveByPool();
+    else if (!this.#drain(this.#writeAtOnce)) this.#retry();
+  }
+
+  #retry(): void {
+    this.#moveLater((callback) => {
+      this.#refusals += 1;
+      realTimers.setTimeout(callback, backoffMs(this.#refusals, retryPauses)).unref();
+    });
+  }
+
+  #moveByPool(): void {
+    if (this.#poolWrite !== undefined || this.#backlog.isEmpty) return;
+    const done = new Promise<void>((resolve) => {
+      write(this.#descriptor, this.#backlog.next(poolWriteLength), (error, count) => {
+        this.#poolWrite = undefined;
+        if (this.#note(error ?? count)) this.#moveByPool();
+        else this.#retry();
+        resolve();
+      });
+    });
+    this.#poolWrite = { sinceMs: processClock.monotonicMs(), done };
+  }
+
+  /** Writes until the reader takes no more. Returns whether all is written. */
+  #drain(writeBytes: (bytes: Buffer) => number): boolean {
+    while (!this.#backlog.isEmpty) {
+      const bytes = this.#backlog.next(atomicWriteLength);
+      try {
+        if (!this.#note(writeBytes(bytes))) return false;
+      } catch (error) {
+        if (!this.#note(error as Error)) return false;
+      }
+    }
+    return true;
+  }
+
+  /** Notes the outcome of a write. Returns false if the reader has no room. */
+  #note(outcome: number | Error): boolean {
+    if (outcome === 0 || hasCode(outcome, 'EAGAIN', 'EBUSY')) return false;
+    if (typeof outcome === 'number') this.#backlog.wrote(outcome);
+    else this.#backlog.failed();
+    this.#refusals = 0;
+    return true;
+  }
+
+  /** Writes what is left while the thread exits, when no callback runs any more. */
+  #finish(): void {
+    this.#exitsAtMs ??= processClock.monotonicMs();
+    if (this.hangs) return;
+    if (this.#poolWrite !== undefined) {
+      // The pool finishes its write before the process ends. The pause lets that write come first.
+      this.#poolWrite = undefined;
+      this.#backlog.wrote(this.#backlog.next(0).length);
+      if (!this.#backlog.isEmpty) pause(exitPauseMs);
+    }
+    while (!this.#drain(this.#writeAtOnce ?? ((bytes) => writeSync(this.#descriptor, bytes)))) {
+      const waitedMs = processClock.monotonicMs() - this.#exitsAtMs;
+      if (waitedMs >= 2 * exitWaitMs) return;
+      if (waitedMs >= exitWaitMs) this.#backlog.cutTo(lastLinesLength);
+      pause(exitPauseMs);
+    }
+  }
+}
+
+/**
+ * The mode belongs to the open file, which other processes may share. Node takes a pipe or a socket out of blocking mode by itself, but
+ * a process that shares it puts the mode back when it exits or starts a child. So the mode is set before each write. A terminal gets its
+ * blocking mode back at once, since a shell may read from the same open file.
+ */
+function writerWithoutBlocking(descriptor: number, stream: StandardStream): ((bytes: Buffer) => number) | undefined {
+  if (process.platform === 'win32' || stream._handle?.setBlocking === undefined) return undefined;
+  return (bytes) => {
+    stream._handle?.setBlocking?.(false);
+    try {
+      return writeSync(descriptor, bytes);
+    } finally {
+      if (stream.isTTY === true) stream._handle?.setBlocking?.(true);
+    }
+  };
+}
+
+function pause(delayMs: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs);
+}
