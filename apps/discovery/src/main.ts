@@ -1,8 +1,9 @@
 import { createRequire } from 'node:module';
 import { hostname } from 'node:os';
-import { answerCommandLine, createProgramLogger, exitCode, showsColour, stopOnRequest } from '@flotilla/program';
-import { createSystemRuntime, type Logger } from '@flotilla/runtime';
-import { type RunningDiscovery, startDiscovery } from './discovery-process.ts';
+import { answerCommandLine, exitCode, logStopRequest, ProgramOutput, stopOnRequest } from '@flotilla/program';
+import { createSystemRuntime } from '@flotilla/runtime';
+import type { DiscoveryAppConfig } from './config.ts';
+import { startDiscovery } from './discovery-process.ts';
 import { createDiscoveryProgram } from './discovery-program.ts';
 import { startPlayground } from './playground.ts';
 import { StartError } from './start-error.ts';
@@ -33,18 +34,28 @@ async function main(): Promise<void> {
     process.stdout.write(`${JSON.stringify(config, undefined, 2)}\n`);
     return;
   }
-  const isTerminal = process.stdout.isTTY === true;
-  const logger = createProgramLogger(config, { isTerminal, showsColour: showsColour(isTerminal, process.env) });
+  await run(config, new ProgramOutput(process, config));
+}
+
+async function run(config: DiscoveryAppConfig, output: ProgramOutput): Promise<void> {
+  const { logger } = output;
+  let outcome: number = exitCode.stopped;
+  const started = startDiscovery(config, createSystemRuntime({ logger }), (error) => {
+    logger.fatal('an unforeseen failure ends the node', { error });
+    process.exit(exitCode.internal);
+  });
+  const requestStop = stopOnSignal(output, async () => {
+    await (await started.catch(() => undefined))?.close();
+    return outcome;
+  });
   try {
-    const fail = (error: unknown): void => {
-      logger.fatal('an unforeseen failure ends the node', { error });
-      process.exit(exitCode.internal);
-    };
-    stopOnSignal(await startDiscovery(config, createSystemRuntime({ logger }), fail), logger);
+    await started;
   } catch (error) {
     if (!(error instanceof StartError)) throw error;
-    process.stderr.write(`flotilla-discovery: ${error.message}\n`);
-    process.exitCode = error.exitCode;
+    if (!output.isPretty) logger.fatal(error.message, { code: error.code });
+    output.complain(`flotilla-discovery: ${error.message}\n`);
+    outcome = error.exitCode;
+    requestStop();
   }
 }
 
@@ -65,23 +76,27 @@ function runPlayground(rest: readonly string[]): void {
   });
 }
 
-function stopOnSignal(discovery: RunningDiscovery, logger: Logger): void {
+/** `close` resolves with the exit code. Returns a function that asks for a stop. */
+function stopOnSignal(output: ProgramOutput, close: () => Promise<number>): () => void {
+  const { logger } = output;
   const forced = (reason: string): void => {
     logger.warn(`stopped before the shutdown was done: ${reason}`);
     process.exit(exitCode.forced);
   };
-  stopOnRequest(process, {
+  return stopOnRequest(process, {
     timeoutMs: shutdownTimeoutMs,
     stopsWhenIdle: false,
+    output,
     onSecondSignal: (signal) => forced(`a second signal, ${signal}`),
     onSecondError: (error) => logger.fatal('a second failure during the shutdown', { error }),
     onTimeout: (delayMs) => forced(`it took more than ${delayMs} ms`),
-    stop: async ({ signal, error: failure }) => {
+    stop: async (request) => {
+      const { error: failure } = request;
       if (failure !== undefined) logger.fatal('an unforeseen failure ends the node', { error: failure });
-      else logger.info('leaving', { signal });
-      await discovery.close();
-      logger.info('stopped');
-      if (failure !== undefined) process.exit(exitCode.internal);
+      logStopRequest(logger, 'leaving', request);
+      const code = await close();
+      if (code === exitCode.stopped) logger.info('stopped');
+      await output.exit(failure === undefined ? code : exitCode.internal);
     },
   });
 }

@@ -4,7 +4,10 @@ import { isDatabaseFile } from '@flotilla/engine';
 import { keepPrivate, makeWritable, reasonOf } from '@flotilla/program';
 import { StartError } from './start-error.ts';
 
-/** The list of the other members, its copy, and what a crash leaves of writing them. */
+/** The file of the `RunRecord`. Earlier releases refuse a directory with a name that they do not know, but accept this one. */
+export const runRecordName = 'MEMBERS.running';
+
+/** The list of the other members, its copy, what a crash leaves of writing them, and the record of a run. */
 const ownFile = /^MEMBERS(\..*)?$/;
 
 /** Files that macOS and Windows put into any directory, for example when a user looks at it in the file manager. */

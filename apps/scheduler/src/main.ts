@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import { answerCommandLine, createProgramLogger, exitCode, showsColour, stopOnRequest } from '@flotilla/program';
+import { answerCommandLine, exitCode, logStopRequest, ProgramOutput, stopOnRequest } from '@flotilla/program';
 import { createSystemRuntime, type Logger } from '@flotilla/runtime';
 import { routeGrpcLogs } from '@flotilla/server';
 import type { SchedulerAppConfig } from './config.ts';
@@ -28,34 +28,34 @@ async function main(): Promise<void> {
     process.stdout.write(`${JSON.stringify(config, undefined, 2)}\n`);
     return;
   }
-  const isTerminal = process.stdout.isTTY === true;
-  const logger = createProgramLogger(config, { isTerminal, showsColour: showsColour(isTerminal, process.env) });
-  routeGrpcLogs(logger);
-  try {
-    await run(config, logger);
-  } catch (error) {
-    if (!(error instanceof StartError)) throw error;
-    if (error.code === 'internal') logger.fatal('the scheduler cannot start', { error });
-    process.stderr.write(`flotilla-scheduler: ${error.message}\n`);
-    process.exit(error.exitCode);
-  }
+  const output = new ProgramOutput(process, config);
+  routeGrpcLogs(output.logger);
+  await run(config, output);
 }
 
-async function run(config: SchedulerAppConfig, logger: Logger): Promise<void> {
+async function run(config: SchedulerAppConfig, output: ProgramOutput): Promise<void> {
+  const { logger } = output;
   const starting = new AbortController();
   const started = startSchedulerServer(config, createSystemRuntime({ logger }), starting.signal);
-  const close = async (): Promise<void> => {
+  let outcome: number = exitCode.stopped;
+  const requestStop = stopOnSignal(config, output, async () => {
     starting.abort();
     // A start that was given up, or has failed, has let go of everything itself.
-    await (await started.catch(() => undefined))?.close();
-  };
-  stopOnSignal(close, config, logger);
+    if (outcome === exitCode.stopped) await (await started.catch(() => undefined))?.close();
+    return outcome;
+  });
   try {
     const server = await started;
     announce(server, logger);
     throw await server.failed;
   } catch (error) {
-    if (!starting.signal.aborted) throw error;
+    if (starting.signal.aborted) return;
+    if (!(error instanceof StartError)) throw error;
+    if (error.code === 'internal') logger.fatal('the scheduler cannot start', { error });
+    else if (!output.isPretty) logger.fatal(error.message, { code: error.code });
+    output.complain(`flotilla-scheduler: ${error.message}\n`);
+    outcome = error.exitCode;
+    requestStop();
   }
 }
 
@@ -68,28 +68,30 @@ function announce(server: SchedulerServer, logger: Logger): void {
   else logger.info(`waiting for the first store: flotilla-node --scheduler ${server.listen}`);
 }
 
-function stopOnSignal(close: () => Promise<void>, config: SchedulerAppConfig, logger: Logger): void {
+/** `close` resolves with the exit code. Returns a function that asks for a stop. */
+function stopOnSignal(config: SchedulerAppConfig, output: ProgramOutput, close: () => Promise<number>): () => void {
+  const { logger } = output;
   const forced = (reason: string): void => {
     logger.warn(`stopped before the shutdown was done: ${reason}`);
     process.exit(exitCode.forced);
   };
-  stopOnRequest(process, {
+  return stopOnRequest(process, {
     timeoutMs: config.shutdownTimeoutMs + shutdownGraceMs,
     stopsWhenIdle: true,
+    output,
     onSecondSignal: (signal) => forced(`a second signal, ${signal}`),
     onSecondError: (error) => logger.fatal('a second failure during the shutdown', { error }),
     onTimeout: (delayMs) => forced(`it took more than ${delayMs} ms`),
-    stop: async ({ signal, error: failure }) => {
+    stop: async (request) => {
+      const { error: failure } = request;
       if (failure !== undefined) logger.fatal('an unforeseen failure ends the scheduler', { error: failure });
-      else logger.info('shutting down', { signal });
-      try {
-        await close();
-        logger.info('stopped');
-      } catch (error) {
+      logStopRequest(logger, 'shutting down', request);
+      const code = await close().catch((error: unknown) => {
         logger.error('the shutdown failed', { error });
-        process.exit(exitCode.internal);
-      }
-      if (failure !== undefined) process.exit(exitCode.internal);
+        return exitCode.internal;
+      });
+      if (code === exitCode.stopped) logger.info('stopped');
+      await output.exit(failure === undefined ? code : exitCode.internal);
     },
   });
 }

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { createMachineClient } from '@flotilla/client';
 import { followAccess, machineRange } from '@flotilla/coordination/machine';
 import { type Engine, isDirectoryLocked } from '@flotilla/engine';
-import { insecureWarning, trustedSitesOf } from '@flotilla/program';
+import { insecureWarning, RunRecord, trustedSitesOf } from '@flotilla/program';
 import type { Runtime } from '@flotilla/runtime';
 import { hostOf } from '@flotilla/runtime';
 import {
@@ -24,6 +24,7 @@ import {
   type GrpcServerOptions,
   RememberedMembers,
   registerLinkMetrics,
+  registerLogMetrics,
   registerRenewalCount,
   renewMember,
   resolveServerConfig,
@@ -36,7 +37,7 @@ import {
   watchLinks,
 } from '@flotilla/server';
 import type { SchedulerAppConfig } from './config.ts';
-import { openDataDirectory } from './data-directory.ts';
+import { openDataDirectory, runRecordName } from './data-directory.ts';
 import { MemberDamage, whenDamaged } from './member-damage.ts';
 import { directoryInUse, StartError, toStartError } from './start-error.ts';
 
@@ -86,13 +87,7 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
       throw MemberDamage.of(doing, error) ?? toStartError(doing, error);
     }
   };
-  const certified = await attempt('cannot use the certificates', async () => {
-    if (config.insecure) world.logger.warn(insecureWarning);
-    if (config.certs === undefined) return world;
-    const certificates = await CertificateFiles.open({ directory: config.certs, name: 'node' }, world);
-    opened.push({ close: async () => certificates.close() });
-    return { ...world, certificates };
-  });
+  const certified = await attempt('cannot use the certificates', () => protect(config, world, opened));
   const links = watchLinks(certified);
   opened.push(links);
   const { clusterAddresses, runtime } = links;
@@ -101,7 +96,8 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
   const members = await inDirectory(() => RememberedMembers.open(join(dataDir, 'MEMBERS'), runtime));
   const endpoints = [...(config.join === undefined ? [] : [config.join]), ...members.record.addresses];
   const database: { engine?: Engine } = {};
-  opened.push({ close: async () => database.engine?.close() });
+  const record = new RunRecord(join(dataDir, runRecordName), runtime);
+  opened.push(record, { close: async () => database.engine?.close() });
   if (damage !== undefined) await inDirectory(async () => admit(damage, { config, endpoints, members, runtime }));
   // Ports come before the database, whose opening converts an earlier format. A second process on the directory finds them taken.
   const serve = <T>(doing: string, task: () => Promise<T>): Promise<T> =>
@@ -116,6 +112,7 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
   const host: SchedulerHost = new SchedulerHost(contextOf(metrics, runtime));
   opened.push(host);
   registerLinkMetrics(metrics.registry, runtime.links);
+  registerLogMetrics(metrics.registry, runtime.logger);
   clusterAddresses.add({ known: () => members.addressesBeside(host) });
   const grpc = await serve('cannot serve gRPC', () => serveGrpc(host, config, { access, clusterAddresses, runtime }));
   opened.push(grpc);
@@ -137,6 +134,7 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
     return openMemberDatabase({ path: dataDir, exclusive: true, writeBufferBytes }, runtime);
   });
   database.engine = engine;
+  await record.begin();
   opened.push(surveyOthers(host, way));
   const member = await inDirectory(() => openMember(host, { ...way, engine, config }));
   opened.push({ close: members.follow(host) });
@@ -152,6 +150,19 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
     damaged: whenDamaged(member, engine),
     close,
   };
+}
+
+/** The runtime with the scheduler's certificates, if it has any. */
+async function protect(
+  config: SchedulerAppConfig,
+  world: Runtime,
+  opened: { close(): Promise<unknown> }[],
+): Promise<Runtime> {
+  if (config.insecure) world.logger.warn(insecureWarning);
+  if (config.certs === undefined) return world;
+  const certificates = await CertificateFiles.open({ directory: config.certs, name: 'node' }, world);
+  opened.push({ close: async () => certificates.close() });
+  return { ...world, certificates };
 }
 
 interface MemberParts {

@@ -33,12 +33,15 @@ describe('a scheduler process', () => {
     first.child.kill(signal);
     expect((await first.ended).code).toBe(signal === 'SIGKILL' ? null : 0);
 
-    const again = await connect((await startScheduler(dataDir).serving).listen);
+    const second = startScheduler(dataDir);
+    const again = await connect((await second.serving).listen);
     expect(again.clusterId).toBe(client.clusterId);
     expect(await again.bootstrap(store, region)).toBe('alreadyBootstrapped');
     expect((await again.getAllStores()).map(({ id }) => id)).toEqual([1, 9]);
     expect((await again.getRegion(new Uint8Array([7])))?.region.id).toBe(2);
     expect(ids).not.toContain(await again.allocId());
+    second.child.kill('SIGTERM');
+    expect((await second.ended).stdout.includes('did not shut down')).toBe(signal === 'SIGKILL');
   });
 
   test('starts in a directory into which a file manager has put its files', async () => {

@@ -17,6 +17,7 @@ import { NodeError } from './node-error.ts';
  * snapshots/   snapshots of regions, being sent and received
  * scheduler/   the database of the scheduler's member, where one runs inside the node
  * MEMBERS      where the other members of the scheduler are; MEMBERS.copy is the same
+ * RUNNING      a process has the databases open, or has ended without closing them
  * FORCED       the last start had etcd's --force-new-cluster
  * history/     what the console shows of the last hours; may be missing
  * set-aside/   the files of a damaged store, for a while after its renewal
@@ -34,6 +35,7 @@ export interface DataDirectory {
   readonly snapshotPath: string;
   readonly schedulerPath: string;
   readonly membersPath: string;
+  readonly runRecordPath: string;
   readonly setAsidePath: string;
   /** The marker as it was when the directory was opened. */
   readonly marker: Marker;
@@ -84,6 +86,7 @@ async function findDataDirectory(
     snapshotPath: inside('snapshots'),
     schedulerPath: inside('scheduler'),
     membersPath: inside('MEMBERS'),
+    runRecordPath: inside('RUNNING'),
     setAsidePath: inside('set-aside'),
     marker,
     isMarkerFromCopy: found?.isFromCopy === true,

@@ -9,6 +9,7 @@ import {
   nodeFormats,
   openClassicLevelEngine,
 } from '@flotilla/engine';
+import { RunRecord } from '@flotilla/program';
 import type { Runtime } from '@flotilla/runtime';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { DataDirectory } from './data-directory.ts';
@@ -33,9 +34,10 @@ export interface Databases {
 export async function openDatabases(
   directory: DataDirectory,
   cleanup: CleanupStack,
-  { clock, logger }: Pick<Runtime, 'clock' | 'logger'>,
+  runtime: Pick<Runtime, 'clock' | 'logger' | 'processName'>,
   signal?: AbortSignal,
 ): Promise<Databases> {
+  const { clock, logger } = runtime;
   const mayBeNew = directory.identity.storeId === undefined && directory.marker.isEmbedded !== true;
   const open = async (name: string, openEngine: () => Promise<Engine>): Promise<Engine> => {
     try {
@@ -49,6 +51,8 @@ export async function openDatabases(
     }
   };
   if (directory.marker.format < nodeFormats.firstChecked) await upgradeMarker(directory, mayBeNew);
+  const record = new RunRecord(directory.runRecordPath, runtime);
+  cleanup.push('the record of the run', () => record.close());
   const kv = await open('kv', () =>
     openClassicLevelEngine({
       path: directory.kvPath,
@@ -59,6 +63,7 @@ export async function openDatabases(
       checksums: { onlyWithKey: databaseMarkKey, logger, signal },
     }),
   );
+  await record.begin();
   const raft = await open('raft', async () => {
     const { formerLogPath, logPath, marker } = directory;
     const logDisk = new NodeLogDisk(logPath, clock);

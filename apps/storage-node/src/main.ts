@@ -1,12 +1,11 @@
 import { readFileSync } from 'node:fs';
 import {
   type CommandLine,
-  createProgramLogger,
-  isPrettyLog,
+  logStopRequest,
   OptionsError,
+  ProgramOutput,
   portOf,
   readCommandLine,
-  showsColour,
   stopOnRequest,
 } from '@flotilla/program';
 import { createSystemRuntime } from '@flotilla/runtime';
@@ -70,11 +69,8 @@ if (printConfig) {
   process.exit(0);
 }
 
-const destination = etcd?.logOutput === 'stderr' ? process.stderr : undefined;
-const isTty = (destination ?? process.stdout).isTTY === true;
-const hasColour = showsColour(isTty, process.env);
-const isPretty = isPrettyLog(config, isTty);
-const logger = createProgramLogger(config, { isTerminal: isTty, showsColour: hasColour, destination });
+const output = new ProgramOutput(process, config, etcd?.logOutput === 'stderr' ? 'stderr' : 'stdout');
+const { logger } = output;
 for (const warning of etcd?.warnings ?? []) logger.warn(warning);
 routeGrpcLogs(logger);
 const runtime = createSystemRuntime({ logger });
@@ -88,6 +84,7 @@ let outcome: ExitCode = exitCode.stopped;
 const requestStop = stopOnRequest(process, {
   timeoutMs: config.shutdownTimeoutMs + closeTimeoutMs,
   stopsWhenIdle: false,
+  output,
   onSecondSignal: (signal) => {
     logger.warn('forced to stop', { signal });
     process.exit(exitCode.forced);
@@ -100,16 +97,17 @@ const requestStop = stopOnRequest(process, {
     logger.error('the shutdown took too long and was cut off');
     process.exit(exitCode.internal);
   },
-  stop: async ({ signal, error }) => {
-    if (error !== undefined) outcome = refuse(toNodeError('an unexpected error', error));
-    if (signal !== undefined) logger.info('stopping; a second signal forces', { signal });
+  stop: async (request) => {
+    if (request.error !== undefined) outcome = refuse(toNodeError('an unexpected error', request.error));
+    logStopRequest(logger, 'stopping; a second signal forces', request);
     starting.abort();
     void systemd?.stopping();
     // A start that was given up, or has failed, has let go of everything itself.
     const node = await started?.catch(() => undefined);
     await node?.close();
-    if (signal !== undefined) logger.info('stopped');
-    process.exit(outcome);
+    // After a failure, the last line is the one that names it.
+    if (outcome === exitCode.stopped) logger.info('stopped');
+    await output.exit(outcome);
   },
 });
 
@@ -130,21 +128,21 @@ try {
   const node = await started;
   // Test frameworks wait for these words of etcd's.
   if (etcd !== undefined) logger.info('ready to serve client requests', { ...node.addresses, storeId: node.storeId });
-  else if (isTty && isPretty) process.stdout.write(bannerOf(node, config, version, hasColour));
+  else if (output.isTerminal && output.isPretty) output.print(bannerOf(node, config, version, output.showsColour));
   else logger.info('the node is ready', { ...node.addresses, clusterId: node.clusterId, storeId: node.storeId });
   outcome = refuse(await node.failed);
   requestStop();
 } catch (error) {
   if (!starting.signal.aborted) {
     outcome = refuse(toNodeError('the node cannot start', error));
-    process.exit(outcome);
+    requestStop();
   }
 }
 
 /** Reports why the node stops, as one readable line or as a JSON log line. The stack is included only where it helps. */
 function refuse(error: NodeError): ExitCode {
   if (error.code === 'internal') logger.fatal(error.message, { error });
-  else if (isPretty) process.stderr.write(`${name}: ${error.message}\n`);
+  else if (output.isPretty) output.complain(`${name}: ${error.message}\n`);
   else logger.fatal(error.message, { code: error.code });
   return error.exitCode;
 }

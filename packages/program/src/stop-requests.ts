@@ -1,13 +1,16 @@
 import type { ChildProcess } from 'node:child_process';
 import { fstatSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { createSystemTimers } from '@flotilla/runtime';
+import { createSystemTimers, type Logger } from '@flotilla/runtime';
 import closeWithGrace from 'close-with-grace';
+import { tellOfSuddenEnds } from './sudden-ends.ts';
 
-/** Why a program is to stop: a signal, an error that nothing caught, or neither when it was asked over a channel. */
+/** Why a program is to stop: a signal, an error that nothing caught, or another cause. A program that asks for its own stop has none of them. */
 export interface StopRequest {
   readonly signal?: string | undefined;
   readonly error?: Error | undefined;
+  /** In words for the log. */
+  readonly cause?: string | undefined;
 }
 
 /** The process whose requests are listened to. */
@@ -41,6 +44,8 @@ export interface StopHandlers {
   /** Another uncaught error while `stop` is under way. */
   readonly onSecondError: (error: unknown) => void;
   readonly onTimeout: (timeoutMs: number) => void;
+  /** Is told of the ends that no handler hears of: a `stop` that throws, a signal that ends the process at once, and an exit without a request. */
+  readonly output?: { readonly logger: Logger; settle(): Promise<void> } | undefined;
 }
 
 /**
@@ -71,9 +76,21 @@ function isDetached(): boolean {
  * A terminal that closes is a request too, unless all output goes to files.
  */
 export function stopOnRequest(process: SupervisedProcess, handlers: StopHandlers): () => void {
+  const { output } = handlers;
   const ignored: readonly 'SIGHUP'[] = isDetached() ? ['SIGHUP'] : [];
-  // Without a listener the signal would end the process.
-  if (ignored.length > 0) process.addListener?.('SIGHUP', () => {});
+  let isStopping = false;
+  let askedFor: StopRequest | undefined;
+  const stop = async (request: StopRequest): Promise<void> => {
+    isStopping = true;
+    try {
+      await handlers.stop(request);
+    } catch (error) {
+      output?.logger.fatal('the shutdown failed', { error });
+      throw error;
+    } finally {
+      await output?.settle();
+    }
+  };
   const grace = closeWithGrace(
     {
       delay: handlers.timeoutMs,
@@ -83,25 +100,40 @@ export function stopOnRequest(process: SupervisedProcess, handlers: StopHandlers
       onSecondError: handlers.onSecondError,
       onTimeout: handlers.onTimeout,
     },
-    ({ signal, err }) => handlers.stop({ signal, error: err }),
+    ({ signal, err }) => {
+      const isIdle = signal === undefined && err === undefined;
+      return stop(askedFor ?? (isIdle ? { cause: 'the process has nothing left to do' } : { signal, error: err }));
+    },
   );
-  let isAsked = false;
-  const ask = (): void => {
-    if (!isAsked) grace.close();
-    isAsked = true;
+  if (output !== undefined) tellOfSuddenEnds(output, () => isStopping);
+  const ask = (request: StopRequest): void => {
+    if (isStopping) return;
+    askedFor = request;
+    grace.close();
   };
   // Whoever supervises the process over an IPC channel wants it to end when the supervisor does, however that ends.
-  process.once('disconnect', ask);
+  const onDisconnect = (): void => ask({ cause: 'the IPC channel to the process that started this one has closed' });
+  process.once('disconnect', onDisconnect);
+  // It may have ended while this program was loaded. What the program starts next is there to be stopped then.
+  if (process.connected === false) createSystemTimers().after(0, onDisconnect);
   process.addListener?.('message', (message) => {
-    if (message === stopMessage) ask();
+    if (message === stopMessage) ask({ cause: 'the process that started this one has asked for a shutdown' });
   });
   // Ctrl-Break, which is also how service managers on Windows stop a console program.
-  if (process.platform === 'win32') process.addListener?.('SIGBREAK', ask);
-  // It may have ended while this program was loaded. What the program starts next is there to be stopped then.
-  if (process.connected === false) createSystemTimers().after(0, ask);
+  if (process.platform === 'win32') process.addListener?.('SIGBREAK', () => ask({ signal: 'SIGBREAK' }));
   const { env } = process;
-  if (env?.['npm_lifecycle_event'] !== undefined) onParentEnd(process, ask);
-  return ask;
+  const isUnderNpm = env?.['npm_lifecycle_event'] !== undefined;
+  const cause = 'npm or its shell, which started this process, has ended';
+  const forgetParent = isUnderNpm ? onParentEnd(process, () => ask({ cause })) : () => {};
+  // Without a listener the signal would end the process. A hangup ends npm even under nohup, and that end is no request then.
+  if (ignored.length > 0) process.addListener?.('SIGHUP', forgetParent);
+  return () => ask({});
+}
+
+/** Logs that a stop begins, and why. A stop that no signal has asked for may surprise the operator, and so is a warning. */
+export function logStopRequest(logger: Logger, message: string, { cause, signal }: StopRequest): void {
+  if (signal !== undefined) logger.info(message, { signal });
+  else if (cause !== undefined) logger.warn(`stopping, because ${cause}`);
 }
 
 /**
@@ -117,18 +149,23 @@ export function askToStop(child: ChildProcess): void {
 /**
  * Detects the end of the parent process. npm runs commands through a shell and forwards SIGTERM only to that shell, which exits
  * without passing it on. A program that a script starts in the background has lost its shell before the first check, and keeps
- * running.
+ * running. Returns a function that ends the watch.
  */
-function onParentEnd(process: SupervisedProcess, listener: () => void): void {
+function onParentEnd(process: SupervisedProcess, listener: () => void): () => void {
   const { ppid } = process;
   // Windows gives an orphan no new parent, so there the parent itself is asked for.
   const hasParent = (): boolean => (process.platform === 'win32' ? isRunning(process, ppid) : process.ppid === ppid);
-  if (!hasParent()) return;
+  if (!hasParent()) return () => {};
+  let misses = 0;
   const looking = createSystemTimers({ unref: true }).every(parentPollMs, () => {
     if (hasParent()) return;
+    // A hangup that has ended the parent may be heard only after the first miss.
+    misses += 1;
+    if (misses < 2) return;
     looking.cancel();
     listener();
   });
+  return () => looking.cancel();
 }
 
 function isRunning(process: SupervisedProcess, pid: number | undefined): boolean {

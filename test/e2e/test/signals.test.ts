@@ -11,6 +11,8 @@ interface StartedNode {
   readonly directory: string;
   /** Whether it serves. */
   answers(): Promise<boolean>;
+  /** Starts the next process on its directory. */
+  startAgain(): ProcessUnderTest;
 }
 
 /** Starts a node whose output comes here, or goes to a file of its directory. */
@@ -23,12 +25,19 @@ async function startNode(logName?: string): Promise<StartedNode> {
     ...['--listen', listen!, '--http', http!, '--scheduler-listen', scheduler!],
   ];
   const logPath = logName === undefined ? undefined : join(directory, logName);
-  const node = new ProcessUnderTest('flotilla-node', args, { logPath });
+  const nodes: ProcessUnderTest[] = [];
+  const start = (): ProcessUnderTest =>
+    nodes[nodes.push(new ProcessUnderTest('flotilla-node', args, { logPath })) - 1]!;
   onTestFinished(async () => {
-    await node.stop('SIGKILL');
+    for (const node of nodes) await node.stop('SIGKILL');
     await rm(directory, { recursive: true, force: true });
   });
-  return { node, directory, answers: async () => (await fetch(`http://${http}/readyz`)).ok };
+  return {
+    node: start(),
+    directory,
+    answers: async () => (await fetch(`http://${http}/readyz`)).ok,
+    startAgain: start,
+  };
 }
 
 test('a terminal that goes away ends the node cleanly', async () => {
@@ -57,9 +66,13 @@ test.skipIf(process.platform === 'win32')(
 );
 
 test('a crash ends the node at once: it is no request to stop, and a handler of it would run for ever', async () => {
-  const { node } = await startNode();
+  const { node, startAgain } = await startNode();
   await node.heard(/the node is ready/);
   const { code, signal, output } = await node.stop('SIGSEGV');
   expect({ code, signal }).toEqual({ code: null, signal: 'SIGSEGV' });
   expect(output.toString()).not.toContain('"stopping');
+  expect(output.toString()).not.toContain('did not shut down');
+  const next = startAgain();
+  await next.heard(/the node is ready/);
+  expect(next.output).toMatch(new RegExp(`"lastProcess":"[^"]*:${node.pid}".*did not shut down`));
 });
