@@ -83,4 +83,5 @@ export { decodeTuple, encodeTuple, type TupleKey } from './values/tuple-key.ts';
 export { bytesOfText, type ValueCodec } from './values/value-codec.ts';
 export type { InputOf, OutputOf, ValueSchema } from './values/value-schema.ts';
 export { ChangeFeeds } from './watch/change-feed.ts';
+export { hearRetries } from './watch/collection-watch.ts';
 export type { Change, ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';

@@ -1,4 +1,4 @@
-import { type Collection, versionBehind } from '@flotilla/collection';
+import { type Collection, hearRetries, versionBehind } from '@flotilla/collection';
 import type { TimerHandle } from '@flotilla/runtime';
 import { type JobOffer, offerOf } from './job-offer.ts';
 import { QueueClock } from './queue-clock.ts';
@@ -164,6 +164,8 @@ export class JobPoller {
     this.#watch = new AbortController();
     try {
       const changes = this.#records.watch({ prefix: polledPrefix }, { after, signal: this.#watch.signal });
+      // A watch outlasts an outage without a word. Meanwhile rounds look for jobs, and may get through where the watch does not.
+      hearRetries(changes, (error) => this.#fail(error));
       for await (const change of changes) {
         this.#changesBehind += 1;
         if (this.#changesBehind > limits.maxChangesBehind) break;

@@ -14,6 +14,7 @@ import { HandlerContext } from './handler-context.ts';
 import { type ClockReading, type JobOffer, localMsBefore } from './job-offer.ts';
 import { JobPoller } from './job-poller.ts';
 import { JobRunner } from './job-runner.ts';
+import { LeaseLength } from './lease-length.ts';
 import { OwnLease } from './own-lease.ts';
 import type { ClientWorker } from './queue-activity.ts';
 import type { RunningJob } from './queue-calls.ts';
@@ -23,6 +24,7 @@ import { limits } from './queue-limits.ts';
 import { idAt } from './queue-records.ts';
 import type { QueueStore } from './queue-store.ts';
 import { ScheduleTimer } from './schedule-timer.ts';
+import { StallWatch } from './stall-watch.ts';
 import type { WorkSettings } from './work-settings.ts';
 import { WorkerReports } from './worker-reports.ts';
 import { playRound, type RoundPlan, type RoundResult } from './worker-round.ts';
@@ -44,7 +46,9 @@ export class LeasingWorker<Value> implements ClientWorker {
   readonly #runner: JobRunner<Value>;
   readonly #poller: JobPoller;
   readonly #schedules: ScheduleTimer;
-  readonly #lease: OwnLease;
+  readonly #lease = new OwnLease();
+  readonly #leaseLength: LeaseLength;
+  readonly #stalls: StallWatch;
   readonly #closing = new AbortController();
   readonly #cutOff = new AbortController();
   #hasWarnedOfUnrecorded = false;
@@ -63,6 +67,8 @@ export class LeasingWorker<Value> implements ClientWorker {
   #scanLimit = limits.maxScanLimit;
   #jobsPerRecord = 1;
   #roundMs = 1;
+  /** When the first round began that has not been followed by a commit. */
+  #triesSinceMs: number | undefined;
   /** From the last round that had a timestamp of its own. */
   #clockReading: ClockReading | undefined;
   #wake = (): void => {};
@@ -79,7 +85,8 @@ export class LeasingWorker<Value> implements ClientWorker {
     this.#clock = clock;
     this.#settings = settings;
     this.#reports = reports;
-    this.#lease = new OwnLease(settings.leaseMs);
+    this.#leaseLength = new LeaseLength(settings.leaseMs);
+    this.#stalls = new StallWatch(store.runtime.timers, 'take jobs or to record their ends', onError);
     this.#runner = new JobRunner({
       handler,
       decode: (id, content) => store.decode(id, content),
@@ -183,6 +190,8 @@ export class LeasingWorker<Value> implements ClientWorker {
       const isOver = this.#isClosing && !this.#runner.hasHandlers;
       if (isOver && !this.#mustWrite) break;
       if (!this.#mustWrite && (this.#isClosing || !this.#mayFindJobs || this.#runner.freeSlots === 0)) {
+        this.#stalls.end();
+        this.#triesSinceMs = undefined;
         await new Promise<void>((resolve) => {
           this.#wake = resolve;
         });
@@ -208,10 +217,13 @@ export class LeasingWorker<Value> implements ClientWorker {
       }
     }
     for (const timer of [presence, ...this.#leaseTimers]) timer.cancel();
+    this.#stalls.close();
     await this.#schedules.close();
   }
 
   async #round(mayTake: boolean, waitsInLine: boolean): Promise<void> {
+    this.#stalls.begin();
+    this.#triesSinceMs ??= this.#clock.localMs();
     const permit = mayTake ? await this.#store.acquire() : undefined;
     const startMs = this.#clock.localMs();
     const offered = mayTake ? this.#offered(startMs) : undefined;
@@ -229,12 +241,15 @@ export class LeasingWorker<Value> implements ClientWorker {
       throw error;
     } finally {
       permit?.release();
-      const isSlow = this.#clock.localMs() - startMs > plan.leaseMs * limits.slowRoundShare;
+      const isSlow = this.#clock.localMs() - startMs > this.#settings.leaseMs * limits.slowRoundShare;
       this.#scanLimit = isSlow
         ? Math.max(limits.minScanLimit, this.#scanLimit >> 1)
         : Math.min(limits.maxScanLimit, this.#scanLimit + limits.minScanLimit);
     }
     this.#roundMs = this.#clock.localMs() - startMs;
+    this.#leaseLength.noteCommit(this.#clock.localMs() - this.#triesSinceMs, plan.leaseMs);
+    this.#triesSinceMs = undefined;
+    this.#stalls.end();
     if (offered === undefined) this.#clockReading = { timestamp: result.start, localMs: startMs };
     this.#takeIn(plan, result, offered?.sinceMs ?? startMs);
   }
@@ -251,7 +266,7 @@ export class LeasingWorker<Value> implements ClientWorker {
 
   #plan(mayTake: boolean, waitsInLine: boolean, offer: JobOffer | undefined): RoundPlan {
     const runner = this.#runner;
-    const { attempts, concurrency, leaseMs, rate } = this.#settings;
+    const { attempts, concurrency, rate } = this.#settings;
     const { from, looksAtLeases, mayFindPoisonJob } = this.#poller.beginRound(offer !== undefined);
     const slots = mayTake ? runner.freeSlots : 0;
     const prefetch = mayTake ? runner.wantedPrefetch : 0;
@@ -259,7 +274,7 @@ export class LeasingWorker<Value> implements ClientWorker {
     return {
       attempts,
       concurrency,
-      leaseMs,
+      leaseMs: this.#leaseLength.next(this.#trustedUntilMs - this.#clock.localMs()),
       rate,
       lease: this.#lease,
       held: runner.held,
@@ -300,7 +315,7 @@ export class LeasingWorker<Value> implements ClientWorker {
     if (lost.length > 0) this.#lose(lost);
     const held = runner.held.size + taken.length;
     assert(held === this.#lease.size, 'a worker holds the claims of its lease', { held, stored: this.#lease.size });
-    if (isRenewed) this.#trustLease(startMs);
+    if (isRenewed) this.#trustLease(startMs, plan.leaseMs);
     this.#poller.endRound(result, plan.looksAtLeases);
     // The next round records that these jobs have begun.
     if (taken.some(({ held }) => held.state.isLost || plan.rate !== undefined)) this.#mustRenew = true;
@@ -319,8 +334,7 @@ export class LeasingWorker<Value> implements ClientWorker {
   }
 
   /** `startMs` is from before the timestamp by which the lease was written. */
-  #trustLease(startMs: number): void {
-    const { leaseMs } = this.#settings;
+  #trustLease(startMs: number, leaseMs: number): void {
     this.#trustedUntilMs = startMs + leaseMs * limits.trustedShare;
     this.#mustRenew = false;
     for (const timer of this.#leaseTimers) timer.cancel();
@@ -350,8 +364,13 @@ export class LeasingWorker<Value> implements ClientWorker {
   async #recover(error: unknown, failures: number): Promise<void> {
     const isConflict = error instanceof TransactionError && error.isRetryable;
     this.#mayFindJobs = true;
-    if (isConflict) this.#shardsUntilMs = this.#clock.localMs() + limits.shardsForMs;
-    else this.#reports.trouble(error);
+    if (isConflict) {
+      this.#shardsUntilMs = this.#clock.localMs() + limits.shardsForMs;
+      this.#stalls.noteLoss(error);
+    } else {
+      this.#stalls.end();
+      this.#reports.trouble(error);
+    }
     // Shards help more than a pause.
     if (isConflict && failures <= limits.conflictsWithoutPause) return;
     const policy = {

@@ -17,6 +17,7 @@ export interface LeaseContent {
   readonly begun: number;
   /** How many of the chosen jobs have a slot. */
   readonly slots: number;
+  readonly leaseMs: number;
 }
 
 /**
@@ -24,16 +25,11 @@ export interface LeaseContent {
  * edit, and each round's outcome is known. Otherwise a round reads all pages.
  */
 export class OwnLease {
-  readonly #leaseMs: number;
   #mainKey: string | undefined;
   readonly #records = new Map<string, Lease>();
   readonly #keyOfClaim = new Map<number, string>();
   /** The next claim after each of the last writes. */
   readonly #claimsAtWrites: number[] = [];
-
-  constructor(leaseMs: number) {
-    this.#leaseMs = leaseMs;
-  }
 
   /** The key of the main record. The worker is named after the start of its first round. */
   mainKey(edit: QueueEdit): string {
@@ -47,6 +43,7 @@ export class OwnLease {
    */
   async read(
     edit: QueueEdit,
+    leaseMs: number,
     ending: Iterable<number>,
     isUncertain: boolean,
     all: Leases | undefined,
@@ -54,7 +51,7 @@ export class OwnLease {
     const mainKey = this.mainKey(edit);
     const keys = new Set([mainKey]);
     for (const claim of ending) keys.add(this.#keyOfClaim.get(claim) ?? mainKey);
-    for (const [key, { untilMs }] of this.#records) if (untilMs < edit.nowMs + this.#leaseMs) keys.add(key);
+    for (const [key, { untilMs }] of this.#records) if (untilMs < edit.nowMs + leaseMs) keys.add(key);
     const main = (all ?? (await readLeases(edit, [mainKey]))).get(mainKey);
     const records = new Map([...keys].map((key) => [key, this.#records.get(key)]));
     records.set(mainKey, main);
@@ -68,11 +65,11 @@ export class OwnLease {
   }
 
   /** Renews the lease, and writes all records that were read. */
-  write(edit: QueueEdit, { begun, chosen, kept, slots }: LeaseContent): LeaseRecords {
+  write(edit: QueueEdit, { begun, chosen, kept, leaseMs, slots }: LeaseContent): LeaseRecords {
     const mainKey = this.mainKey(edit);
     const goOn = (jobs: readonly HeldJob[]) => jobs.map((job) => goingOn(edit, job));
     const pageOf = (jobs: readonly HeldJob[]): Lease => {
-      return { untilMs: edit.nowMs + limits.pageLeases * this.#leaseMs, begun, jobs: goOn(jobs) };
+      return { untilMs: edit.nowMs + limits.pageLeases * leaseMs, begun, jobs: goOn(jobs) };
     };
     const records = new Map<string, Lease | undefined>();
     for (const [key, jobs] of kept) if (key !== mainKey) records.set(key, jobs.length === 0 ? undefined : pageOf(jobs));
@@ -84,7 +81,7 @@ export class OwnLease {
       [...records.values()].some(Boolean) || [...this.#records.keys()].some((key) => !kept.has(key));
     const slotted = Math.min(slots, chosen.length);
     const main = {
-      untilMs: edit.nowMs + this.#leaseMs,
+      untilMs: edit.nowMs + leaseMs,
       begun,
       slotted: slotted > 0 ? begun + slotted : undefined,
       jobs,

@@ -162,7 +162,7 @@ export interface WorkOptions<Value = unknown> {
    * by up to a quarter by chance. A function gives the exact pause after the attempt that has failed.
    */
   readonly backoffMs?: number | ((attempt: number, error: unknown) => number) | undefined;
-  /** The jobs of a worker return once it has been silent for this long; 10,000 ms unless given. */
+  /** The jobs of a worker return once it has been silent for this long; 10,000 ms unless given. Slow transactions lengthen the lease. */
   readonly leaseMs?: number | undefined;
   /** An attempt that takes longer has failed: its signal aborts, and its slot is free. There is no limit unless given. */
   readonly timeoutMs?: number | undefined;

@@ -51,6 +51,10 @@ export const limits = {
   // Rounds.
   renewalShare: 0.2, // After this share of its time a lease is renewed.
   trustedShare: 0.7, // After this share the worker no longer trusts it. The rest allows for clocks that drift.
+  roundsPerLease: 4, // A lease is lengthened to the time of so many rounds. Two of them have to fit into its trusted share.
+  roundsOfLongLease: 8, // After so many quicker rounds it is short again.
+  stallMs: 12_000, // A worker reports that it has tried something for so long. A request that fails reports itself after 10 s.
+  stallCheckMs: 1_000,
   slowRoundShare: 0.1, // A slower round halves the scan limit, so that a slow database costs no lease.
   minScanLimit: 8,
   maxScanLimit: 1_024, // The most records that a round reads, and the most jobs that it takes.

@@ -4,6 +4,7 @@ import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
 import type { QueueStore } from './queue-store.ts';
 import { addOccurrences, readOccurrences, replanSchedules } from './schedule-records.ts';
+import { StallWatch } from './stall-watch.ts';
 import type { WorkerReports } from './worker-reports.ts';
 
 type Reports = Pick<WorkerReports<unknown>, 'passedOver' | 'trouble'>;
@@ -17,6 +18,8 @@ type Reports = Pick<WorkerReports<unknown>, 'passedOver' | 'trouble'>;
 export class ScheduleTimer {
   readonly #store: QueueStore<unknown>;
   readonly #reports: Reports;
+  /** Made at the first look, since most queues have no schedule. */
+  #stalls: StallWatch | undefined;
   readonly #passedOver = new Map<string, string>();
   /** Set during a pause, with the occurrence that was first before it. */
   #standBy: { readonly first: string | undefined } | undefined;
@@ -41,12 +44,15 @@ export class ScheduleTimer {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
+    this.#stalls?.close();
     await this.#underWay;
   }
 
   #begin(): void {
     if (this.#isClosed) return;
     this.#mustLook = true;
+    const report = (error: Error): void => this.#reports.trouble(error);
+    this.#stalls ??= new StallWatch(this.#store.runtime.timers, 'add the jobs of schedules', report);
     this.#underWay ??= this.#run();
   }
 
@@ -69,13 +75,17 @@ export class ScheduleTimer {
       return { aheadMs: first === undefined ? aheadMs : 0, hasRival, leadMs: edit.leadMs };
     };
     this.#standBy = undefined;
+    this.#stalls?.begin();
     try {
       const { aheadMs, hasRival, leadMs } = await this.#store.edit(look, { attempts: 1 });
       this.#lastLook = { leadMs, localMs };
+      // A rival that has moved the first occurrence has done the work.
+      this.#stalls?.end();
       if (!hasRival) return aheadMs;
     } catch (error) {
       const hasLost = error instanceof TransactionError && (error.isRetryable || error.code === 'lockTimeout');
       if (!hasLost) throw error;
+      this.#stalls?.noteLoss(error);
     }
     this.#standBy = { first };
     return limits.standByMs;
@@ -87,6 +97,7 @@ export class ScheduleTimer {
       this.#mustLook = false;
       this.#timer?.cancel();
       const aheadMs = await this.#lookOnce().catch((error: unknown) => {
+        this.#stalls?.end();
         if (!this.#isClosed) this.#reports.trouble(error);
         return limits.pollEveryMs;
       });

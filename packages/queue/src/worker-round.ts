@@ -88,10 +88,11 @@ export async function playRound(edit: QueueEdit, wish: RoundPlan): Promise<Round
   const chosen = choice?.chosen ?? [];
   const contents = await edit.valuesOf(chosen.map(({ place, state }) => ({ id: idAt(place), state })));
   window?.write(chosen.length, edit.nowMs + plan.leaseMs);
+  const { begun, leaseMs, slots } = plan;
   const isRenewed = plan.renews || hasChanged || chosen.length > 0;
   return {
     start: plan.offer?.commit ?? edit.start,
-    records: isRenewed ? plan.lease.write(edit, { kept, chosen, begun: plan.begun, slots: plan.slots }) : own,
+    records: isRenewed ? plan.lease.write(edit, { kept, chosen, begun, leaseMs, slots }) : own,
     found,
     replaced,
     taken: chosen.map((held, at) => ({ held, content: contents[at] })),
@@ -116,7 +117,7 @@ async function candidatesOf(edit: QueueEdit, plan: RoundPlan): Promise<Candidate
 
 async function readRoundLeases(edit: QueueEdit, plan: RoundPlan) {
   const all = plan.looksAtLeases ? await scanLeases(edit) : undefined;
-  const own = await plan.lease.read(edit, plan.outcomes.keys(), plan.isUncertain, all);
+  const own = await plan.lease.read(edit, plan.leaseMs, plan.outcomes.keys(), plan.isUncertain, all);
   return { own, others: all ?? new Map() };
 }
 

@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
-import { joinAbort, nextTurn, onceAborted, retry, untilAborted } from '@flotilla/runtime';
+import { assert, joinAbort, nextTurn, onceAborted, retry, untilAborted } from '@flotilla/runtime';
 import type { ClientDependencies } from '@flotilla/txn-client';
 import {
   type BytePair,
@@ -17,6 +17,7 @@ import { formatVersion, parseVersion, type Timestamps, versionBehind } from '../
 import type { ChangeFeed, ChangeFeeds } from './change-feed.ts';
 import type { FetchedChange } from './change-round.ts';
 import { FlattenedPages } from './flattened-pages.ts';
+import { lostStreamText } from './pushed-range.ts';
 import type { Change, ChangeWithPrevious as Reported, WatchOptions } from './watch-calls.ts';
 
 const { EntryChangeKind: Kind } = kvrpcpb;
@@ -27,6 +28,8 @@ type Pages<Value, Key> = AsyncGenerator<Iterable<Reported<Value, Key>>>;
 
 /** One watch. It takes a batch of changes from its range's feed whenever its reader has read the last one. */
 export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Reported<Value, Key>> {
+  /** Hears of the failures after which the watch tries again. */
+  onRetry: ((error: TransactionError) => void) | undefined;
   readonly #deps: ClientDependencies;
   readonly #shape: CollectionShape<Value, Key>;
   readonly #range: StoredRange;
@@ -217,6 +220,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
       if (signal.aborted || (error.code !== 'unavailable' && error.code !== 'lockTimeout')) throw error;
       if (!time.isGiven || (mayTakeLong && failures === 1)) time = new CallTime(this.#deps, limits);
       else if (time.isTooLateToAsk) throw time.named(error);
+      if (failures > 1 || error.message !== lostStreamText) this.onRetry?.(error);
       return true;
     };
     if (signal.aborted) throw toTransactionError(signal.reason);
@@ -224,6 +228,12 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
     const policy = { backoffInitialMs: 8 * config.retryInitialMs, backoffMaxMs: config.retryMaxMs };
     return retry(runtime, { policy, signal, mayRetry }, () => untilAborted(work(time), signal));
   }
+}
+
+/** Lets `listener` hear of the failures after which a collection's watch tries again. */
+export function hearRetries(watch: object, listener: (error: TransactionError) => void): void {
+  assert(watch instanceof CollectionWatch, 'only the watch of a collection tries again');
+  watch.onRetry = listener;
 }
 
 /** Where the changes end that one turn of the event loop gives. Those of one commit stay together. */

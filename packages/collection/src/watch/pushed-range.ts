@@ -44,6 +44,9 @@ const idleReadMs = 120_000;
 const noticeMs = 5_000;
 const unknownRegion = 0;
 
+/** The message of the one failure that comes without a wait, as when a node stops just while it is asked. */
+export const lostStreamText = 'watch: the stream of changes was lost';
+
 /**
  * Gathers the changes that the leaders of a range push, and cuts them into batches at the lowest of their watermarks. Whatever the leaders
  * leave out, and whatever a lock holds back for long, the caller reads from the regions.
@@ -282,7 +285,7 @@ export class PushedRange implements Subscriber {
   async #awaitNotice(subscription: Subscription): Promise<void> {
     subscription.stream.open();
     if (await subscription.begins(this.#deps.runtime.timers, noticeMs)) return;
-    throw new TransactionError('unavailable', 'watch: the stream of changes was lost');
+    throw new TransactionError('unavailable', lostStreamText);
   }
 
   /** Ends a span's subscription, and keeps how far it has got. */

@@ -64,17 +64,14 @@ class QueueUsers implements SimulationExtension {
       );
     const random = world.random.fork('settings of the queue');
     const rate = random.fraction() < 0.3 ? { jobs: 30, perMs: 500 } : undefined;
-    const attempts = random.integer(1, 4);
-    this.#schedules = random.fraction() < 0.25 ? crowdOfSchedules : ['tick'];
-    // A slow disk stays slow. Beside a crowd of schedules, rounds then outlast a short lease, and their jobs must not begin.
-    const leaseMs = this.#schedules.length > 1 && context.plan.active.has('slowDisk') ? 10_000 : 2_000;
-    this.#settings = { attempts, leaseMs, backoffMs, timeoutMs, rate };
+    this.#settings = { attempts: random.integer(1, 4), leaseMs: 2_000, backoffMs, timeoutMs, rate };
     this.#oracle = await cluster.run(RestartingOracle.takeOver(context));
     this.#cluster = cluster;
     this.#beganMs = world.nowMs;
     this.#regions = new CollectionRegions(context, collectionName);
     this.#ledger = new JobLedger(() => world.nowMs, rate);
     this.#producers = [producer('shop'), producer('office')];
+    this.#schedules = random.fraction() < 0.25 ? crowdOfSchedules : ['tick'];
     for (const name of this.#schedules)
       await cluster.run(this.#producers[0].queue.schedule(name, { cron: tickCron }, { ...tickTask, padding: name }));
     for (let count = 0; count < 3; count += 1) this.#beginLife();
