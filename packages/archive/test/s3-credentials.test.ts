@@ -239,7 +239,6 @@ test.each([
   [refusal(400, 'IDPCommunicationError'), 'archiveUnavailable'],
   [refusal(400, 'Throttling'), 'archiveUnavailable'],
   [{ status: 200, body: '<Credentials><AccessKeyId>the-id</AccessKeyId>' }, 'archiveUnavailable'],
-  [refusal(400, 'InvalidIdentityToken'), 'archiveDenied'],
   [refusal(403, 'AccessDenied'), 'archiveDenied'],
   [{ status: 307, headers: { location: '/elsewhere' } }, 'archiveDenied'],
 ])('the answer %j of STS is %s', async (answer, code) => {
@@ -248,6 +247,18 @@ test.each([
   it.stsAnswer = answer;
   await expectFailure(it.read(), code, new RegExp(`answers ${answer.status}`));
   expect(it.forms).toHaveLength(1);
+});
+
+test('InvalidIdentityToken is a denial only at the third time in a row', async () => {
+  const it = await scene();
+  await it.useWebIdentity();
+  it.stsAnswer = refusal(400, 'InvalidIdentityToken');
+  await expectFailure(it.read(), 'archiveDenied', /answers 400.*InvalidIdentityToken/);
+  expect(it.forms).toHaveLength(3);
+  it.onSleep = async () => {
+    if (it.forms.length === 5) it.stsAnswer = undefined;
+  };
+  expect(await it.read()).toBe('role-6');
 });
 
 test('the address of STS comes from the variables', () => {

@@ -1,5 +1,5 @@
-// Where credentials come from, in the order of Amazon's SDK for JavaScript: the variables with keys, the shared credentials file, and a
-// web identity. No metadata address and no container's endpoint is asked.
+// Where credentials come from, in this order: the variables with keys, the shared credentials file, and a web identity. Unlike in Amazon's
+// SDK for JavaScript, keys in the variables count also when AWS_PROFILE is set. No metadata address and no container's endpoint is asked.
 //
 // Invariant: once the server has accepted credentials, a failure to get others is `archiveUnavailable`. The settings are known to be right
 // then, and whoever renews the credentials is late or half done. Before that, such a failure is most likely a mistake, and is not retried.

@@ -1,5 +1,5 @@
 // STS's call AssumeRoleWithWebIdentity, which exchanges a token from a file for credentials that expire. The call has no signature.
-import { type Runtime, untilAborted } from '@flotilla/runtime';
+import { type Runtime, retry, untilAborted } from '@flotilla/runtime';
 import type { Environment } from '../archive-settings.ts';
 import { BackupError } from '../backup-error.ts';
 import { areSame, type Credentials, credentialsFrom, tokenServiceOf } from './s3-access.ts';
@@ -18,6 +18,13 @@ const renewalLeadMs = 5 * 60_000;
 /** The least time between two renewals that nobody waits for. */
 const renewalPauseMs = 10_000;
 const passingCodes = ['IDPCommunicationError', 'Throttling', 'ThrottlingException', 'RequestLimitExceeded'];
+/**
+ * STS answers `InvalidIdentityToken` for a wrong token, but also when it could not reach the token's issuer. As in Amazon's SDK for Go, the
+ * request is made three times. The pauses are short, since a wrong token has to be named soon.
+ */
+const invalidToken = { attempts: 3, policy: { backoffInitialMs: 400, backoffMaxMs: 800 } };
+
+class InvalidTokenError extends BackupError {}
 
 /** The credentials of the role that the variables name. At most one request to STS is under way. */
 export class WebIdentity {
@@ -51,7 +58,11 @@ export class WebIdentity {
   }
 
   #renew(signal: AbortSignal): Promise<Credentials> {
-    this.#renewal ??= this.#assumeRole(signal)
+    const mayRetry = (error: unknown, failures: number): boolean =>
+      error instanceof InvalidTokenError && failures < invalidToken.attempts;
+    this.#renewal ??= retry(this.#runtime, { policy: invalidToken.policy, signal, mayRetry }, () =>
+      this.#assumeRole(signal),
+    )
       .catch((error: unknown) => {
         // Other callers may wait too, and this signal is not theirs.
         throw signal.aborted
@@ -108,6 +119,7 @@ function refusalOf(answer: Answer, url: URL): BackupError {
   const { status } = answer;
   const isPassing = status >= 500 || [200, 408, 429].includes(status) || passingCodes.includes(errorCodeOf(answer));
   const text = `cannot get credentials for the web identity: STS at ${url.origin} answers ${summaryOf(answer)}`;
+  if (!isPassing && errorCodeOf(answer) === 'InvalidIdentityToken') return new InvalidTokenError('archiveDenied', text);
   return new BackupError(
     isPassing ? 'archiveUnavailable' : 'archiveDenied',
     status === 200 ? `${text} without credentials` : text,
