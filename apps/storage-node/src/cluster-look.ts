@@ -51,6 +51,8 @@ export interface ClusterVerdict {
   readonly tolerance: Tolerance;
   readonly backups: BackupCondition;
   readonly findings: readonly Finding[];
+  /** What the stores have said, from which the console takes their releases. */
+  readonly stores: readonly AskedStore[];
 }
 
 /** A node's look at the whole cluster, for its probe, its console and its metrics. Nothing is opened or asked until one of them needs it. */
@@ -92,7 +94,9 @@ export class ClusterLook {
     const facts = await this.facts();
     const tolerance = judgeTolerance(facts);
     const { findings } = judgeHealth(conditionOf(facts, { tolerance, nowMs: clock.wallMs() }));
-    const verdict = { tolerance, backups: backupConditionOf(facts.stores), findings };
+    // The verdict is kept for a while, and the replicas of a large cluster take much memory.
+    const stores = facts.stores.map(({ status, store }) => ({ store, status: status && { ...status, regions: [] } }));
+    const verdict = { tolerance, backups: backupConditionOf(facts.stores), findings, stores };
     const replicas = facts.stores.reduce((sum, { status }) => sum + (status?.regions.length ?? 0), 0);
     const reuseMs = Math.max(replicas * reuseMsPerReplica, (facts.stores.length - fewStores) * reuseMsPerStore);
     this.#latest = { verdict, untilMs: clock.monotonicMs() + Math.min(longestReuseMs, reuseMs) };

@@ -25,11 +25,17 @@ export function ArchiveCard({ archive }: { readonly archive: ArchiveGlance }) {
               from {moment(fromMs)} to {moment(toMs)}
             </div>
           ))}
-          {restorable.length === 0 && (
-            <>
-              The writer names no time; <code>flotilla archive list</code> reads the archive itself.
-            </>
-          )}
+          {restorable.length === 0 &&
+            (fullBackupAtMs === null ? (
+              <>
+                New times, once a full backup has ended. <code>flotilla archive list</code> shows any earlier ones.
+              </>
+            ) : (
+              <>
+                <code>flotilla archive list</code> shows the times. A writer of release 0.5 does not report them to the
+                console.
+              </>
+            ))}
         </dd>
         <dt>Full backup</dt>
         <dd>

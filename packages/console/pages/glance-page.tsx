@@ -1,4 +1,5 @@
 import type { Glance, Traffic } from '../src/api/glance.ts';
+import type { Queues } from '../src/api/queues.ts';
 import { ArchiveCard } from './archive-card.tsx';
 import { ConnectionNotice } from './connection-notice.tsx';
 import { HealthCard } from './health-card.tsx';
@@ -10,16 +11,21 @@ import { TimeChart } from './time-chart.tsx';
 interface Topics {
   readonly glance: Glance;
   readonly traffic: Traffic;
+  readonly failedJobs: Queues;
 }
 
 /** Whether the cluster is well, what its stores do, and how it went in the last hour. */
 export function GlancePage() {
-  const live = useLive<Topics>(['glance', 'traffic']);
-  const { glance, traffic } = live.values;
+  const live = useLive<Topics>(['glance', 'traffic', 'failedJobs']);
+  const { failedJobs, glance, traffic } = live.values;
   return (
     <>
       <ConnectionNotice live={live} />
-      {glance === undefined ? <p class="soft">Asking the cluster …</p> : <HealthCard glance={glance} />}
+      {glance === undefined ? (
+        <p class="soft">Asking the cluster …</p>
+      ) : (
+        <HealthCard glance={glance} queues={failedJobs} />
+      )}
       {glance?.archive !== undefined && <ArchiveCard archive={glance.archive} />}
       {traffic !== undefined && <TrafficCharts traffic={traffic} />}
       {glance !== undefined && glance.stores.length > 0 && <StoreTable stores={glance.stores} />}

@@ -1,8 +1,13 @@
-import type { Finding, Glance, LocationGlance, ToleranceGlance } from '../src/api/glance.ts';
+import type { ComponentChildren } from 'preact';
+import type { Finding, Glance, LocationGlance, ToleranceGlance, VersionGlance } from '../src/api/glance.ts';
+import type { Queues } from '../src/api/queues.ts';
 import { counted } from './quantity.ts';
+import { linkToQueue } from './queue-place.ts';
+
+const maxNamedQueues = 5;
 
 /** Whether the cluster is well in one line; what is wrong, and what to do. */
-export function HealthCard({ glance }: { readonly glance: Glance }) {
+export function HealthCard({ glance, queues }: { readonly glance: Glance; readonly queues?: Queues | undefined }) {
   const { isWell, headline, findings } = glance.health;
   const living = glance.stores.filter(({ state }) => state === 'up' || state === 'leaving').length;
   const worst = isWell ? 'well' : (findings[0]?.severity ?? 'warning');
@@ -35,7 +40,60 @@ export function HealthCard({ glance }: { readonly glance: Glance }) {
           ))}
         </ul>
       )}
+      {glance.version !== undefined && <UpgradeNote version={glance.version} />}
+      {queues !== undefined && <FailedJobsNote queues={queues} />}
     </section>
+  );
+}
+
+function UpgradeNote({ version: { heldBackBy, release, version } }: { readonly version: VersionGlance }) {
+  if (heldBackBy.length === 0) return null;
+  return (
+    <Note>
+      <strong>
+        An upgrade is under way: the cluster still has version {version} (release {release})
+      </strong>
+      {heldBackBy.map((cause) => (
+        <p key={cause}>Held back by {cause}.</p>
+      ))}
+    </Note>
+  );
+}
+
+function FailedJobsNote({ queues: { queues } }: { readonly queues: Queues }) {
+  const failing = queues.flatMap((queue) => ('failed' in queue && queue.failed > 0 ? [queue] : []));
+  if (failing.length === 0) return null;
+  const jobs = failing.reduce((sum, { failed }) => sum + failed, 0);
+  return (
+    <Note>
+      <strong>
+        {counted(jobs, 'job')} {jobs === 1 ? 'has' : 'have'} failed for good
+      </strong>
+      {failing.slice(0, maxNamedQueues).map(({ failed, name }) => (
+        <p key={name}>
+          <a href={linkToQueue({ queue: name, state: 'failed' })}>
+            {counted(failed, 'job')} in the queue {name}
+          </a>
+        </p>
+      ))}
+      {failing.length > maxNamedQueues && (
+        <p>
+          <a href="#/queues">Jobs in {counted(failing.length - maxNamedQueues, 'further queue')}</a>
+        </p>
+      )}
+    </Note>
+  );
+}
+
+/** Something worth knowing that is no finding about the cluster's health. */
+function Note({ children }: { readonly children: ComponentChildren }) {
+  return (
+    <ul class="findings">
+      <li class="note">
+        <span class="tag">{severityNames.note}</span>
+        <div>{children}</div>
+      </li>
+    </ul>
   );
 }
 
@@ -59,7 +117,13 @@ interface LocationLineProps {
 function LocationLine({ found, noun, said }: LocationLineProps) {
   if (found === undefined) return null;
   const { count, reason, tolerates } = found;
-  if (count === 1) return <p class="soft">No {noun} can be lost, since there is only one.</p>;
+  if (count === 1) {
+    return (
+      <p class="tolerance">
+        <strong>No {noun} can be lost</strong>, since there is only one.
+      </p>
+    );
+  }
   return (
     <p class="tolerance">
       <strong>

@@ -12,6 +12,7 @@ export function StoreTable({ stores }: { readonly stores: readonly StoreGlance[]
           <thead>
             <tr>
               <Column title="Store" />
+              <Column title="Release" />
               <Column title="Writes" kind="number" />
               <Column title="Reads" kind="number" />
               <Column title="Leader of" kind="number" />
@@ -44,6 +45,7 @@ function StoreRow({ store }: { readonly store: StoreGlance }) {
         </span>
         {labels.length > 0 && <span class="address">{labels.join(', ')}</span>}
       </th>
+      <td data-label="Release">{store.release ?? 'not known'}</td>
       <td class="number" data-label="Writes">
         {state === 'silent' ? '–' : rate(store.writesPerSecond)}
       </td>

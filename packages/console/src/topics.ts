@@ -41,6 +41,7 @@ export function createTopics(access: ClusterAccess, { nowMs, letOthers, playgrou
         read: async (signal): Promise<Queues> => ({ queues: await surveyQueues(access.transactions, { signal }) }),
       },
     ],
+    ['failedJobs', { intervalMs: () => 10_000, read: (signal) => readFailedJobs(access, signal) }],
     ['decisions', decisionTopic(access, nowMs)],
     ['playground', { intervalMs: () => 300, read: async () => playground() }],
     ['settings', { intervalMs: () => 10_000, read: async () => readSettings(await access.operators()) }],
@@ -50,6 +51,12 @@ export function createTopics(access: ClusterAccess, { nowMs, letOthers, playgrou
     if (regionId === undefined) return topics.get(name);
     return { intervalMs: () => 3_000, read: async () => readRegionDetail(await access.operators(), Number(regionId)) };
   };
+}
+
+/** The queues that have failed jobs. The first page shows them, and says itself why a cluster cannot be read. */
+async function readFailedJobs(access: ClusterAccess, signal: AbortSignal): Promise<Queues> {
+  const queues = await surveyQueues(access.transactions, { signal }).catch(() => []);
+  return { queues: queues.filter((queue) => 'failed' in queue && queue.failed > 0) };
 }
 
 function decisionTopic(access: ClusterAccess, nowMs: () => number): Topic {

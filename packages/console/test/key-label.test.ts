@@ -16,12 +16,13 @@ test.each([
   [
     Buffer.from('rship'),
     entry('orders', Uint8Array.of(0xff)),
-    'from ship; transactions: all keys; collections: up to orders/0xff',
-    'from ship; transactions: all keys; collections',
+    'raw keys: from ship; transactions: all; collections: up to orders/0xff',
+    'raw keys: from ship; transactions: all; collections',
   ],
-  [plain('a'), open, 'transactions: from a; collections: all keys', 'transactions: from a; collections'],
+  [plain('a'), open, 'transactions: from a; collections: all', 'transactions: from a; collections'],
   [plain('a'), plain('b'), 'transactions: a – b', 'transactions: a – b'],
   [clusterKeyOf(reservedEnd), open, 'transactions: from 0xfffe464c54c011ed', 'transactions: from 0xfffe464c54c011ed'],
+  [open, Buffer.from('m'), "the cluster's own records", "the cluster's own records"],
   [Buffer.from('rship'), open, 'from ship', 'from ship'],
 ])('names a range, %#', (startKey, endKey, label, hidden) => {
   expect(labelOfRange({ startKey, endKey })).toBe(label);

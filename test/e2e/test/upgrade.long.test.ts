@@ -188,6 +188,13 @@ test.for(testedReleases)(
       // Nodes of the first release know nothing of backups.
       const hasOldNodes = number === releaseNumbers[0] && (member === 0 || member === 1);
       expect((await flotilla(cluster, 'status')).code).toBe(0);
+      if (member === 1) {
+        const glance = async () => (await fetch(`http://${cluster.planOf(member).http}/api/glance`)).json();
+        const left = expect.stringContaining(`at ${cluster.planOf(2).listen}, which runs release`);
+        await expect
+          .poll(glance, { timeout: minute })
+          .toMatchObject({ version: { heldBackBy: expect.arrayContaining([left]) } });
+      }
       const { errors } = await flotilla(cluster, 'backup', backup);
       expect(errors).toMatch(hasOldNodes ? /of a version that cannot be backed up/ : /records, in/);
       if (hasCollections) {

@@ -1,68 +1,7 @@
-import type { StoreReport } from '@flotilla/client';
-import type { metapb } from '@flotilla/protocol';
-import { binaryVersionOf, clusterVersionOf, laggingStores, releaseOf } from '@flotilla/scheduler-client';
-
-/** A store that keeps the cluster version below that of the newest node. */
-export interface VersionHolder {
-  readonly storeId: number;
-  readonly address: string;
-  /** `null` for a store that does not answer, and whose release the scheduler does not know. */
-  readonly release: string | null;
-  readonly reason: 'older' | 'unknown' | 'unmarked';
-}
-
-/** The cluster version, and what holds it back. */
-export interface VersionStatus {
-  readonly version: number;
-  readonly release: string;
-  readonly heldBackBy: readonly VersionHolder[];
-  /** Whether a node tells its version and the scheduler's record lacks it, as under a leader of a release before 0.5. */
-  readonly isHeldBackByScheduler: boolean;
-}
-
-/** The version is the scheduler's. The releases are those that the nodes tell themselves, since an earlier scheduler drops them. */
-export function versionStatusOf(reports: readonly StoreReport[]): VersionStatus {
-  const stores = reports.map(withOwnRelease);
-  const version = clusterVersionOf(stores);
-  const { older, unknown, unmarked } = laggingStores(stores, Math.max(version, ...stores.map(binaryVersionOf)));
-  const isHeldBackByScheduler = reports.some(
-    (report) => ownDescriptionOf(report)?.binaryVersion !== undefined && report.store.binaryVersion === undefined,
-  );
-  const heldBackBy = [...holdersOf(older, 'older'), ...holdersOf(unknown, 'unknown')];
-  // As long as anything else is in the way, upgraded stores are right to wait.
-  if (heldBackBy.length === 0 && !isHeldBackByScheduler) heldBackBy.push(...holdersOf(unmarked, 'unmarked'));
-  return { version, release: releaseOf(version), heldBackBy, isHeldBackByScheduler };
-}
+import { type VersionStatus, versionHoldersText } from '@flotilla/scheduler-client';
 
 /** One line for the version, and one for each cause that holds it back. */
-export function renderVersion({ heldBackBy, isHeldBackByScheduler, release, version }: VersionStatus): string {
-  const causes = heldBackBy.map((holder) => `store ${holder.storeId} at ${holder.address}, ${reasonOf(holder)}`);
-  if (isHeldBackByScheduler)
-    causes.push("the scheduler's leader, which runs an earlier release or has only just begun");
-  const lines = causes.map((cause) => `  held back by ${cause}\n`);
-  return `cluster version ${version} (release ${release})\n${lines.join('')}`;
-}
-
-function reasonOf({ reason, release }: VersionHolder): string {
-  if (reason === 'older') return `which runs release ${release}`;
-  if (reason === 'unknown') return 'which does not answer, and whose release is unknown';
-  return 'which is upgraded, and has yet to mark its directory with the new format';
-}
-
-function ownDescriptionOf(report: StoreReport): metapb.Store | undefined {
-  return report.type === 'answered' ? report.status.store : undefined;
-}
-
-function withOwnRelease(report: StoreReport): metapb.Store {
-  const own = ownDescriptionOf(report);
-  return own === undefined ? report.store : { ...report.store, binaryVersion: binaryVersionOf(own) };
-}
-
-function holdersOf(stores: readonly metapb.Store[], reason: VersionHolder['reason']): VersionHolder[] {
-  return stores.map(({ address, binaryVersion, id }) => ({
-    storeId: id,
-    address,
-    release: binaryVersion === undefined ? null : releaseOf(binaryVersion),
-    reason,
-  }));
+export function renderVersion(status: VersionStatus): string {
+  const lines = versionHoldersText(status).map((cause) => `  held back by ${cause}\n`);
+  return `cluster version ${status.version} (release ${status.release})\n${lines.join('')}`;
 }

@@ -9,6 +9,7 @@ import {
   labelsOfStore,
   type RegionWithLeader,
   type ToleranceFacts,
+  versionStatusOf,
 } from '@flotilla/scheduler-client';
 import { archiveJson, archiveLine } from '../archive/archive-status.ts';
 import type { Command, CommandContext } from '../command-context.ts';
@@ -21,7 +22,7 @@ import type { ClusterOverview } from './cluster-overview.ts';
 import { askInTime, LostMajorityError } from './lost-majority.ts';
 import { hotSpotsOf } from './status-hot-spots.ts';
 import { renderStatus } from './status-table.ts';
-import { renderVersion, versionStatusOf } from './status-version.ts';
+import { renderVersion } from './status-version.ts';
 import { storeMetricsJson } from './store-load.ts';
 import { askCluster, renderTolerance, toleranceJson } from './tolerance-report.ts';
 

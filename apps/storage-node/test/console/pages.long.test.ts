@@ -77,6 +77,10 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       await page.getByText('The cluster is well').waitFor();
       await page.getByRole('heading', { name: 'Requests' }).waitFor();
       expect(await page.getByRole('rowheader').count()).toBe(3);
+      await page
+        .getByRole('cell', { name: /\d+\.\d+\.\d+$/ })
+        .nth(2)
+        .waitFor();
       const id = await thirdStoreId();
       // A replica that has no vote yet would be no loss.
       await until(async () => {
@@ -200,8 +204,11 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
         const worker = queue.work(fail, { attempts: 1, onError: () => resolve(worker.close()) });
       });
       await queue.schedule('nightly', { cron: '0 3 * * *' }, hostile);
-      const page = await open('queues');
-      await page.getByRole('link', { name: 'reports' }).click();
+      const page = await open('');
+      await page.getByRole('link', { name: '1 job in the queue reports' }).click();
+      await page.getByRole('link', { name: hostile }).waitFor();
+      await page.goto(`${cluster.urls[0]}/#/queues`);
+      await page.getByRole('link', { name: 'reports', exact: true }).click();
       await page.getByRole('row', { name: /^nightly 0 3 / }).waitFor();
       await page.getByRole('link', { name: hostile }).click();
       await page.getByText(`RangeError: ${hostile}`, { exact: true }).waitFor();

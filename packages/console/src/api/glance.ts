@@ -29,6 +29,8 @@ export interface StoreGlance {
   readonly address: string;
   /** Each as `key=value`. */
   readonly labels?: readonly string[] | undefined;
+  /** The release that its node runs, such as `0.6.0`; missing where that is not known. */
+  readonly release?: string | undefined;
   /** `up`, `silent`, `leaving` or `gone`. */
   readonly state: 'up' | 'silent' | 'leaving' | 'gone';
   /** The time since the store's last heartbeat; `null` when the scheduler has had none since it started. */
@@ -88,6 +90,15 @@ export interface ArchiveGlance {
   readonly restorable: readonly { readonly fromMs: number; readonly toMs: number }[];
 }
 
+/** The cluster version, as `flotilla status` shows it. */
+export interface VersionGlance {
+  readonly version: number;
+  /** The release that has brought the version. */
+  readonly release: string;
+  /** In the middle of an upgrade, what is left of it: each node with its reason, as words that follow "held back by". */
+  readonly heldBackBy: readonly string[];
+}
+
 /** The answer of `/api/glance`. */
 export interface Glance {
   readonly clusterId: number;
@@ -99,6 +110,8 @@ export interface Glance {
   readonly tolerance?: ToleranceGlance | undefined;
   /** Missing if the cluster has none, and while the scheduler or the archive's writer does not answer. */
   readonly archive?: ArchiveGlance | undefined;
+  /** Missing while the scheduler does not answer. */
+  readonly version?: VersionGlance | undefined;
 }
 
 /** The answer of `/api/traffic`: the cluster's traffic of the last hour, one column of numbers for each figure. */

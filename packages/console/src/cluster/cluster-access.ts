@@ -9,6 +9,7 @@ import { type Coordinator, coordinatorOver } from '@flotilla/coordination';
 import type { flotillapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type {
+  AskedStore,
   BackupCondition,
   LostMajority,
   OperatorClient,
@@ -35,11 +36,13 @@ export interface ConsoleCluster {
   readonly connectOperators: (signal: AbortSignal) => Promise<OperatorClient>;
   /** Asks the members of the scheduler one by one whether they are there. */
   readonly findLostMajority?: ((signal: AbortSignal) => Promise<LostMajority | undefined>) | undefined;
-  /** The losses that the cluster survives, its archive and its restore. `hasChanged` says that stores have come or gone since the last call. */
+  /** The losses that the cluster survives, its archive, its restore, and what its stores say of themselves. `hasChanged` says that stores have come or gone since the last call. */
   readonly verdict?:
-    | ((
-        hasChanged: boolean,
-      ) => Promise<{ readonly tolerance: Tolerance; readonly backups?: BackupCondition | undefined }>)
+    | ((hasChanged: boolean) => Promise<{
+        readonly tolerance: Tolerance;
+        readonly backups?: BackupCondition | undefined;
+        readonly stores?: readonly AskedStore[] | undefined;
+      }>)
     | undefined;
   /** Stands in for `verdict`, with the losses alone. */
   readonly tolerance?: ((hasChanged: boolean) => Promise<Tolerance>) | undefined;

@@ -21,13 +21,14 @@ export function labelOfRange(range: KeyRange): string {
   if (Buffer.from(range.startKey).toString('latin1') === 'm') return 'coordination';
   const parts: string[] = [];
   const users = userKeys.outerRange(range);
-  if (users !== undefined) parts.push(spanOf(users));
   if (transactionalKeys.outerRange(range) !== undefined) {
     const startKey = userKeyOf(range.startKey) ?? noKey;
     const endKey = userKeyOf(range.endKey) ?? noKey;
     if (users === undefined || startKey.length + endKey.length > 0) parts.push(...transactionalParts(startKey, endKey));
   }
-  return parts.join('; ') || '(unused)';
+  if (users !== undefined)
+    parts.unshift(parts.length === 0 ? spanOf(users, labelOfKey, 'all keys') : `raw keys: ${spanOf(users)}`);
+  return parts.join('; ') || "the cluster's own records";
 }
 
 /** A label of a range without the names and keys of collections, which always come last. */
@@ -76,8 +77,8 @@ function labelOfReservedKey(stored: Uint8Array): string {
   return lockName === undefined ? labelOfKey(stored) : `the fence of ${labelOfKey(lockName)}`;
 }
 
-function spanOf({ startKey, endKey }: KeyRange, labelOf = labelOfKey): string {
-  if (startKey.length === 0 && endKey.length === 0) return 'all keys';
+function spanOf({ startKey, endKey }: KeyRange, labelOf = labelOfKey, whole = 'all'): string {
+  if (startKey.length === 0 && endKey.length === 0) return whole;
   if (startKey.length === 0) return `up to ${labelOf(endKey)}`;
   return endKey.length === 0 ? `from ${labelOf(startKey)}` : `${labelOf(startKey)} – ${labelOf(endKey)}`;
 }

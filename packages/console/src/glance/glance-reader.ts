@@ -1,12 +1,16 @@
 import { type flotillapb, metapb } from '@flotilla/protocol';
 import {
+  type AskedStore,
   judgeHealth,
   labelsOfStore,
   nameOfNode,
+  releaseOf,
   type StoreCondition,
   type Tolerance,
+  versionHoldersText,
+  versionStatusOf,
 } from '@flotilla/scheduler-client';
-import type { ArchiveGlance, Glance, StoreGlance, ToleranceGlance, Traffic } from '../api/glance.ts';
+import type { ArchiveGlance, Glance, StoreGlance, ToleranceGlance, Traffic, VersionGlance } from '../api/glance.ts';
 import type { ClusterAccess, ConsoleCluster } from '../cluster/cluster-access.ts';
 import type { RegionSnapshot, RegionWatch } from '../cluster/region-watch.ts';
 import { type RememberedStore, StoreMemory } from '../cluster/store-memory.ts';
@@ -56,7 +60,11 @@ export class GlanceReader {
     const lost = new Set(stores.filter(({ state }) => state === 'silent').map(({ id }) => id));
     const wantedReplicas = this.#lastRegions?.maxReplicas ?? 0;
     const { cluster, closing } = this.#access;
-    const { backups, tolerance } = (schedulerRefusal === undefined ? await this.#verdict(stores) : undefined) ?? {};
+    const {
+      backups,
+      stores: asked,
+      tolerance,
+    } = (schedulerRefusal === undefined ? await this.#verdict(stores) : undefined) ?? {};
     // No finding names a key, since this page is also for those who may not read it.
     const health = judgeHealth({
       silentScheduler:
@@ -74,10 +82,11 @@ export class GlanceReader {
       clusterId: cluster.clusterId,
       atMs,
       health,
-      stores,
+      stores: stores.map((store) => ({ ...store, release: releaseOfStore(store.id, present, asked) })),
       regionCount: regions?.length ?? 0,
       tolerance: tolerance && toleranceGlance(tolerance),
       archive: typeof backups?.archive === 'object' ? archiveGlance(backups.archive) : undefined,
+      version: asked && versionGlance(asked),
     };
   }
 
@@ -90,7 +99,9 @@ export class GlanceReader {
   async #verdict(stores: readonly StoreGlance[]): Promise<Verdict | undefined> {
     const before = this.#judgedStates;
     const hasDiskTrouble = (id: number): boolean => this.#memory.stores.get(id)?.diskTrouble !== undefined;
-    this.#judgedStates = stores.map(({ id, state }) => `${id} ${state} ${hasDiskTrouble(id)}`).join();
+    this.#judgedStates = stores
+      .map(({ id, startedAtMs, state }) => `${id} ${state} ${startedAtMs} ${hasDiskTrouble(id)}`)
+      .join();
     const hasChanged = before !== this.#judgedStates;
     const { cluster } = this.#access;
     const asking =
@@ -185,6 +196,22 @@ export class GlanceReader {
 function toleranceGlance({ hosts, mustStay, reason, tolerates, zones }: Tolerance): ToleranceGlance {
   const nodes = mustStay.map((node) => ({ name: nameOfNode(node), storeId: node.storeId ?? null }));
   return { tolerates, reason, mustStay: nodes, hosts, zones };
+}
+
+/** What the node says itself, or else what the scheduler remembers of it. */
+function releaseOfStore(
+  id: number,
+  known: readonly flotillapb.WholeStoreInfo[],
+  asked: readonly AskedStore[] = [],
+): string | undefined {
+  const own = asked.find(({ store }) => store.id === id)?.status?.version;
+  const remembered = known.find(({ store }) => store?.id === id)?.store?.binaryVersion;
+  return own || (remembered === undefined ? undefined : releaseOf(remembered));
+}
+
+function versionGlance(asked: readonly AskedStore[]): VersionGlance {
+  const status = versionStatusOf(asked);
+  return { version: status.version, release: status.release, heldBackBy: versionHoldersText(status) };
 }
 
 function archiveGlance(status: flotillapb.ArchiveStatus): ArchiveGlance {
