@@ -75,6 +75,7 @@ export async function openOwnCommandLink(
     {
       onFrame: (payload) => events.onAnswers(flotillapb.CommandAnswerBatch.decode(payload)),
       onDrain: events.onDrain,
+      onRetired: () => events.onAnswers({ answers: [], isDraining: true }),
       onEnd: (cause) => events.onEnd(cause === undefined ? ended : { type: 'broken', cause }),
     },
   );

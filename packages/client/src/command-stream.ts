@@ -110,6 +110,11 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     this.#link?.end();
   }
 
+  /** Sends further commands on a new stream; what is under way is still answered. */
+  renew(): void {
+    this.#leave(this.#link);
+  }
+
   /** Ends the stream at once. */
   close(): void {
     this.#isClosed = true;

@@ -234,6 +234,8 @@ export class GrpcStoreChannels implements StoreChannels {
     const onChange = (event: 'connected' | 'lost'): void => {
       // A client's first connections replace none.
       if (event === 'lost' || this.#connectionChanges > 0) this.#connectionChanges += 1;
+      // With a login the commands stay on gRPC, where a stream would remain on a connection that its server has retired.
+      if (event === 'lost' && this.#runtime.certificates?.place.login !== undefined) channel.streams?.commands.renew();
     };
     const connection = new Connection(
       { address, clusterId, ...patience, channelOptions, onChange, runtime: this.#runtime },

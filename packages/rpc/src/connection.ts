@@ -17,7 +17,7 @@ const examinationMs = 1_000;
 /** How a `Connection` behaves. */
 export interface ConnectionBehaviour {
   readonly prefersFrames?: FramePreference;
-  /** Called when the way to the server has changed, just before the gRPC side is replaced. Streams have to be opened again. */
+  /** Called when the way to the server has changed or the connection is retired, just before the gRPC side is replaced. Streams have to be opened again. */
   readonly onRerouted?: () => void;
 }
 
@@ -46,6 +46,7 @@ export class Connection {
   #framedCallsLeft: number;
   #framedUnderWay = 0;
   readonly #framesEndMs: number;
+  readonly #onRerouted: (() => void) | undefined;
   readonly #unfollow: (() => void) | undefined;
 
   constructor(options: ConnectionOptions, { onRerouted, prefersFrames = false }: ConnectionBehaviour = {}) {
@@ -54,11 +55,8 @@ export class Connection {
     this.#framesEndMs = options.runtime.clock.monotonicMs() + framesMs;
     this.#framedCallsLeft = prefersFrames === 'atFirst' ? firstCalls : Number.POSITIVE_INFINITY;
     if (prefersFrames) this.resumeFrames();
-    this.#unfollow = options.runtime.links?.follow(options.address, () => {
-      onRerouted?.();
-      this.#grpc?.end();
-      this.#grpc = undefined;
-    });
+    this.#onRerouted = onRerouted;
+    this.#unfollow = options.runtime.links?.follow(options.address, () => this.#replaceGrpc());
   }
 
   get address(): string {
@@ -82,8 +80,18 @@ export class Connection {
   /** The gRPC side, which also carries streams. The first use loads grpc-js. */
   get grpc(): GrpcChannel {
     this.#retireFrames();
-    this.#grpc ??= new GrpcChannel(this.#options);
-    return this.#grpc;
+    if (this.#grpc !== undefined) return this.#grpc;
+    const grpc: GrpcChannel = new GrpcChannel(this.#options, () => {
+      if (this.#grpc === grpc && !this.#isClosed) this.#replaceGrpc();
+    });
+    this.#grpc = grpc;
+    return grpc;
+  }
+
+  #replaceGrpc(): void {
+    this.#onRerouted?.();
+    this.#grpc?.end();
+    this.#grpc = undefined;
   }
 
   /** Resolves when the gRPC side stands, by another way if the present one fails. Rejects as soon as it cannot be made. */

@@ -3,7 +3,7 @@ import type { Logger } from '@flotilla/runtime';
 import type { Demand } from './rights.ts';
 
 /** The kinds of audited events. */
-export type AuditEvent = 'refusal' | 'login' | 'change of users' | 'order';
+export type AuditEvent = 'refusal' | 'login' | 'change of users' | 'order' | 'end of a connection';
 
 /** The number of hex digits of a key's hash in the log. */
 const hashDigits = 16;

@@ -13,6 +13,7 @@ import { type Connector, createGrpcClient, withConnectors } from './grpc-client.
 import { tokenHeader } from './login-token.ts';
 import { askToRelay } from './relay-request.ts';
 import { secureContextOf } from './secure-context.ts';
+import { onRetired } from './trust-watch.ts';
 
 /** The gRPC channel options shared by clients, stores and schedulers. */
 export const clusterChannelOptions: ClientOptions = Object.freeze({
@@ -28,12 +29,14 @@ export const clusterChannelOptions: ClientOptions = Object.freeze({
 /**
  * A gRPC client for one `host:port` of the cluster: encrypted, if this process has certificates, and then with its latest ones. It keeps the way
  * that the link has now, so its owner replaces it when that changes. `onConnected` hears of each TCP connection, before its handshakes.
+ * `onRetirement` hears that a connection will be cut soon, because its server's certificate is no longer vouched for.
  */
 export function openClient(
   address: string,
   connecting: Connecting,
   own: ClientOptions = {},
   onConnected?: (socket: Socket) => void,
+  onRetirement: () => void = () => {},
 ): Client {
   const { certificates, links } = connecting;
   const way = links?.wayTo(address) ?? directWay;
@@ -43,7 +46,7 @@ export function openClient(
       ? credentials.createInsecure()
       : credentials.createFromSecureContext(secureContextOf(certificates));
   const adapted = withConnectors(plain, (connector) => {
-    if (certificates !== undefined) encryptAsOthers(connector, address, certificates);
+    if (certificates !== undefined) encryptAsOthers(connector, address, certificates, onRetirement);
     leadOverWay(connector, address, way, connecting);
   });
   const options = {
@@ -59,11 +62,18 @@ export function openClient(
 }
 
 /** Has each connection encrypted as all others of the process are: with the latest certificates, and within the same limits. */
-function encryptAsOthers(connector: Connector, address: string, certificates: Certificates): void {
-  connector.connect = async (socket) => ({
-    socket: await encrypt(socket, address, certificates, ['h2']),
-    secure: true,
-  });
+function encryptAsOthers(
+  connector: Connector,
+  address: string,
+  certificates: Certificates,
+  onRetirement: () => void,
+): void {
+  connector.connect = async (plain) => {
+    const socket = await encrypt(plain, address, certificates, ['h2']);
+    // The connection to a relay is encrypted too.
+    for (const each of [plain, socket]) onRetired(each, onRetirement);
+    return { socket, secure: true };
+  };
 }
 
 /** Has each connection relayed if the way says so, and tracked by its link. */

@@ -1,9 +1,10 @@
 import { connect as connectInClear, isIP, type Socket } from 'node:net';
-import { connect as connectSecurely } from 'node:tls';
+import { connect as connectSecurely, type TLSSocket } from 'node:tls';
 import { type Certificates, hostOf, portOf, type Runtime } from '@flotilla/runtime';
 import { askToRelay } from './relay-request.ts';
 import { secureContextOf } from './secure-context.ts';
 import { wrongNameError } from './server-name.ts';
+import { TrustWatch } from './trust-watch.ts';
 
 /** The part of the runtime that determines how connections are made. */
 export type Connecting = Pick<Runtime, 'certificates' | 'links'>;
@@ -21,6 +22,7 @@ export function openSocket(
     return { socket: connectInClear({ host, port, allowHalfOpen, noDelay: true }), readyEvent: 'connect' };
   const socket = connectSecurely({ ...{ port, allowHalfOpen }, ...tlsOptionsOf(host, certificates) });
   socket.setNoDelay(true);
+  followServer(socket, certificates);
   return { socket, readyEvent: 'secureConnect' };
 }
 
@@ -58,7 +60,22 @@ export async function encrypt(
   if (certificates === undefined) return socket;
   if (socket.destroyed) throw new Error('the connection ended before it was encrypted');
   const options = { socket, ...tlsOptionsOf(hostOf(address), certificates), ALPNProtocols: protocols };
-  return whenReady(connectSecurely(options), 'secureConnect');
+  const encrypted = connectSecurely(options);
+  followServer(encrypted, certificates);
+  return whenReady(encrypted, 'secureConnect');
+}
+
+const serverWatches = new WeakMap<Certificates, TrustWatch>();
+
+/** Has the connection retired when its server is no longer vouched for. */
+function followServer(socket: TLSSocket, certificates: Certificates): void {
+  socket.once('secureConnect', () => {
+    const known = serverWatches.get(certificates);
+    const watch = known ?? new TrustWatch(certificates.current.authorities);
+    if (known === undefined) certificates.follow(({ authorities }) => watch.trust(authorities));
+    serverWatches.set(certificates, watch);
+    watch.add(socket);
+  });
 }
 
 function tlsOptionsOf(host: string, certificates: Certificates) {

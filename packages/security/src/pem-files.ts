@@ -48,8 +48,13 @@ export function parseCertificate(pem: Buffer, path: string): X509Certificate {
 
 /** Each certificate of a file. @throws {CertificateError} if there is none. */
 export function parseCertificates(pem: Buffer, path: string): X509Certificate[] {
-  const found = pem.toString('latin1').match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [''];
-  return found.map((each) => parseCertificate(Buffer.from(each, 'latin1'), path));
+  const found = certificateTextsOf(pem);
+  return (found.length > 0 ? found : ['']).map((each) => parseCertificate(Buffer.from(each, 'latin1'), path));
+}
+
+/** The certificates of a file, each in PEM form. */
+export function certificateTextsOf(pem: Buffer): string[] {
+  return pem.toString('latin1').match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
 }
 
 /** Whether the key in a file belongs to a certificate. @throws {CertificateError} */

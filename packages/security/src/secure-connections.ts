@@ -2,9 +2,11 @@ import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { type Certificates, isLoopback, type Logger, type PeerCertificates } from '@flotilla/runtime';
-import { type Identity, identityOf } from './identity.ts';
+import { Audit } from './audit.ts';
+import { describeIdentity, type Identity, identityOf } from './identity.ts';
 import { isOwnCertificate, PeerAddresses, peerRefusalOf } from './peer-certificates.ts';
 import { secureContextOptions } from './secure-context.ts';
+import { TrustWatch } from './trust-watch.ts';
 
 /** The first bytes of every TLS connection: a handshake record. */
 export const tlsOpening: Uint8Array = Uint8Array.of(0x16);
@@ -35,6 +37,7 @@ export class SecureConnections {
   readonly #server: Server;
   readonly #options: SecureConnectionsOptions;
   readonly #unfollow: () => void;
+  readonly #trust: TrustWatch;
   readonly #addresses = new PeerAddresses();
   #isClosed = false;
 
@@ -42,6 +45,11 @@ export class SecureConnections {
     this.#options = options;
     const { certificates, logger, offersHttp2, serve } = options;
     const { limits, peer } = certificates.place;
+    const audit = new Audit(logger);
+    this.#trust = new TrustWatch(certificates.current.authorities, ({ remoteAddress: from }, certificate, reason) => {
+      const identity = peer === undefined ? identityOf(certificate) : ({ type: 'node' } as const);
+      audit.note('end of a connection', describeIdentity(identity), { from, reason });
+    });
     this.#server = createServer({
       ...secureContextOptions(certificates.current, limits),
       // Clients of gRPC offer HTTP/2 alone; all others are meant to speak what is served to them, HTTP/1.
@@ -50,6 +58,7 @@ export class SecureConnections {
       rejectUnauthorized: false,
     });
     this.#server.on('secureConnection', (socket) => {
+      if (socket.authorized) this.#trust.add(socket);
       if (peer === undefined) serve(socket, peerOf(socket));
       else void this.#serveMember(socket, peer);
     });
@@ -60,9 +69,10 @@ export class SecureConnections {
       logger[isNews ? 'warn' : 'debug']('a connection could not be encrypted', { from: socket.remoteAddress, code });
       socket.destroy();
     });
-    this.#unfollow = certificates.follow((current) =>
-      this.#server.setSecureContext(secureContextOptions(current, limits)),
-    );
+    this.#unfollow = certificates.follow((current) => {
+      this.#server.setSecureContext(secureContextOptions(current, limits));
+      this.#trust.trust(current.authorities);
+    });
   }
 
   /** Takes over a connection, from its first byte on. */

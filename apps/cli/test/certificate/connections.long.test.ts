@@ -4,12 +4,14 @@ import { cp, mkdtemp, open, rm } from 'node:fs/promises';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { DiscoveryServer } from '@flotilla/discovery';
-import { schedulerpb } from '@flotilla/protocol';
+import { callOpening, schedulerpb } from '@flotilla/protocol';
+import { textFrame } from '@flotilla/rpc';
 import { Connection } from '@flotilla/rpc/client';
-import { createMemoryLogger, createSystemRuntime, type Runtime } from '@flotilla/runtime';
+import { createMemoryLogger, createSystemRuntime, type MemoryLogger, type Runtime } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
-import { CertificateFiles, createClusterAgent } from '@flotilla/security';
+import { CertificateFiles, createClusterAgent, dial, secureContextOptions } from '@flotilla/security';
 import {
   defaultServerConfig,
   type GrpcServer,
@@ -248,6 +250,86 @@ test.for(['client', 'server'])(
     await lasting.close();
   },
 );
+
+describe('a connection ends when its peer is no longer vouched for', () => {
+  /** Two processes with files of their own. `renew` takes one of them through the whole rotation, and leaves the other behind. */
+  async function pair(name: string, notAfter?: Date) {
+    const homes = {
+      server: await makeCluster(`${name}-server`),
+      client: new CertificateDirectory(join(directory, `${name}-client`)),
+    };
+    await cp(homes.server.path, homes.client.path, { recursive: true });
+    await issue(homes.client, node, loopback, notAfter);
+    const ends = {
+      server: await runtimeWith(`${name}-server`, 'node'),
+      client: await runtimeWith(`${name}-client`, 'node'),
+    };
+    const renew = async (end: 'server' | 'client'): Promise<void> => {
+      const authority = await addAuthority(homes[end]);
+      await issue(homes[end], node, loopback);
+      await homes[end].writeTrust(authority);
+      await ends[end].certificates.refresh();
+    };
+    return { ends, renew, ...(await serve(ends.server)) };
+  }
+
+  /** A connection that sends nothing, and whose owner judges nothing after the handshake. */
+  async function connectPlainly(port: number, { certificates }: Runtime, more: ConnectionOptions = {}) {
+    const socket = connectTls({ host: '127.0.0.1', port, ...secureContextOptions(certificates!.current), ...more });
+    onTestFinished(() => void socket.destroy());
+    const closed = new Promise((resolve) =>
+      socket
+        .on('error', () => {})
+        .resume()
+        .on('close', resolve),
+    );
+    await once(socket, 'secureConnect');
+    socket.write(Buffer.concat([callOpening, textFrame('0')]));
+    return { socket, closed };
+  }
+
+  test("the server ends it when the client's authority is withdrawn, and says so", async () => {
+    const { ends, renew, server } = await pair('withdrawn');
+    const { closed, socket } = await connectPlainly(server.address.port, ends.client);
+    await until(() => socket.bytesRead > 0);
+    // The connection would be closed as silent only after a minute.
+    await renew('server');
+    await closed;
+    expect((ends.server.logger as MemoryLogger).lines).toContainEqual(
+      expect.objectContaining({
+        message: 'audit: end of a connection',
+        fields: expect.objectContaining({ who: 'a node' }),
+      }),
+    );
+  }, 30_000);
+
+  test("the client ends it when the server's authority is withdrawn", async () => {
+    const { address, ends, renew } = await pair('distrusted');
+    const socket = await dial(address, undefined, ends.client).connected;
+    await renew('client');
+    expect(String((await once(socket, 'error'))[0])).toContain('an authority that was withdrawn');
+  }, 30_000);
+
+  test("the server ends it when the client's certificate expires", async () => {
+    const { ends, server } = await pair('expiring', new Date(Date.now() + 4_000));
+    await (await connectPlainly(server.address.port, ends.client)).closed;
+    const reasons = (ends.server.logger as MemoryLogger).lines.map(({ fields }) => fields['reason']);
+    expect(reasons).toContain('the certificate that began the connection has expired');
+  }, 30_000);
+
+  test.each(['TLSv1.2', 'TLSv1.3'] as const)('no session of %s is resumed', async (maxVersion) => {
+    const { ends, server } = await pair(maxVersion);
+    const options = { maxVersion, secureOptions: 0 };
+    const first = await connectPlainly(server.address.port, ends.client, options);
+    let session = first.socket.getSession();
+    first.socket.on('session', (ticket) => {
+      session = ticket;
+    });
+    await until(() => first.socket.bytesRead > 0);
+    const { socket } = await connectPlainly(server.address.port, ends.client, { ...options, session });
+    expect(socket.isSessionReused()).toBe(false);
+  });
+});
 
 describe('a client that goes on calling after a refusal is served once the port trusts its authority', () => {
   /** A client that has the certificate of a new authority before the server has that authority. */

@@ -132,4 +132,18 @@ describe.skipIf(!hasOpenssl)("a node with an etcd's certificates", () => {
     copyFileSync(path('renewed.key'), path('server.key'));
     expect(await shownName()).toBe('renewed');
   });
+
+  test('ends the connection of a client whose authority has left the file', async () => {
+    const session = connect(url, credentialsOf('alice')).on('error', () => {});
+    const stream = session.request({
+      ':method': 'POST',
+      ':path': etcdserverpb.Watch.watch.path,
+      'content-type': 'application/grpc',
+    });
+    stream.on('error', () => {}).resume();
+    await once(session, 'remoteSettings');
+    const ended = Promise.all([once(session, 'goaway'), new Promise((resolve) => session.on('close', resolve))]);
+    copyFileSync(path('foreign.crt'), path('ca.crt'));
+    await ended;
+  }, 30_000);
 });

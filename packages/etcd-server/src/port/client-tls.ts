@@ -3,8 +3,14 @@ import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { firstRequestMs } from '@flotilla/rpc';
-import type { CertificateSet, Runtime, TlsLimits } from '@flotilla/runtime';
-import { checkPemFiles, commonNameOf, readPemFiles, secureContextOptions } from '@flotilla/security';
+import {
+  type CertificateSet,
+  createSystemTimers,
+  type Runtime,
+  type TimerHandle,
+  type TlsLimits,
+} from '@flotilla/runtime';
+import { Audit, checkPemFiles, commonNameOf, readPemFiles, secureContextOptions, TrustWatch } from '@flotilla/security';
 import type { ConnectedClient } from '../front/connected-client.ts';
 
 /** etcd's options for the TLS of its clients. The files are in PEM form. */
@@ -18,16 +24,22 @@ export interface ClientCertificates {
   readonly limits?: TlsLimits | undefined;
 }
 
+/** How often the files are looked at while clients with certificates are connected. */
+const lookEveryMs = 2_000;
+
 type World = Pick<Runtime, 'clock' | 'logger'>;
 
 /**
  * The server's end of TLS with the certificates of an etcd. The authority of such a certificate is not the cluster's, so an identity that
- * it claims is never read. As in etcd, each new connection gets the files as they are then.
+ * it claims is never read. As in etcd, each new connection gets the files as they are then. Unlike in etcd, a
+ * connection ends when its client's authority is withdrawn or its certificate expires.
  */
 export class ClientTls {
   readonly #files: ClientCertificates;
   readonly #world: World;
   readonly #servers: Server[] = [];
+  readonly #trust: TrustWatch | undefined;
+  #looking: TimerHandle | undefined;
   #current: CertificateSet;
   #refreshing: Promise<void> | undefined;
   /** Why the files could not be used when they were last read. */
@@ -37,6 +49,11 @@ export class ClientTls {
     this.#files = files;
     this.#current = current;
     this.#world = world;
+    if (files.trustedCaFile === undefined) return;
+    const audit = new Audit(world.logger);
+    this.#trust = new TrustWatch(current.authorities, ({ remoteAddress: from }, certificate, reason) => {
+      audit.note('end of a connection', `etcd client ${commonNameOf(certificate)}`, { from, reason });
+    });
   }
 
   /** @throws {CertificateError} */
@@ -58,7 +75,10 @@ export class ClientTls {
       // Clients of gRPC offer HTTP/2 alone.
       ALPNProtocols: ['http/1.1', 'h2'],
     });
-    server.on('secureConnection', (socket) => serve(socket, clientCertAuth ? clientOf(socket) : {}));
+    server.on('secureConnection', (socket) => {
+      this.#follow(socket);
+      serve(socket, clientCertAuth ? clientOf(socket) : {});
+    });
     server.on('tlsClientError', (error, socket) => {
       const { code = error.message } = error as NodeJS.ErrnoException;
       const reason = socket.authorizationError ? String(socket.authorizationError) : code;
@@ -75,6 +95,18 @@ export class ClientTls {
     };
   }
 
+  #follow(socket: TLSSocket): void {
+    const trust = this.#trust;
+    if (trust === undefined) return;
+    trust.add(socket);
+    this.#looking ??= createSystemTimers({ unref: true }).every(lookEveryMs, () => {
+      if (trust.isEmpty) {
+        this.#looking?.cancel();
+        this.#looking = undefined;
+      } else this.#refreshing ??= this.#refresh();
+    });
+  }
+
   async #refresh(): Promise<void> {
     const { clock, logger } = this.#world;
     try {
@@ -82,6 +114,7 @@ export class ClientTls {
       if (!isDeepStrictEqual(next, this.#current)) {
         checkPemFiles(this.#files, next, clock.wallMs());
         for (const server of this.#servers) server.setSecureContext(secureContextOptions(next, this.#files.limits));
+        this.#trust?.trust(next.authorities);
         this.#current = next;
         logger.info("new certificates are in use for etcd's clients", { file: this.#files.certFile });
       }

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { asBuffer, callOpening, encodeFrame, flotillapb } from '@flotilla/protocol';
 import { type Runtime, realNextTick } from '@flotilla/runtime';
-import type { Identity } from '@flotilla/security';
+import { type Identity, onRetired } from '@flotilla/security';
 import { PacedCalls } from '../answer-budget.ts';
 import { decodeRequest } from '../grpc/grpc-service.ts';
 import { grpcStatus } from '../grpc/grpc-status.ts';
@@ -9,6 +9,7 @@ import { maxAnswerBytes } from '../limits.ts';
 import type { PortProtocol } from '../port/port-protocol.ts';
 import type { CallStatus } from '../request-error.ts';
 import type { BoundMethod } from '../unary-method.ts';
+import { retirementId } from './framed-calls.ts';
 import { createFramedProtocol } from './framed-protocol.ts';
 
 /** The limits and the methods of a port's single calls. */
@@ -65,6 +66,9 @@ export function createCallProtocol(options: CallProtocolOptions): PortProtocol {
         if (isDraining && underWay === 0) drained();
         return answer.response?.length ?? 0;
       };
+      onRetired(socket, () =>
+        socket.write(encodeFrame(flotillapb.CommandAnswer, flotillapb.CommandAnswer.create({ id: retirementId }))),
+      );
       socket.on('close', () => paced.resume());
       socket.on('drain', () => {
         paced.resume();

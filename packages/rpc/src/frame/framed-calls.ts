@@ -51,14 +51,19 @@ export interface FramedCallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+/** No call has this id, which is not 0 because an empty frame is a sign of life. An answer with it asks the caller to make its next calls over a new connection; releases up to 0.6 ignore it. */
+export const retirementId = Number.MAX_SAFE_INTEGER;
+
 type Settle = (outcome: FramedOutcome<Uint8Array>) => void;
 
-/** Calls to one server over a connection of frames. One that cannot be made, or is lost, is not made again. */
+/** Calls to one server over a connection of frames. One that cannot be made, or is lost, is not made again; a retired one is. */
 export class FramedCalls {
   readonly #options: FramedCallsOptions | LocalCallsOptions;
   readonly #closing = new AbortController();
-  readonly #waiting = new Map<number, Settle>();
+  readonly #waiting = new Map<number, { readonly settle: Settle; readonly connection: FramedConnection }>();
   #connecting: Promise<FramedConnection | undefined> | undefined;
+  /** A retired connection, which still answers the calls that it has. */
+  #former: FramedConnection | undefined;
   #lostBy: unknown;
   #lastId = 0;
 
@@ -104,18 +109,35 @@ export class FramedCalls {
       (connection) => connection?.close(),
       () => {},
     );
+    this.#former?.close();
     this.#lose(reason);
   }
 
-  #connect(): Promise<FramedConnection | undefined> {
-    const events: FramedConnectionEvents = {
-      onFrame: (payload) => this.#take(flotillapb.CommandAnswer.decode(payload)),
-      onDrain: () => {},
-      onEnd: (cause) => {
-        if ('address' in this.#options && !this.#closing.signal.aborted) this.#options.onChange?.('lost');
-        this.#lose(cause ?? new Error('the server has ended the connection'));
-      },
+  async #connect(): Promise<FramedConnection | undefined> {
+    let isRetired = false;
+    const onRetired = (): void => {
+      if (isRetired || this.#closing.signal.aborted) return;
+      isRetired = true;
+      this.#former = connection;
+      this.#connecting = undefined;
     };
+    const connection: FramedConnection | undefined = await this.#open({
+      onFrame: (payload) => {
+        const answer = flotillapb.CommandAnswer.decode(payload);
+        if (answer.id === retirementId) onRetired();
+        else this.#take(answer);
+      },
+      onDrain: () => {},
+      onRetired,
+      onEnd: (cause = new Error('the server has ended the connection')) => {
+        if (!isRetired && 'address' in this.#options && !this.#closing.signal.aborted) this.#options.onChange?.('lost');
+        this.#lose(cause, isRetired ? connection : undefined);
+      },
+    });
+    return connection;
+  }
+
+  #open(events: FramedConnectionEvents): Promise<FramedConnection | undefined> {
     const common = { opening: callOpening, maxFrameBytes: maxReceivedBytes, signal: this.#closing.signal };
     if ('socket' in this.#options) {
       const { runtime, socket } = this.#options;
@@ -153,7 +175,7 @@ export class FramedCalls {
       const giveUp = (): void => {
         settle({ type: 'broken', cause: signal?.reason ?? new Error(`no answer in ${timeoutMs} ms`) });
       };
-      this.#waiting.set(id, settle);
+      this.#waiting.set(id, { settle, connection });
       onceAborted(signal, giveUp);
       if (timeoutMs !== undefined) timer = this.#options.runtime.timers.after(timeoutMs, giveUp);
       connection.write(encodeFrame(flotillapb.Call, { id, path, request }));
@@ -161,11 +183,14 @@ export class FramedCalls {
   }
 
   #take({ id, code, details, response }: flotillapb.CommandAnswer): void {
-    this.#waiting.get(id)?.(code === 0 ? { type: 'answered', response } : { type: 'refused', code, details });
+    this.#waiting.get(id)?.settle(code === 0 ? { type: 'answered', response } : { type: 'refused', code, details });
   }
 
-  #lose(cause: unknown): void {
-    this.#lostBy ??= cause;
-    for (const settle of [...this.#waiting.values()]) settle({ type: 'broken', cause });
+  /** Ends the calls of a retired connection, or else all calls. */
+  #lose(cause: unknown, retired?: FramedConnection): void {
+    if (retired === undefined) this.#lostBy ??= cause;
+    for (const { connection, settle } of [...this.#waiting.values()]) {
+      if (connection === (retired ?? connection)) settle({ type: 'broken', cause });
+    }
   }
 }

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { Deadline, directWay, type Runtime, untilAborted, whenAborted } from '@flotilla/runtime';
-import { dial, handshakeMs } from '@flotilla/security';
+import { dial, handshakeMs, onRetired } from '@flotilla/security';
 import { formatListenAddress } from '../port/listen-address.ts';
 import { emptyFrame, FrameReader, textFrame } from './frame.ts';
 
@@ -33,6 +33,8 @@ export interface FramedConnectionEvents {
   onDrain(): void;
   /** The connection is over, by itself; with its cause unless the other side has ended it in order. */
   onEnd(cause: unknown): void;
+  /** The connection will be cut soon, because the server's certificate is no longer vouched for. */
+  onRetired?(): void;
 }
 
 /** The longest that a server says before the first message: the reason why it refuses. */
@@ -66,6 +68,9 @@ export async function openFramedConnection(
     const isCut = (): boolean => (runtime.links?.wayTo(address) ?? way) !== way;
     const connection = await greet(socket, { ...options, signal: deadline.signal }, events);
     if (connection === undefined && isCut()) throw new Error(`${address} has stopped answering`);
+    // The caller has the connection by the next turn.
+    const tell = (): void => runtime.timers.defer(() => socket.destroyed || events.onRetired?.());
+    if (connection !== undefined) for (const each of new Set([transport, socket])) onRetired(each, tell);
     return connection;
   } catch (error) {
     transport.destroy();

@@ -60,7 +60,8 @@ export class GrpcChannel {
   readonly #handshake: HandshakeTime;
   #hasEnded = false;
 
-  constructor(options: ConnectionOptions) {
+  /** `onRetired` hears that the connection will be cut soon, because its server's certificate is no longer vouched for. */
+  constructor(options: ConnectionOptions, onRetired?: () => void) {
     const { address, channelOptions, clusterId, keepaliveTimeMs, keepaliveTimeoutMs, runtime } = options;
     this.#options = options;
     this.headers = clusterId === undefined ? new Metadata() : clusterHeaders(clusterId);
@@ -71,7 +72,7 @@ export class GrpcChannel {
       ...channelOptions,
     };
     this.#handshake = new HandshakeTime(runtime.clock, options.connectTimeoutMs);
-    this.client = openClient(address, runtime, own, (socket) => this.#handshake.begin(socket));
+    this.client = openClient(address, runtime, own, (socket) => this.#handshake.begin(socket), onRetired);
     if (options.onChange !== undefined) this.#reportChanges(options.onChange, false);
   }
 

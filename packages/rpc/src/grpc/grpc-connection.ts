@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { asBuffer } from '@flotilla/protocol';
-import { tokenHeader } from '@flotilla/security';
+import { onRetired, tokenHeader } from '@flotilla/security';
 import {
   type handleUnaryCall,
   type MethodDefinition,
@@ -68,6 +68,7 @@ export class GrpcConnection {
   serve(socket: Socket): void {
     this.#socket = socket;
     this.#server.createConnectionInjector(ServerCredentials.createInsecure()).injectConnection(socket);
+    onRetired(socket, () => void this.close());
   }
 
   /** Refuses new calls, and resolves when those under way have ended. On Node 24, grpc-js calls back before that, so the socket tells. */

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { realNextTick, type Timers, TransientMap } from '@flotilla/runtime';
+import { onRetired } from '@flotilla/security';
 import { checkFrameHead, checkPriority, headerBlockOf, ProtocolError, readSettings, unpadded } from './frame-rules.ts';
 import { HeaderDecoder } from './header-decoder.ts';
 import { HeaderError } from './hpack-reader.ts';
@@ -116,6 +117,7 @@ export class Http2Connection implements StreamConnection {
     settings.writeUInt32BE(maxStreams, 8);
     this.#write(frameOf(frameType.settings, 0, 0, settings));
     this.#write(numberFrame(frameType.windowUpdate, 0, connectionWindow - defaultWindow));
+    onRetired(socket, () => this.close());
   }
 
   get isFull(): boolean {

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { commandOpening, encodeFrame, flotillapb } from '@flotilla/protocol';
 import type { PortProtocol } from '@flotilla/rpc/server';
 import { createFramedProtocol } from '@flotilla/rpc/server';
-import { AccessList, type Identity } from '@flotilla/security';
+import { AccessList, type Identity, onRetired } from '@flotilla/security';
 import { CallGuard } from '../access/call-guard.ts';
 import { ServedCommands, servedCommandsPartsOf } from './served-commands.ts';
 import type { TinyKvServiceOptions } from './tinykv-service.ts';
@@ -45,6 +45,7 @@ export function createCommandProtocol(options: CommandProtocolOptions): PortProt
     socket.on('drain', () => stream.drained());
     socket.on('close', () => stream.closed());
     if (isDraining) stream.drain();
+    onRetired(socket, () => stream.drain());
     return (payload) => stream.take(payload);
   };
   const protocol = createFramedProtocol({

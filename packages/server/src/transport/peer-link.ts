@@ -14,4 +14,6 @@ export interface PeerLinkEvents {
   readonly onDrain: () => void;
   /** The link is lost; called once, and never after `close`. */
   readonly onEnd: (cause: unknown) => void;
+  /** The link will be cut soon, because the certificate of one of its ends is no longer vouched for. */
+  readonly onRetired?: () => void;
 }

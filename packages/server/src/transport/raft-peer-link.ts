@@ -13,7 +13,7 @@ export interface RaftPeerLinkOptions {
   readonly signal: AbortSignal;
 }
 
-/** Small, because the receiving store sends no messages back on this connection. */
+/** Small, because the receiving store sends one message back at most: that it retires the connection. */
 const maxFrameBytes = 4_096;
 
 /**
@@ -32,7 +32,8 @@ export async function openRaftPeerLink(
   const connection = await openFramedConnection(
     { ...parseListenAddress(address), opening: raftOpening, clusterId, maxFrameBytes, ...patience, runtime, signal },
     {
-      onFrame: () => {},
+      onFrame: () => events.onRetired?.(),
+      onRetired: () => events.onRetired?.(),
       onDrain: events.onDrain,
       onEnd: (cause) => events.onEnd(cause ?? new Error('the store ended the connection')),
     },

@@ -1,8 +1,9 @@
 import { flotillapb, raft_serverpb } from '@flotilla/protocol';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
-import { emptyFrame } from '@flotilla/rpc';
+import { emptyFrame, textFrame } from '@flotilla/rpc';
 import { createFramedProtocol, decodeRequest, type FramedProtocol } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
+import { onRetired } from '@flotilla/security';
 import type { ServerConfig } from '../config.ts';
 import { isForAnother } from './peer-service.ts';
 
@@ -36,17 +37,21 @@ export function createRaftProtocol({ config, runtime, store }: RaftProtocolOptio
     clusterId: store.clusterId,
     maxMessageBytes: config.maxMessageBytes,
     runtime,
-    accept: (socket) => (payload) => {
-      const { messages } = decodeRequest(flotillapb.RaftMessageBatch.decode, payload);
-      for (const message of messages) {
-        // Whoever expects another store here has to look up where that one is now.
-        if (isForAnother(store.storeId, message) || store.deliver(message) === 'closed') {
-          socket.destroy();
-          return;
+    accept: (socket) => {
+      // Releases up to 0.6 ignore this frame.
+      onRetired(socket, () => socket.write(textFrame('retired')));
+      return (payload) => {
+        const { messages } = decodeRequest(flotillapb.RaftMessageBatch.decode, payload);
+        for (const message of messages) {
+          // Whoever expects another store here has to look up where that one is now.
+          if (isForAnother(store.storeId, message) || store.deliver(message) === 'closed') {
+            socket.destroy();
+            return;
+          }
         }
-      }
-      // Between stores that exchange nothing else, each sign without a reply would make the sender's link ping: two writes instead of this one.
-      if (messages.every(isSignOfLife) && !socket.writableNeedDrain) socket.write(emptyFrame);
+        // Between stores that exchange nothing else, each sign without a reply would make the sender's link ping: two writes instead of this one.
+        if (messages.every(isSignOfLife) && !socket.writableNeedDrain) socket.write(emptyFrame);
+      };
     },
   });
 }

@@ -147,6 +147,12 @@ export class TransportStream {
         runtime.logger.debug('a raft connection ended', { toStoreId: storeId, address, error });
         if (this.#link === link) this.#onFailure();
       },
+      // The end of this link must not count as the loss of the store, which would bring an election forward.
+      onRetired: () => {
+        if (link === undefined || this.#link !== link) return;
+        this.#disconnect();
+        void this.#connect();
+      },
     };
     try {
       link = (await openRaftPeerLink(address, options, events)) ?? openGrpcPeerLink(address, options, events);
