@@ -13,7 +13,7 @@ import {
   type WholeCollectionOptions,
 } from '@flotilla/collection';
 import { type CloseOptions, CloseWaits, Closing, type Runtime, utf8TextOf } from '@flotilla/runtime';
-import { type RetryPermit, type TimestampSource, weightOf } from '@flotilla/txn-client';
+import { type RetryPermit, type TimestampSource, TransactionError, weightOf } from '@flotilla/txn-client';
 import { queueCollectionPrefix, storedValue } from '@flotilla/txn-format';
 import type { JobOffer } from './job-offer.ts';
 import { workerNameOf } from './lease-records.ts';
@@ -102,8 +102,9 @@ export class QueueStore<Value> implements QueueCollections {
     try {
       await this.edit((edit) => edit.records.get(prefixOf.lease), { attempts: 1, signal, timeoutMs: limits.probeMs });
       return true;
-    } catch {
-      return false;
+    } catch (error) {
+      // A user who has lost a permission is refused by a cluster that is well.
+      return error instanceof TransactionError && error.code === 'rejected';
     }
   }
 

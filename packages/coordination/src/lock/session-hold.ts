@@ -1,4 +1,12 @@
-import { assert, type CloseOptions, closeOptionCheck, optionCheck, type Runtime, whenAborted } from '@flotilla/runtime';
+import {
+  assert,
+  type CloseOptions,
+  Closing,
+  closeOptionCheck,
+  optionCheck,
+  type Runtime,
+  whenAborted,
+} from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Compare, Operation, TransactionRequest, TransactionResult } from '../backend/transaction.ts';
 import { callScope } from '../call-scope.ts';
@@ -89,8 +97,10 @@ export class SessionHold implements AsyncDisposable {
     // A change of the lease that is under way ends soon, and may end with another session.
     await this.#moving;
     // A lost one is not waited for: the server frees it, or has done so.
-    if (this.#wasLost) this.#session.close(inBackground).catch(() => {});
-    else await this.#session.close(options);
+    if (this.#wasLost) return void this.#session.close(inBackground).catch(() => {});
+    // The session would warn of an unknown option once more.
+    const { signal, timeoutMs } = options ?? {};
+    await this.#session.close(options instanceof Closing ? options : { signal, timeoutMs });
   }
 
   async guardedPut(
