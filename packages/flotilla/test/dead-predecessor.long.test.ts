@@ -152,19 +152,25 @@ test('a lease that was granted to expire keys, and an entry with a ttl, keep the
   expect([(await db.coordinator.backend.range({ key })).count, await db.collection('cache').get('a')]).toEqual([1, 1]);
 });
 
-test("a dead transaction's lock and a dead worker's share of a rate are free at once", async () => {
-  const rate = { jobs: 1, perMs: 50 };
+test("a dead transaction's lock is free at once", async () => {
   const killed = await killedAfter(await temporaryDirectory(), {}, async (db) => {
     await db.transaction(async (tx) => tx.put('key', 'committed'));
-    await db.queue('jobs').add(null);
-    await nextJob(db, { rate });
     await (await db.begin()).getForUpdate('key');
   });
-  const db = closedAfterTest(await open(killed));
-  await using tx = await db.begin();
+  await using tx = await closedAfterTest(await open(killed)).begin();
   expect(await tx.getForUpdate('key', { waitMs: 200 })).toBe('committed');
+});
+
+test('a worker that has died as its job began keeps no share of a rate', async () => {
+  const rate = { jobs: 1, perMs: 50 };
+  const [directory, killed] = [await temporaryDirectory(), await temporaryDirectory()];
+  const first = closedAfterTest(await open(directory));
+  await first.queue('jobs').add(null);
+  await new Promise((copied) => {
+    first.queue('jobs').work(() => copied(cpSync(directory, killed, { recursive: true })), { leaseMs, rate });
+  });
+  const db = closedAfterTest(await open(killed));
   expect((await nextJob(db, { rate })).attempt).toBe(2);
-  await tx.rollback();
   await db.close({ timeoutMs: 300 });
 });
 
