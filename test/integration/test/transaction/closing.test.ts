@@ -47,7 +47,7 @@ test.each([
   const overMs = (await msOf(client.close({ timeoutMs }))) - jobMs;
   expect(overMs >= 0 && overMs < 100, `${overMs} ms`).toBe(true);
   const { queue } = processOf(cluster, 'other');
-  expect(await cluster.run(queue.list())).toMatchObject([{ state: 'waiting', attempts: 0 }]);
+  expect(await cluster.run(Promise.resolve(queue.list()))).toMatchObject([{ state: 'waiting', attempts: 0 }]);
 });
 
 test('a client keeps to its time without a cluster', async () => {
