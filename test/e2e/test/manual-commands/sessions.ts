@@ -23,6 +23,7 @@ export const notRun: Readonly<Record<string, string>> = {
   'npm pack': 'The setup of these tests runs it.',
   'node hello.mjs': 'The test readme-examples runs this program.',
   'node --trace-warnings': 'It names an option of Node.',
+  'node --watch': 'It names an option of Node.',
   'deno run': 'It needs Deno. The tests of the installed package use Deno where it is installed.',
   'npx flotilla-discovery playground': 'Its ports are fixed.',
   'ssh ': 'It needs another machine.',
