@@ -372,6 +372,8 @@ export class RegionCaller {
     const advice = learnFromRefusal(regionError, asked, directory.cache, (storeId) => channels.doubt(storeId));
     const text = `${request.name}: ${describeRefusal(regionError, asked.region.id)}`;
     const refusal = new RegionRefusalError(text, regionError);
+    // The caller waits for a claim as for a lock, without a request that admission would count.
+    if (regionError.serverIsBusy?.claim !== undefined) return { type: 'failed', error: refusal };
     switch (advice) {
       case 'retryNow':
         return { type: 'retry', isAtOnce: true, error: refusal };

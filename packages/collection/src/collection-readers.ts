@@ -81,6 +81,10 @@ export class WholeTransaction<Data> extends ClientTransaction<Data> implements C
     return this.#numbers++;
   }
 
+  protected override get isWriting(): boolean {
+    return this.#updates?.isEmpty === false;
+  }
+
   /** An update or increment that nobody has awaited belongs to the commit, as a put does. */
   override commit(): Promise<void> {
     if (this.#updates === undefined || this.#updates.isEmpty) return super.commit();

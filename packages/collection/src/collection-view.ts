@@ -148,6 +148,17 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     return value && this.#shape.decode(storedKey, value);
   }
 
+  /** As `getForUpdate` for a list, with one request for each region. The values have the order of the keys. */
+  async getManyForUpdate(keys: readonly Key[], options: LockOptions = {}): Promise<(Value | undefined)[]> {
+    checkOptions('getManyForUpdate', options, { waitMs: true });
+    if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
+    const stored = Array.from(keys, (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
+    const writer = this.#writer;
+    const values = await (writer.lockMany?.(stored, options) ??
+      Promise.all(stored.map((key) => writer.lock(key, options))));
+    return values.map((value, at) => value && this.#shape.decode(stored[at] as Uint8Array, value));
+  }
+
   /** Writes a key when the transaction commits; `ttlMs` counts from then. */
   put(key: Key, value: Input, options?: ExpiryOptions): void {
     checkOptions('put', options, expiryOptions);

@@ -5,7 +5,7 @@ import type { EntryWriter } from './entries/entry-writer.ts';
 import type { StoreSweepers } from './entries/store-sweepers.ts';
 import type { SchemaVersions } from './indexes/schema-versions.ts';
 import { awaitSchemaVersion } from './indexes/schema-wait.ts';
-import type { RegionSteps } from './region-steps.ts';
+import { contextOf, type RegionSteps } from './region-steps.ts';
 import type { SnapshotReads } from './snapshot-reads.ts';
 import { countedPerRequest, resumeKeyOf } from './steps/scan.ts';
 import { ChangeReads } from './watch/change-reads.ts';
@@ -53,7 +53,7 @@ export class EntryStore {
     return this.#writer.write(request);
   }
 
-  async visit({ deletes, ...range }: kvrpcpb.VisitEntriesRequest): Promise<kvrpcpb.VisitEntriesResponse> {
+  async visit({ deletes, overrules, ...range }: kvrpcpb.VisitEntriesRequest): Promise<kvrpcpb.VisitEntriesResponse> {
     const { create } = kvrpcpb.VisitEntriesResponse;
     const limit = deletes ? clearedPerRequest : countedPerRequest;
     const scanned = await this.#reads.scan(
@@ -65,12 +65,16 @@ export class EntryStore {
     const resumeKey = resumeKeyOf(scanned, limit);
     if (!deletes) return create({ count: pairs.length, resumeKey });
     const keys = pairs.map(({ key }) => key);
-    const responses = await this.#writer.removeBy(clearingRule(range.version), range.context as kvrpcpb.Context, keys);
+    const responses = await this.#writer.removeBy(clearingRule(range.version), contextOf(range), keys, overrules);
+    const refusedAt = responses.findIndex((response) => response.regionError !== undefined);
+    const refusal = responses[refusedAt]?.regionError;
+    // A refusal would lose the count of the entries before a claimed one. The next request meets the claim.
+    const stopsEarly = refusedAt > 0 && refusal?.serverIsBusy?.claim !== undefined;
     return create({
-      regionError: responses.find((response) => response.regionError !== undefined)?.regionError,
+      regionError: stopsEarly ? undefined : refusal,
       errors: responses.flatMap(({ error }) => error ?? []),
       count: responses.filter(({ commitTs }) => commitTs > 0n).length,
-      resumeKey,
+      resumeKey: stopsEarly ? (keys[refusedAt - 1] as Uint8Array) : resumeKey,
     });
   }
 

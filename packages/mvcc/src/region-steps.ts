@@ -2,6 +2,7 @@ import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { RequestKind } from '@flotilla/raftstore';
 import { assert, type Runtime } from '@flotilla/runtime';
 import { expiryOf } from '@flotilla/txn-format';
+import { type KeptKey, KeyClaims, type Writer } from './claims/key-claims.ts';
 import type { ClusterFeatures } from './cluster-features.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
@@ -46,6 +47,8 @@ interface Change<Response> {
   readonly whenLatched?: (held: HeldKeys) => Promise<errorpb.Error | undefined> | undefined;
   /** Whether the decision depends on the safe point. */
   readonly needsSafePoint?: boolean;
+  /** Answers at once if another transaction's claim keeps one of the keys. Without this, the step waits briefly and is then refused. */
+  readonly whenClaimed?: ((kept: KeptKey) => Response) | undefined;
 }
 
 const safePointUnknown = errorpb.Error.create({
@@ -75,7 +78,8 @@ const watchedForMs = 60_000;
  *
  * Each decision is made in one turn, on the records that the leader has applied, and is written for the leader's term; a decision
  * that changes nothing is confirmed by a quorum instead, unless it is a write conflict.
- * Latches keep other requests from the same keys until the write is applied.
+ * Latches keep other requests from the same keys until the write is applied. A decision that would lock or write a key of another transaction's
+ * claim is dropped, whoever has made it.
  */
 export class RegionSteps {
   readonly storage: RegionStorage;
@@ -89,6 +93,7 @@ export class RegionSteps {
   readonly limits: TransactionLimits;
   readonly hits: ShortcutHits = createShortcutHits();
   readonly waiters: LockWaiters;
+  readonly claims: KeyClaims;
   readonly hooks: StoreHooks;
   readonly #shared: SharedState;
 
@@ -120,6 +125,7 @@ export class RegionSteps {
       features,
     };
     this.waiters = new LockWaiters(runtime.timers);
+    this.claims = new KeyClaims(runtime, hooks.expire);
   }
 
   /** The time by which entries expire: the leader's wall clock, since timestamps run ahead of it after a restore. */
@@ -175,7 +181,7 @@ export class RegionSteps {
   }
 
   async change<Response extends Answer>(
-    request: { readonly context: kvrpcpb.Context | undefined },
+    request: Writer,
     create: (fields: Partial<Response>) => Response,
     change: Change<Response>,
   ): Promise<Response> {
@@ -222,6 +228,9 @@ export class RegionSteps {
         return this.storage.confirm(context).then((error) => (error === undefined ? response : refuse(error)));
       }
       assertSound(scope.changes, held, response);
+      const kept = this.claims.firstKept(context.regionId, scope.changes.taken, request);
+      // Not awaited here, since the claim's own transaction needs the latches.
+      if (kept !== undefined) return change.whenClaimed?.(kept) ?? this.#changeBehind(kept, request, create, change);
       // Set in the turn in which the timestamp was computed, so that no read comes between.
       held.visibleFrom = computed?.() ?? 0n;
       const { addsData = false } = change;
@@ -237,6 +246,17 @@ export class RegionSteps {
     } finally {
       releaseAfter(settled, held);
     }
+  }
+
+  #changeBehind<Response extends Answer>(
+    kept: KeptKey,
+    request: Writer,
+    create: (fields: Partial<Response>) => Response,
+    change: Change<Response>,
+  ): Promise<Response> {
+    const whenClaimed = ({ claim, key }: KeptKey) => create({ regionError: claim.refusal(key) } as Partial<Response>);
+    const again = () => this.change(request, create, { ...change, whenClaimed });
+    return this.claims.retryBriefly(whenClaimed(kept), contextOf(request), again);
   }
 
   /** Reads the region's locks in the background, from a snapshot that has all writes which are under way now. */

@@ -43,7 +43,7 @@ const none: readonly never[] = [];
  * Answers gets and scans. The reads of one request share their region's door, confirmation and view; a single read is a request with one.
  *
  * An entry of a collection that has expired is left out. Its expiry is committed before the answer leaves, so that a later leader whose
- * clock is behind does not bring the entry back.
+ * clock is behind does not bring the entry back. Only a lock or a claim on the entry puts that commit off.
  */
 export class SnapshotReads {
   readonly #steps: RegionSteps;

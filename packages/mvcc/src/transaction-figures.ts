@@ -28,6 +28,8 @@ export interface TransactionFigures {
   readonly latchedKeys: number;
   /** Clients that wait for a lock to go, at the moment. */
   readonly waitingClients: number;
+  /** Claims that have their keys, at the moment. A claim counts once for each region. */
+  readonly heldClaims?: number;
   /** How often each shortcut was taken. */
   readonly shortcutHits?: Readonly<Omit<ShortcutHits, LaterShortcut> & Partial<Pick<ShortcutHits, LaterShortcut>>>;
 }
@@ -81,7 +83,7 @@ export type ShortcutHits = ReturnType<typeof createShortcutHits>;
 /** The shortcuts that are missing from figures which a program of release 0.4 supplies. */
 type LaterShortcut = 'absentRows' | 'confirmedSnapshots' | 'followedRows' | 'leaderRows';
 
-type Counter = Exclude<keyof TransactionFigures, 'latchedKeys' | 'waitingClients' | 'shortcutHits'>;
+type Counter = Exclude<keyof TransactionFigures, 'latchedKeys' | 'waitingClients' | 'heldClaims' | 'shortcutHits'>;
 
 const { Action } = kvrpcpb;
 

@@ -4,13 +4,14 @@ import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import { clusterKeyOf, laterOf, leaderTimestamp, withFixedExpiry } from '@flotilla/txn-format';
 import { BackgroundScans } from './background-scans.ts';
+import { answerClaim } from './claim-requests.ts';
+import type { KeptKey, KeyClaims } from './claims/key-claims.ts';
 import { type ClusterFeatures, featuresOf, type HistoryFamilySource } from './cluster-features.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
 import { StoreSweepers } from './entries/store-sweepers.ts';
 import { EntryStore } from './entry-store.ts';
 import { GarbageCollector } from './garbage-collector.ts';
 import { type CatalogSource, SchemaVersions } from './indexes/schema-versions.ts';
-import { KeyClaims } from './key-claims.ts';
 import { lockInfoOf, retryableError, takenError } from './key-error.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
 import type { ClusterTime } from './memory/region-knowledge.ts';
@@ -107,6 +108,7 @@ export class TransactionStore {
       indexesOf: (name, view) => schemas.indexesOf(name, view),
       catalogRefusal: (records, value, scope) => schemas.catalogRefusal(records, value, scope),
       onExpiry: (regionId, name, atMs) => sweepers.of(regionId)?.add(name, atMs),
+      expire: (context, keys) => writer.expire(context, keys),
       onDeleted: (context, names) => this.#backgroundScans.note(context, names),
       onLeading: (context) => {
         this.#backgroundScans.resume(context);
@@ -121,8 +123,8 @@ export class TransactionStore {
     const features = hasHistoryFamily === undefined ? (ofCluster ?? featuresOf(false)) : featuresOf(hasHistoryFamily);
     this.#steps = new RegionSteps({ features, hooks, limits, runtime, storage, time });
     this.time = this.#steps.schedulerTime;
-    this.#claims = new KeyClaims(this.#steps);
-    const writer = new EntryWriter(this.#steps, this.#claims);
+    this.#claims = this.#steps.claims;
+    const writer = new EntryWriter(this.#steps);
     this.#reads = new SnapshotReads(this.#steps, writer);
     this.#backgroundScans = new BackgroundScans(this.#reads, this.#steps);
     const schemas = new SchemaVersions(this.#steps, indexAgent);
@@ -156,7 +158,13 @@ export class TransactionStore {
 
   figures(): TransactionFigures {
     const { hits, latches, waiters } = this.#steps;
-    return { ...this.#counts.all, latchedKeys: latches.size, waitingClients: waiters.size, shortcutHits: { ...hits } };
+    return {
+      ...this.#counts.all,
+      latchedKeys: latches.size,
+      waitingClients: waiters.size,
+      heldClaims: this.#claims.heldCount,
+      shortcutHits: { ...hits },
+    };
   }
 
   /** The region error with which to answer a request that has rejected with `error`; `undefined` unless the request has met damage. */
@@ -191,8 +199,8 @@ export class TransactionStore {
     let computed = 0n;
     let lock: kvrpcpb.LockInfo | undefined;
     const keys = request.mutations.map(({ key }) => key);
-    const refusal = this.#claims.hasAny(request) ? await this.#heedClaims(request, keys) : undefined;
-    if (refusal !== undefined) return kvrpcpb.PrewriteResponse.create(refusal);
+    // A transaction that has locked keys for update has more to lose, and first waits briefly.
+    const givesWay = request.givesWay === true && !request.mutations.some(({ pessimistic }) => pessimistic);
     const response = await this.#steps.change(request, kvrpcpb.PrewriteResponse.create, {
       keys,
       whenEntered: () => {
@@ -207,6 +215,7 @@ export class TransactionStore {
         return outcome.response;
       },
       computed: () => computed,
+      whenClaimed: givesWay ? (kept) => kvrpcpb.PrewriteResponse.create(this.#giveWay(kept)) : undefined,
       addsData: request.mutations.some(({ op }) => op === kvrpcpb.Op.Put),
       isFinal: (decided) => hasOnlyConflicts(decided) || lock !== undefined,
       needsSafePoint: true,
@@ -214,21 +223,12 @@ export class TransactionStore {
     this.#counts.prewritten(response);
     if (response.regionError !== undefined) return response;
     if (lock !== undefined) return this.#prewriteBehind(lock, asked);
-    if (request.endsClaim === true && response.errors.length === 0) this.#claims.end(request);
+    if (request.endsClaim === true && response.errors.length === 0) this.#claims.end(this.#claims.of(request));
     return response;
   }
 
-  /** Why a writer cannot have its keys, once it has waited for the claims that hold them or has given way. */
-  async #heedClaims(
-    writer: kvrpcpb.PrewriteRequest | kvrpcpb.PessimisticLockRequest,
-    keys: readonly Uint8Array[],
-  ): Promise<{ readonly errors: kvrpcpb.KeyError[] } | { readonly regionError: errorpb.Error } | undefined> {
-    if (writer.givesWay !== true) {
-      const regionError = await this.#claims.behindHolders(writer, keys);
-      return regionError && { regionError };
-    }
-    const key = this.#claims.firstHeld(writer, keys);
-    if (key === undefined) return undefined;
+  #giveWay({ claim, key }: KeptKey): { readonly errors: kvrpcpb.KeyError[] } {
+    claim.noteInTheWay();
     this.#counts.add('conflicts');
     return { errors: [takenError(key)] };
   }
@@ -340,12 +340,12 @@ export class TransactionStore {
     };
     const decide = (scope: RequestScope) => pessimisticLock(request, scope);
     const { create } = kvrpcpb.PessimisticLockResponse;
-    const refusal = this.#claims.hasAny(request) ? await this.#heedClaims(request, keys) : undefined;
-    if (refusal !== undefined) return create(refusal);
-    const response = await this.#steps.change(request, create, { keys, whenEntered, decide, needsSafePoint: true });
+    const whenClaimed = request.givesWay === true ? (kept: KeptKey) => create(this.#giveWay(kept)) : undefined;
+    const step = { keys, whenEntered, decide, whenClaimed, needsSafePoint: true };
+    const response = await this.#steps.change(request, create, step);
     this.#counts.failed(response.errors[0]);
     const isLocked = response.regionError === undefined && response.errors.length === 0;
-    if (request.endsClaim === true && isLocked) this.#claims.end(request);
+    if (request.endsClaim === true && isLocked) this.#claims.end(this.#claims.of(request));
     const isGone = (value: Uint8Array, at: number) =>
       isEntryKey(keys[at] as Uint8Array) && this.#steps.hasExpired(value);
     const values = response.values.map((found, at) =>
@@ -396,18 +396,20 @@ export class TransactionStore {
     this.#steps.maxReadTs.raise(version);
     for (const key of keys) await this.#steps.maxReadTs.beforeKey(key, version);
     for (const { endKey, startKey } of ranges) await this.#steps.maxReadTs.beforeRange(startKey, endKey, version);
+    const isExpired = (key: Uint8Array, value: Uint8Array): boolean =>
+      this.#steps.hasExpired(value) && !this.#claims.outlastsExpiry(request, key);
     return this.#steps.withSnapshot(
       request,
       kvrpcpb.ValidateReadsResponse.create,
       async (snapshot, _safePoint, { tombstones }) => {
         for (const range of ranges) {
-          const error = await findChange(snapshot, range, request, tombstones);
+          const error = await findChange(snapshot, range, request, tombstones, isExpired);
           if (error !== undefined) return kvrpcpb.ValidateReadsResponse.create({ error });
         }
         const view = this.#steps.withSafePoint(this.#steps.storage.view(contextOf(request)));
         if (view.type === 'refused') return kvrpcpb.ValidateReadsResponse.create({ regionError: view.error });
         return kvrpcpb.ValidateReadsResponse.create({
-          error: findChangedKey(request, this.#steps.scopeOf(view.value)),
+          error: findChangedKey(request, this.#steps.scopeOf(view.value), isExpired),
         });
       },
     );
@@ -416,13 +418,17 @@ export class TransactionStore {
   async awaitUnlock(request: kvrpcpb.AwaitUnlockRequest): Promise<kvrpcpb.AwaitUnlockResponse> {
     const view = this.#steps.enter(request, { keys: [request.key] });
     if (view.type === 'refused') return kvrpcpb.AwaitUnlockResponse.create({ regionError: view.error });
+    if (request.claim !== undefined) {
+      const isClaimed = await this.#claims.awaitEnd(request.claim, request.waitMs);
+      return kvrpcpb.AwaitUnlockResponse.create({ isClaimed });
+    }
     const { lock } = this.#steps.scopeOf(view.value).records(request.key);
     if (lock?.start === request.lockVersion) await this.#steps.waiters.wait(clusterKeyOf(request.key), request.waitMs);
     return kvrpcpb.AwaitUnlockResponse.create();
   }
 
   claimKeys(request: kvrpcpb.ClaimKeysRequest): Promise<kvrpcpb.ClaimKeysResponse> {
-    return this.#claims.answer(request);
+    return answerClaim(request, this.#steps);
   }
 
   /** Lets a client of release 0.4 or 0.5 go on to its prewrite. A reservation promised nothing. */

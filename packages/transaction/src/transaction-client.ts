@@ -113,7 +113,7 @@ export function createTransactionClient<Encoding extends TransactionEncoding = '
 
 const checkCloseOptions = closeOptionCheck('close');
 
-const ofProgram: RunPlan = { weight: transactionWeight };
+const ofProgram: RunPlan = { weight: transactionWeight, isOfProgram: true };
 
 class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, WholeQueueCalls {
   readonly collection = ((name: string, options?: WholeCollectionOptions) => {

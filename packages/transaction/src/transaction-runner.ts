@@ -77,6 +77,8 @@ export type WholeCollectionCalls = CollectionCalls & {
 export interface RunPlan {
   /** The weight with which the call waits for admission. Without one it is the client's own work, or a part of a call, and does not wait. */
   readonly weight?: number | undefined;
+  /** Whether the closure is the program's own. */
+  readonly isOfProgram?: boolean;
   /** Whether the first run goes without a snapshot, where it can. */
   readonly beginsWithoutSnapshot?: boolean;
   /** For a part of a call: when the call's time began to run, by the monotonic clock. */
@@ -90,7 +92,7 @@ export const transactionWeight = 2;
 const opening: CallKind = { line: 'others', isRequestsOnly: true };
 
 /** What a transaction knows of the call that runs it. */
-type Run = Pick<Beginning, 'attempt' | 'isRepeatable' | 'mayPresume' | 'claim'>;
+type Run = Pick<Beginning, 'attempt' | 'isRepeatable' | 'mayPresume' | 'claim' | 'timeOfRuns' | 'isOfProgram'>;
 
 const byHand: Run = { attempt: 1, isRepeatable: false };
 
@@ -231,7 +233,8 @@ export class TransactionRunner<Data> {
           // A wrong presumption costs a run, and that happens once in a call.
           const mayPresume = isRepeatable && !hadSnapshot && claim === undefined;
           hadSnapshot = true;
-          tx = await this.#begin(options, { attempt, isRepeatable, mayPresume, claim }, call);
+          const run = { attempt, isRepeatable, mayPresume, claim, timeOfRuns: time, isOfProgram: plan.isOfProgram };
+          tx = await this.#begin(options, run, call);
         }
         age ??= tx.snapshotVersion as bigint;
         try {
@@ -245,18 +248,23 @@ export class TransactionRunner<Data> {
           this.#follow(rollback);
           await time
             .renewed()
-            .waitFor('the rollback', () => rollback)
+            .waitFor('the rollback', () => Promise.all([rollback, claim?.settle()]))
             .catch(() => {});
           const failure = tx.error;
           if (failure !== undefined) failure.attempts = attempt;
           const isOurs = failure?.isRetryable === true && comesFrom(error, failure);
+          if (isOurs && claim?.failure !== undefined) throw Object.assign(claim.failure, { attempts: attempt });
           if (!isOurs || attempt >= attempts) throw error;
           // A wrong presumption is the only conflict that needs no other transaction.
           if (attempt >= config.lockAheadAfter && !(failure instanceof PresumptionError))
-            claim = (claim ?? new Claim(age, this.deps)).add(tx.usedKeys, runMs);
+            claim = (claim ?? new Claim(age, this.deps, plan.isOfProgram)).add(tx.usedKeys, runMs, failure.key);
+          const lostAtMs = time.spentMs;
           const mayRun = await this.#awaitRun(attempt, claim, time);
           time.heldUpBy(() => failure);
           if (mayRun) continue;
+          const waitedMs = Math.round(time.spentMs - lostAtMs);
+          if (claim && waitedMs > 0)
+            failure.message += `; waited for ${waitedMs} ms in line for the keys of the lost run`;
           time.named(failure);
           throw error;
         }
@@ -272,10 +280,11 @@ export class TransactionRunner<Data> {
    * @throws {TransactionError} with code `lockTimeout` or `cancelled`.
    */
   async #awaitRun(lostRuns: number, claim: Claim | undefined, time: CallTime): Promise<boolean> {
-    const { config, runtime } = this.deps;
+    const { clusterVersion, config, runtime } = this.deps;
     const isOver = (): boolean => time.waitLeftMs === 0 || time.isTooLateToAsk;
-    // Where the leaders keep no claims, only this pause keeps the transactions of different clients apart.
-    if (lostRuns > 1 && !isOver()) {
+    // Where no claim of further keys helps, only this pause keeps the transactions of different clients apart.
+    const isHelped = claim?.hasGrown === true && clusterVersion.allows('claims');
+    if (lostRuns > 1 && !isHelped && !isOver()) {
       const policy = { backoffInitialMs: config.retryInitialMs, backoffMaxMs: config.retryMaxMs };
       const delayMs = Math.min(time.remainingMs, backoffMs(lostRuns - 1, policy, runtime.random));
       await runtime.timers.sleep(delayMs, time.options.signal).catch(() => {});

@@ -8,16 +8,20 @@
 // order. A claim that holds some keys has little patience with locks and with other claims: then it gives everything back, and begins again
 // with the same age and twice the patience, up to `maxPatienceMs`. So the oldest claim is held in the end, unless one lock after another
 // stays for longer than that.
+//
+// A claim is bounded. A writer that has waited for most of its time overrules it: see `claim-wait.ts`. So does a transaction in line, but only a
+// claim that has lasted longer than its own run will. Otherwise the transactions of an overloaded key would end each other's runs.
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { Deadline, type TimerHandle } from '@flotilla/runtime';
-import type { ClaimPlace } from '@flotilla/txn-format';
+import { type ClaimPlace, describedKey } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
+import { reserveMs } from './claim-wait.ts';
 import { type ClaimItem, type ClaimPart, firstPartOf, type UsedKeys, WantedKeys } from './claimed-keys.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
-import { lostTo } from './contention-errors.ts';
+import { lostTo, overruled, reportAdvice } from './contention-errors.ts';
 import { byTransaction } from './lock-resolver.ts';
 import { lockTimeout, yieldTo } from './lock-wait.ts';
-import { toTransactionError } from './transaction-error.ts';
+import { type TransactionError, toTransactionError } from './transaction-error.ts';
 
 /**
  * How a wait for a claim has ended.
@@ -34,6 +38,17 @@ const shortMs = 250;
 const maxPatienceMs = 4_000;
 /** A leader ends a claim a second after its last request. */
 const renewEveryMs = 400;
+/** A run is expected to take up to this many times as long as the longest lost one. */
+const runFactor = 1.5;
+/** A program is warned of a claim that keeps others waiting for longer than this. */
+const warnAfterMs = 1_000;
+/** A further region tells of its locks this soon, so that the regions before it can let the holders finish. */
+const firstLockWaitMs = 10;
+
+/** The monotonic time at which each claim got its keys in its client's line. */
+const heldSince = new WeakMap<ClaimPlace, number>();
+/** The lines of the clients that have been warned. */
+const warned = new WeakSet<object>();
 
 const { kvClaimKeys } = flotillapb.Transactions;
 
@@ -44,7 +59,11 @@ interface Stay {
   readonly place: ClaimPlace;
   /** What the leaders have been asked for and have not ended, by the number of the part. */
   readonly parts: Map<number, ClaimPart>;
-  readonly timers: TimerHandle[];
+  renewal?: TimerHandle;
+  /** When the run began, and the timer that ends the stay if the run takes too long. */
+  run?: { readonly startMs: number; end: TimerHandle; readonly time: CallTime };
+  /** Since when others have waited for the run in the client's line. */
+  followedSinceMs?: number;
 }
 
 /** The claim of one transaction, through all its runs. */
@@ -54,12 +73,38 @@ export class Claim {
   readonly #wanted = new WantedKeys();
   #stay: Stay | undefined;
   #patienceMs = shortMs;
-  #holdMs = shortMs;
+  /** The time of the longest lost run. */
+  #runMs = 0;
+  /** The key at which the latest run was lost. */
+  #lostAt: Uint8Array | undefined;
+  #hasGrown = false;
+  /** The claims that were in the client's line when this one began to wait. */
+  #ahead = 0;
+  /** The leaders' answers to the latest release. */
+  #released: Promise<unknown> | undefined;
+  #failure: TransactionError | undefined;
+  readonly #isOfProgram: boolean;
 
-  /** `age` is the start timestamp of the transaction's first run. */
-  constructor(age: bigint, deps: ClientDependencies) {
+  /** `age` is the start timestamp of the transaction's first run. Only a closure of the program gets advice, and fails when it is overruled. */
+  constructor(age: bigint, deps: ClientDependencies, isOfProgram = false) {
     this.#age = age;
     this.#deps = deps;
+    this.#isOfProgram = isOfProgram;
+  }
+
+  /** The error with which the transaction has to end, once the client has heard that a writer has overruled a slow run. */
+  get failure(): TransactionError | undefined {
+    return this.#failure;
+  }
+
+  /** Whether the latest lost run has used keys that were not claimed yet. */
+  get hasGrown(): boolean {
+    return this.#hasGrown;
+  }
+
+  /** Whether the transaction has gone past a long claim in its client's line, so that only the leaders decide. */
+  get hasOvertaken(): boolean {
+    return this.#stay?.place.isHeld === false;
   }
 
   /** By this id the lines know the transaction's own requests; `undefined` while the claim stands in none. */
@@ -67,18 +112,24 @@ export class Claim {
     return this.#stay?.id;
   }
 
-  /** Whether the transaction's locks take the claim's place. What is only read has no lock, and stays claimed until the commit. */
+  /**
+   * Whether the transaction's locks take the claim's place. What is only read has no lock, and stays claimed until the commit. So does all of a slow run, which
+   * learns from its release whom it has kept waiting.
+   */
   get endsWithLocks(): boolean {
-    return !this.#wanted.hasReads;
+    return !this.#wanted.hasReads && !this.#isSlow;
   }
 
   /**
    * Adds what a lost run has used. The next run has the keys for twice as long as this one took, and no longer: a closure may hang, or wait
    * for a write of its own program that waits for the claim.
    */
-  add(used: UsedKeys, runMs = 0): this {
+  add(used: UsedKeys, runMs = 0, lostAt?: Uint8Array): this {
+    this.#lostAt = lostAt;
+    const { size } = this.#wanted;
     this.#wanted.add(used);
-    this.#holdMs = Math.max(this.#holdMs, 2 * runMs);
+    this.#hasGrown = this.#wanted.size > size;
+    this.#runMs = Math.max(this.#runMs, runMs);
     return this;
   }
 
@@ -90,6 +141,7 @@ export class Claim {
   async take(time: CallTime): Promise<ClaimOutcome> {
     const { clusterVersion, resolver, runtime } = this.#deps;
     const waiter = { start: this.#age, primary: undefined };
+    this.#ahead = resolver.claims.size;
     while (true) {
       const stay = this.#join();
       if (!(await this.#awaitTurn(stay.place, time))) return 'late';
@@ -98,9 +150,7 @@ export class Claim {
       const asking = known === undefined && clusterVersion.allows('claims') ? this.#askLeaders(stay, time) : undefined;
       const outcome = (await asking) ?? (known === undefined ? 'local' : [known]);
       if (typeof outcome === 'string') {
-        // After a given time the run cannot commit, and its closure may be waiting for a write that waits for this claim.
-        const holdMs = time.isGiven ? Math.min(this.#holdMs, time.remainingMs) : this.#holdMs;
-        stay.timers.push(runtime.timers.after(holdMs, () => this.release()));
+        stay.run = { startMs: runtime.clock.monotonicMs(), end: this.#limitRun(time), time };
         return outcome;
       }
       this.release();
@@ -108,6 +158,13 @@ export class Claim {
       for (const locks of byTransaction(outcome)) await yieldTo(locks, waiter, this.#deps, time);
       if (known === undefined) this.#patienceMs = Math.min(2 * this.#patienceMs, maxPatienceMs);
     }
+  }
+
+  /** Begins the run's time anew, since it has locked further keys. A run that was lost at a lock tells little of how long all of them take. */
+  prolong(): void {
+    const run = this.#stay?.run;
+    run?.end.cancel();
+    if (run !== undefined) run.end = this.#limitRun(run.time);
   }
 
   /** Notes that a leader has ended the claim in its region, because the transaction has locked keys there. */
@@ -121,28 +178,67 @@ export class Claim {
     const stay = this.#stay;
     if (stay === undefined) return;
     this.#stay = undefined;
-    for (const timer of stay.timers) timer.cancel();
-    for (const part of stay.parts.values()) this.#tell(stay, part, { releases: true });
+    stay.renewal?.cancel();
+    stay.run?.end.cancel();
+    this.#released = Promise.all([...stay.parts.values()].map((part) => this.#tell(stay, part, { releases: true })));
     this.#deps.resolver.claims.leave(stay.place);
+  }
+
+  /** After a release, waits until the leaders have had their chance to set `failure`. */
+  async settle(): Promise<void> {
+    if (this.#isSlow) await this.#released;
+  }
+
+  /** A quick run that is overruled has only met a very impatient writer, or a stall, and is followed by another. */
+  get #isSlow(): boolean {
+    return this.#isOfProgram && this.#runMs > shortMs;
+  }
+
+  #limitRun(time: CallTime): TimerHandle {
+    const holdMs = Math.max(shortMs, 2 * this.#runMs);
+    // After a given time the run cannot commit, and its closure may be waiting for a write that waits for this claim.
+    return this.#deps.runtime.timers.after(time.isGiven ? Math.min(holdMs, time.remainingMs) : holdMs, () =>
+      this.release(),
+    );
+  }
+
+  /** The age from which on other claims are overruled, if the transaction may wait no longer; and the time after which to look again. */
+  #urgency(time: CallTime): { readonly overrulesAfterMs: number | undefined; readonly lookInMs: number } {
+    const runMs = runFactor * this.#runMs;
+    // Only a given time has to include the run.
+    const dueInMs = time.remainingMs - reserveMs(time, this.#ahead) - (time.isGiven ? runMs : 0);
+    if (dueInMs > 0) return { overrulesAfterMs: undefined, lookInMs: Math.ceil(dueInMs) };
+    const overrulesAfterMs = Math.ceil(Math.max(reserveMs(time) / 2, runMs));
+    return { overrulesAfterMs, lookInMs: Math.ceil(reserveMs(time) / 4) };
   }
 
   #join(): Stay {
     this.release();
     const id = this.#deps.runtime.random.integer(1, 2 ** 48);
     const place = this.#deps.resolver.claims.join(this.#age, id, this.#wanted.names());
-    this.#stay = { id, place, parts: new Map(), timers: [] };
+    this.#stay = { id, place, parts: new Map() };
     return this.#stay;
   }
 
   async #awaitTurn(place: ClaimPlace, time: CallTime): Promise<boolean> {
-    if (place.isHeld) return true;
-    const deadline = new Deadline(this.#deps.runtime, { signal: time.options.signal, timeoutMs: time.waitLeftMs });
-    await new Promise<void>((resolve) => {
-      const stopListening = deadline.onEnd(() => resolve());
-      void place.turn.finally(stopListening).then(resolve);
-    });
-    time.throwIfCancelled();
-    return place.isHeld && !time.isTooLateToAsk;
+    const { resolver, runtime } = this.#deps;
+    const heldMs = (other: ClaimPlace): number =>
+      runtime.clock.monotonicMs() - (heldSince.get(other) ?? Number.POSITIVE_INFINITY);
+    while (!place.isHeld) {
+      const { lookInMs, overrulesAfterMs } = this.#urgency(time);
+      if (overrulesAfterMs && resolver.claims.holdersAheadOf(place).some((other) => heldMs(other) >= overrulesAfterMs))
+        return true;
+      const { options, waitLeftMs } = time;
+      const deadline = new Deadline(runtime, { signal: options.signal, timeoutMs: Math.min(waitLeftMs, lookInMs) });
+      await new Promise<void>((resolve) => {
+        const stopListening = deadline.onEnd(() => resolve());
+        void place.turn.finally(stopListening).then(resolve);
+      });
+      time.throwIfCancelled();
+      if (time.isTooLateToAsk || (!place.isHeld && waitLeftMs <= lookInMs)) return false;
+    }
+    heldSince.set(place, runtime.clock.monotonicMs());
+    return true;
   }
 
   /** Resolves with the locks in the way, which may be none, if the claim has run out of patience. */
@@ -153,27 +249,33 @@ export class Claim {
     const patienceLeftMs = (): number => Math.max(0, patientUntilMs - clock.monotonicMs());
     let open = this.#wanted.items();
     let number = 0;
+    let isNewPart = false;
     while (open.length > 0) {
       // The store may wait for the turn and then for locks, and its answer has to come in time.
-      const waitMs = Math.floor(Math.min(maxWaitMs, time.waitLeftMs / 2, patienceLeftMs()));
-      const lockWaitMs = Math.floor(Math.min(waitMs / 2, this.#patienceMs));
-      const answer = await this.#ask(stay, { open, number, waitMs, lockWaitMs }, time).catch(toTransactionError);
+      const { lookInMs, overrulesAfterMs } = this.#urgency(time);
+      const waitMs = Math.floor(Math.min(maxWaitMs, time.waitLeftMs / 2, patienceLeftMs(), lookInMs));
+      const lockWaitMs = Math.floor(Math.min(waitMs / 2, isNewPart ? firstLockWaitMs : this.#patienceMs));
+      const question = { open, number, waitMs, lockWaitMs, overrulesAfterMs };
+      const answer = await this.#ask(stay, question, time).catch(toTransactionError);
       if (answer instanceof Error) {
         if (answer.code !== 'rejected' && answer.code !== 'invalidArgument') throw time.explain(answer);
-        // Only a user who may write a key may keep others from writing it.
+        // A store of release 0.6 refuses a claim of anything that its user may not write.
         return this.#wanted.dropReads() ? [] : 'local';
       }
-      const { errors, isHeld } = answer.response;
+      const { errors, isHeld, isOverruled } = answer.response;
+      if (isOverruled) return [];
       const locks = errors.flatMap(({ locked }) => locked ?? []);
-      if (isHeld && stay.timers.length === 0) {
+      if (isHeld && stay.renewal === undefined) {
         patientUntilMs = clock.monotonicMs() + this.#patienceMs - (locks.length > 0 ? lockWaitMs : 0);
-        stay.timers.push(timers.every(renewEveryMs, () => this.#renew(stay, number)));
+        stay.renewal = timers.every(renewEveryMs, () => this.#renew(stay, number));
       }
-      if (isHeld && locks.length === 0) {
+      isNewPart = isHeld && locks.length === 0;
+      if (isNewPart) {
         open = answer.rest;
         number += 1;
         continue;
       }
+      for (const [{ lockVersion }] of byTransaction(locks)) this.#renew(stay, number, lockVersion);
       const [lock] = locks;
       const { key } = open[0] as ClaimItem;
       time.heldUpBy(() => (lock === undefined ? lostTo(key) : lockTimeout(lock, this.#deps, time)));
@@ -187,7 +289,7 @@ export class Claim {
   /** Asks the region of the first open item for those that it holds. */
   async #ask(
     stay: Stay,
-    { lockWaitMs, number, open, waitMs }: Question,
+    { number, open, ...waits }: Question,
     time: CallTime,
   ): Promise<{ readonly response: kvrpcpb.ClaimKeysResponse; readonly rest: readonly ClaimItem[] }> {
     const { clusterKey } = open[0] as ClaimItem;
@@ -200,7 +302,7 @@ export class Claim {
         const first = firstPartOf(open, region, number);
         rest = first.rest;
         stay.parts.set(number, first.part);
-        return this.#request(stay, first.part, { context, waitMs, lockWaitMs });
+        return this.#request(stay, first.part, { context, ...waits });
       },
       time.options,
     );
@@ -208,23 +310,42 @@ export class Claim {
   }
 
   /** Renews the parts that come before the one which is being asked for. */
-  #renew(stay: Stay, asked: number): void {
-    for (const part of stay.parts.values()) if (part.number < asked) this.#tell(stay, part, { renews: true });
+  #renew(stay: Stay, asked: number, passedLock?: bigint): void {
+    for (const part of stay.parts.values())
+      if (part.number < asked) void this.#tell(stay, part, { renews: true, passedLock });
   }
 
-  /** Renews or releases a part. After a split only the region of the part's first key has the claim. */
-  #tell(stay: Stay, { items, number }: ClaimPart, fields: { releases: true } | { renews: true }): void {
-    const { config, inBackground, requests } = this.#deps;
-    const { clusterKey } = items[0] as ClaimItem;
-    inBackground(() =>
-      requests.byClusterKey(
-        'claim',
-        clusterKey,
-        kvClaimKeys,
-        (context) => this.#request(stay, { number, items: items.slice(0, 1) }, { context, ...fields }),
-        { timeoutMs: Math.min(config.requestTimeoutMs, 2 * renewEveryMs) },
-      ),
+  /** Renews or releases a part, and never rejects. After a split only the region of the part's first key has the claim. */
+  #tell(stay: Stay, { items, number }: ClaimPart, fields: Partial<kvrpcpb.ClaimKeysRequest>): Promise<void> {
+    const { config, inBackground, requests, resolver, runtime } = this.#deps;
+    if (stay.run && resolver.claims.hasFollowers(stay.place)) stay.followedSinceMs ??= runtime.clock.monotonicMs();
+    const asking = requests.byClusterKey(
+      'claim',
+      (items[0] as ClaimItem).clusterKey,
+      kvClaimKeys,
+      (context) => this.#request(stay, { number, items: items.slice(0, 1) }, { context, ...fields }),
+      { timeoutMs: Math.min(config.requestTimeoutMs, 2 * renewEveryMs) },
     );
+    inBackground(() => asking);
+    return asking.then(
+      ({ response }) => this.#hear(stay, response),
+      () => {},
+    );
+  }
+
+  #hear(stay: Stay, { inTheWayMs = 0, isOverruled }: kvrpcpb.ClaimKeysResponse): void {
+    if (stay.run === undefined) return;
+    if (isOverruled && this.#stay === stay) this.release();
+    if (!this.#isSlow) return;
+    if (isOverruled) this.#failure ??= overruled();
+    const { resolver, runtime } = this.#deps;
+    const nowMs = runtime.clock.monotonicMs();
+    const waitedMs = Math.max(Math.min(inTheWayMs, nowMs - stay.run.startMs), nowMs - (stay.followedSinceMs ?? nowMs));
+    if (waitedMs <= warnAfterMs || warned.has(resolver.claims)) return;
+    warned.add(resolver.claims);
+    const place = this.#lostAt === undefined ? '' : ` at ${describedKey(this.#lostAt)}`;
+    const text = `A transaction runs again after a conflict${place}, and its claim has kept other writers waiting for over a second.`;
+    process.emitWarning(`${text} ${reportAdvice}`, { type: 'FlotillaWarning', code: 'FLOTILLA_LONG_CLAIM' });
   }
 
   #request(
@@ -233,11 +354,14 @@ export class Claim {
     fields: Partial<kvrpcpb.ClaimKeysRequest>,
   ): kvrpcpb.ClaimKeysRequest {
     const keysOf = (use: ClaimItem['use']) => part.items.filter((item) => item.use === use);
+    const ranMs = stay.run === undefined ? 0 : this.#deps.runtime.clock.monotonicMs() - stay.run.startMs;
     return kvrpcpb.ClaimKeysRequest.create({
       ...fields,
       claimId: stay.id,
       part: part.number,
       age: this.#age,
+      busyMs: Math.max(0, Math.ceil(runFactor * this.#runMs - ranMs)),
+      omitsForbidden: true,
       writtenKeys: keysOf('written').map(({ key }) => key),
       readKeys: keysOf('read').map(({ key }) => key),
       ranges: keysOf('range').map(({ end, key }) => ({ startKey: key, endKey: end ?? new Uint8Array(0) })),
@@ -250,4 +374,5 @@ interface Question {
   readonly number: number;
   readonly waitMs: number;
   readonly lockWaitMs: number;
+  readonly overrulesAfterMs: number | undefined;
 }

@@ -48,6 +48,10 @@ export class WantedKeys {
     return this.#read.size + this.#ranges.size > 0;
   }
 
+  get size(): number {
+    return this.#written.size + this.#read.size + this.#ranges.size;
+  }
+
   add({ ranges = [], read = [], written }: UsedKeys): void {
     for (const key of written) this.#written.set(keyText(key), key);
     if (!this.#takesReads) return;

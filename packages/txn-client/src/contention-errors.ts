@@ -18,3 +18,18 @@ export function lockedBy(by: string, key: Uint8Array, other: bigint | undefined,
   const text = `${describedKey(key)} is locked by ${by}; waited for ${Math.round(waitedMs)} ms`;
   return new TransactionError('lockTimeout', text, { key, other, waitedMs });
 }
+
+/** A claim has kept a key from a call for as long as the call could wait. */
+export function claimedFor(key: Uint8Array, waitedMs: number): TransactionError {
+  return lockedBy('the claim of a transaction that runs again after a conflict', key, undefined, waitedMs);
+}
+
+/** What a program can do about a transaction whose claim keeps writers waiting. */
+export const reportAdvice =
+  'Write a report from db.snapshot(), which holds up no writer, and store its result afterwards. Do other slow work outside the transaction.';
+
+/** A writer has ended the claim of a slow transaction. */
+export function overruled(): TransactionError {
+  const text = "the transaction has kept a writer waiting for most of that writer's time, and is not run again";
+  return new TransactionError('conflict', `${text}. ${reportAdvice}`);
+}

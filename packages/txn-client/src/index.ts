@@ -4,6 +4,7 @@ export { type BeginOptions, checkBeginOptions, checkMs, checkSignal, type LockOp
 export type { BytePair } from './byte-pair.ts';
 export { CallTime } from './call-time.ts';
 export { Claim, type ClaimOutcome } from './claim.ts';
+export { claimIn, yieldToClaim } from './claim-wait.ts';
 export type {
   ClientDependencies,
   CommitBasis,

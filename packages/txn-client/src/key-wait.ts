@@ -8,28 +8,29 @@ import { lockTimeout, yieldTo } from './lock-wait.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /**
- * The wait of one `getForUpdate` for its key. A transaction that holds nothing waits in line, so that a release wakes only the oldest. Any other
+ * The wait of one `getForUpdate` for its keys. A transaction that holds nothing waits in line, so that a release wakes only the oldest. Any other
  * waits for the lock itself, since it has to look for a deadlock.
  */
 export class KeyWait {
-  readonly key: Uint8Array;
+  readonly #keys: readonly Uint8Array[];
   readonly #locks: Pick<HeldLocks, 'primary' | 'start'>;
   readonly #ofRun: Claim | undefined;
   readonly #deps: ClientDependencies;
   readonly #age: bigint;
-  /** The claim of this key alone, from the first wait on. */
+  /** The claim of these keys alone, from the first wait on. */
   #own: Claim | undefined;
   #waitsInLine: boolean;
+  /** The region in which the latest request ends the claim; 0 for none. */
   #regionId = 0;
 
   /** `ofRun` is the claim under which the transaction runs again, if it does. */
   constructor(
-    key: Uint8Array,
+    keys: readonly Uint8Array[],
     locks: Pick<HeldLocks, 'primary' | 'start'>,
     ofRun: Claim | undefined,
     deps: ClientDependencies,
   ) {
-    this.key = key;
+    this.#keys = keys;
     this.#locks = locks;
     this.#ofRun = ofRun;
     this.#deps = deps;
@@ -37,13 +38,14 @@ export class KeyWait {
     this.#waitsInLine = locks.primary === undefined && ofRun?.id === undefined;
   }
 
-  /** What a request for the lock says of claims. */
-  fieldsFor({ regionId }: kvrpcpb.Context): Partial<kvrpcpb.PessimisticLockRequest> {
-    this.#regionId = regionId;
+  /** What a request for some of the locks says of claims. */
+  fieldsFor({ regionId }: kvrpcpb.Context, keys: readonly Uint8Array[]): Partial<kvrpcpb.PessimisticLockRequest> {
+    const isLast = keys.at(-1) === this.#keys.at(-1);
+    this.#regionId = isLast ? regionId : 0;
     const own = this.#own?.id;
     return {
       claimId: own ?? this.#ofRun?.id,
-      endsClaim: own !== undefined || undefined,
+      endsClaim: (own !== undefined && isLast) || undefined,
       givesWay: this.#waitsInLine || undefined,
     };
   }
@@ -55,7 +57,7 @@ export class KeyWait {
    */
   async behind(lock: kvrpcpb.LockInfo | undefined, time: CallTime): Promise<void> {
     if (this.#waitsInLine) {
-      this.#own ??= new Claim(this.#age, this.#deps).add({ written: [this.key] });
+      this.#own ??= new Claim(this.#age, this.#deps).add({ written: this.#keys });
       const outcome = await this.#own.take(time).catch((error: unknown) => {
         // The deadline has cut a request off behind other claims.
         if (error instanceof TransactionError && error.code === 'conflict') return 'late';
@@ -63,7 +65,8 @@ export class KeyWait {
       });
       if (outcome === 'held') return;
       if (outcome === 'late' && lock !== undefined) throw lockTimeout(lock, this.#deps, time);
-      if (outcome === 'late') throw time.named(lockedBy('older transactions', this.key, undefined, time.spentMs));
+      if (outcome === 'late')
+        throw time.named(lockedBy('older transactions', this.#keys[0] as Uint8Array, undefined, time.spentMs));
       this.#own.release();
       this.#waitsInLine = false;
     }
@@ -73,7 +76,9 @@ export class KeyWait {
 
   /** Notes that the lock has taken the place of the claim. */
   noteLocked(): void {
+    this.#waitsInLine = false;
     this.#own?.noteEnded(this.#regionId);
+    this.#own?.prolong();
   }
 
   end(): void {

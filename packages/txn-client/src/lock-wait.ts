@@ -102,6 +102,11 @@ async function makeWayTogether(
   if (time.isTooLateToAsk) return;
   // A short wait may have ended before the shared one has asked whether the holder lives.
   if (ahead === undefined) return makeWay(locks, waiter, deps, time);
+  await resumeInTurn(ahead, deps, time);
+}
+
+/** Lets a call without locks go on after a shared wait, in which `ahead` calls were before it. */
+export async function resumeInTurn(ahead: number, deps: ClientDependencies, time: CallTime): Promise<void> {
   if (ahead < mostResumedAtOnce) return;
   await admit(deps, { signal: time.options.signal, timeoutMs: time.remainingMs }, 1, async () => {}, {
     line: 'writes',

@@ -6,12 +6,14 @@ import { laterOf, leaderTimestamp, timestampAfter } from '@flotilla/txn-format';
 import { maxBatchItems, maxWideItems } from './batching.ts';
 import type { CallTime } from './call-time.ts';
 import type { Claim } from './claim.ts';
+import { claimIn, yieldToClaim } from './claim-wait.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import { byTransaction, type Locks } from './lock-resolver.ts';
 import { yieldTo } from './lock-wait.ts';
 import { PresumptionError } from './presumptions.ts';
 import { type GroupAnswer, type Routable, without } from './region-requests.ts';
+import type { ClaimedKey } from './shared-lock-waits.ts';
 import { eachBatch } from './side-by-side.ts';
 import { IndexMismatchError, TransactionError, toTransactionError } from './transaction-error.ts';
 
@@ -38,6 +40,8 @@ export interface CommitPlan {
   readonly isPresuming: boolean;
   /** Whether a conflict is followed by another run. Then the transaction does not wait for one that goes first. */
   readonly givesWay: boolean;
+  /** Whether the call still has the time for that run. If not, the transaction waits for a claim as any writer does. */
+  readonly hasTimeToGiveWay: () => boolean;
   /** Whether keys may be locked already: for update, or by an earlier try of the commit. */
   readonly mayHaveLocks: boolean;
   /** Whether the commit was tried before. That try may have prewritten any of the keys. */
@@ -72,10 +76,11 @@ export interface PrewriteResult {
  */
 export type LeftByConflict = 'nothing' | 'locks';
 
-/** The keys of a batch that are not locked yet, and the locks of others that were in their way. */
+/** The keys of a batch that are not locked yet, and the locks or the claim of others that were in their way. */
 interface Blocked {
   readonly open: readonly RoutableMutation[];
   readonly locks: readonly Locks[];
+  readonly claimed?: ClaimedKey;
   readonly mayHaveLocks: boolean;
 }
 
@@ -98,6 +103,8 @@ export class Prewriter {
   #minCommitTs: bigint;
   /** The batches that stores have confirmed. */
   readonly #locked: (readonly RoutableMutation[])[] = [];
+  #givesWay: boolean;
+  #overrules: true | undefined;
   #latest = 0n;
   #isAllAsync = true;
   #committedAt: bigint | undefined;
@@ -105,6 +112,7 @@ export class Prewriter {
   constructor(plan: CommitPlan, mode: PrewriteMode, deps: ClientDependencies, time: CallTime) {
     this.time = time;
     this.#plan = plan;
+    this.#givesWay = plan.givesWay;
     this.#mode = mode;
     this.#minCommitTs = mode.minCommitTs;
     this.#deps = deps;
@@ -125,6 +133,8 @@ export class Prewriter {
       const [first] = blocked;
       for (const locks of first?.locks ?? [])
         await yieldTo(locks, { start, primary: first?.mayHaveLocks ? primary : undefined }, this.#deps, this.time);
+      if (first?.claimed !== undefined)
+        this.#overrules = await yieldToClaim(first.claimed, this.#deps, this.time, first);
       open = blocked.map((batch) => batch.open);
     }
   }
@@ -165,6 +175,8 @@ export class Prewriter {
       try {
         answer = await requests.group(open.length > maxItems ? open.slice(0, maxItems) : open, request, time.options);
       } catch (error) {
+        const claimed = claimIn(error);
+        if (claimed !== undefined) return this.#blockedBy(claimed, open);
         if (this.#mode.minCommitTs === leaderTimestamp && this.#deps.leaderTimestamps.noteRefusal(error)) {
           await this.#doWithoutLeader(open, time);
           continue;
@@ -200,6 +212,13 @@ export class Prewriter {
       open = without(open, items);
     }
     return undefined;
+  }
+
+  /** A transaction that can run again does not wait for a long claim, since others would wait as long for its locks. */
+  #blockedBy(claimed: ClaimedKey, open: readonly RoutableMutation[]): Blocked {
+    const mayHaveLocks = this.#mayHaveLocksBeside(open);
+    if (this.#givesWay && this.#plan.hasTimeToGiveWay()) throw this.#giveUp(lostTo(claimed.key), mayHaveLocks);
+    return { open, locks: [], claimed, mayHaveLocks };
   }
 
   /** Whether a region's locks take the place of the claim there. The first of several batches would end the claim for all of them. */
@@ -268,7 +287,8 @@ export class Prewriter {
       isRepeated: hasSnapshot ? undefined : this.hasLostAnswer,
       claimId: claim?.id,
       endsClaim: this.#endsClaim || undefined,
-      givesWay: givesWay || undefined,
+      givesWay: this.#givesWay || undefined,
+      overrules: this.#overrules,
     });
   }
 
@@ -299,7 +319,8 @@ export class Prewriter {
       if (error.retryable !== '') throw new LockLostError(error.retryable);
       if (error.locked === undefined && error.takenKey === undefined) throw refusalOf(error);
     }
-    if (takenError !== undefined) throw this.#giveUp(takenError, mayHaveLocks);
+    if (taken !== undefined && taken.locked === undefined && !this.#plan.hasTimeToGiveWay()) this.#givesWay = false;
+    else if (takenError !== undefined) throw this.#giveUp(takenError, mayHaveLocks);
     return byTransaction(errors.flatMap(({ locked }) => locked ?? []));
   }
 }

@@ -27,6 +27,9 @@ export interface Validator {
   readonly goesBefore: (other: bigint) => boolean;
   /** Whether it gives way without asking if that transaction lives. */
   readonly givesWay: boolean;
+  readonly claimId?: number | undefined;
+  /** Whether scans may still go on, so that their ranges count as they were asked for. */
+  readonly isMidway?: boolean;
 }
 
 const maxRangesUnderWay = 32;
@@ -35,6 +38,8 @@ const { Transactions } = flotillapb;
 
 /** The keys and ranges that a serializable transaction has read, to be checked when it commits. */
 export class ReadSet {
+  /** The entry for whose expiry a check has failed. The next run claims it as if it wrote it, and so waits for the entry's other readers. */
+  expiredKey: Uint8Array | undefined;
   readonly #keys = new Map<string, { readonly key: Uint8Array }>();
   readonly #scans: ScanProgress[] = [];
 
@@ -45,6 +50,11 @@ export class ReadSet {
 
   addScan(scan: ScanProgress): void {
     this.#scans.push(scan);
+  }
+
+  /** Grows with each further key and scan. */
+  get size(): number {
+    return this.#keys.size + this.#scans.length;
   }
 
   get keys(): Uint8Array[] {
@@ -81,12 +91,13 @@ export class ReadSet {
    * @throws {TransactionError} with code `conflict`.
    */
   async validateFor(validator: Validator, deps: ClientDependencies, time: CallTime): Promise<void> {
-    const { commit, givesWay, goesBefore, start } = validator;
+    const { claimId, commit, givesWay, goesBefore, isMidway, start } = validator;
     const { resolver } = deps;
     const passLocks: bigint[] = [];
     const check = async (error: kvrpcpb.KeyError | undefined, step: CallTime): Promise<boolean> => {
       if (error === undefined) return true;
-      const { locked } = error;
+      const { locked, takenKey } = error;
+      this.expiredKey ??= takenKey;
       if (locked === undefined) throw refusalOf(error);
       const { key, lockVersion: other } = locked;
       if (givesWay && !resolver.hasEnded(other)) throw lostTo(key, other);
@@ -98,7 +109,7 @@ export class ReadSet {
     };
     const keys = [...this.#keys.values()].map(routable);
     const groups = await deps.requests.batchByRegion(keys, ({ key }) => key.length, time);
-    const base = { startVersion: start, version: commit };
+    const base = { startVersion: start, version: commit, claimId };
     const checkKeys = async (group: readonly PlacedKey[]): Promise<void> => {
       const step = time.renewed();
       for (let open = group; open.length > 0; ) {
@@ -132,7 +143,8 @@ export class ReadSet {
         step = time.renewed();
       }
     };
-    await Promise.all([eachBatch(groups, checkKeys), runBounded(this.ranges, maxRangesUnderWay, checkRange)]);
+    const ranges = isMidway ? this.askedRanges : this.ranges;
+    await Promise.all([eachBatch(groups, checkKeys), runBounded(ranges, maxRangesUnderWay, checkRange)]);
   }
 }
 

@@ -77,7 +77,7 @@ export const maxReadsUnderWay = 256;
 
 /** Reads a snapshot together with the reader's own writes. */
 export class ViewReader<Data> implements ReadView<Data> {
-  readonly #reader: SnapshotReader;
+  #reader: SnapshotReader;
   readonly #codec: DataCodec<Data>;
   readonly #options: ViewOptions;
   /** Only a reader with writes commits, and so keeps them. */
@@ -149,6 +149,11 @@ export class ViewReader<Data> implements ReadView<Data> {
     const page: BytePair[] = [];
     for await (const run of this.scanRuns(range, limit)) for (const pair of run) page.push(pair);
     return page;
+  }
+
+  /** Reads a later snapshot from now on. All that was read, and the ranges of the scans under way, have to be the same in both. */
+  moveTo(reader: SnapshotReader): void {
+    this.#reader = reader;
   }
 
   /** The reader's own writes; a snapshot has none. */

@@ -13,9 +13,11 @@ export interface TransactionBody<Data> extends ReadView<Data> {
   delete(key: DataInput): void;
   /**
    * Reads a key and keeps others from writing it until the end, whether or not it is there. As the very first call, with no read beside it, it sees the newest
-   * value; later on a key that has changed since the transaction began is a `conflict`.
+   * value; later on a key that has changed since the transaction began is a `conflict`, except in a run that follows a lost one.
    */
   getForUpdate(key: DataInput, options?: LockOptions): Promise<Data | undefined>;
+  /** As `getForUpdate` for a list, with one request for each region. The values have the order of the keys. */
+  getManyForUpdate(keys: readonly DataInput[], options?: LockOptions): Promise<(Data | undefined)[]>;
 }
 
 /** Reads stored keys in one snapshot. */
@@ -28,6 +30,8 @@ export interface EntryAccess {
   /** `name` is the key's `keyText`, if the caller has that. */
   write(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined, name?: string): void;
   lock(key: Uint8Array, options: LockOptions): Promise<Uint8Array | undefined>;
+  /** Where this is missing, `lock` is called for each key. */
+  lockMany?(keys: readonly Uint8Array[], options: LockOptions): Promise<(Uint8Array | undefined)[]>;
 }
 
 /** A transaction that is ended by hand. Left without a commit, as by `await using`, it is rolled back. */

@@ -1,10 +1,10 @@
 import type { AdmittedCall } from '@flotilla/client/routing';
-import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { type CloseOptions, Closing, closeOptionCheck, optionCheck } from '@flotilla/runtime';
+import { afterContinuations, type CloseOptions, Closing, closeOptionCheck, optionCheck } from '@flotilla/runtime';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import type { BytePair } from './byte-pair.ts';
 import { CallTime } from './call-time.ts';
 import type { Claim } from './claim.ts';
+import { reserveMs } from './claim-wait.ts';
 import type { ReadRange, UsedKeys } from './claimed-keys.ts';
 import type { ClientDependencies, CommitBasis, KeptSchemaVersions } from './client-dependencies.ts';
 import { Committer } from './committer.ts';
@@ -14,9 +14,9 @@ import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
 import type { Reservation } from './former-remedies.ts';
 import { FoundKeys } from './found-keys.ts';
 import { HeldLocks } from './held-locks.ts';
-import { KeyWait } from './key-wait.ts';
+import { KeyLocker, type LockingTransaction } from './key-locker.ts';
+import { OpenReads } from './open-reads.ts';
 import { PresumedReader, PresumptionError, Presumptions } from './presumptions.ts';
-import { refusalOf } from './prewriter.ts';
 import { ReadSet, type Validator } from './read-set.ts';
 import { ownScanOptions, type Pair, type ScanOptions, ViewReader } from './read-view.ts';
 import { requireFeature } from './required-feature.ts';
@@ -24,7 +24,6 @@ import { SnapshotReader } from './snapshot-reader.ts';
 import type { EntryAccess, Transaction } from './transaction-calls.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 import { assertTransition, hasEnded, type TransactionState } from './transaction-state.ts';
-import { undo } from './undo.ts';
 import { checkKeySize, WriteBuffer } from './write-buffer.ts';
 
 /** How a transaction begins. */
@@ -39,6 +38,10 @@ export interface Beginning {
   readonly call: CallTime | undefined;
   /** Whether the transaction is run again after a conflict. */
   readonly isRepeatable: boolean;
+  /** The time within which a further run has to begin. */
+  readonly timeOfRuns?: CallTime | undefined;
+  /** Whether the closure is the program's, and so may have forgotten an await. */
+  readonly isOfProgram?: boolean | undefined;
   /** Whether the upkeep of indexes may presume what it would have to read. A further run has to follow a conflict then. */
   readonly mayPresume?: boolean | undefined;
   /** The claim under which the transaction runs again. */
@@ -54,6 +57,7 @@ const checkOptionsOf = {
   put: optionCheck<object>('tx.put', {}),
   delete: optionCheck<object>('tx.delete', {}),
   getForUpdate: optionCheck<LockOptions>('tx.getForUpdate', { waitMs: true }),
+  getManyForUpdate: optionCheck<LockOptions>('tx.getManyForUpdate', { waitMs: true }),
 };
 
 /** A commit learns of the indexes of one collection from each refusal. */
@@ -63,7 +67,7 @@ const maxIndexRefusals = 1_024;
  * A transaction of one client: reads one snapshot, keeps its writes to itself, and commits them at once.
  *
  * Invariants, besides those of `TransactionState` and `HeldLocks`:
- * - All reads see one snapshot. Its timestamp moves only before the first read.
+ * - All reads see one snapshot. Its timestamp moves only to a time at which all that was read is still the same.
  * - The caller's writes change only while the transaction is active and nothing is prewritten.
  * - A wrong presumption is a conflict. Nothing is presumed after the first prewrite.
  * - A transaction that is committed, or may be, is never rolled back.
@@ -75,7 +79,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   readonly #options: BeginOptions;
   readonly #writes: WriteBuffer;
   readonly #locks: HeldLocks;
+  /** Kept by a serializable transaction, and by a run under a claim, whose snapshot may have to catch up with a lock. */
   readonly #reads: ReadSet | undefined;
+  readonly #openReads = new OpenReads();
+  /** The snapshot's timestamp, once that is later than the start. */
+  #caughtUpTo: bigint | undefined;
   /** What is checked at the commit: all reads of a serializable transaction, and fences. */
   #checked: ReadSet | undefined;
   readonly #fences: Fence[] = [];
@@ -101,16 +109,20 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #locking: Promise<unknown> | undefined;
   /** How many calls the transaction has had. */
   #calls = 0;
+  /** Whether anything was written since the commit began to wait for reads. */
+  #hasWrittenLate = false;
+  readonly #begin: Beginning;
   readonly #call: CallTime | undefined;
   readonly #isRepeatable: boolean;
   readonly #claim: Claim | undefined;
-  /** The key that `getForUpdate` did not get. */
-  #wanted: Uint8Array | undefined;
+  /** The keys of each call that has asked for locks, whether or not it got them. */
+  readonly #wanted: (readonly Uint8Array[])[] = [];
   #choice: ReadRange | undefined;
   #state: TransactionState = { type: 'active' };
 
   constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, deps: ClientDependencies) {
     this.attempt = begin.attempt;
+    this.#begin = begin;
     this.#call = begin.call;
     this.#isRepeatable = begin.isRepeatable;
     this.#claim = begin.claim;
@@ -121,8 +133,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#deps = deps;
     this.#writes = new WriteBuffer(deps.config);
     this.#locks = new HeldLocks(begin.start, begin.startMs, this.#writes, deps);
-    this.#reads = options.isolation === 'serializable' ? new ReadSet() : undefined;
-    this.#checked = this.#reads;
+    this.#checked = options.isolation === 'serializable' ? new ReadSet() : undefined;
+    this.#reads = this.#checked ?? (begin.claim && new ReadSet());
   }
 
   /** The start timestamp, while the transaction goes on. */
@@ -177,7 +189,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return {
       reader: () => this.#pendingWrites?.then(view) ?? view(),
       write: (key, value, name) => this.#writeInTurn(key, value, name),
-      lock: (key, options) => this.#readForUpdate(key, options, true),
+      lock: (key, options) => this.#readForUpdate([key], options, true).then(([value]) => value),
+      lockMany: (keys, options) => this.#readForUpdate(keys, options, true),
     };
   }
 
@@ -185,6 +198,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   beforeCommit(step: () => Promise<void>): void {
     this.#checkActive();
     this.#refuseFixed();
+    this.#hasWrittenLate = true;
     this.#beforeCommit ??= new Set();
     this.#beforeCommit.add(step);
   }
@@ -212,59 +226,79 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#found = undefined;
   }
 
+  /** A fence is read only at the commit, so a lock that follows still counts as the first call. */
   fence(holder: FenceHolder): void {
-    this.#use();
+    this.#checkActive();
     this.#refuseFixed();
     this.addFence(fenceOf(holder));
   }
 
-  /** As `fence`, for a layer above. It does not count as a call of the transaction. */
+  /** As `fence`, for a layer above. */
   addFence(fence: Fence): void {
     this.#fences.push(fence);
   }
 
   async getForUpdate(data: DataInput, options: LockOptions = {}): Promise<Data | undefined> {
     checkOptionsOf.getForUpdate(options);
-    const value = await this.#readForUpdate(toKey('key', data), options, false);
+    const [value] = await this.#readForUpdate([toKey('key', data)], options, false);
     return value === undefined ? undefined : this.#codec.decode(value);
   }
 
-  async #readForUpdate(key: Uint8Array, { waitMs }: LockOptions, isEntry: boolean): Promise<Uint8Array | undefined> {
+  async getManyForUpdate(keys: readonly DataInput[], options: LockOptions = {}): Promise<(Data | undefined)[]> {
+    checkOptionsOf.getManyForUpdate(options);
+    if (!Array.isArray(keys))
+      throw new TransactionError('invalidArgument', `keys: must be an array, got ${typeof keys}`);
+    const stored = Array.from(keys, (key) => toKey('key', key));
+    return (await this.#readForUpdate(stored, options, false)).map((value) => value && this.#codec.decode(value));
+  }
+
+  async #readForUpdate(keys: readonly Uint8Array[], { waitMs }: LockOptions, areEntries: boolean) {
     const isFirst = this.#calls === 0;
     this.#use();
     this.#refuseFixed();
-    checkKeySize(key, this.#deps.config);
+    const { config } = this.#deps;
+    if (keys.length > config.maxTransactionKeys)
+      throw new TransactionError(
+        'transactionTooLarge',
+        `keys: ${keys.length} keys, the limit is ${config.maxTransactionKeys}`,
+      );
+    for (const key of keys) checkKeySize(key, config);
     checkMs('waitMs', waitMs);
+    this.#wanted.push(keys);
     const time = this.#time(waitMs);
-    let value: Uint8Array | undefined;
-    const lockEntry = async () => {
+    let values: (Uint8Array | undefined)[];
+    const lockEntries = async () => {
       await requireFeature(this.#deps.clusterVersion, 'collections', time);
       await this.#pendingWrites;
-      return this.#lock(key, isFirst, time);
+      return this.#lock(keys, isFirst, time);
     };
-    const lock = () => this.#guard(isEntry ? lockEntry : () => this.#lock(key, isFirst, time), time);
+    const lock = () => this.#guard(areEntries ? lockEntries : () => this.#lock(keys, isFirst, time), time);
     const locking = this.#locking?.then(lock, lock) ?? lock();
     this.#locking = locking;
     try {
-      value = await locking;
+      values = await locking;
     } catch (error) {
       // It has still seen nothing, and may begin anew with the next call.
       const isGivenUp = error instanceof TransactionError && error.code === 'lockTimeout';
+      // The closure may go on without these keys, and its next run must not wait in line for them.
+      if (isGivenUp) this.#wanted.splice(this.#wanted.indexOf(keys), 1);
       if (isFirst && isGivenUp && this.#calls === 1) this.#calls = 0;
       throw error;
     }
-    const own = this.#writes.get(key);
-    return own === undefined ? value : own.value;
+    return keys.map((key, at) => (this.#writes.get(key) ?? { value: values[at] }).value);
   }
 
   /** @deprecated Use `getForUpdate`. Kept for programs written against 0.5. */
   async lockAhead(keys: readonly Uint8Array[]): Promise<void> {
-    for (const key of keys) await this.#readForUpdate(key, {}, false);
+    for (const key of keys) await this.#readForUpdate([key], {}, false);
   }
 
   async commit(): Promise<void> {
+    const mayReadOn =
+      this.#begin.isOfProgram === true && (this.#reader ?? this.#locking ?? this.#pendingWrites) !== undefined;
+    if (mayReadOn || (this.#call === undefined && !this.#openReads.isEmpty)) await this.#awaitOpenCalls();
     // The prewrite has to know every key that is locked.
-    if (this.#locking !== undefined) await this.#locking.catch(() => {});
+    else if (this.#locking !== undefined) await this.#locking.catch(() => {});
     this.#use();
     const time = this.#time();
     if (this.#usesCollections || this.#lacksRows || this.#fences.length > 0) {
@@ -284,7 +318,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const isFree = givesWay && locks.isOpen && !locks.hasKeysForUpdate;
     const taken = isFree ? this.#firstClaimedKey() : undefined;
     if (taken !== undefined) throw this.#fail(lostTo(taken));
-    const commitsAtStart = this.#hasSnapshot && this.#call !== undefined && this.#deps.timestamps.isJustGiven(start);
+    const commitsAtStart =
+      this.#hasSnapshot && this.#call !== undefined && !this.#caughtUpTo && this.#deps.timestamps.isJustGiven(start);
     this.#enter({ type: 'committing' });
     const isSecondTry = !locks.isOpen;
     const mayHaveLocks = isSecondTry || locks.hasKeysForUpdate;
@@ -303,6 +338,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       hasSnapshot: this.#hasSnapshot,
       isPresuming: this.#isPresuming,
       givesWay,
+      hasTimeToGiveWay: () => this.#hasTimeToGiveWay,
       isSecondTry,
       mayHaveLocks,
       claim: this.#claim,
@@ -367,7 +403,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** What the next run has to have to itself, after this one has lost. */
   get usedKeys(): UsedKeys {
-    const written = this.#wanted === undefined ? this.ownKeys : [...this.ownKeys, this.#wanted];
+    const expired = this.#checked?.expiredKey;
+    const written = [...this.ownKeys, ...this.#wanted.flat(), ...(expired === undefined ? [] : [expired])];
     // A scan that stops early may stop elsewhere each time. If the part that was read did not suffice, the whole range is claimed.
     const ranges = this.#claim === undefined ? this.#checked?.ranges : this.#checked?.askedRanges;
     const read = this.#checked?.keys;
@@ -386,6 +423,38 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** The error with which the transaction has failed. */
   get error(): TransactionError | undefined {
     return this.#state.type === 'failed' ? this.#state.error : undefined;
+  }
+
+  /** Whether a layer above has work under way that will end with a write. */
+  protected get isWriting(): boolean {
+    return false;
+  }
+
+  /**
+   * Waits for the reads and locks that the program has not awaited, and for the code that follows them. If that code writes after a read, the
+   * transaction fails: more of its writes may be yet to come, and a commit would store only a part.
+   */
+  async #awaitOpenCalls(): Promise<void> {
+    let hasWaited = false;
+    for (let ended: readonly unknown[] = []; this.#state.type === 'active'; ) {
+      await new Promise<void>((resolve) => afterContinuations(this.#deps.runtime.timers, resolve));
+      const others = [this.#locking, this.#pendingWrites];
+      if (this.isWriting || (hasWaited && this.#hasWrittenLate)) {
+        const text = 'the transaction was to commit while one of its reads was under way, and a write followed';
+        throw this.#fail(
+          new TransactionError('transactionEnded', `${text}; nothing is stored; was an await forgotten?`),
+        );
+      }
+      if (!this.#openReads.isEmpty) {
+        hasWaited = true;
+        this.#hasWrittenLate = false;
+        await this.#openReads.allEnded();
+      } else if (others.every((work, at) => work === ended[at])) return;
+      else {
+        ended = others;
+        await Promise.allSettled(others);
+      }
+    }
   }
 
   get #view(): ViewReader<Data> {
@@ -412,10 +481,17 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** The first written key that another transaction of this client has to itself. */
   #firstClaimedKey(): Uint8Array | undefined {
     const line = this.#deps.resolver.claims;
-    if (line.size === 0) return undefined;
+    if (line.size === 0 || this.#claim?.hasOvertaken || !this.#hasTimeToGiveWay) return undefined;
     const isOther = ({ owner }: { readonly owner: number }): boolean => owner !== this.#claim?.id;
     for (const [name, { key }] of this.#writes.byKey) if (line.holdersOf(name).some(isOther)) return key;
     return undefined;
+  }
+
+  /** Whether the call could wait in line and run once more. Only a given time has to include that run. */
+  get #hasTimeToGiveWay(): boolean {
+    const { startMs, timeOfRuns: time } = this.#begin;
+    if (time === undefined) return true;
+    return time.remainingMs > reserveMs(time) + (time.isGiven ? this.#deps.runtime.clock.monotonicMs() - startMs : 0);
   }
 
   /** A claim's run goes before others. A first run gives way to all, and of two that cannot run again the earlier goes first. */
@@ -423,12 +499,12 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const { start } = this.#locks;
     const isClaimed = this.#claim !== undefined;
     const goesBefore = (other: bigint): boolean => isClaimed || other > start;
-    return { start, commit, goesBefore, givesWay: this.#isRepeatable && !isClaimed };
+    return { start, commit, goesBefore, givesWay: this.#isRepeatable && !isClaimed, claimId: this.#claim?.id };
   }
 
   #newReader(): SnapshotReader {
     return this.#hasSnapshot
-      ? new SnapshotReader(this.#locks.start, this.#deps)
+      ? new SnapshotReader(this.#caughtUpTo ?? this.#locks.start, this.#deps)
       : new PresumedReader(this.#presumed, this.#deps);
   }
 
@@ -439,6 +515,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   #checkActive(): void {
+    if (this.#claim?.failure !== undefined) this.#fail(this.#claim.failure);
     if (this.#state.type === 'failed') throw this.#state.error;
     if (this.#state.type === 'active') {
       if (this.#deps.isClosed()) throw new TransactionError('closed', 'the client is closed');
@@ -452,6 +529,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #writeStored(key: Uint8Array, value: Uint8Array | undefined, name?: string): void {
     this.#use();
     this.#refuseFixed();
+    this.#hasWrittenLate = true;
     this.#writes.set(key, value, name);
   }
 
@@ -463,6 +541,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     }
     this.#use();
     this.#refuseFixed();
+    this.#hasWrittenLate = true;
     this.#pendingWrites = Promise.all([this.#pendingWrites, value]).then(([, bytes]) => this.#writes.set(key, bytes));
     this.#pendingWrites.catch(() => {});
   }
@@ -566,14 +645,17 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     throw new TransactionError('invalidArgument', text);
   }
 
-  /** Runs a call; a failure that ends the transaction is told by every later one too. */
+  /** Runs a read, or with `time` a call that locks. A failure that ends the transaction is told by every later one too. */
   async #guard<T>(work: () => Promise<T>, time?: CallTime): Promise<T> {
+    if (time === undefined) this.#openReads.begin();
     try {
       return await work();
     } catch (cause) {
       const error = time?.explain(cause) ?? toTransactionError(cause);
       const isEnd = error.isRetryable || error.code === 'snapshotExpired';
       throw isEnd ? this.#fail(error) : error;
+    } finally {
+      if (time === undefined) this.#openReads.end();
     }
   }
 
@@ -591,85 +673,54 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   /**
-   * Locks a key and reads it. A failure after a lost answer ends the transaction: the key may be locked, and a prewrite would take that
+   * Locks keys and reads them. A failure after a lost answer ends the transaction: a key may be locked, and a prewrite would take that
    * lock for its own work and write nothing.
    */
-  async #lock(key: Uint8Array, isFirst: boolean, time: CallTime): Promise<Uint8Array | undefined> {
-    let hasLostAnswer = false;
-    const wait = new KeyWait(key, this.#locks, this.#claim, this.#deps);
-    try {
-      return await this.#acquire(wait, isFirst, time, () => {
-        hasLostAnswer = true;
-      });
-    } catch (cause) {
-      if (cause instanceof TransactionError && cause.isRetryable) this.#wanted = key;
-      if (!hasLostAnswer) throw cause;
-      const error = time.explain(cause);
-      const text = `the answer to a request for a lock was lost (${error.message})`;
-      throw this.#fail(error.code === 'lockTimeout' ? new TransactionError('conflict', text, { key, cause }) : error);
-    } finally {
-      wait.end();
-    }
-  }
-
-  /** A transaction that has done nothing yet begins anew where that helps. */
-  async #acquire(
-    wait: KeyWait,
-    isFirst: boolean,
-    time: CallTime,
-    onUnknownOutcome: () => void,
-  ): Promise<Uint8Array | undefined> {
-    const { inBackground, requests } = this.#deps;
-    const { kvPessimisticLock } = flotillapb.Transactions;
-    const { key } = wait;
-    while (true) {
-      if (isFirst) await this.#beginAnew(time);
-      this.#checkActive();
-      const { primary, start } = this.#locks;
-      const build = (context: kvrpcpb.Context) => {
-        return kvrpcpb.PessimisticLockRequest.create({
-          context,
-          ...wait.fieldsFor(context),
-          keys: [key],
-          primaryLock: primary ?? key,
-          startVersion: start,
-          lockTtl: this.#locks.ttlMs(),
-          forUpdateTs: this.#locks.start,
-          returnValues: true,
-        });
-      };
-      const answer = await requests.single('lock', key, kvPessimisticLock, build, time.options, onUnknownOutcome);
-      const [error] = answer.errors;
-      if (error === undefined) {
-        wait.noteLocked();
-        const isTooLate = this.#state.type !== 'active' || !this.#locks.isOpen;
-        if (isTooLate && !this.#locks.isLockedForUpdate(key)) {
-          // The transaction has ended or tried to commit meanwhile, without knowing of this lock.
-          inBackground(() =>
-            undo({ start, primary: key, keys: [key], isPrewritten: false, hasConflict: false }, this.#deps),
-          );
-        }
+  async #lock(keys: readonly Uint8Array[], isFirst: boolean, time: CallTime): Promise<(Uint8Array | undefined)[]> {
+    const tx: LockingTransaction = {
+      locks: this.#locks,
+      claim: this.#claim,
+      hasRead: () => this.hasRead,
+      mayRunAgain: () => this.#isRepeatable && this.#hasTimeToGiveWay,
+      checkOpen: () => {
         this.#checkActive();
         this.#refuseFixed();
-        this.#locks.addForUpdate(key);
-        this.#locks.keepAlive();
-        const [value] = answer.values;
-        return value?.isFound === true ? value.value : undefined;
-      }
-      if (error.locked === undefined && error.takenKey === undefined) {
-        if (isFirst && !this.hasRead && error.conflict !== undefined) continue;
-        throw refusalOf(error);
-      }
-      await wait.behind(error.locked, time);
+      },
+      catchUp: (commit, key) => this.#catchUp(commit, key, time),
+    };
+    const locker = new KeyLocker(tx, isFirst, time, this.#deps);
+    try {
+      return await locker.lock(keys);
+    } catch (cause) {
+      if (!locker.hasLostAnswer) throw cause;
+      const error = time.explain(cause);
+      const text = `the answer to a request for a lock was lost (${error.message})`;
+      const facts = { key: keys[0], cause };
+      throw this.#fail(error.code === 'lockTimeout' ? new TransactionError('conflict', text, facts) : error);
     }
   }
 
-  /** Moves the start to now, unless another call has begun to read the snapshot, or to commit. */
-  async #beginAnew(time: CallTime): Promise<void> {
-    const startMs = this.#deps.runtime.clock.monotonicMs();
-    const start = await time.timestamp(this.#deps.timestamps);
-    if (this.hasRead || !this.#locks.isOpen) return;
-    this.#locks.moveStart(start, startMs);
+  /**
+   * Moves the snapshot to now, if a key that was just locked has a later commit. Locked keys cannot have changed, and all other reads are
+   * checked. Without this, a closure that locks busy keys in turn would lose one run for each.
+   */
+  async #catchUp(newest: bigint, key: Uint8Array, time: CallTime): Promise<void> {
+    const start = this.#caughtUpTo ?? this.#locks.start;
+    if (newest <= start) return;
+    const reads = this.#reads;
+    try {
+      const now = await time.timestamp(this.#deps.timestamps);
+      const size = reads?.size;
+      await reads?.validateFor({ ...this.#validator(now), start, isMidway: true }, this.#deps, time);
+      const isChecked = reads === undefined ? this.#reader === undefined : reads.size === size;
+      if (!isChecked || now < newest) throw lostTo(key, newest);
+      this.#caughtUpTo = now;
+      this.#reader?.moveTo(this.#newReader());
+    } catch (cause) {
+      // The next run claims the reads too.
+      this.#checked = reads;
+      throw this.#fail(time.explain(cause));
+    }
   }
 
   #enter(state: TransactionState): void {

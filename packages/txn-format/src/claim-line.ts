@@ -100,10 +100,26 @@ export class ClaimLine {
     place.followers.clear();
   }
 
-  /** The held claims that a write of the key with this `keyText` would disturb. */
+  /** The held claims that a write of the key with this `keyText` would disturb, the oldest first. */
   holdersOf(name: string): ClaimPlace[] {
     const scanners = heldIn(this.#scanners).filter(({ ranges }) => reachInto(ranges, [name]));
-    return [...heldIn(this.#writers.get(name)), ...heldIn(this.#readers.get(name)), ...scanners];
+    const holders = [...heldIn(this.#writers.get(name)), ...heldIn(this.#readers.get(name)), ...scanners];
+    return holders.sort((one, other) => (isBefore(one, other) ? -1 : 1));
+  }
+
+  /** The held claims that have the keys which a waiting claim writes. Without any, the held claim to which its wait leads. */
+  holdersAheadOf(claim: ClaimPlace): ClaimPlace[] {
+    const place = claim as Place;
+    const holders = place.written.flatMap((name) => this.holdersOf(name)).filter(({ owner }) => owner !== place.owner);
+    if (holders.length > 0) return [...new Set(holders)];
+    let ahead = place.blocker;
+    while (ahead?.blocker !== undefined) ahead = ahead.blocker;
+    return ahead === undefined ? [] : [ahead];
+  }
+
+  /** Whether other claims wait for this one. */
+  hasFollowers(claim: ClaimPlace): boolean {
+    return (claim as Place).followers.size > 0;
   }
 
   /** Lets a place wait for the next claim that is in its way, or else gives it its keys. */

@@ -2,6 +2,7 @@ import type { Mutant } from './mutant.ts';
 import { applicationMutants } from './mutants/application-mutants.ts';
 import { applyMutants } from './mutants/apply-mutants.ts';
 import { archiveMutants } from './mutants/archive-mutants.ts';
+import { claimMutants } from './mutants/claim-mutants.ts';
 import { clientMutants } from './mutants/client-mutants.ts';
 import { collectionMutants } from './mutants/collection-mutants.ts';
 import { diskMutants } from './mutants/disk-mutants.ts';
@@ -47,6 +48,7 @@ export const mutants: readonly Mutant[] = [
   ...roundTripMutants,
   ...nearbyMutants,
   ...orderMutants,
+  ...claimMutants,
   ...sessionMutants,
   ...archiveMutants,
   ...handoverMutants,

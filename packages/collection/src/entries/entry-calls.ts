@@ -1,9 +1,9 @@
-// The two calls on a single key. Each is one request to the key's leader, unless a transaction's lock is in the way. A write for which the
+// The two calls on a single key. Each is one request to the key's leader, unless a transaction's lock or claim is in the way. A write for which the
 // leader fetches no timestamp asks the scheduler first.
 import { weightOf } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
-import { TransactionError, yieldTo } from '@flotilla/txn-client';
+import { claimIn, TransactionError, yieldTo, yieldToClaim } from '@flotilla/txn-client';
 import { clusterKeyOf, leaderTimestamp, maxTimestamp, snapshotTooOld } from '@flotilla/txn-format';
 import { invalid } from '../call-options.ts';
 import { mismatchIn } from './index-mismatch.ts';
@@ -35,6 +35,19 @@ export function readEntry(
 }
 
 /**
+ * Joins the client's other writers of a key in their wait. The store would only tell of the lock or claim again, and thousands of such requests
+ * would delay the writes to other keys. Resolves as `yieldToClaim`.
+ */
+function awaitKnownObstacle(deps: ClientDependencies, key: Uint8Array, time: CallTime) {
+  const { waits } = deps.resolver;
+  const lock = waits.lockOf(key);
+  if (lock !== undefined && time.waitLeftMs > 0)
+    return yieldTo([lock], { start: 0n, primary: undefined }, deps, time).then(() => undefined);
+  const claimed = waits.claimOf(key);
+  return claimed && yieldToClaim(claimed, deps, time);
+}
+
+/**
  * Has the key's leader decide a write, exactly once: a request whose answer was lost is repeated under the same start timestamp.
  * With `indexGeneration` the leader writes the rows of that schema version too, or answers with `needsTransaction`.
  *
@@ -46,10 +59,8 @@ export async function writeEntry(
   time: CallTime,
   indexGeneration?: bigint,
 ): Promise<WrittenEntry> {
-  // The store would only tell of the lock again, and thousands of such requests would delay the writes to other keys.
-  const knownLock = deps.resolver.waits.lockOf(write.key);
-  if (knownLock !== undefined && time.waitLeftMs > 0)
-    await yieldTo([knownLock], { start: 0n, primary: undefined }, deps, time);
+  const waiting = awaitKnownObstacle(deps, write.key, time);
+  let overrules = waiting && (await waiting);
   let writeId = deps.leaderTimestamps.takeWriteIdFor(write.key)?.start;
   let startTs = writeId ?? 0n;
   // With a timestamp of its own, the write would overtake the writes with ids before it. So that timestamp serves as its id.
@@ -76,6 +87,7 @@ export async function writeEntry(
       ifCommitTs,
       ifStartTs,
       indexGeneration,
+      overrules,
     };
   };
   const clusterKey = clusterKeyOf(key);
@@ -99,11 +111,13 @@ export async function writeEntry(
       try {
         answer = (await asked).response;
       } catch (cause) {
-        if (hadWriteId && deps.leaderTimestamps.noteRefusal(cause)) continue;
-        throw cause;
-      } finally {
-        writeId = undefined;
+        const claimed = claimIn(cause);
+        if (claimed !== undefined) overrules = await yieldToClaim(claimed, deps, time);
+        else if (hadWriteId && deps.leaderTimestamps.noteRefusal(cause)) writeId = undefined;
+        else throw cause;
+        continue;
       }
+      writeId = undefined;
       const { error } = answer;
       if (error === undefined) return { answer, startTs };
       if (error.locked !== undefined) {

@@ -11,7 +11,15 @@ import {
   successorOf,
 } from '@flotilla/region';
 import type { BytePair, ByteRange, ClientDependencies, NearbyReader } from '@flotilla/txn-client';
-import { byTransaction, CallTime, SnapshotReader, toTransactionError, yieldTo } from '@flotilla/txn-client';
+import {
+  byTransaction,
+  CallTime,
+  claimIn,
+  SnapshotReader,
+  toTransactionError,
+  yieldTo,
+  yieldToClaim,
+} from '@flotilla/txn-client';
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions } from '../call-options.ts';
 import type { StoredRange } from './collection-shape.ts';
@@ -65,14 +73,16 @@ export async function visitEntries(
   while (from !== undefined && compareKeys(from, end) < 0) {
     const routed: Uint8Array = from;
     const bounds = { startKey: userKeyOf(routed) ?? range.start, endKey: range.end };
+    let overrules: true | undefined;
     const build = (context: kvrpcpb.Context) => {
-      return kvrpcpb.VisitEntriesRequest.create({ ...bounds, context, version, deletes, passLocks: reader.passLocks });
+      const { passLocks } = reader;
+      return kvrpcpb.VisitEntriesRequest.create({ ...bounds, context, version, deletes, passLocks, overrules });
     };
     noteUse();
     from = await withinTime(deps, options, async (time) => {
       while (true) {
         const { kvVisitEntries } = flotillapb.Transactions;
-        const { region, response } = await requests.byClusterKey(
+        const asked = requests.byClusterKey(
           deletes ? 'clear' : 'count',
           routed,
           kvVisitEntries,
@@ -81,6 +91,12 @@ export async function visitEntries(
           undefined,
           weightOfRange(undefined),
         );
+        const answer = await asked.catch((cause: unknown) => claimIn(cause) ?? Promise.reject(cause));
+        if ('claim' in answer) {
+          overrules = await yieldToClaim(answer, deps, time);
+          continue;
+        }
+        const { region, response } = answer;
         const { errors, resumeKey } = response;
         count += response.count;
         if (errors.length === 0) return resumeKey.length > 0 ? clusterKeyOf(successorOf(resumeKey)) : keyBehind(region);

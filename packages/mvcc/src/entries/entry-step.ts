@@ -31,6 +31,8 @@ export interface EntryWrite {
   readonly isIncrement?: boolean;
   /** The schema version whose rows the leader is to write with the entry. */
   readonly schemaVersion?: bigint | undefined;
+  /** As `Writer.overrules`. */
+  readonly overrules?: boolean | undefined;
 }
 
 /** What the leader knows when it decides a step. */
@@ -46,6 +48,10 @@ export interface StepFacts {
   /** Gives the planner of the step's rows, which is always the same. */
   readonly rows: () => StepRows;
   readonly hits: ShortcutHits;
+  /** Answers a write of whose keys a claim keeps one, so that the step's other writes go on. */
+  readonly setAside:
+    | ((write: EntryWrite, keys: readonly KeyRecords[]) => kvrpcpb.WriteEntryResponse | undefined)
+    | undefined;
 }
 
 /** The values that the failed conditions of one step are answered with. */
@@ -115,6 +121,8 @@ export class EntryStep {
       else if (write.start === 0n && earlier === undefined) this.#dropStaleMark(records);
       return create(answer);
     }
+    const aside = this.#facts.setAside?.(write, [records, ...rows.map((row) => row.records)]);
+    if (aside !== undefined) return aside;
     const commit = this.#commitOf(write, fetchedTs, records, rows);
     // A later step fetches a later timestamp. Where even that is too early for a commit of another step, the caller pauses and the store does not spin.
     if (commit === undefined)

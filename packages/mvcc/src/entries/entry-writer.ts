@@ -1,9 +1,9 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { expiryRule, laterOf, leaderTimestamp, type Rule, ruleOf, timestampAfter } from '@flotilla/txn-format';
-import type { KeyClaims } from '../key-claims.ts';
-import { retryableError } from '../key-error.ts';
+import { retryableError, takenError } from '../key-error.ts';
 import type { HeldKeys } from '../latches.ts';
+import type { KeyRecords } from '../records/key-records.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
@@ -14,7 +14,9 @@ type Response = kvrpcpb.WriteEntryResponse;
 
 interface Pending extends EntryWrite {
   readonly bytes: number;
-  readonly resolve: (response: Response) => void;
+  /** Whether `KeyClaims.retryBriefly` has sent the write. */
+  readonly isBehindClaim?: boolean;
+  readonly resolve: (response: Response | Promise<Response>) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -28,6 +30,9 @@ interface Group {
   bytes: number;
   /** Whether the group has its latches, and takes no more writes. */
   isClosed: boolean;
+  /** For the removals of one call, which a claim keeps out together, or which overrule it together. */
+  readonly isOneCall?: boolean;
+  readonly overrules?: boolean | undefined;
 }
 
 const maxGroupBytes = 1024 * 1024;
@@ -46,7 +51,6 @@ const noTimestamps = errorpb.Error.create({
  */
 export class EntryWriter {
   readonly #steps: RegionSteps;
-  readonly #claims: KeyClaims | undefined;
   /** The writes of this turn, by region. */
   readonly #gathering = new Map<string, Group>();
   /** The writes that wait for a latch, by region and key. */
@@ -54,9 +58,8 @@ export class EntryWriter {
   /** The repetitions that are under way, by region and write. */
   readonly #repetitions = new Map<string, Promise<Response>>();
 
-  constructor(steps: RegionSteps, claims?: KeyClaims) {
+  constructor(steps: RegionSteps) {
     this.#steps = steps;
-    this.#claims = claims;
   }
 
   write(request: kvrpcpb.WriteEntryRequest): Promise<Response> {
@@ -67,20 +70,11 @@ export class EntryWriter {
     const isNamed = startTs === leaderTimestamp;
     // The step of a repetition fetches timestamps in any case.
     if (isRepeated) return this.#repeat(isNamed ? { ...request, startTs: nameTs } : request);
-    if (!isNamed) return this.#beginInTurn(request, startTs, startTs);
+    if (!isNamed) return this.#begin(request, startTs, startTs);
     return this.#steps.freshTimestamp().then((fresh) => {
       if (fresh === undefined) return create({ error: retryableError(noTimestamps.message) });
-      return this.#beginInTurn(request, nameTs, laterOf(fresh, nameTs));
+      return this.#begin(request, nameTs, laterOf(fresh, nameTs));
     });
-  }
-
-  /** Begins a write once the transaction that has its key to itself has ended. */
-  #beginInTurn(request: kvrpcpb.WriteEntryRequest, start: bigint, calledAt: bigint): Promise<Response> {
-    const waiting = this.#claims?.hasAny(request) ? this.#claims.behindHolders(request, [request.key]) : undefined;
-    if (waiting === undefined) return this.#begin(request, start, calledAt);
-    return waiting.then((regionError) =>
-      regionError ? create({ regionError }) : this.#begin(request, start, calledAt),
-    );
   }
 
   /**
@@ -92,13 +86,13 @@ export class EntryWriter {
     const name = `${groupNameOf(contextOf(request), true)} ${startTs} ${op} ${hasCondition} ${keyText(key)}`;
     const answer =
       this.#repetitions.get(name) ??
-      this.#beginInTurn(request, startTs, startTs).finally(() => this.#repetitions.delete(name));
+      this.#begin(request, startTs, startTs).finally(() => this.#repetitions.delete(name));
     this.#repetitions.set(name, answer);
     return answer;
   }
 
   #begin(request: kvrpcpb.WriteEntryRequest, start: bigint, calledAt: bigint): Promise<Response> {
-    const { indexGeneration: schemaVersion, isRepeated, key, op, value } = request;
+    const { indexGeneration: schemaVersion, isRepeated, key, op, overrules, value } = request;
     const addsData = op !== kvrpcpb.EntryOp.DeleteEntry;
     return new Promise((resolve, reject) => {
       // A touch writes a value of unknown size again.
@@ -114,23 +108,47 @@ export class EntryWriter {
         isRepeated,
         isIncrement,
         schemaVersion,
+        overrules,
         rule,
         bytes,
         resolve,
         reject,
       };
-      // After a change of leader, all open writes to a hot key are repeated. With a step for each, the later ones would time out and be repeated too.
-      if (isRepeated) this.#enqueue(groupOf(contextOf(request), addsData, true), [write]);
-      else this.#gather(contextOf(request), addsData, write);
+      this.#submit(contextOf(request), addsData, write);
     });
   }
 
+  #submit(context: kvrpcpb.Context, addsData: boolean, write: Pending): void {
+    // After a change of leader, all open writes to a hot key are repeated. With a step for each, the later ones would time out and be repeated too.
+    // A removal has no timestamp of its own, and so needs a step that fetches one too.
+    if (write.isRepeated || write.start === 0n) this.#enqueue(groupOf(context, addsData, write.isRepeated), [write]);
+    else this.#gather(context, addsData, write);
+  }
+
+  #answer({ addsData, context, isOneCall }: Group, write: Pending, response: Response): void {
+    const waits = response.regionError?.serverIsBusy?.claim !== undefined && !isOneCall && !write.isBehindClaim;
+    if (!waits) {
+      write.resolve(response);
+      return;
+    }
+    const again = () =>
+      new Promise<Response>((resolve, reject) => {
+        this.#submit(context, addsData, { ...write, isBehindClaim: true, resolve, reject });
+      });
+    write.resolve(this.#steps.claims.retryBriefly(response, context, again));
+  }
+
   /** Applies a rule that only removes entries to some keys of a region. */
-  async removeBy(rule: Rule, context: kvrpcpb.Context, keys: readonly Uint8Array[]): Promise<readonly Response[]> {
+  async removeBy(
+    rule: Rule,
+    context: kvrpcpb.Context,
+    keys: readonly Uint8Array[],
+    overrules?: boolean,
+  ): Promise<readonly Response[]> {
     const { writesPerGroup } = this.#steps.limits;
     const responses: Response[] = [];
     for (let from = 0; from < keys.length && responses.at(-1)?.regionError === undefined; from += writesPerGroup) {
-      const group = groupOf(context, false);
+      const group = { ...groupOf(context, false), isOneCall: rule !== expiryRule, overrules };
       const answers = keys.slice(from, from + writesPerGroup).map((key) => {
         return new Promise<Response>((resolve, reject) => {
           const name = keyText(key);
@@ -143,7 +161,7 @@ export class EntryWriter {
     return responses;
   }
 
-  /** Commits the expiry of entries, except locked ones. Returns the region's refusal, if any. */
+  /** Commits the expiry of entries, except locked and claimed ones. Returns the region's refusal, if any. */
   async expire(context: kvrpcpb.Context, keys: readonly Uint8Array[]): Promise<errorpb.Error | undefined> {
     return (await this.removeBy(expiryRule, context, keys)).at(-1)?.regionError;
   }
@@ -225,7 +243,7 @@ export class EntryWriter {
       });
     };
     const decide = (scope: RequestScope, view: RegionView) => {
-      responses = this.#decide(writes, timestamps, latched, scope, view);
+      responses = this.#decide(group, timestamps, latched, scope, view);
       return create();
     };
     try {
@@ -238,7 +256,7 @@ export class EntryWriter {
         const response = regionError === undefined ? responses[at] : create({ regionError });
         if (response === undefined) undecided.push(write);
         else if (response instanceof Error) write.reject(response);
-        else write.resolve(response);
+        else this.#answer(group, write, response);
       }
       this.#enqueue(group, undecided, true);
     } catch (error) {
@@ -249,27 +267,28 @@ export class EntryWriter {
 
   /** `undefined` stands for a write that needs a timestamp of the scheduler, or a later step. */
   #decide(
-    writes: readonly Pending[],
+    { context, isOneCall, writes }: Group,
     timestamps: readonly bigint[],
     held: HeldKeys,
     scope: RequestScope,
     view: RegionView,
   ) {
-    const { hits, knowledge, limits } = this.#steps;
+    const { claims, hits, knowledge, limits } = this.#steps;
     const memory = knowledge.memory(view);
     const knowsReads = knowledge.knowsReads(view);
     const maxReadTs = this.#steps.maxReadTs.value;
     const mayBeAppliedUpTo = knowledge.mayBeAppliedUpTo(view);
     const mayCompute = (from: bigint): boolean => knowsReads && maxReadTs <= from + maxComputedLead;
-    const isClaimed = (name: string): boolean => this.#claims?.isHeld(view.regionId, name) === true;
+    const setAside = claims.hasAny(view.regionId) && !isOneCall ? this.#setAside.bind(this, context) : undefined;
     let stepRows: StepRows | undefined;
     const rows = (): StepRows => {
-      stepRows ??= new StepRows(scope, held, limits.rowBytesPerStep, isClaimed, view.meter);
+      stepRows ??= new StepRows(scope, held, limits.rowBytesPerStep, view.meter);
       return stepRows;
     };
     const nowMs = this.#steps.nowMs();
     const isAlone = this.#steps.time === undefined;
-    const step = new EntryStep(scope, { nowMs, maxReadTs, isAlone, mayBeAppliedUpTo, mayCompute, rows, hits });
+    const facts = { nowMs, maxReadTs, isAlone, mayBeAppliedUpTo, mayCompute, rows, hits, setAside };
+    const step = new EntryStep(scope, facts);
     return writes.map((write, at) => {
       if (write.isRepeated) memory.repeatedUpTo = laterOf(memory.repeatedUpTo, write.start);
       if (timestamps.length === 0 && !mayCompute(write.calledAt)) return undefined;
@@ -282,6 +301,16 @@ export class EntryWriter {
         return error;
       }
     });
+  }
+
+  /** An expiry does not wait for the claim, since reads would wait with it. */
+  #setAside(context: kvrpcpb.Context, { key, overrules, rule }: EntryWrite, keys: readonly KeyRecords[]) {
+    const { claims } = this.#steps;
+    const kept = claims.firstKept(context.regionId, keys, { context, overrules });
+    if (kept === undefined) return undefined;
+    if (rule !== expiryRule) return create({ regionError: kept.claim.refusal(key) });
+    claims.putOffExpiry(kept);
+    return create({ error: takenError(key) });
   }
 
   async #fetchTimestamps(count: number): Promise<readonly bigint[] | undefined> {

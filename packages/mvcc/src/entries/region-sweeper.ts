@@ -13,7 +13,7 @@ import { sweptKeysAtOnce as keysPerStep, type SweepLimit } from './sweep-limit.t
 
 /** Entries that expire within this time of each other share a step. */
 const gatherMs = 20;
-/** The pause after a refusal, and before a locked entry is tried again. */
+/** The pause after a refusal, and before a locked or claimed entry is tried again. */
 const retryMs = 1_000;
 /** Timers run by the monotonic clock, and the wall clock may be set meanwhile. */
 const maxSleepMs = 60_000;
@@ -183,7 +183,8 @@ export class RegionSweeper {
     if (this.#isClosed) return false;
     const responses = await this.#writer.removeBy(expiryRule, this.#context, keys);
     for (const { error } of responses) {
-      if (error?.locked !== undefined) this.#schedule.add(keyText(error.locked.key), this.#steps.nowMs() + retryMs);
+      const kept = error?.locked?.key ?? error?.takenKey;
+      if (kept !== undefined) this.#schedule.add(keyText(kept), this.#steps.nowMs() + retryMs);
     }
     return responses.at(-1)?.regionError === undefined;
   }

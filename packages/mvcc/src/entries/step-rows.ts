@@ -39,21 +39,13 @@ export class StepRows {
   readonly #scope: RequestScope;
   readonly #held: HeldKeys;
   readonly #maxBytes: number;
-  readonly #isClaimed: (name: string) => boolean;
   readonly #meter: RequestMeter | undefined;
   /** The `keyText` of the rows that the step has planned. */
   readonly #planned = new Set<string>();
   /** The bytes of each entry once for each index, and those of the rows. They bound both the step's work and its raft entry. */
   #bytes = 0;
 
-  constructor(
-    scope: RequestScope,
-    held: HeldKeys,
-    maxBytes: number,
-    isClaimed: (name: string) => boolean,
-    meter: RequestMeter | undefined,
-  ) {
-    this.#isClaimed = isClaimed;
+  constructor(scope: RequestScope, held: HeldKeys, maxBytes: number, meter: RequestMeter | undefined) {
     this.#scope = scope;
     this.#held = held;
     this.#maxBytes = maxBytes;
@@ -90,7 +82,6 @@ export class StepRows {
     for (const row of changed) {
       if (this.#planned.has(row.name)) return 'later';
       if (row.variant !== '' || !this.#scope.holdsKey(row.key) || !this.#held.add(row.name)) return 'transaction';
-      if (this.#isClaimed(row.name)) return 'transaction';
       const records = this.#scope.records(row.key, row.name);
       if (records.lock !== undefined || (rows.index.unique && isOfOtherEntry(records, row))) return 'transaction';
       writes.push({ records, value: isAdded ? row.value : undefined });

@@ -23,7 +23,7 @@ export class LockedKeys {
   readonly #limits: TransactionLimits;
   readonly #hits: ShortcutHits;
   /** Invariant: in the state `complete`, at least the keys that have a lock or may get one by a write under way. */
-  readonly #names = new TransientMap<string, true>();
+  readonly #names = new TransientMap<string, string>();
   /** For each reading, the keys that were unlocked since it began. Its snapshot may still have their locks. */
   readonly #readings = new Set<Set<string>>();
   /** A region with too many locks or marks is `givenUp` until its next leader. */
@@ -66,6 +66,11 @@ export class LockedKeys {
     return false;
   }
 
+  /** The keys that may be locked now or by a write under way; `undefined` while the region's locks are not known. */
+  names(): string[] | undefined {
+    return this.#state === 'complete' ? this.#names.values() : undefined;
+  }
+
   /** `undefined` while the region's locks are not known. */
   beginReading(): LockReading | undefined {
     if (this.#state !== 'complete') return undefined;
@@ -84,7 +89,7 @@ export class LockedKeys {
   noteProposed({ locked }: RecordChanges): readonly string[] {
     if (this.#state === 'unknown' || this.#state === 'givenUp') return [];
     const free = this.#state === 'complete' ? locked.filter((name) => !this.#names.has(name)) : [];
-    for (const name of locked) this.#names.set(name, true);
+    for (const name of locked) this.#names.set(name, name);
     if (this.#names.size > this.#limits.lockedKeys) this.#forgetAll('givenUp');
     return free;
   }
@@ -114,7 +119,7 @@ export class LockedKeys {
       if (this.#state !== 'loading') return;
       const record = records.current;
       const key = record && !isMarkKey(record.key) ? pooledUserKeyOf(record.key) : undefined;
-      if (key !== undefined && !unlocked.has(keyText(key))) this.#names.set(keyText(key), true);
+      if (key !== undefined && !unlocked.has(keyText(key))) this.#names.set(keyText(key), keyText(key));
       if (record === undefined) this.#state = 'complete';
       else if (passed >= this.#limits.lockedKeys) this.#forgetAll('givenUp');
     }

@@ -162,7 +162,7 @@ export class KeyRecords {
 
   /** Locks the key; the value of a put comes with it. */
   putLock(changes: RecordChanges, lock: Lock): void {
-    this.#assertFreeFor(lock.start);
+    this.#take(changes, lock.start, committedKinds[lock.kind]);
     if (this.lock === undefined && this.newest.commit === 0n && this.newest.rollback === 0n) {
       // Scans find a key by this record, also before its first commit.
       this.#versions.putHead(changes);
@@ -279,9 +279,11 @@ export class KeyRecords {
     this.#versions.setNewest(changes, { commit: this.newest.commit, rollback: laterOf(this.newest.rollback, start) });
   }
 
-  #assertFreeFor(start: bigint): void {
+  /** Every lock and every commit passes here. */
+  #take(changes: RecordChanges, start: bigint, kind: Write['kind']): void {
     const { lock } = this;
     assert(lock === undefined || lock.start === start, "a transaction does not write past another's lock");
+    if (lock === undefined || (lock.kind === 'pessimistic' && isData(kind))) changes.taken.push(this);
   }
 
   #commit(
@@ -292,7 +294,7 @@ export class KeyRecords {
     value: Uint8Array | undefined,
     isExpiry = false,
   ): void {
-    this.#assertFreeFor(start);
+    this.#take(changes, start, kind);
     this.#walk = undefined;
     const { newest } = this;
     // A computed commit timestamp may be the start of another transaction that was rolled back here.

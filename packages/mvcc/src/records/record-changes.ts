@@ -1,6 +1,14 @@
 import type { StoredFamily } from '@flotilla/engine';
 import type { RecordChange } from '../region-storage.ts';
 import type { KeyState } from './key-state.ts';
+import type { Lock } from './lock-record.ts';
+
+/** A key that a step begins to write or locks, with its `keyText`, and with the writer's own lock for update if it has one. */
+export interface TakenKey {
+  readonly key: Uint8Array;
+  readonly name: string;
+  readonly lock: Lock | undefined;
+}
 
 /** A step in the life of a key, which watches of collections and an archive hear of. `name` is the `keyText`. */
 export type EntryEvent =
@@ -25,6 +33,9 @@ export class RecordChanges {
   /** The `keyText` of the keys whose lock the changes write, and of those whose lock they remove. */
   readonly locked: string[] = [];
   readonly unlocked: string[] = [];
+
+  /** The keys that a claim can keep from the step. The end of a write that has begun is not among them. */
+  readonly taken: TakenKey[] = [];
 
   /** The `keyText` of the keys whose deletion the changes commit. */
   readonly deleted: string[] = [];

@@ -1,5 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { laterOf } from '@flotilla/txn-format';
+import { laterOf, maxTimestamp } from '@flotilla/txn-format';
 import { abortError, collectedError, conflictError, lockedError, maxKeyErrors, retryableError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import { distinctKeys, type RequestScope } from '../request-scope.ts';
@@ -25,7 +25,7 @@ export function pessimisticLock(
   const values: kvrpcpb.OptionalValue[] = [];
   let bytes = 0;
   for (const key of request.returnValues ? request.keys : []) {
-    const found = valueAt(scope.records(key), request.forUpdateTs);
+    const found = valueAt(scope.records(key), request.takesNewest ? maxTimestamp : request.forUpdateTs);
     bytes += found.value.length;
     if (values.push(found) > 1 && bytes > maxValuesBytes) {
       return create({
@@ -34,7 +34,8 @@ export function pessimisticLock(
     }
   }
   for (const records of free) lock(request, records, scope);
-  return create({ values });
+  if (request.takesNewest !== true) return create({ values });
+  return create({ values, newestCommitTs: free.reduce((latest, { newest }) => laterOf(latest, newest.commit), 0n) });
 }
 
 /** Gives up pessimistic locks, without a trace; those of a later request stay. */
@@ -51,7 +52,7 @@ export function pessimisticRollback(
 }
 
 function lockRefusal(
-  { forUpdateTs, primaryLock, startVersion }: kvrpcpb.PessimisticLockRequest,
+  { forUpdateTs, primaryLock, startVersion, takesNewest }: kvrpcpb.PessimisticLockRequest,
   records: KeyRecords,
   { safePoint }: RequestScope,
 ): kvrpcpb.KeyError | undefined {
@@ -63,7 +64,8 @@ function lockRefusal(
   const fate = records.fateOf(startVersion);
   if (fate.type === 'committed') return abortError('the transaction is committed');
   if (fate.type === 'rolledBack') return retryableError('the transaction is rolled back');
-  return newest.commit > forUpdateTs ? conflictError(key, primaryLock, startVersion, newest.commit) : undefined;
+  if (takesNewest === true || newest.commit <= forUpdateTs) return undefined;
+  return conflictError(key, primaryLock, startVersion, newest.commit);
 }
 
 function lock(request: kvrpcpb.PessimisticLockRequest, records: KeyRecords, { changes }: RequestScope): void {

@@ -1,9 +1,8 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { compareKeys } from '@flotilla/region';
-import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
+import { maxTimestamp, userKeyOf } from '@flotilla/txn-format';
 import { lockInfoOf } from '../key-error.ts';
 import { isMarkKey } from '../records/expiry-mark.ts';
-import { transactionalRange } from '../records/key-walk.ts';
+import { rangeWithin } from '../records/key-walk.ts';
 import { decodeLock } from '../records/lock-record.ts';
 import { RecordCursor } from '../records/record-cursor.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
@@ -13,16 +12,17 @@ export interface LockQuery {
   readonly only?: bigint;
   readonly maxVersion?: bigint;
   readonly startKey?: Uint8Array;
+  readonly endKey?: Uint8Array;
   readonly limit: number;
 }
 
+const noKey = new Uint8Array(0);
+
 /** Locks of a region, in the order of their keys. */
 export async function scanLocks(snapshot: RecordSnapshot, query: LockQuery): Promise<kvrpcpb.ScanLocksResponse> {
-  const { limit, maxVersion = 0n, only, startKey } = query;
-  const range = transactionalRange(snapshot);
-  const from = startKey === undefined ? range.start : clusterKeyOf(startKey);
-  const start = compareKeys(from, range.start) > 0 ? from : range.start;
-  const cursor = new RecordCursor(snapshot, 'lock', { start, end: range.end, isReverse: false, pagePairs: 256 });
+  const { endKey = noKey, limit, maxVersion = maxTimestamp, only, startKey = noKey } = query;
+  const range = rangeWithin(snapshot, startKey, endKey);
+  const cursor = new RecordCursor(snapshot, 'lock', { ...range, isReverse: false, pagePairs: 256 });
   const locks: kvrpcpb.LockInfo[] = [];
   while (locks.length < limit) {
     if (cursor.needsLoad) await cursor.load();

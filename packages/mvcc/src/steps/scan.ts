@@ -95,6 +95,12 @@ export function resumeKeyOf({ isCut, pairs, resumeKey }: kvrpcpb.WholeScanRespon
 }
 
 /**
+ * Whether an entry counts as changed because it has expired. Reads leave such an entry out even while a claim puts the commit of its expiry
+ * off, so the records alone do not show the change.
+ */
+export type ExpiryCheck = (key: Uint8Array, value: Uint8Array) => boolean;
+
+/**
  * The first key of a range that was changed by another transaction after `startVersion` and up to `version`, or may yet be by one
  * that has locked it.
  */
@@ -102,7 +108,8 @@ export async function findChange(
   snapshot: RecordSnapshot,
   range: kvrpcpb.ReadRange,
   request: Pick<kvrpcpb.ValidateReadsRequest, 'startVersion' | 'version' | 'passLocks'>,
-  tombstones?: TombstoneRuns,
+  tombstones: TombstoneRuns,
+  isExpired: ExpiryCheck,
 ): Promise<kvrpcpb.KeyError | undefined> {
   const { passLocks, startVersion, version } = request;
   const reader = { version, passLocks: [...passLocks, startVersion] };
@@ -118,6 +125,11 @@ export async function findChange(
     for (let found = walk.take(); found !== undefined; found = walk.take()) {
       const error = changeOf(found, startVersion, reader);
       if (error !== undefined) return error;
+      const { clusterKey, key, lock, picked } = found;
+      if (lock !== undefined || picked?.write.kind !== 'put' || !isEntryKey(key)) continue;
+      if (picked.write.value === undefined && isLasting(snapshot, found)) continue;
+      const value = picked.write.value ?? (await valueIn(snapshot, clusterKey, picked));
+      if (isExpired(key, value)) return expiredError(key, request);
     }
   }
   return undefined;
@@ -127,6 +139,7 @@ export async function findChange(
 export function findChangedKey(
   request: kvrpcpb.ValidateReadsRequest,
   scope: RequestScope,
+  isExpired: ExpiryCheck,
 ): kvrpcpb.KeyError | undefined {
   const { keys, passLocks, startVersion, version } = request;
   const reader = { version, passLocks: [...passLocks, startVersion] };
@@ -135,8 +148,22 @@ export function findChangedKey(
     const picked = records.newest.commit > startVersion ? records.newestDataUpTo(version) : undefined;
     const error = changeOf({ key, lock: records.lock, picked }, startVersion, reader);
     if (error !== undefined) return error;
+    const read = records.isEntry && records.lock === undefined ? records.newestDataUpTo(version)?.write : undefined;
+    if (read?.kind === 'put' && isExpired(key, records.valueOf(read))) return expiredError(key, request);
   }
   return snapshotRefusal(startVersion, scope.safePoint);
+}
+
+function expiredError(
+  key: Uint8Array,
+  { startVersion, version }: Pick<kvrpcpb.ValidateReadsRequest, 'startVersion' | 'version'>,
+): kvrpcpb.KeyError {
+  return { ...conflictError(key, key, startVersion, version), takenKey: key };
+}
+
+/** Whether an entry is known to have no expiry, without a look at its value. */
+function isLasting(snapshot: RecordSnapshot, { clusterKey, newestCommit, picked }: WalkedKey): boolean {
+  return picked?.at === newestCommit && snapshot.getSync('lock', markKeyOf(clusterKey)) === undefined;
 }
 
 function changeOf(
@@ -153,17 +180,17 @@ function changeOf(
 /** Waits only for a value that has a record of its own. A scan of keys alone needs such a value only for the expiry in its first bytes. */
 function readWalked(
   snapshot: RecordSnapshot,
-  { clusterKey, key, lock, newestCommit, picked }: WalkedKey,
+  found: WalkedKey,
   request: kvrpcpb.WholeScanRequest,
 ): kvrpcpb.KvPair | Promise<kvrpcpb.KvPair> | undefined {
+  const { clusterKey, key, lock, picked } = found;
   if (lock !== undefined && isBlocking(lock, key, request)) {
     return kvrpcpb.KvPair.create({ key, error: lockedError(key, lock) });
   }
   if (picked?.write.kind !== 'put') return undefined;
   const { value } = picked.write;
   if (value !== undefined) return pairOf(key, value, picked);
-  const isLasting = () => picked.at === newestCommit && snapshot.getSync('lock', markKeyOf(clusterKey)) === undefined;
-  if (request.keysOnly && (!isEntryKey(key) || isLasting())) return pairOf(key, noBytes, picked);
+  if (request.keysOnly && (!isEntryKey(key) || isLasting(snapshot, found))) return pairOf(key, noBytes, picked);
   return valueIn(snapshot, clusterKey, picked).then((long) => pairOf(key, long, picked));
 }
 

@@ -11,7 +11,7 @@ import {
 } from '@flotilla/security';
 import { type Access, guardedCalls } from './call-access.ts';
 import type { HoldQuota } from './hold-quota.ts';
-import { collectionNoteOf, readsKeys, writesKeys } from './key-demand.ts';
+import { collectionNoteOf, readsKeys, writesKeys, writesRange } from './key-demand.ts';
 import { admitMachineCall, admitSubscription, isMachineRefusal, type MachineGuard } from './machine-admission.ts';
 import { noteSender } from './sender.ts';
 import { isHold } from './store-fields.ts';
@@ -52,6 +52,11 @@ export class Caller {
   /** Whether the caller may write a key of transactions. */
   mayWrite(key: Uint8Array): boolean {
     return writesKeys('transactions', [key]).every(this.#allows);
+  }
+
+  /** Whether the caller may write a whole range of the keys of transactions. */
+  mayWriteRange(start: Uint8Array, end: Uint8Array): boolean {
+    return writesRange('transactions', start, end).every(this.#allows);
   }
 
   /** Checks the permissions that a method needs whatever its request is. @throws {RequestError} as `admit`. */

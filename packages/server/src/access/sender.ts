@@ -6,6 +6,7 @@ export interface Sender extends KeyRights {
   /** As the methods of `Caller`. */
   whileAdmitted(path: string, request: unknown, end: (refusal: unknown) => void): () => void;
   checkLogin(): void;
+  mayWriteRange(start: Uint8Array, end: Uint8Array): boolean;
 }
 
 /** A property of the request itself, because a `WeakMap` entry for each request would burden the garbage collector. */

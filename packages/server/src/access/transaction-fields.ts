@@ -78,7 +78,16 @@ const writtenKeys: Rule<readonly Uint8Array[]> = { ...anyKeys, demandsOf: (keys)
 const reservedKeys = { context, keys: { ...writtenKeys, ...list<Uint8Array, unknown>(maxReservedKeys, key) } };
 
 /** What a writer says of claims. Only its client knows the id of a claim. */
-const claimFields = { claimId: compared, endsClaim: flag, givesWay: flag };
+const claimFields = { claimId: compared, endsClaim: flag, givesWay: flag, overrules: flag };
+
+/** With `omitsForbidden` the handler leaves out what the user may not write, so any user with a grant may ask. */
+function claimed<Value>(rule: Rule<Value>): Rule<Value, kvrpcpb.ClaimKeysRequest> {
+  return {
+    ...rule,
+    demandsOf: (items, request, allows) =>
+      request.omitsForbidden ? [{ type: 'membership' }] : (rule.demandsOf?.(items, request, allows) ?? []),
+  };
+}
 
 /** A key that was copied from a lock. Earlier versions stored locks that name impossible keys, and the handler answers for those. */
 const keyFromLock = bound;
@@ -225,6 +234,7 @@ export const transactionFields = {
     ...{ context, keys: writtenKeys, startVersion: timestamp, forUpdateTs: timestamp, lockTtl },
     primaryLock: primaryOf(({ keys }) => keys.length),
     ...claimFields,
+    takesNewest: flag,
     // The store stops reading the values when they are too large together.
     returnValues: { demandsOf: (isSet, { keys }) => (isSet ? readsKeys(area, keys) : []) },
   }),
@@ -253,7 +263,7 @@ export const transactionFields = {
   }),
 
   validateReads: message<kvrpcpb.ValidateReadsRequest>({
-    ...{ context, startVersion: compared, version: timestamp, passLocks },
+    ...{ context, startVersion: compared, version: timestamp, passLocks, claimId: compared },
     keys: { ...anyKeys, demandsOf: (keys) => readsKeys(area, keys) },
     ranges: list<kvrpcpb.ReadRange, unknown>(maxRanges, {
       ...message<kvrpcpb.ReadRange, unknown>({ startKey: bound, endKey: bound }),
@@ -269,17 +279,22 @@ export const transactionFields = {
       demandsOf: (one, _request, allows) => (writesKeys(area, [one]).every(allows) ? [] : readsKeys(area, [one])),
     },
     lockVersion: compared,
+    claim: upTo(maxNameBytes),
     waitMs: boundedByHandler,
   }),
 
   /** A claim keeps writers waiting, as a lock does. So it needs the permission to write, also for what the transaction only reads. */
   claimKeys: message<kvrpcpb.ClaimKeysRequest>({
     ...{ context, claimId: compared, part: compared, age: compared, releases: flag, renews: flag },
-    ...{ writtenKeys, readKeys: writtenKeys, waitMs: boundedByHandler, lockWaitMs: boundedByHandler },
-    ranges: list<kvrpcpb.ReadRange, unknown>(maxRanges, {
-      ...message<kvrpcpb.ReadRange, unknown>({ startKey: bound, endKey: bound }),
-      demandsOf: ({ endKey, startKey }) => writesRange(area, startKey, endKey),
-    }),
+    ...{ writtenKeys: claimed(writtenKeys), readKeys: claimed(writtenKeys), omitsForbidden: flag },
+    ...{ waitMs: boundedByHandler, lockWaitMs: boundedByHandler, busyMs: boundedByHandler },
+    ...{ overrulesAfterMs: compared, passedLock: compared },
+    ranges: claimed(
+      list<kvrpcpb.ReadRange, unknown>(maxRanges, {
+        ...message<kvrpcpb.ReadRange, unknown>({ startKey: bound, endKey: bound }),
+        demandsOf: ({ endKey, startKey }) => writesRange(area, startKey, endKey),
+      }),
+    ),
   }),
 
   reserveKeys: message<kvrpcpb.ReserveKeysRequest>({
@@ -304,6 +319,7 @@ export const transactionFields = {
   }),
 
   writeEntry: message<kvrpcpb.WriteEntryRequest>({
+    overrules: flag,
     context,
     key: also(writtenKey, (one) => (isEntryKey(one) ? undefined : 'belongs to no collection')),
     startTs: also<bigint, kvrpcpb.WriteEntryRequest>(timestampOrLeaders, (time, _config, { nameTs = 0n }) =>
@@ -342,6 +358,7 @@ export const transactionFields = {
   readClock: { ...message<kvrpcpb.ReadClockRequest>({ context }), demandsOf: () => [usesTransactions] },
 
   visitEntries: message<kvrpcpb.VisitEntriesRequest>({
+    overrules: flag,
     ...{ context, ...entryRange, version: timestamp, passLocks },
     deletes: { demandsOf: (isSet, { endKey, startKey }) => (isSet ? writesRange(area, startKey, endKey) : []) },
   }),

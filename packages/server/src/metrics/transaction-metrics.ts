@@ -20,6 +20,7 @@ const counters = {
 const gauges = {
   latchedKeys: 'Keys that requests of transactions work on or wait for.',
   waitingClients: 'Clients that wait for a lock to go.',
+  heldClaims: 'Claims by which transactions that have lost a run have keys to themselves.',
 } satisfies Record<Exclude<keyof TransactionFigures, keyof typeof counters | 'shortcutHits'>, string>;
 
 /** Adds the figures of a store's transactions to `registry`; they are read at each scrape. */
@@ -36,7 +37,7 @@ export function registerTransactionMetrics(registry: Registry, transactions: Pic
     ['shortcut'],
   );
   for (const [field, help] of entriesOf(gauges)) {
-    metrics.gauge(snakeCase(field), help, () => transactions.figures()[field]);
+    metrics.gauge(snakeCase(field), help, () => transactions.figures()[field] ?? 0);
   }
 }
 

@@ -145,10 +145,23 @@ function serveResolutionCalls(serve: Serve, store: TransactionStore, config: Ser
   serve(Transactions.kvScanLocks, (request) => store.scanLocks(request));
   serve(Transactions.kvAwaitUnlock, (request) => store.awaitUnlock(withShortWait(request)));
   serve(Transactions.kvReserveKeys, (request) => store.reserveKeys(request));
-  serve(Transactions.kvClaimKeys, (request) =>
-    store.claimKeys({ ...withShortWait(request), lockWaitMs: Math.min(request.lockWaitMs, maxWaitMs) }),
+  serve(Transactions.kvClaimKeys, (request, sender) =>
+    store.claimKeys({
+      ...withShortWait(request),
+      ...(sender && writablePartOf(request, sender)),
+      lockWaitMs: Math.min(request.lockWaitMs, maxWaitMs),
+    }),
   );
   serve(Transactions.kvTxnWait, (request) => store.txnWait(request));
+}
+
+/** Only a user who may write a key may keep others from writing it. */
+function writablePartOf({ ranges, readKeys, writtenKeys }: kvrpcpb.ClaimKeysRequest, sender: Sender) {
+  return {
+    writtenKeys: writtenKeys.filter((key) => sender.mayWrite(key)),
+    readKeys: readKeys.filter((key) => sender.mayWrite(key)),
+    ranges: ranges.filter(({ endKey, startKey }) => sender.mayWriteRange(startKey, endKey)),
+  };
 }
 
 function withShortWait<Request extends { readonly waitMs: number }>(request: Request): Request {

@@ -1,7 +1,7 @@
 // What each answer of a store shows to its client. A call that is not listed here is taken to show the present state, which is safe, and
 // makes the client's next nearby read wait for a new watermark.
 import { flotillapb, kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
-import { leaderTimestamp } from '@flotilla/txn-format';
+import { laterOf, leaderTimestamp } from '@flotilla/txn-format';
 import type { ReadFloor } from './read-floor.ts';
 
 type Note<Request, Response> = (floor: ReadFloor, request: Request, response: Response) => void;
@@ -40,8 +40,8 @@ const notes = new Map<string, Note<never, never>>([
         noteAnswer(floor, TinyKv.kvScan, reads.scans[place] as never, scan as never);
     }
   }),
-  noteOf(Transactions.kvPessimisticLock, (floor, { forUpdateTs }, { errors }) => {
-    floor.noteRead(forUpdateTs);
+  noteOf(Transactions.kvPessimisticLock, (floor, { forUpdateTs }, { errors, newestCommitTs = 0n }) => {
+    floor.noteRead(laterOf(forUpdateTs, newestCommitTs));
     noteConflicts(floor, errors);
   }),
   noteOf(Transactions.kvVisitEntries, (floor, { deletes, version }) =>

@@ -69,11 +69,4 @@ export const orderMutants: readonly Mutant[] = [
       },
     ],
   },
-  {
-    id: 'claim-ignored',
-    description:
-      'a leader tells every transaction that has lost a run that it has its keys, and keeps nobody from them',
-    profile,
-    edits: [{ module: 'mvcc/key-claims', find: 'this.#partFor(regionId, request)', replace: 'undefined' }],
-  },
 ];

@@ -7,8 +7,9 @@ import { oneOf } from '../hostile/draws.ts';
 import { ViolationError } from '../violation-error.ts';
 import type { Database } from './caller.ts';
 import { someOf } from './everything-plan.ts';
-import { type RushName, type RushScene, rushCollection, rushes, rushKeys } from './rushes.ts';
-import type { Stage } from './workload.ts';
+import { type RushScene, rushCollection, rushes, rushKeys } from './rushes.ts';
+import type { SimulatedStage } from './simulated-stage.ts';
+import { streams } from './streams.ts';
 
 /** The default time of a call. */
 const patience = { timeoutMs: 10_000 };
@@ -16,15 +17,17 @@ const patience = { timeoutMs: 10_000 };
 const longestGapMs = 450;
 const limitMs = 120_000;
 
+const plays = { ...rushes, ...streams };
+
 /** Two runs for each transaction, and a few for claims that a split or a late first run has cost. */
 function mostRunsOf(transactions: number): number {
   return 2 * transactions + 2 + Math.floor(transactions / 10);
 }
 
 /** Plays the rush that the seed draws, in a cluster without faults. Returns what it has counted. @throws {ViolationError} */
-export async function checkProgress(cluster: TestCluster, stage: Stage): Promise<Record<string, number>> {
+export async function checkProgress(cluster: TestCluster, stage: SimulatedStage): Promise<Record<string, number>> {
   const random = cluster.world.random.fork('rush');
-  const name = oneOf(random, Object.keys(rushes) as RushName[]);
+  const name = oneOf(random, Object.keys(plays) as (keyof typeof plays)[]);
   const cuts = someOf(random, rushKeys.slice(1), oneOf(random, name === 'keys in any order' ? [1, 2] : [0, 0, 1, 2]));
   const bounds = cuts.map((key): Uint8Array => Buffer.concat([collectionPrefix(rushCollection), Buffer.from(key)]));
   if (name === 'check an index and insert' && random.fraction() < 0.5) bounds.push(indexRowsPrefix(rushCollection));
@@ -36,10 +39,13 @@ export async function checkProgress(cluster: TestCluster, stage: Stage): Promise
     await cluster.run(database.collection(rushCollection).count({}, patience), limitMs);
     databases.push(database);
   }
+  const busy = await stage.connect('busy client');
   const progress = new Progress(() => stage.nowMs());
   const scene: RushScene = {
     random,
     timers: stage.timers,
+    nowMs: () => stage.nowMs(),
+    busy: { database: busy.database, compute: (forMs) => stage.keepBusy(busy, forMs) },
     callers: oneOf(random, [4, 8, 8, 12, 12, 30]),
     databaseOf: (caller) => databases[caller % databases.length] as Database,
     transact(caller, isolation, body) {
@@ -53,7 +59,7 @@ export async function checkProgress(cluster: TestCluster, stage: Stage): Promise
     write: async (call) => void (await progress.follow(call(patience))),
   };
   try {
-    await cluster.run(rushes[name](scene), limitMs);
+    await cluster.run(plays[name](scene), limitMs);
     progress.judge();
   } catch (error) {
     const setting = `${progress.transactions} transactions of ${databases.length} clients, ${bounds.length} splits`;

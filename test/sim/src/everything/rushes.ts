@@ -19,6 +19,9 @@ export interface RushScene {
   readonly timers: Pick<Timers, 'sleep'>;
   /** The number of calls that begin together. */
   readonly callers: number;
+  nowMs(): number;
+  /** A further client, whose thread a closure can keep busy. */
+  readonly busy: { readonly database: Database; compute(forMs: number): Promise<void> };
   /** The client of a caller. */
   databaseOf(caller: number): Database;
   /** Runs a transaction whose runs are counted. */
@@ -51,9 +54,6 @@ export const rushes = {
   'check an index and insert': (scene) => bookSeats(scene, true),
   'a slow transaction': outlastIncrements,
 } satisfies Record<string, (scene: RushScene) => Promise<void>>;
-
-/** The name of a rush. */
-export type RushName = keyof typeof rushes;
 
 /** What a committed call has done: it has written its id to the keys, and has read what these had before unless it wrote blindly. */
 interface Replacement {

@@ -26,7 +26,7 @@ export class SimulatedStage implements Stage, WallClocks {
   through: TransactionClientPlan['through'];
   readonly #cluster: TestCluster;
   readonly #random: Random;
-  readonly #runtimes: SimulatedRuntime[] = [];
+  readonly #runtimes = new Map<string, SimulatedRuntime>();
   readonly #callsAtOnce: number | undefined;
   /** Whether the scheduler's clock is the only wrong one. Otherwise all clocks are, as on one machine. */
   readonly #isOracleAlone: boolean;
@@ -66,9 +66,17 @@ export class SimulatedStage implements Stage, WallClocks {
     };
     const routing = { retryMaxMs: 300, ...(this.#callsAtOnce !== undefined && { callsAtOnce: this.#callsAtOnce }) };
     const database = this.#cluster.createTransactionClient(name, { runtime, config, routing, through: this.through });
-    this.#runtimes.push(runtime);
+    this.#runtimes.set(name, runtime);
     this.clients.push(database);
     return { name, database };
+  }
+
+  /** Keeps a client's timers from running, as a closure does that computes. */
+  async keepBusy({ name }: Client, forMs: number): Promise<void> {
+    const runtime = this.#runtimes.get(name) as SimulatedRuntime;
+    runtime.pause();
+    await this.timers.sleep(forMs);
+    runtime.resume();
   }
 
   block(what: Exclude<Blockade, 'lock'>): () => void {
@@ -101,7 +109,9 @@ export class SimulatedStage implements Stage, WallClocks {
   }
 
   #wrongClocks(): SimulatedRuntime['clock'][] {
-    const others = this.#isOracleAlone ? [] : [...this.#runtimes, ...this.#cluster.nodes.map(({ runtime }) => runtime)];
+    const others = this.#isOracleAlone
+      ? []
+      : [...this.#runtimes.values(), ...this.#cluster.nodes.map(({ runtime }) => runtime)];
     return [this.oracle?.clock, ...others.map(({ clock }) => clock)].filter((clock) => clock !== undefined);
   }
 }

@@ -1,0 +1,118 @@
+import { errorpb, type kvrpcpb } from '@flotilla/protocol';
+import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import type { ClaimedKeys, ClaimPlace } from '@flotilla/txn-format';
+
+/** One part of a claim, as one request has brought it. */
+export interface ClaimPart {
+  readonly keys: ClaimedKeys;
+  place: ClaimPlace;
+  /** Whether the client was told that the part is held, and that no lock is in its way. */
+  isGranted: boolean;
+}
+
+/** What one transaction claims in one region, and who waits for that. */
+export class RegionClaim {
+  /** The client's secret, with which it renews and releases the claim. */
+  readonly id: number;
+  /** Names the claim to those who wait for it. */
+  readonly name: string;
+  readonly context: kvrpcpb.Context;
+  /** By their numbers. */
+  readonly parts = new Map<number, ClaimPart>();
+  /** Only a live claim keeps writers out. An overruled one is remembered so that its client can be told. */
+  state: 'live' | 'overruled' | 'ended' = 'live';
+  bytes = 0;
+  /** The client's requests that are being answered. Without one, `lease` runs. */
+  asking = 0;
+  lease: TimerHandle | undefined;
+  /** The writers that wait in the store. Each promise resolves when its writer has been answered. */
+  readonly writers = new Set<Promise<void>>();
+  /** Whether a writer was told to wait at its client. */
+  hasSentAway = false;
+  /** The entries whose expiry the claim has put off, by their `keyText`. */
+  readonly expired = new Map<string, Uint8Array>();
+  /** False once another transaction has committed over an expiry that both claims put off. */
+  mayOutlastExpiry = true;
+  /** The start timestamps of the transactions whose locks the claim waits for. */
+  readonly #awaited = new Set<bigint>();
+  readonly #wakers = new Set<(isWoken: boolean) => void>();
+  readonly #runtime: Runtime;
+  #heldSinceMs: number | undefined;
+  #inTheWaySinceMs: number | undefined;
+
+  constructor(id: number, name: string, context: kvrpcpb.Context, runtime: Runtime) {
+    this.id = id;
+    this.name = name;
+    this.context = context;
+    this.#runtime = runtime;
+  }
+
+  get isHeld(): boolean {
+    return this.state === 'live' && this.#heldSinceMs !== undefined;
+  }
+
+  get heldMs(): number {
+    return this.#since(this.#heldSinceMs);
+  }
+
+  /** The time since the claim first kept somebody waiting. */
+  get inTheWayMs(): number {
+    return this.#since(this.#inTheWaySinceMs);
+  }
+
+  noteHeld(): void {
+    this.#heldSinceMs ??= this.#runtime.clock.monotonicMs();
+  }
+
+  noteInTheWay(): void {
+    this.#inTheWaySinceMs ??= this.#runtime.clock.monotonicMs();
+  }
+
+  isGranted(place: ClaimPlace): boolean {
+    return [...this.parts.values()].some((part) => part.place === place && part.isGranted);
+  }
+
+  /** Lets transactions finish whose locks the claim waits for. If they waited for the claim too, the waits would form a circle. */
+  letPass(starts: readonly bigint[]): void {
+    const { size } = this.#awaited;
+    for (const start of starts) if (this.#awaited.size < maxAwaited) this.#awaited.add(start);
+    if (this.#awaited.size > size) this.wake();
+  }
+
+  letsPass(start: bigint | undefined): boolean {
+    return start !== undefined && this.#awaited.has(start);
+  }
+
+  /** The answer to a writer of `key`. A client of release 0.6 or earlier takes it for any busy store's, and tries again. */
+  refusal(key: Uint8Array): errorpb.Error {
+    this.noteInTheWay();
+    return errorpb.Error.create({
+      message: 'a transaction that has lost a run has the key to itself',
+      serverIsBusy: { reason: 'key is claimed', claim: this.name, claimedKey: key },
+    });
+  }
+
+  /** Resolves with true when writers should try again, or with false after `waitMs`. */
+  awaitChange(waitMs: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const finish = (isWoken: boolean): void => {
+        timer.cancel();
+        this.#wakers.delete(finish);
+        resolve(isWoken);
+      };
+      const timer = this.#runtime.timers.after(waitMs, () => finish(false));
+      this.#wakers.add(finish);
+    });
+  }
+
+  wake(): void {
+    for (const finish of [...this.#wakers]) finish(true);
+  }
+
+  #since(startMs: number | undefined): number {
+    return startMs === undefined ? 0 : this.#runtime.clock.monotonicMs() - startMs;
+  }
+}
+
+/** Bounds the memory that a client can take by naming transactions. */
+const maxAwaited = 256;

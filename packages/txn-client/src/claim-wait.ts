@@ -1,0 +1,60 @@
+// No call fails because of another's claim. A writer waits for a claim until it has only its reserve of time left, and then overrules the claim.
+import { RegionRefusalError } from '@flotilla/client';
+import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { Deadline } from '@flotilla/runtime';
+import type { CallTime } from './call-time.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
+import { claimedFor } from './contention-errors.ts';
+import { resumeInTurn } from './lock-wait.ts';
+import type { ClaimedKey } from './shared-lock-waits.ts';
+
+/** The time that each call is expected to take when many go on together. */
+const msPerCall = 2;
+
+/** The claim for which a store has refused a write; `undefined` for any other failure. */
+export function claimIn(error: unknown): ClaimedKey | undefined {
+  const { claim, claimedKey: key } = (error instanceof RegionRefusalError && error.regionError.serverIsBusy) || {};
+  return claim === undefined || key === undefined ? undefined : { claim, key };
+}
+
+/** The time that a call keeps for its own work, when `ahead` calls of its client will go first. It is one of the default ten seconds. */
+export function reserveMs({ limitMs }: CallTime, ahead = 0): number {
+  if (!Number.isFinite(limitMs)) return 0;
+  return Math.min(limitMs / 2, Math.max(limitMs / 10, Math.min(limitMs / 3, 1_000)) + ahead * msPerCall);
+}
+
+/**
+ * Waits for a claim, in one wait with the client's other calls. Resolves with true if the writer's next request has to overrule.
+ *
+ * @throws {TransactionError} with code `lockTimeout` after `mostMs`, or if no time is left for that request; or `cancelled`.
+ */
+export async function yieldToClaim(
+  claimed: ClaimedKey,
+  deps: ClientDependencies,
+  time: CallTime,
+  { mayHaveLocks = false, mostMs = Number.POSITIVE_INFINITY } = {},
+): Promise<true | undefined> {
+  const { waits } = deps.resolver;
+  const { remainingMs } = time;
+  // A call that was late before it met the claim still gives a short claim the time to end.
+  const dueInMs = Math.max(remainingMs - reserveMs(time, waits.callsBehind(claimed)), remainingMs / 4);
+  const deadline = new Deadline(deps.runtime, { signal: time.options.signal, timeoutMs: Math.min(dueInMs, mostMs) });
+  const ahead = await waits.joinBehind(claimed, deadline, (signal) => awaitEnd(claimed, deps, signal));
+  time.throwIfCancelled();
+  const timeout = () => claimedFor(claimed.key, time.spentMs);
+  if (deadline.spentMs > time.limitMs / 4) time.heldUpBy(timeout);
+  if (time.isTooLateToAsk || (ahead === undefined && mostMs < dueInMs)) throw time.named(timeout());
+  if (ahead !== undefined && !mayHaveLocks) await resumeInTurn(ahead, deps, time);
+  return ahead === undefined || time.remainingMs < reserveMs(time) / 2 || undefined;
+}
+
+/** Also resolves if the leader cannot be asked, since the writers' own requests then find out more. */
+async function awaitEnd({ claim, key }: ClaimedKey, deps: ClientDependencies, signal: AbortSignal): Promise<void> {
+  const { kvAwaitUnlock } = flotillapb.Transactions;
+  const build = (context: kvrpcpb.Context) =>
+    kvrpcpb.AwaitUnlockRequest.create({ context, key, claim, waitMs: deps.maxWaitMs });
+  while (true) {
+    const answer = await deps.requests.single('await claim', key, kvAwaitUnlock, build, { signal }).catch(() => {});
+    if (answer?.isClaimed !== true) return;
+  }
+}

@@ -1,0 +1,86 @@
+import type { Mutant } from '../mutant.ts';
+
+function mutant(id: string, description: string, module: string, find: string, replace: string): Mutant {
+  return { id, description, profile: 'everything', edits: [{ module, find, replace }] };
+}
+
+/** Bugs by which a transaction starves beside streams of writers, or makes their calls fail. */
+export const claimMutants: readonly Mutant[] = [
+  mutant(
+    'claim-ignored',
+    'a leader tells every transaction that has lost a run that it has its keys, and keeps nobody from them',
+    'mvcc/claim-requests',
+    'claims.join(context, request)',
+    'undefined',
+  ),
+  mutant(
+    'claim-unbounded',
+    'a writer that has waited for most of its time cannot end a claim',
+    'mvcc/claims/key-claims',
+    'writer.overrules !== true',
+    'true',
+  ),
+  mutant(
+    'claim-unbounded-in-line',
+    'a transaction that has waited in line for most of its time cannot end a claim',
+    'mvcc/claims/key-claims',
+    'long.length === 0',
+    'true',
+  ),
+  mutant(
+    'claim-taken-for-busy',
+    'a writer asks a store again and again during a claim, as a request that admission counts',
+    'client/region-call',
+    'regionError.serverIsBusy?.claim !== undefined',
+    'false',
+  ),
+  mutant(
+    'overruled-claim-returns',
+    'a slow transaction runs again after a writer has ended its claim',
+    'txn-client/claim',
+    'this.#failure ??= overruled()',
+    'void 0',
+  ),
+  mutant(
+    'claim-loses-to-expiry',
+    'an entry that expires under a claim costs the run',
+    'mvcc/transaction-store',
+    '!this.#claims.outlastsExpiry(request, key)',
+    'true',
+  ),
+  mutant(
+    'claim-loses-to-lock',
+    'the holder of a lock inside a claimed range may write its key',
+    'mvcc/claims/key-claims',
+    '!claim.isGranted(place)',
+    'true',
+  ),
+  mutant(
+    'claim-ends-while-computing',
+    'a claim ends a second after its last renewal, however long the lost run took',
+    'mvcc/claim-requests',
+    'Math.min(busyMs, maxBusyMs)',
+    '0',
+  ),
+  mutant(
+    'one-lock-for-each-run',
+    'a closure that locks busy keys in turn loses a run for each',
+    'txn-client/key-locker',
+    'takesNewest || undefined',
+    'undefined',
+  ),
+  mutant(
+    'snapshot-behind-lock',
+    'a transaction locks a newer value, and goes on reading its former snapshot',
+    'txn-client/transaction',
+    'this.#caughtUpTo = now;',
+    '',
+  ),
+  mutant(
+    'commit-beside-read',
+    'a transaction commits while one of its reads is under way',
+    'txn-client/transaction',
+    '!this.#openReads.isEmpty) {',
+    'false) {',
+  ),
+];
