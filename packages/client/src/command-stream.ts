@@ -9,6 +9,9 @@ import type { AttemptFailure, AttemptOutcome, CommandOutcome, OpenCommands } fro
 /** Opens a connection that is cheaper than gRPC; resolves with `undefined` when the store does not know it. */
 export type OpenOwnLink = (events: CommandLinkEvents, signal: AbortSignal) => Promise<CommandLink | undefined>;
 
+/** What commands have to wait for before they are written; see `Links.whenSure`. */
+type WhenSure = () => Promise<unknown> | undefined;
+
 /** A command that waits for its answer. */
 export interface PendingCommand extends flotillapb.Command {
   readonly settle: (outcome: CommandOutcome) => void;
@@ -33,6 +36,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   readonly #metadata: Metadata;
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly #openOwn: OpenOwnLink | undefined;
+  readonly #whenSure: WhenSure | undefined;
   /** In the order of sending. */
   readonly #pending = new TransientMap<number, PendingCommand>();
   readonly #closing = new AbortController();
@@ -42,14 +46,22 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   #lastId = 0;
   #isFlushDue = false;
   #isBlocked = false;
+  #isHeld = false;
   #isUnsupported = false;
   #isClosed = false;
 
-  constructor(client: Client, metadata: Metadata, runtime: Pick<Runtime, 'clock' | 'timers'>, openOwn?: OpenOwnLink) {
+  constructor(
+    client: Client,
+    metadata: Metadata,
+    runtime: Pick<Runtime, 'clock' | 'timers'>,
+    openOwn?: OpenOwnLink,
+    whenSure?: WhenSure,
+  ) {
     this.#client = client;
     this.#metadata = metadata;
     this.#runtime = runtime;
     this.#openOwn = openOwn;
+    this.#whenSure = whenSure;
   }
 
   /** Whether commands leave at once. */
@@ -108,6 +120,10 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     this.#closing.abort(new Error('the stream was ended'));
     this.#flush();
     this.#link?.end();
+    if (!this.#isHeld) return;
+    for (const { id, settle } of this.#queue.splice(0)) {
+      if (this.#pending.delete(id)) settle({ type: 'notSent', cause: this.#closing.signal.reason });
+    }
   }
 
   /** Sends further commands on a new stream; what is under way is still answered. */
@@ -134,6 +150,18 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   }
 
   #flush(): void {
+    if (this.#queue.length === 0 || this.#isHeld) return;
+    const sure = this.#whenSure?.();
+    this.#isHeld = sure !== undefined;
+    if (!this.#isHeld) this.#write();
+    void sure?.then(() => {
+      this.#isHeld = false;
+      // If this asked again, a thread that blocks in every turn would never write.
+      this.#write();
+    });
+  }
+
+  #write(): void {
     if (this.#queue.length === 0 || this.#isBlocked) return;
     const link = this.#link ?? this.#open();
     let commands: PendingCommand[] = [];

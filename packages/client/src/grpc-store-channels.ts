@@ -256,11 +256,15 @@ export class GrpcStoreChannels implements StoreChannels {
   #streamsOf(channel: Channel): Streams {
     if (channel.streams !== undefined) return channel.streams;
     const { address, grpc } = channel.connection;
-    const { timers } = this.#runtime;
+    const { links, timers } = this.#runtime;
     const own = { address, clusterId: this.#scheduler.clusterId, config: this.#config, runtime: this.#runtime };
     channel.streams = {
-      commands: new CommandStream(grpc.client, grpc.headers, this.#runtime, (events, signal) =>
-        openOwnCommandLink({ ...own, signal }, events),
+      commands: new CommandStream(
+        grpc.client,
+        grpc.headers,
+        this.#runtime,
+        (events, signal) => openOwnCommandLink({ ...own, signal }, events),
+        () => links?.whenSure?.(address),
       ),
       follows: new FollowStream(grpc.client, grpc.headers, timers),
     };

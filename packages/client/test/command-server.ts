@@ -11,7 +11,7 @@ const { rawGet } = tinykvpb.TinyKv;
 export const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 
 /** A server that leaves everything to the test, and a stream to it. */
-export async function start(offersCommands = true) {
+export async function start(offersCommands = true, whenSure?: () => Promise<unknown>) {
   const calls: Call[] = [];
   const batches: flotillapb.Command[][] = [];
   const server = new Server();
@@ -29,7 +29,7 @@ export async function start(offersCommands = true) {
     );
   });
   const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
-  const stream = new CommandStream(client, new Metadata(), runtime);
+  const stream = new CommandStream(client, new Metadata(), runtime, undefined, whenSure);
   onTestFinished(() => {
     stream.close();
     client.close();

@@ -127,3 +127,17 @@ it('leaves nobody waiting when it is closed', async () => {
   expect(await sent).toMatchObject({ type: 'broken' });
   expect(await unsent).toMatchObject({ type: 'notSent' });
 });
+
+it('ends commands as not sent when it is ended while its connections are in doubt', async () => {
+  const { stream } = await start(true, () => new Promise(() => {}));
+  const outcome = get(stream, 'a');
+  stream.end();
+  expect(await outcome).toMatchObject({ type: 'notSent' });
+});
+
+it('writes after one wait, although the thread pauses again and again', async () => {
+  const { stream, batches } = await start(true, async () => {});
+  void get(stream, 'a');
+  await until(() => batches.length > 0);
+  expect(batches).toHaveLength(1);
+});

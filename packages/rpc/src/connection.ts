@@ -111,6 +111,17 @@ export class Connection {
     request: Request,
     options: ConnectionCallOptions,
   ): Promise<CallOutcome<Response>> {
+    const { runtime } = this.#options;
+    const sure = runtime.links?.whenSure?.(this.address);
+    if (sure !== undefined) {
+      const { signal, timeoutMs = this.#options.connectTimeoutMs } = options;
+      using deadline = new Deadline(runtime, { signal, timeoutMs });
+      try {
+        await untilAborted(sure, deadline.signal);
+      } catch (cause) {
+        return { type: 'notSent', cause };
+      }
+    }
     const way = this.#way;
     const outcome = await this.#send(method, request, options);
     if (outcome.type !== 'notSent' || !(await this.#findsOtherWay(way, options.signal))) return outcome;

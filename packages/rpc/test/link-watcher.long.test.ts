@@ -21,14 +21,16 @@ class Waiting implements LinkSocket {
 function start(relays: readonly string[] = [b, c]) {
   const world = new SimulatedWorld(1);
   const runtime = world.createRuntime('me');
-  const network = { silent: new Set<string>(), refusing: new Set<string>(), delayMs: 1, relayedProbes: 0 };
+  const network = { silent: new Set<string>(), refusing: new Set<string>(), delayMs: 1, relayedProbes: 0, drops: 0 };
   const openProbe: OpenProbe = (address, via, onChange) => {
     const hops = via === undefined ? [`me ${address}`] : [`me ${via}`, `${via} ${address}`];
     network.relayedProbes += Number(via !== undefined);
     const probe = { state: 'waiting' as ProbeState, hasHeardNode: false, ping, close };
     let timer: { cancel(): void } | undefined;
+    const { drops } = network;
     function ping(): void {
       probe.state = 'waiting';
+      if (network.drops > drops) return;
       timer = runtime.timers.every(network.delayMs, () => {
         const broken = hops.find((hop) => network.silent.has(hop) || network.refusing.has(hop));
         probe.hasHeardNode ||= broken !== hops[0];
@@ -45,7 +47,32 @@ function start(relays: readonly string[] = [b, c]) {
     ping();
     return probe;
   };
-  const links = new LinkWatcher({ relays: () => relays, runtime, timers: runtime.timers, openProbe });
+  const frozenMs = { monotonic: 0, wall: 0 };
+  const clock = {
+    monotonicMs: () => runtime.clock.monotonicMs() + frozenMs.monotonic,
+    wallMs: () => runtime.clock.wallMs() + frozenMs.wall,
+  };
+  /** A connection that answers each question after `answerMs`, or never. */
+  const connectAsked = (answerMs?: number) => {
+    const socket = Object.assign(new Waiting(), { answerMs, questions: 0 });
+    links.track(
+      a,
+      links.wayTo(a),
+      socket,
+      () =>
+        new Promise((resolve) => {
+          socket.questions += 1;
+          if (socket.answerMs !== undefined) runtime.timers.after(socket.answerMs, () => resolve(true));
+        }),
+    );
+    return socket;
+  };
+  const links = new LinkWatcher({
+    relays: () => relays,
+    runtime: { ...runtime, clock },
+    timers: runtime.timers,
+    openProbe,
+  });
   const connect = (): Waiting => {
     const socket = new Waiting();
     links.track(a, links.wayTo(a), socket);
@@ -54,7 +81,7 @@ function start(relays: readonly string[] = [b, c]) {
   const stop = (): void => {
     for (const from of ['me', b, c]) network.silent.add(`${from} ${a}`);
   };
-  return { connect, links, network, runtime, stop, world };
+  return { connect, connectAsked, frozenMs, links, network, runtime, stop, world };
 }
 
 test('a cut link is relayed within a second, by a node that reaches the address', async () => {
@@ -261,4 +288,48 @@ test('a server that takes one connection in a second works off its queue, while 
   expect(ways()).toEqual(['direct', 'direct', 'direct']);
   await world.advance(20_000);
   expect(queue).toEqual([]);
+});
+
+test.for(['monotonic', 'wall'] as const)(
+  'a freeze on the %s clock ends dropped connections, and keeps the way',
+  async (clock) => {
+    const { connectAsked, frozenMs, links, network, world } = start();
+    const dropped = connectAsked();
+    await world.advance(10_000);
+    expect([links.whenSure(a), dropped.questions]).toEqual([undefined, 0]);
+    network.drops += 1;
+    frozenMs[clock] += 30_000;
+    const wasCutFirst = links.whenSure(a)?.then(() => dropped.destroyed);
+    await world.advance(700);
+    expect([links.whenSure(a), await wasCutFirst]).toEqual([undefined, true]);
+    await world.advance(3_000);
+    expect(network.relayedProbes).toBe(0);
+  },
+);
+
+test.for([
+  ['is distant', 900, [1_800]],
+  ['stands still too', 60_000, [9_000]],
+  ['holds one connection back', 1, [1, 800]],
+] as const)('a pause costs no connection to a node that %s', async ([, delayMs, answersMs]) => {
+  const { connectAsked, frozenMs, links, network, world } = start([]);
+  network.delayMs = delayMs;
+  const sockets = answersMs.map(connectAsked);
+  frozenMs.monotonic += 30_000;
+  await world.advance(10_000);
+  for (const socket of sockets) expect(socket).toMatchObject({ destroyed: false, questions: 1 });
+  expect(links.whenSure(a)).toBeUndefined();
+});
+
+test('an answer from before a second freeze ends only the waits from before it', async () => {
+  const { connectAsked, frozenMs, links, world } = start([]);
+  const socket = connectAsked(10);
+  const freeze = () => {
+    frozenMs.wall += 30_000;
+    return links.whenSure(a)?.then(() => socket.destroyed);
+  };
+  const waits = [freeze(), freeze()];
+  socket.answerMs = undefined;
+  await world.advance(2_000);
+  expect(await Promise.all(waits)).toEqual([false, true]);
 });

@@ -36,7 +36,7 @@ export { firstWhere } from './first-where.ts';
 export { CodedError, FlotillaError } from './flotilla-error.ts';
 export { fnv32, fnv32OfText } from './fnv-hash.ts';
 export { hostOf, isDialable, isLoopback, portOf } from './host-port.ts';
-export { type DownLink, directWay, type LinkSocket, type Links, type Way } from './links.ts';
+export { type AskConnection, type DownLink, directWay, type LinkSocket, type Links, type Way } from './links.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';
 export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-logger.ts';
 export { notLoadedError } from './not-loaded-error.ts';

@@ -11,9 +11,16 @@ export type Way = { readonly type: 'direct' | 'none' } | { readonly type: 'relay
 export interface LinkSocket {
   readonly bytesRead: number;
   readonly bytesWritten: number;
+  readonly writableLength?: number;
   readonly destroyed: boolean;
   destroy(error?: Error): unknown;
 }
+
+/**
+ * Asks a connection for a sign of life. Resolves with `true` at the sign, and with `false` if the connection takes no more calls anyway.
+ * Never rejects, and need not resolve once the connection is destroyed.
+ */
+export type AskConnection = () => Promise<boolean>;
 
 /** An address that does not answer directly. `via` is the node that relays, if one does. */
 export interface DownLink {
@@ -25,8 +32,16 @@ export interface DownLink {
 export interface Links {
   /** The way for a new connection. It stays the same object until the way changes. */
   wayTo(address: string): Way;
-  /** Hands over a connection that was made by `way`. The connection is destroyed when that way is given up. */
-  track(address: string, way: Way, socket: LinkSocket): void;
+  /**
+   * Hands over a connection that was made by `way`. The connection is destroyed when that way is given up, or when it does not answer `ask`
+   * after a pause of this process. The sockets of one connection come with the same `ask`, the lowest first.
+   */
+  track(address: string, way: Way, socket: LinkSocket, ask?: AskConnection): void;
+  /**
+   * What a request has to wait for before it is written, which is usually nothing. After a pause of this process, the promise resolves when
+   * each connection to the address has answered or ended.
+   */
+  whenSure?(address: string): Promise<unknown> | undefined;
   /** Calls `listener` when the way changes, before connections are destroyed. The returned function unsubscribes. */
   follow(address: string, listener: () => void): () => void;
   /** Examines a link now. Resolves when its way has answered, another was taken, or none is to be expected. Rejects if the links end first. */

@@ -9,7 +9,7 @@ import {
   status,
 } from '@grpc/grpc-js';
 import { type Connecting, encrypt } from './cluster-socket.ts';
-import { type Connector, createGrpcClient, withConnectors } from './grpc-client.ts';
+import { type Connector, createGrpcClient, pingOverGrpc, withConnectors } from './grpc-client.ts';
 import { tokenHeader } from './login-token.ts';
 import { askToRelay } from './relay-request.ts';
 import { secureContextOf } from './secure-context.ts';
@@ -25,6 +25,9 @@ export const clusterChannelOptions: ClientOptions = Object.freeze({
   // A connection that hangs is nobody else's.
   'grpc.use_local_subchannel_pool': 1,
 });
+
+/** No release has this method, so that each refuses it at once, without a check of rights. */
+const pingPath = '/flotillapb.Link/Ping';
 
 /**
  * A gRPC client for one `host:port` of the cluster: encrypted, if this process has certificates, and then with its latest ones. It keeps the way
@@ -47,7 +50,7 @@ export function openClient(
       : credentials.createFromSecureContext(secureContextOf(certificates));
   const adapted = withConnectors(plain, (connector) => {
     if (certificates !== undefined) encryptAsOthers(connector, address, certificates, onRetirement);
-    leadOverWay(connector, address, way, connecting);
+    leadOverWay(connector, address, way, connecting, () => client);
   });
   const options = {
     ...clusterChannelOptions,
@@ -58,7 +61,8 @@ export function openClient(
     ],
     'grpc.default_authority': address,
   };
-  return createGrpcClient(way.type === 'relayed' ? way.via : address, adapted, options, onConnected);
+  const client: Client = createGrpcClient(way.type === 'relayed' ? way.via : address, adapted, options, onConnected);
+  return client;
 }
 
 /** Has each connection encrypted as all others of the process are: with the latest certificates, and within the same limits. */
@@ -77,7 +81,13 @@ function encryptAsOthers(
 }
 
 /** Has each connection relayed if the way says so, and tracked by its link. */
-function leadOverWay(connector: Connector, address: string, way: Way, { certificates, links }: Connecting): void {
+function leadOverWay(
+  connector: Connector,
+  address: string,
+  way: Way,
+  { certificates, links }: Connecting,
+  client: () => Client,
+): void {
   if (links === undefined) return;
   const connect = connector.connect.bind(connector);
   const waitForReady = connector.waitForReady.bind(connector);
@@ -88,10 +98,12 @@ function leadOverWay(connector: Connector, address: string, way: Way, { certific
     await waitForReady();
   };
   connector.connect = async (socket) => {
+    const ask = (): Promise<boolean> => pingOverGrpc(client(), pingPath);
     links.track(
       address,
       way,
       socket.on('error', () => {}),
+      ask,
     );
     const leading = way.type === 'relayed' ? await encrypt(socket, way.via, certificates) : socket;
     if (way.type === 'relayed') await askToRelay(leading, address);
@@ -101,6 +113,7 @@ function leadOverWay(connector: Connector, address: string, way: Way, { certific
         address,
         way,
         result.socket.on('error', () => {}),
+        ask,
       );
     return result;
   };

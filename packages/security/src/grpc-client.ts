@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { untilAborted } from '@flotilla/runtime';
-import { type ChannelCredentials, Client, type ClientOptions } from '@grpc/grpc-js';
+import { type CallOptions, type ChannelCredentials, Client, type ClientOptions, status } from '@grpc/grpc-js';
 
 /**
  * A client of grpc-js whose `close` also stops the connection that is being made. The client must not share its subchannels. `onConnected`
@@ -26,6 +26,20 @@ export function createGrpcClient(
     close();
   };
   return client;
+}
+
+/**
+ * Makes an empty call as a ping, since grpc-js sends those of HTTP/2 only by its own timer. Resolves with whether the server has answered,
+ * be it that it has no such method.
+ */
+export function pingOverGrpc(client: Client, path: string, limits: CallOptions = {}): Promise<boolean> {
+  const same = (bytes: Buffer): Buffer => bytes;
+  // A client that is closed throws.
+  return new Promise<boolean>((resolve) => {
+    client.makeUnaryRequest(path, same, same, Buffer.alloc(0), limits, (error) =>
+      resolve(error === null || error.code === status.UNIMPLEMENTED),
+    );
+  }).catch(() => false);
 }
 
 /** What makes the connections of a channel. */

@@ -1,6 +1,6 @@
-import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
+import { createElapsedClock, Deadline, type Runtime, systemClock, untilAborted } from '@flotilla/runtime';
 import { HandshakeTime } from '@flotilla/security';
-import { createGrpcClient } from '@flotilla/security/grpc';
+import { createGrpcClient, pingOverGrpc } from '@flotilla/security/grpc';
 import { type Client, connectivityState } from '@grpc/grpc-js';
 import type { EtcdSettings } from './etcd-options.ts';
 
@@ -8,6 +8,11 @@ import type { EtcdSettings } from './etcd-options.ts';
 export class EndpointError extends Error {
   override readonly name = 'EndpointError';
 }
+
+/** A connection that has been silent for this long, as during a freeze of the process, has to answer a ping before it gets a request. */
+const trustedMs = 6_000;
+/** No server has this method, so that each refuses it at once. */
+const pingPath = '/etcdserverpb.Maintenance/Ping';
 
 /** One member's address, and the connection to it. */
 export class EtcdEndpoint {
@@ -21,6 +26,10 @@ export class EtcdEndpoint {
   readonly #handshake: HandshakeTime;
   /** When the server last answered, or was last connected to anew. */
   #heardAtMs: number;
+  /** On some hosts only the wall clock runs during a freeze. */
+  readonly #elapsedMs: () => number;
+  #trustedUntilMs = 0;
+  #check: Promise<void> | undefined;
   #isClosed = false;
   /** Resolves when the channel's state changes; all waiters share one listener. */
   #change: Promise<void> | undefined;
@@ -31,6 +40,11 @@ export class EtcdEndpoint {
     this.#runtime = runtime;
     this.#handshake = new HandshakeTime(runtime.clock, settings.dialTimeoutMs);
     this.#heardAtMs = runtime.clock.monotonicMs();
+    this.#elapsedMs = createElapsedClock(runtime.clock);
+  }
+
+  get #isReady(): boolean {
+    return this.#client?.getChannel().getConnectivityState(false) === connectivityState.READY;
   }
 
   markFailed(): void {
@@ -41,6 +55,7 @@ export class EtcdEndpoint {
   heard(): void {
     this.#heardAtMs = this.#runtime.clock.monotonicMs();
     this.failedAtMs = 0;
+    this.#trust();
   }
 
   /**
@@ -51,9 +66,24 @@ export class EtcdEndpoint {
     this.markFailed();
     const nowMs = this.#runtime.clock.monotonicMs();
     if (this.#isClosed || nowMs - this.#heardAtMs < this.#settings.dialTimeoutMs) return;
-    const isReady = this.#client?.getChannel().getConnectivityState(false) === connectivityState.READY;
-    if (this.#client !== undefined && !isReady && this.#handshake.isRunning) return;
-    this.#heardAtMs = nowMs;
+    if (this.#client !== undefined && !this.#isReady && this.#handshake.isRunning) return;
+    this.#leave();
+  }
+
+  #trust(): void {
+    this.#trustedUntilMs = this.#elapsedMs() + trustedMs;
+  }
+
+  /** A new connection takes up to three round trips, so the ping has a third of the time for one. */
+  async #makeSure(client: Client): Promise<void> {
+    const deadline = systemClock.wallMs() + this.#settings.dialTimeoutMs / 3;
+    if (await pingOverGrpc(client, pingPath, { deadline })) this.#trust();
+    else if (this.#client === client) this.#leave();
+    this.#check = undefined;
+  }
+
+  #leave(): void {
+    this.#heardAtMs = this.#runtime.clock.monotonicMs();
     this.#change = undefined;
     this.#client?.close();
     this.#client = undefined;
@@ -66,13 +96,18 @@ export class EtcdEndpoint {
    */
   async connect(timeoutMs: number, signal: AbortSignal): Promise<Client> {
     using dialing = new Deadline(this.#runtime, { timeoutMs, signal });
+    if (this.#client !== undefined && this.#elapsedMs() > this.#trustedUntilMs && this.#isReady) {
+      this.#check ??= this.#makeSure(this.#client);
+    }
+    if (this.#check !== undefined) await untilAborted(this.#check, signal);
     for (;;) {
       signal.throwIfAborted();
       if (this.#isClosed) throw new EndpointError(`the connection to ${this.address} is closed`);
       const { channelOptions, credentials } = this.#settings;
-      this.#client ??= createGrpcClient(this.address, credentials, channelOptions, (socket) =>
-        this.#handshake.begin(socket),
-      );
+      this.#client ??= createGrpcClient(this.address, credentials, channelOptions, (socket) => {
+        this.#handshake.begin(socket);
+        this.#trust();
+      });
       const client = this.#client;
       const state = client.getChannel().getConnectivityState(true);
       if (state === connectivityState.READY) return client;

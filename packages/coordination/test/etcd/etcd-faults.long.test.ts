@@ -169,6 +169,22 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, behind a network that fai
     expect(proxy.connections).toBeGreaterThan(1);
   });
 
+  test('a write after a freeze does not go to a connection that was dropped meanwhile', async () => {
+    let frozenMs = 0;
+    const clock = { ...runtime.clock, wallMs: () => runtime.clock.wallMs() + frozenMs };
+    const location = { endpoints: [proxy.endpoint], dialTimeoutMs: 15_000, requestTimeoutMs: 60_000 };
+    const backend = open(location, { ...runtime, clock });
+    const put = () => backend.put({ key: utf8('a'), value: utf8('1') });
+    await put();
+    frozenMs += 60_000;
+    await put();
+    expect(proxy.connections).toBe(1);
+    proxy.silenceOpen();
+    frozenMs += 60_000;
+    await put();
+    expect(proxy.connections).toBe(2);
+  });
+
   test('a connection on which nothing comes any more is given up, however short the calls are', async () => {
     const backend = open({ endpoints: [proxy.endpoint], dialTimeoutMs: 500 });
     await backend.ping();

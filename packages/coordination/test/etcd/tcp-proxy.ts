@@ -50,6 +50,12 @@ export class TcpProxy {
     for (const socket of this.#sockets) socket.removeAllListeners('data').resume();
   }
 
+  /** Forgets the connections that are open, and answers their next bytes with a reset. */
+  resetOpen(): void {
+    this.silenceOpen();
+    for (const socket of this.#sockets) socket.once('data', () => socket.resetAndDestroy());
+  }
+
   /** Ends every connection that is open. */
   cut(): void {
     for (const socket of this.#sockets) socket.destroy();

@@ -57,13 +57,18 @@ export async function openFramedConnection(
   const timeout = (): Error => new Error('the server did not answer');
   using deadline = new Deadline(runtime, { signal, timeoutMs: Math.max(keepaliveTimeoutMs, handshakeMs) }, { timeout });
   const { connected, transport } = dial(address, way.type === 'relayed' ? way.via : undefined, runtime);
-  runtime.links?.track(address, way, transport);
+  let onGreeted!: (socket: Socket) => void;
+  const greeted = new Promise<Socket>((resolve) => {
+    onGreeted = resolve;
+  });
+  const ask = async (): Promise<boolean> => askForSign(await greeted, runtime);
+  runtime.links?.track(address, way, transport, ask);
   const timer = runtime.timers.after(keepaliveTimeoutMs, () => {
     if (!isPatient || transport.connecting) deadline.end(timeout());
   });
   try {
     const socket = await untilAborted(connected, deadline.signal);
-    if (socket !== transport) runtime.links?.track(address, way, socket);
+    if (socket !== transport) runtime.links?.track(address, way, socket, ask);
     // A connection that its link has cut says nothing of the server's version.
     const isCut = (): boolean => (runtime.links?.wayTo(address) ?? way) !== way;
     const connection = await greet(socket, { ...options, signal: deadline.signal }, events);
@@ -71,6 +76,7 @@ export async function openFramedConnection(
     // The caller has the connection by the next turn.
     const tell = (): void => runtime.timers.defer(() => socket.destroyed || events.onRetired?.());
     if (connection !== undefined) for (const each of new Set([transport, socket])) onRetired(each, tell);
+    onGreeted(socket);
     return connection;
   } catch (error) {
     transport.destroy();
@@ -78,6 +84,15 @@ export async function openFramedConnection(
   } finally {
     timer.cancel();
   }
+}
+
+/** Any bytes are a sign, because a server with unsent answers adds no other. */
+async function askForSign(socket: Socket, { timers }: Pick<Runtime, 'timers'>): Promise<boolean> {
+  // What has arrived during a pause proves nothing, and is read between these two turns.
+  await new Promise<void>((resolve) => timers.defer(() => timers.defer(resolve)));
+  if (!socket.writable) return false;
+  socket.write(emptyFrame);
+  return new Promise((resolve) => socket.once('data', () => resolve(true)));
 }
 
 /** Does what `openFramedConnection` does, on a socket that is connected already. */

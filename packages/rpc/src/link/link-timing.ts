@@ -26,6 +26,13 @@ export const linkTiming = Object.freeze({
   answersToReturn: 3,
   /** The relayed connections are then left this long, for the calls that they carry. */
   lingerMs: 30_000,
+  /** When the clocks have gone on for this long without a tick, the process has stood still, and each connection is asked for a sign. */
+  pauseMs: 2_000,
+  /**
+   * A connection is then cut after `trips` round trips of a new one, of which a tick has at most one. `patientTrips` outlast the pause between
+   * the signs of a server that holds its caller back. Requests wait for `longestMs` at most, by when the keepalives have decided.
+   */
+  rollCall: Object.freeze({ trips: 4, patientTrips: 10, longestMs: 15_000 }),
   /** A link without connections is forgotten after this long. A server that takes no pings is asked again after as long. */
   unusedMs: 30_000,
 });

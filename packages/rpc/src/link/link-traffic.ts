@@ -38,11 +38,15 @@ export class LinkTraffic {
     else if (hasWritten) this.unansweredMs = linkTiming.tickMs;
   }
 
-  /** Destroys the connections, the latest first: a TLS session goes before the socket below it. */
   cut(text: string): void {
-    // With this code grpc-js ends the calls as unavailable, and not as an internal error.
-    const reason = Object.assign(new Error(text), { code: 'ETIMEDOUT' });
-    for (const socket of [...this.#sockets.keys()].reverse()) socket.destroy(reason);
+    cutSockets([...this.#sockets.keys()], text);
     this.#sockets.clear();
   }
+}
+
+/** Destroys connections, the latest first: a TLS session goes before the socket below it. */
+export function cutSockets(sockets: readonly LinkSocket[], text: string): void {
+  // With this code grpc-js ends the calls as unavailable, and not as an internal error.
+  const reason = Object.assign(new Error(text), { code: 'ETIMEDOUT' });
+  for (const socket of sockets.toReversed()) socket.destroy(reason);
 }

@@ -1,11 +1,14 @@
 import {
-  createSystemTimers,
+  type AskConnection,
+  createElapsedClock,
+  createSystemRuntime,
   type DownLink,
   directWay,
   isDialable,
   type LinkSocket,
   type Links,
   type Runtime,
+  systemClock,
   type TimerHandle,
   type Timers,
   type Way,
@@ -21,8 +24,8 @@ export interface LinkWatcherOptions {
   readonly relays: () => Iterable<string>;
   /** The address of this process, if it is a server. It can neither relay for itself nor vouch for the network. */
   readonly ownAddress?: (() => string | undefined) | undefined;
-  readonly runtime: Pick<Runtime, 'certificates' | 'logger' | 'random'>;
-  /** Defaults to timers that do not keep the process alive. */
+  readonly runtime: Pick<Runtime, 'certificates' | 'logger' | 'random'> & Partial<Pick<Runtime, 'clock'>>;
+  /** Defaults to timers that do not keep the process alive, and that fake timers do not stop. */
   readonly timers?: Timers | undefined;
   /** Defaults to probes over real connections. */
   readonly openProbe?: OpenProbe | undefined;
@@ -36,11 +39,15 @@ export class LinkWatcher implements Links {
   readonly #options: LinkWatcherOptions;
   readonly #links = new Map<string, WatchedLink>();
   readonly #listeners = new Map<string, Set<() => void>>();
+  /** On some hosts only the wall clock runs during a freeze. */
+  readonly #nowMs: () => number;
+  #awakeAtMs = 0;
   #ticks: TimerHandle | undefined;
   #isClosed = false;
 
   constructor(options: LinkWatcherOptions) {
     this.#options = options;
+    this.#nowMs = createElapsedClock(options.runtime.clock ?? systemClock);
   }
 
   get down(): readonly DownLink[] {
@@ -52,8 +59,15 @@ export class LinkWatcher implements Links {
     return this.#linkTo(address)?.use() ?? directWay;
   }
 
-  track(address: string, way: Way, socket: LinkSocket): void {
-    this.#linkTo(address)?.track(way, socket);
+  track(address: string, way: Way, socket: LinkSocket, ask?: AskConnection): void {
+    this.#noticePause();
+    this.#linkTo(address)?.track(way, socket, ask);
+  }
+
+  whenSure(address: string): Promise<unknown> | undefined {
+    // The first call after a thaw may come before the first tick.
+    this.#noticePause();
+    return this.#links.get(address)?.whenSure();
   }
 
   follow(address: string, listener: () => void): () => void {
@@ -79,7 +93,12 @@ export class LinkWatcher implements Links {
   #linkTo(address: string): WatchedLink | undefined {
     const known = this.#links.get(address);
     if (known !== undefined || this.#isClosed || !isDialable(address)) return known;
-    const { openProbe, runtime, timers = createSystemTimers({ unref: true }) } = this.#options;
+    this.#noticePause();
+    const {
+      openProbe,
+      runtime,
+      timers = createSystemRuntime({ logger: runtime.logger, unref: true }).timers,
+    } = this.#options;
     const link = new WatchedLink({
       address,
       openProbe: openProbe ?? ((to, via, onChange) => new SocketProbe(to, via, runtime, onChange)),
@@ -94,7 +113,14 @@ export class LinkWatcher implements Links {
     return link;
   }
 
+  #noticePause(): void {
+    const beforeMs = this.#awakeAtMs;
+    this.#awakeAtMs = this.#nowMs();
+    if (this.#awakeAtMs - beforeMs >= linkTiming.pauseMs) for (const link of this.#links.values()) link.wake();
+  }
+
   #tick(): void {
+    this.#noticePause();
     for (const [address, link] of this.#links) {
       link.tick();
       if (!link.isUnused) continue;

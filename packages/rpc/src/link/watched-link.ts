@@ -1,10 +1,11 @@
-import { backoffMs, directWay, type LinkSocket, type Way } from '@flotilla/runtime';
+import { type AskConnection, backoffMs, directWay, type LinkSocket, type Way } from '@flotilla/runtime';
 import { LingeringWay } from './lingering-way.ts';
 import { linkTiming } from './link-timing.ts';
 import { LinkTraffic } from './link-traffic.ts';
 import type { OpenProbe } from './probe.ts';
+import { RollCall } from './roll-call.ts';
 import { TimedProbe } from './timed-probe.ts';
-import { WaySearch } from './way-search.ts';
+import { viaOf, WaySearch } from './way-search.ts';
 
 /** The dependencies of a link. */
 export interface WatchedLinkOptions {
@@ -27,6 +28,7 @@ const noWay: Way = Object.freeze({ type: 'none' });
  */
 export class WatchedLink {
   readonly #options: WatchedLinkOptions;
+  readonly #rollCall = new RollCall(() => this.#options.openProbe(this.#options.address, viaOf(this.#way), () => {}));
   #way = directWay;
   #traffic = new LinkTraffic();
   /** The probe of the present way. */
@@ -70,9 +72,23 @@ export class WatchedLink {
     return this.#way;
   }
 
-  track(way: Way, socket: LinkSocket): void {
+  track(way: Way, socket: LinkSocket, ask?: AskConnection): void {
+    if (ask !== undefined) this.#rollCall.add(socket, ask);
     if (way === this.#way) this.#traffic.add(socket);
     else socket.destroy();
+  }
+
+  whenSure(): Promise<unknown> | undefined {
+    return this.#rollCall.end;
+  }
+
+  /** The process has stood still. The probe may have been dropped with the connections, and its silence would be blamed on the way. */
+  wake(): void {
+    this.#rollCall.begin();
+    if (this.#probe === undefined || this.#probe.answers === 0) return;
+    this.#probe.close();
+    this.#endSearches();
+    this.#probe = this.#open(this.#way);
   }
 
   examine(): Promise<void> {
@@ -84,6 +100,7 @@ export class WatchedLink {
   }
 
   tick(): void {
+    this.#rollCall.tick();
     this.#traffic.tick();
     this.#unusedMs = this.#traffic.isEmpty ? this.#unusedMs + tickMs : 0;
     if (this.#probe !== undefined) this.#probe.ageMs += tickMs;
@@ -95,6 +112,7 @@ export class WatchedLink {
   }
 
   close(): void {
+    this.#rollCall.close();
     this.#probe?.close();
     this.#endSearches();
     this.#endLingering();
