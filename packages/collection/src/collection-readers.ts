@@ -51,6 +51,8 @@ export class WholeTransaction<Data> extends ClientTransaction<Data> implements C
   readonly #time: () => CallTime;
   readonly #runtime: Runtime;
   #updates: PendingUpdates | undefined;
+  /** Programs call `in` for each read and write. */
+  readonly #views = new Map<object, unknown>();
   #numbers = 0;
 
   constructor(home: Home, ...[begin, options, codec, deps]: ConstructorParameters<typeof ClientTransaction<Data>>) {
@@ -64,16 +66,20 @@ export class WholeTransaction<Data> extends ClientTransaction<Data> implements C
   in<Calls>(target: Joinable<Calls>): Calls;
   in<Value, Key, Input>(collection: Collection<Value, Key, Input>): TransactionCollection<Value, Key, Input>;
   in<Value, Key, Input>(target: Collection<Value, Key, Input> | Joinable<unknown>): unknown {
+    const known = this.#views.get(target);
+    if (known !== undefined) return known;
     const joinable = target as Partial<Joinable<unknown>> | undefined;
     if (joinable?.[joinTransaction] !== undefined) return joinable[joinTransaction](this);
     const collection = target as Collection<Value, Key, Input>;
     const updates = () => (this.#updates ??= new PendingUpdates(this.#time));
-    return new TransactionCollection(
+    const view = new TransactionCollection(
       shapeOf<Value, Key>(collection, this.#home),
       this.entries(),
       updates,
       this.#runtime,
     );
+    this.#views.set(target, view);
+    return view;
   }
 
   /** Counts from 0. With the start timestamp, the number names something that this transaction makes. */

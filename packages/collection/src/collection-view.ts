@@ -1,5 +1,5 @@
 import type { Runtime } from '@flotilla/runtime';
-import type { BytePair, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
+import type { BytePair, ByteRange, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
 import { checkOptions, checkRange, invalid, refuseStaleness, shown } from './call-options.ts';
 import { writeKeepingExpiry } from './entries/collection-batch.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
@@ -30,7 +30,8 @@ export class CollectionView<Value, Key = string> {
   get(key: Key): Promise<Value | undefined>;
   async get(key: Key, options?: unknown): Promise<Value | undefined> {
     refuseStaleness('get', options);
-    return (await this.getMany([key]))[0];
+    const [pair] = await this.#read([key]);
+    return pair && this.#shape.decode(pair.key, pair.value);
   }
 
   has(key: Key): Promise<boolean>;
@@ -83,7 +84,8 @@ export class CollectionView<Value, Key = string> {
     checkRange('count', range, boundOptions);
     const stored = { ...this.#shape.storedRange(range), keysOnly: true };
     let count = 0;
-    for await (const _ of (await this.#reader()).scanPairs(stored)) count += 1;
+    for await (const run of (await this.#reader()).scanRuns(stored, Number.POSITIVE_INFINITY))
+      for (const _ of run) count += 1;
     return count;
   }
 
@@ -92,12 +94,12 @@ export class CollectionView<Value, Key = string> {
     return new IndexView(this.#shape, name, { options: {}, reader: this.#reader });
   }
 
-  async #read(keys: readonly Key[]): Promise<(BytePair | undefined)[]> {
+  #read(keys: readonly Key[]): Promise<(BytePair | undefined)[]> {
     if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
     const stored = Array.from(keys, (key) => this.#shape.storedKey(key));
     const reader = this.#reader();
     // Not awaited unless it has to be: the read sees the transaction's writes as they are at the call.
-    return (reader instanceof Promise ? await reader : reader).readPairs(stored);
+    return reader instanceof Promise ? reader.then((ready) => ready.readPairs(stored)) : reader.readPairs(stored);
   }
 
   #walk<Item>(
@@ -112,11 +114,19 @@ export class CollectionView<Value, Key = string> {
       checkRange(call, range, scanOptions);
       const limit = checkedLimit(range);
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
-      return (async function* () {
-        for await (const pair of (await reader()).scanPairs(stored, limit)) yield itemOf(pair);
-      })();
+      return itemsOf(reader, stored, limit, itemOf);
     });
   }
+}
+
+/** The only layer of a scan that hands out single entries. */
+async function* itemsOf<Item>(
+  reader: () => PairReader | Promise<PairReader>,
+  range: ByteRange,
+  limit: number,
+  itemOf: (pair: BytePair) => Item,
+): AsyncGenerator<Item> {
+  for await (const run of (await reader()).scanRuns(range, limit)) for (const pair of run) yield itemOf(pair);
 }
 
 /** A collection in one transaction. */

@@ -1,9 +1,8 @@
 import { type CallKind, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
-import { runBounded } from '@flotilla/runtime';
 import type { BytePair } from '@flotilla/txn-client';
-import { admit, CallTime, goesNearby, maxReadsUnderWay, NearbyReader, TransactionError } from '@flotilla/txn-client';
+import { admit, CallTime, goesNearby, NearbyReader, TransactionError } from '@flotilla/txn-client';
 import { clusterKeyOf, describedKey, entryValue, expiryOf, withFixedExpiry } from '@flotilla/txn-format';
 import {
   callOptions,
@@ -106,12 +105,9 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     const read = async (time: CallTime) => {
       const nearby = NearbyReader.for(this.#deps, options?.maxStaleMs, { type: 'entries', keys: stored });
       const reader = nearby ?? (await freshReader(this.#deps, time));
-      const values = new Array<Value | undefined>(stored.length);
-      await runBounded(stored, maxReadsUnderWay, async (key, at) => {
-        const value = await reader.get(key, time);
-        values[at] = value && this.#shape.decode(key, value);
-      });
-      return values;
+      return (await reader.getPairs(stored, () => time)).map(
+        (pair) => pair && this.#shape.decode(pair.key, pair.value),
+      );
     };
     return admit(
       this.#deps,

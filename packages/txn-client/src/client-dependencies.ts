@@ -35,7 +35,7 @@ export interface CommitBasis {
   readonly reader: { getPair(key: Uint8Array, time: CallTime): Promise<BytePair | undefined> };
   /** Takes what is presumed in the place of a read; `undefined` where everything has to be read. */
   readonly presumptions: PresumedStates | undefined;
-  /** Whether the transaction may have read a key and found it. */
+  /** Whether the transaction may have found an entry that `foundEntry` lacks. */
   readonly mayHaveFound?: ((key: Uint8Array) => boolean) | undefined;
   /** An entry as the snapshot has it, if the transaction has read the entry and still has it. */
   readonly foundEntry?: ((key: Uint8Array) => BytePair | undefined) | undefined;

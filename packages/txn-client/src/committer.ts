@@ -5,12 +5,12 @@ import { describedKey, leaderTimestamp, type TransactionFate } from '@flotilla/t
 import { batchLimitOf, maxWideItems } from './batching.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
+import { commitWayOf } from './commit-way.ts';
 import { PresumptionError } from './presumptions.ts';
 import {
   type CommitPlan,
   type LeftByConflict,
   LockLostError,
-  type PrewriteMode,
   Prewriter,
   type RoutableMutation,
   refusalOf,
@@ -56,22 +56,19 @@ export class Committer {
    *   will be. After `lockTimeout` it may be run again, and else has to be rolled back.
    */
   async run(time: CallTime): Promise<void> {
-    const { leaderTimestamps, requests, timestamps } = this.#deps;
-    const { claim, commitsAtStart, hasSnapshot, isPresuming, isSecondTry, mutations, start } = this.#plan;
+    const { requests, timestamps } = this.#deps;
+    const { earlierLocks, mutations, start } = this.#plan;
     const maxItems = batchLimitOf(mutations, this.#deps.clusterVersion);
     const batching = requests.batchByRegion(mutations, sizeOf, time, maxItems);
     const groups = batching instanceof Promise ? await batching : batching;
-    const { isAsync, mayCommitAtOnce } = this.#shortcuts(groups.length);
-    this.#plan.keepAlive();
-    // Whoever has a snapshot from before this commit was called must not see it; in one go, nobody could tell which came first.
-    // With an earliest commit, however early, readers may push the transaction ahead instead of waiting for it.
+    const facts = { isChecked: this.#validate !== undefined, requests: groups.length };
+    const { after, isAsync, mayCommitAtOnce } = commitWayOf(this.#plan, facts, this.#deps);
     const isComputed = isAsync || mayCommitAtOnce;
-    // But a claim's run is not pushed: with readers all the time, it would check its reads again and again.
-    let minCommitTs = claim !== undefined && this.#validate !== undefined ? 0n : start + 1n;
-    // A store that would ignore presumptions refuses this value.
-    if (isPresuming || !hasSnapshot) minCommitTs = leaderTimestamp;
-    else if (isComputed && !commitsAtStart)
-      minCommitTs = leaderTimestamps.areOffered ? leaderTimestamp : await time.timestamp(timestamps);
+    this.#plan.keepAlive();
+    const minCommitTs =
+      after === 'clientTimestamp'
+        ? await time.timestamp(timestamps)
+        : { leaderTimestamp, start: start + 1n, nothing: 0n }[after];
     const prewriter = new Prewriter(this.#plan, { isAsync, mayCommitAtOnce, minCommitTs }, this.#deps, time);
     try {
       await prewriter.run(groups);
@@ -83,7 +80,7 @@ export class Committer {
       const isCertain =
         error instanceof TransactionError
           ? this.leftByConflict !== undefined || !prewriter.hasLostAnswer
-          : !(prewriter.hasLostAnswer || isSecondTry || error instanceof LockLostError);
+          : !(prewriter.hasLostAnswer || earlierLocks === 'prewritten' || error instanceof LockLostError);
       if (!isCertain && isComputed) {
         await this.#findOut(groups, error, prewriter.time);
         return;
@@ -96,16 +93,6 @@ export class Committer {
     if (result.committedAt === undefined)
       await this.#commitPrimary(groups, prewriter.time.renewed(), isComputed && prewriter.hasLostAnswer);
     else if (result.hasLocks) this.#commitRest(groups, result.committedAt);
-  }
-
-  #shortcuts(groups: number): Omit<PrewriteMode, 'minCommitTs'> {
-    const { config } = this.#deps;
-    const { mutations } = this.#plan;
-    const mayCompute = this.#validate === undefined;
-    const keyBytes = mutations.reduce((sum, { mutation }) => sum + mutation.key.length, 0);
-    const isSmall = mutations.length <= config.maxAsyncCommitKeys && keyBytes <= config.maxAsyncCommitBytes;
-    const mayCommitAtOnce = mayCompute && config.onePhaseCommit && groups === 1;
-    return { isAsync: mayCompute && isSmall, mayCommitAtOnce };
   }
 
   /**

@@ -9,6 +9,8 @@ const maxBytes = 1024 * 1024;
  * overwrites to remove that entry's rows from indexes, and need not read these again: a snapshot does not change.
  */
 export class FoundEntries {
+  /** Whether a scan, or reads beyond the limits, have found further entries. The commit then presumes no entry to be absent. */
+  lacksSome = false;
   readonly #pairs: BytePair[] = [];
   #bytes = 0;
   /** By their `keyText`. Made only for a commit that keeps indexes. */
@@ -16,7 +18,11 @@ export class FoundEntries {
 
   add(pair: BytePair): void {
     const bytes = this.#bytes + pair.value.length;
-    if (this.#pairs.length === maxEntries || bytes > maxBytes || !isEntryKey(pair.key)) return;
+    if (!isEntryKey(pair.key)) return;
+    if (this.#pairs.length === maxEntries || bytes > maxBytes) {
+      this.lacksSome = true;
+      return;
+    }
     this.#pairs.push(pair);
     this.#bytes = bytes;
     this.#byName = undefined;

@@ -5,7 +5,7 @@ import { clusterKeyOf } from '@flotilla/txn-format';
 import type { ClientDependencies, KeptSchemaVersions } from './client-dependencies.ts';
 import { HeartBeat } from './heart-beat.ts';
 import type { Presumptions } from './presumptions.ts';
-import type { RoutableMutation } from './prewriter.ts';
+import type { CommitPlan, RoutableMutation } from './prewriter.ts';
 import { undo } from './undo.ts';
 import type { WriteBuffer } from './write-buffer.ts';
 
@@ -63,6 +63,12 @@ export class HeldLocks {
   /** Whether a key is locked for update. */
   get hasKeysForUpdate(): boolean {
     return this.#forUpdate.size > 0;
+  }
+
+  /** The locks that a prewrite may find of its own transaction. */
+  get earlier(): CommitPlan['earlierLocks'] {
+    if (!this.isOpen) return 'prewritten';
+    return this.hasKeysForUpdate ? 'forUpdate' : 'none';
   }
 
   isLockedForUpdate(key: Uint8Array): boolean {

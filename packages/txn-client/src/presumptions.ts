@@ -74,10 +74,12 @@ export class PresumedReader extends SnapshotReader {
     this.#presumptions = presumptions;
   }
 
-  override async getPair(key: Uint8Array): Promise<BytePair | undefined> {
-    const state = this.#presumptions.get(key);
-    if (state === undefined) throw new PresumptionError();
-    return state.pair;
+  override async getPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
+    return keys.map((key) => {
+      const state = this.#presumptions.get(key);
+      if (state === undefined) throw new PresumptionError();
+      return state.pair;
+    });
   }
 
   override async *scan(): AsyncGenerator<readonly BytePair[]> {

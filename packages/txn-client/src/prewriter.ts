@@ -32,20 +32,21 @@ export interface CommitPlan {
   readonly start: bigint;
   readonly primary: Uint8Array;
   readonly mutations: readonly RoutableMutation[];
-  /** Whether the transaction began and commits within one call, without waiting: then it may commit as of its start. */
-  readonly commitsAtStart: boolean;
-  /** False if the start only names the transaction. */
-  readonly hasSnapshot: boolean;
-  /** Whether mutations presume the states of their keys. */
-  readonly isPresuming: boolean;
+  /**
+   * What the writes rest on.
+   *
+   * - `snapshot`: what the transaction has read.
+   * - `freshSnapshot`: the same, for a transaction that began and commits within one call, without waiting.
+   * - `presumptions`: a snapshot, and the presumed states of some written keys.
+   * - `noSnapshot`: at most presumptions. The start only names the transaction.
+   */
+  readonly restsOn: 'snapshot' | 'freshSnapshot' | 'presumptions' | 'noSnapshot';
   /** Whether a conflict is followed by another run. Then the transaction does not wait for one that goes first. */
   readonly givesWay: boolean;
   /** Whether the call still has the time for that run. If not, the transaction waits for a claim as any writer does. */
   readonly hasTimeToGiveWay: () => boolean;
-  /** Whether keys may be locked already: for update, or by an earlier try of the commit. */
-  readonly mayHaveLocks: boolean;
-  /** Whether the commit was tried before. That try may have prewritten any of the keys. */
-  readonly isSecondTry: boolean;
+  /** The locks that may be there already. An earlier try of the commit may have `prewritten` any of the keys. */
+  readonly earlierLocks: 'none' | 'forUpdate' | 'prewritten';
   /** The claim under which the transaction runs again, if it does. */
   readonly claim: Claim | undefined;
   /** How long the transaction is to live from its start, as of now, in milliseconds. */
@@ -148,7 +149,7 @@ export class Prewriter {
 
   /** After a conflict, the only keys that have locks; `undefined` if any key may have one. */
   get lockedKeys(): Uint8Array[] | undefined {
-    if (this.leftByConflict === undefined || this.hasLostAnswer || this.#plan.mayHaveLocks) return undefined;
+    if (this.leftByConflict === undefined || this.hasLostAnswer || this.#plan.earlierLocks !== 'none') return undefined;
     return this.#locked.flat().map(({ mutation }) => mutation.key);
   }
 
@@ -229,19 +230,20 @@ export class Prewriter {
 
   /** Fetches the timestamp that a leader has not. */
   async #doWithoutLeader(items: readonly RoutableMutation[], time: CallTime): Promise<void> {
-    const { hasSnapshot, isPresuming } = this.#plan;
-    if (isPresuming || !hasSnapshot) throw this.#giveUp(new PresumptionError(), this.#mayHaveLocksBeside(items));
+    const { restsOn } = this.#plan;
+    if (restsOn === 'presumptions' || restsOn === 'noSnapshot')
+      throw this.#giveUp(new PresumptionError(), this.#mayHaveLocksBeside(items));
     try {
       this.#minCommitTs = await time.timestamp(this.#deps.timestamps);
     } catch (error) {
       // An earlier try may have locked this batch and this try all others, so that the outcome is as open as after a lost answer.
-      this.hasLostAnswer ||= this.#plan.isSecondTry;
+      this.hasLostAnswer ||= this.#plan.earlierLocks === 'prewritten';
       throw error;
     }
   }
 
   #mayHaveLocksBeside(items: readonly RoutableMutation[]): boolean {
-    return this.#plan.mayHaveLocks || items.length < this.#plan.mutations.length;
+    return this.#plan.earlierLocks !== 'none' || items.length < this.#plan.mutations.length;
   }
 
   /**
@@ -249,13 +251,14 @@ export class Prewriter {
    * refusal is certain only if every request of the transaction was answered, in its only try.
    */
   #giveUp(error: TransactionError, mayHaveLocks: boolean): TransactionError {
-    this.hasLostAnswer ||= this.#plan.isSecondTry;
+    this.hasLostAnswer ||= this.#plan.earlierLocks === 'prewritten';
     if (!this.hasLostAnswer) this.leftByConflict = mayHaveLocks ? 'locks' : 'nothing';
     return error;
   }
 
   #request(items: readonly RoutableMutation[], context: kvrpcpb.Context, time: CallTime): kvrpcpb.PrewriteRequest {
-    const { claim, commitsAtStart, givesWay, hasSnapshot, mutations, primary, start, ttlMs } = this.#plan;
+    const { claim, givesWay, mutations, primary, restsOn, start, ttlMs } = this.#plan;
+    const hasSnapshot = restsOn !== 'noSnapshot';
     const { isAsync, mayCommitAtOnce } = this.#mode;
     const sent: kvrpcpb.Mutation[] = [];
     for (const { mutation } of items) sent.push(mutation);
@@ -282,7 +285,8 @@ export class Prewriter {
       secondaries,
       tryOnePc: mayCommitAtOnce && items.length === mutations.length,
       // A wait until the deadline would leave the outcome unknown.
-      waitMs: commitsAtStart || givesWay ? Math.floor(Math.min(this.#deps.maxWaitMs, time.waitLeftMs / 2)) : 0,
+      waitMs:
+        restsOn === 'freshSnapshot' || givesWay ? Math.floor(Math.min(this.#deps.maxWaitMs, time.waitLeftMs / 2)) : 0,
       hasNoSnapshot: hasSnapshot ? undefined : true,
       isRepeated: hasSnapshot ? undefined : this.hasLostAnswer,
       claimId: claim?.id,
@@ -294,7 +298,7 @@ export class Prewriter {
 
   /** The locks that block a prewrite. Throws if there is another error, which waiting would not clear. */
   #locksIn(errors: readonly kvrpcpb.KeyError[], mayHaveLocks: boolean): Locks[] {
-    const { givesWay, hasSnapshot, start } = this.#plan;
+    const { givesWay, restsOn, start } = this.#plan;
     const { leaderTimestamps, resolver } = this.#deps;
     const misfit = errors.find(({ isNotAsPresumed }) => isNotAsPresumed === true)?.conflict;
     const lost = errors.find(({ conflict, isNotAsPresumed }) => conflict !== undefined && isNotAsPresumed !== true);
@@ -306,7 +310,7 @@ export class Prewriter {
     const takenError = taken && lostTo((taken.takenKey ?? taken.locked?.key) as Uint8Array, taken.locked?.lockVersion);
     const [{ indexedCollection }] = errors as readonly [kvrpcpb.KeyError];
     // Without a snapshot the transaction waits for nobody. Its caller goes on with one that has.
-    if (!hasSnapshot && !indexedCollection) {
+    if (restsOn === 'noSnapshot' && !indexedCollection) {
       if (errors.some(({ abort }) => abort !== '')) leaderTimestamps.dropWriteIds();
       throw this.#giveUp(takenError ?? (lost ? refusalOf(lost) : new PresumptionError(misfit?.key)), mayHaveLocks);
     }

@@ -1,16 +1,15 @@
 import { prefixEnd } from '@flotilla/region';
-import { optionCheck, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
+import { optionCheck, rangeFlawOf, withOwnBytes } from '@flotilla/runtime';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
 import { FoundEntries } from './found-entries.ts';
-import type { FoundKeys } from './found-keys.ts';
 import { MergedScan } from './merged-scan.ts';
 import type { ReadSet } from './read-set.ts';
 import type { ByteRange, SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
-import { type BufferedWrite, checkKeySize, type WriteBuffer } from './write-buffer.ts';
+import { checkKeySize, type WriteBuffer } from './write-buffer.ts';
 
 /** A key with its value. */
 export interface Pair<Data> {
@@ -51,16 +50,10 @@ export interface ViewOptions {
   readonly writes?: WriteBuffer | undefined;
   /** Takes note of what is read. */
   readonly reads?: ReadSet | undefined;
-  /** Takes note of the keys that reads have found. */
-  readonly found?: FoundKeys | undefined;
+  /** @deprecated Ignored. */
+  readonly found?: unknown;
   /** Runs what may fail. */
   readonly guard: <T>(work: () => Promise<T>) => Promise<T>;
-}
-
-/** A key to read, with the reader's own write to it at the time of the call. */
-interface Lookup {
-  readonly key: Uint8Array;
-  readonly own: BufferedWrite | undefined;
 }
 
 const checkOptionsOf = {
@@ -92,14 +85,15 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   async get(data: DataInput, options?: unknown): Promise<Data | undefined> {
     checkOptionsOf.get(options);
-    return this.#read(this.#lookUp(data));
+    const [pair] = await this.readPairs([this.#keyOf(data)]);
+    return pair && this.#codec.decode(pair.value);
   }
 
   async getMany(keys: readonly DataInput[], options?: unknown): Promise<(Data | undefined)[]> {
     checkOptionsOf.getMany(options);
     if (!Array.isArray(keys))
       throw new TransactionError('invalidArgument', `keys: must be an array, got ${typeof keys}`);
-    const pairs = await this.readPairs(Array.from(keys, (key) => this.#lookUp(key).key));
+    const pairs = await this.readPairs(Array.from(keys, (key) => this.#keyOf(key)));
     return pairs.map((pair) => pair && this.#codec.decode(pair.value));
   }
 
@@ -109,8 +103,8 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   /** Scans by options that `ownScanOptions` has made. */
   async *scanOwn(options: ScanOptions): AsyncGenerator<Pair<Data>> {
-    for await (const { key, value } of this.scanPairs(rangeOf(options), options.limit)) {
-      yield { key: this.#codec.decode(key), value: this.#codec.decode(value) };
+    for await (const run of this.scanRuns(rangeOf(options), options.limit ?? Number.POSITIVE_INFINITY)) {
+      for (const { key, value } of run) yield { key: this.#codec.decode(key), value: this.#codec.decode(value) };
     }
   }
 
@@ -125,8 +119,8 @@ export class ViewReader<Data> implements ReadView<Data> {
    */
   async *scanRuns(range: ByteRange, limit: number): AsyncGenerator<Iterable<BytePair>> {
     if (limit === 0) return;
-    const { found, guard, reads, time, writes } = this.#options;
-    found?.addAll();
+    const { guard, reads, time, writes } = this.#options;
+    if (this.#entries !== undefined) this.#entries.lacksSome = true;
     const scan = new MergedScan(range, limit, writes);
     reads?.addScan(scan.progress);
     const firstPairs = Number.isFinite(limit) ? limit + Math.min(limit, writes?.size ?? 0) : firstPagePairs;
@@ -171,50 +165,41 @@ export class ViewReader<Data> implements ReadView<Data> {
     return this.#entries?.get(key);
   }
 
-  /** Reads keys as they are stored. */
+  /** Whether this reader has found entries that `foundEntry` lacks. */
+  get hasFoundOthers(): boolean {
+    return this.#entries?.lacksSome === true;
+  }
+
+  /** Reads keys as they are stored. The reader's own writes count as they are at the call. */
   async readPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
-    const { found, reads, time: timeOfCall, writes } = this.#options;
-    const pairs = new Array<BytePair | undefined>(keys.length);
-    const lookups: (Lookup & { readonly position: number })[] = [];
-    for (let position = 0; position < keys.length; position += 1) {
-      const key = keys[position] as Uint8Array;
+    const { guard, reads, time, writes } = this.#options;
+    /** The positions of the keys that a store has to be asked for. */
+    const open: number[] = [];
+    const pairs = keys.map((key, at) => {
       const own = writes?.get(key);
-      const pair = own === undefined ? this.#reader.takeFollowed(key) : undefined;
-      if (pair === undefined) lookups.push({ key, own, position });
-      else {
-        reads?.addKey(key);
-        found?.add(key);
-        this.#entries?.add(pair);
-        pairs[position] = pair;
-      }
-    }
-    const time = timeOfCall();
-    if (lookups.length === 0) return pairs;
-    await runBounded(lookups, maxReadsUnderWay, async (lookup) => {
-      const pair = await this.#readPair(lookup, time.renewed());
-      if (pair !== undefined) found?.add(lookup.key);
-      if (pair !== undefined && lookup.own === undefined) this.#entries?.add(pair);
-      pairs[lookup.position] = pair;
+      if (own !== undefined) return own.value && { key, value: own.value };
+      reads?.addKey(key);
+      const pair = this.#reader.takeFollowed(key);
+      if (pair === undefined) open.push(at);
+      else this.#entries?.add(pair);
+      return pair;
+    });
+    if (open.length === 0) return pairs;
+    const asked = open.map((at) => keys[at] as Uint8Array);
+    // A given time holds for the whole list, and the default time for each part.
+    let last: CallTime | undefined;
+    const found = await guard(() => this.#reader.getPairs(asked, () => (last = last?.renewed() ?? time())));
+    found.forEach((pair, at) => {
+      pairs[open[at] as number] = pair;
+      if (pair !== undefined) this.#entries?.add(pair);
     });
     return pairs;
   }
 
-  #lookUp(data: DataInput): Lookup {
+  #keyOf(data: DataInput): Uint8Array {
     const key = toKey('key', data);
     checkKeySize(key, this.#options.config);
-    return { key, own: this.#options.writes?.get(key) };
-  }
-
-  async #read(lookup: Lookup): Promise<Data | undefined> {
-    const pair = await this.#readPair(lookup, this.#options.time());
-    return pair && this.#codec.decode(pair.value);
-  }
-
-  #readPair({ key, own }: Lookup, time: CallTime): Promise<BytePair | undefined> | BytePair | undefined {
-    const { guard, reads } = this.#options;
-    if (own !== undefined) return own.value && { key, value: own.value };
-    reads?.addKey(key);
-    return guard(() => this.#reader.getPair(key, time));
+    return key;
   }
 }
 

@@ -4,6 +4,7 @@ import { nextTurn } from '@flotilla/runtime';
 import {
   clusterKeyOf,
   leaderTimestamp,
+  maxBatchGets,
   pooledUserKeyOf,
   targetsOfRows,
   transactionKeyEnd,
@@ -134,36 +135,77 @@ export class SnapshotReader {
   }
 
   /** As `get`, with the timestamps of an entry. */
-  async getPair(key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
-    const name = this.#coming === undefined ? '' : keyText(key);
-    const coming = this.#coming?.get(name);
-    if (coming !== undefined && this.#coming?.delete(name)) return coming;
-    this.firstKey ??= key;
-    const requiring = isReservedKey(key) ? requireFeature(this.#deps.clusterVersion, 'collections', time) : undefined;
-    if (requiring !== undefined) await requiring;
-    let passed: Set<bigint> | undefined;
-    const clusterKey = clusterKeyOf(key);
-    try {
-      while (true) {
-        const request = kvrpcpb.GetRequest.create({
-          key,
-          version: this.version,
-          passLocks: [...(passed ?? [])],
-          isOfPast: this.#isOfPast,
-          pastLeadMs: this.#pastLeadMs,
-          withEntry: this.leadsToEntry(key) || undefined,
-          waitMs: passed === undefined ? this.#storeWaitMs(time) : undefined,
+  getPair(key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
+    return this.getPairs([key], () => time).then(([pair]) => pair);
+  }
+
+  /** The pairs of keys, in their order. A long list is read in parts, each of which gets its time from `timeOfPart`. */
+  getPairs(keys: readonly Uint8Array[], timeOfPart: () => CallTime): Promise<(BytePair | undefined)[]> {
+    const coming = this.#coming;
+    if (!coming?.size) return this.#fetch(keys, timeOfPart);
+    const onTheWay = keys.map(keyText).map((name) => {
+      const reading = coming.get(name);
+      coming.delete(name);
+      return reading;
+    });
+    const rest = keys.filter((_, at) => onTheWay[at] === undefined);
+    return this.#fetch(rest, timeOfPart).then((pairs) => {
+      let next = 0;
+      return Promise.all(onTheWay.map((reading) => reading ?? pairs[next++]));
+    });
+  }
+
+  async #fetch(keys: readonly Uint8Array[], timeOfPart: () => CallTime): Promise<(BytePair | undefined)[]> {
+    const pairs: (BytePair | undefined)[] = [];
+    this.firstKey ??= keys[0];
+    while (pairs.length < keys.length) {
+      const part = keys.slice(pairs.length, pairs.length + maxBatchGets);
+      const time = timeOfPart();
+      const requiring = part.some(isReservedKey) && requireFeature(this.#deps.clusterVersion, 'collections', time);
+      if (requiring) await requiring;
+      try {
+        const waitMs = this.#storeWaitMs(time);
+        let answers = await this.#reads.getAll(
+          part.map((key) => this.#getRequest(key, noLocks, waitMs)),
+          time,
+        );
+        if (answers.some(({ error }) => error !== undefined))
+          answers = await Promise.all(
+            answers.map((answer, at) => this.#pastLocks(part[at] as Uint8Array, answer, time)),
+          );
+        answers.forEach((answer, at) => {
+          const { commitTs, notFound, startTs, value } = answer;
+          this.#keepFollowed(answer);
+          pairs.push(notFound ? undefined : { key: part[at] as Uint8Array, value, commitTs, startTs });
         });
-        const { response: answer } = await this.#reads.get(clusterKey, request, time);
-        const { commitTs, error, notFound, startTs, value } = answer;
-        this.#keepFollowed(answer);
-        if (error === undefined) return notFound ? undefined : { key, value, commitTs, startTs };
-        passed ??= new Set();
-        await this.settle([error], time, passed);
+      } catch (cause) {
+        throw time.explain(cause);
       }
-    } catch (cause) {
-      throw time.explain(cause);
     }
+    return pairs;
+  }
+
+  /** Reads a key again until no lock is in its way. */
+  async #pastLocks(key: Uint8Array, first: kvrpcpb.GetResponse, time: CallTime): Promise<kvrpcpb.GetResponse> {
+    const passed = new Set<bigint>();
+    let answer = first;
+    while (answer.error !== undefined) {
+      await this.settle([answer.error], time, passed);
+      answer = (await this.#reads.getAll([this.#getRequest(key, [...passed])], time))[0] as kvrpcpb.GetResponse;
+    }
+    return answer;
+  }
+
+  #getRequest(key: Uint8Array, passLocks: readonly bigint[], waitMs?: number): kvrpcpb.GetRequest {
+    return kvrpcpb.GetRequest.create({
+      key,
+      version: this.version,
+      passLocks,
+      isOfPast: this.#isOfPast,
+      pastLeadMs: this.#pastLeadMs,
+      withEntry: this.leadsToEntry(key) || undefined,
+      waitMs,
+    });
   }
 
   /**
@@ -172,7 +214,8 @@ export class SnapshotReader {
    */
   async *scan(range: ByteRange, timeOfPage: () => CallTime, firstPairs: number): AsyncGenerator<readonly BytePair[]> {
     const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
-    if (isOfCollections) await requireFeature(this.#deps.clusterVersion, 'collections', timeOfPage());
+    const requiring = isOfCollections && requireFeature(this.#deps.clusterVersion, 'collections', timeOfPage());
+    if (requiring) await requiring;
     let { end, limit, passed, start } = firstPageOf(range, firstPairs, this.#deps);
     const { scanAheadAfterPairs = defaultScanAheadAfterPairs, scanPagePairs } = this.#deps.config;
     let taken = 0;
@@ -274,7 +317,7 @@ export class SnapshotReader {
     for (const key of targetsOfRows({ start, end }, pairs, true)) {
       const name = keyText(key);
       if (this.#followed?.has(name) === true || this.#coming.has(name)) continue;
-      const reading = this.getPair(key, time);
+      const reading = this.#fetch([key], () => time).then(([pair]) => pair);
       // A failure is for the get that takes this one's place.
       reading.catch(() => {});
       this.#coming.set(name, reading);
@@ -394,4 +437,5 @@ function asksFor(page: ScanPage, range: ByteRange, limit: number): boolean {
   return isAlike && page.limit === limit && hasSameEnd && compareKeys(start, range.start) === 0;
 }
 
+const noLocks: readonly bigint[] = [];
 const noKey = new Uint8Array(0);

@@ -12,11 +12,11 @@ import { lostTo } from './contention-errors.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
 import type { Reservation } from './former-remedies.ts';
-import { FoundKeys } from './found-keys.ts';
 import { HeldLocks } from './held-locks.ts';
 import { KeyLocker, type LockingTransaction } from './key-locker.ts';
 import { OpenReads } from './open-reads.ts';
 import { PresumedReader, PresumptionError, Presumptions } from './presumptions.ts';
+import type { CommitPlan } from './prewriter.ts';
 import { ReadSet, type Validator } from './read-set.ts';
 import { ownScanOptions, type Pair, type ScanOptions, ViewReader } from './read-view.ts';
 import { requireFeature } from './required-feature.ts';
@@ -98,8 +98,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #lacksRows = false;
   /** Made when they are first needed. */
   #presumptions: Presumptions | undefined;
-  /** Kept only while the upkeep of indexes may presume, as `Beginning.mayPresume` says. */
-  #found: FoundKeys | undefined;
+  /** As `Beginning.mayPresume`. */
+  #mayPresume: boolean;
   readonly #hasSnapshot: boolean;
   /** Work that reads and writes just before the commit. */
   #beforeCommit: Set<() => Promise<void>> | undefined;
@@ -127,7 +127,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#isRepeatable = begin.isRepeatable;
     this.#claim = begin.claim;
     this.#hasSnapshot = begin.hasNoSnapshot !== true;
-    this.#found = begin.mayPresume === true ? new FoundKeys() : undefined;
+    this.#mayPresume = begin.mayPresume === true;
     this.#options = options;
     this.#codec = codec;
     this.#deps = deps;
@@ -223,7 +223,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** Has the upkeep of indexes read everything, because presumptions have just failed. */
   forgoPresumptions(): void {
-    this.#found = undefined;
+    this.#mayPresume = false;
   }
 
   /** A fence is read only at the commit, so a lock that follows still counts as the first call. */
@@ -315,14 +315,10 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     if (time.remainingMs === 0) throw time.explain(time.late('the time was over before its commit could begin'));
     const givesWay = this.#isRepeatable || !this.#hasSnapshot;
     // The leaders would say the same, but only after the transaction had locked keys in other regions.
-    const isFree = givesWay && locks.isOpen && !locks.hasKeysForUpdate;
-    const taken = isFree ? this.#firstClaimedKey() : undefined;
+    const earlierLocks = locks.earlier;
+    const taken = givesWay && earlierLocks === 'none' ? this.#firstClaimedKey() : undefined;
     if (taken !== undefined) throw this.#fail(lostTo(taken));
-    const commitsAtStart =
-      this.#hasSnapshot && this.#call !== undefined && !this.#caughtUpTo && this.#deps.timestamps.isJustGiven(start);
     this.#enter({ type: 'committing' });
-    const isSecondTry = !locks.isOpen;
-    const mayHaveLocks = isSecondTry || locks.hasKeysForUpdate;
     const { mutations, primary } = locks.beginPrewrite(this.#schemaVersions, this.#presumptions);
     // A transaction without writes needs no validation: it is serialized at its snapshot.
     const reads = this.#writes.size > 0 ? this.#checked : undefined;
@@ -334,13 +330,10 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       start,
       primary,
       mutations,
-      commitsAtStart,
-      hasSnapshot: this.#hasSnapshot,
-      isPresuming: this.#isPresuming,
+      restsOn: this.#restsOn,
       givesWay,
       hasTimeToGiveWay: () => this.#hasTimeToGiveWay,
-      isSecondTry,
-      mayHaveLocks,
+      earlierLocks,
       claim: this.#claim,
       keepAlive: () => locks.keepAlive(),
       ttlMs: () => locks.ttlMs(),
@@ -463,7 +456,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       time: () => this.#time(),
       writes: this.#writes,
       reads: this.#reads,
-      found: this.#found,
       guard: (work) => this.#guard(work),
     });
     return this.#reader;
@@ -476,6 +468,14 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   get #isPresuming(): boolean {
     return (this.#presumptions?.size ?? 0) > 0;
+  }
+
+  get #restsOn(): CommitPlan['restsOn'] {
+    if (!this.#hasSnapshot) return 'noSnapshot';
+    if (this.#isPresuming) return 'presumptions';
+    const isFresh =
+      this.#call !== undefined && !this.#caughtUpTo && this.#deps.timestamps.isJustGiven(this.#locks.start);
+    return isFresh ? 'freshSnapshot' : 'snapshot';
   }
 
   /** The first written key that another transaction of this client has to itself. */
@@ -598,13 +598,12 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #basis(): CommitBasis {
     const locks = this.#locks;
     // A store checks no presumption of a key that is locked already.
-    const isChecked = locks.isOpen && !locks.hasKeysForUpdate && this.#deps.leaderTimestamps.areOffered;
-    const mayPresume =
-      isChecked && (this.#restsOnPresumptions || (this.#found !== undefined && this.#hasTimeToRunAgain));
+    const isChecked = locks.earlier === 'none' && this.#deps.leaderTimestamps.areOffered;
+    const mayPresume = isChecked && (this.#restsOnPresumptions || (this.#mayPresume && this.#hasTimeToRunAgain));
     return {
       reader: this.#newReader(),
       presumptions: mayPresume ? this.#presumed : undefined,
-      mayHaveFound: (key) => this.#found?.mayHave(key) === true,
+      mayHaveFound: () => this.#reader?.hasFoundOthers === true,
       foundEntry: (key) => this.#reader?.foundEntry(key),
       hasPresumedRows: false,
     };

@@ -8,7 +8,7 @@ import { flotillapb, kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
 import { afterContinuations } from '@flotilla/runtime';
 import { isUnimplemented } from '@flotilla/scheduler-client';
-import { leaderTimestamp, maxBatchGets, maxBatchScans } from '@flotilla/txn-format';
+import { clusterKeyOf, leaderTimestamp, maxBatchGets, maxBatchScans } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import type { Routable } from './region-requests.ts';
@@ -19,7 +19,7 @@ interface Pending<Type, Request, Response> extends Routable {
   readonly type: Type;
   readonly request: Request;
   readonly time: CallTime;
-  readonly resolve: (answer: RegionAnswer<Response> | Promise<RegionAnswer<Response>>) => void;
+  readonly resolve: (answer: RegionAnswer<Response>) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -54,8 +54,20 @@ export class TurnReads {
     this.#deps = deps;
   }
 
-  get(clusterKey: Uint8Array, request: kvrpcpb.GetRequest, time: CallTime): Promise<RegionAnswer<kvrpcpb.GetResponse>> {
-    return new Promise((resolve, reject) => this.#add({ type: 'get', clusterKey, request, time, resolve, reject }));
+  /** Resolves with the responses in the order of the requests, of which there is at least one. Rejects at the first failure. */
+  getAll(requests: readonly kvrpcpb.GetRequest[], time: CallTime): Promise<kvrpcpb.GetResponse[]> {
+    return new Promise((resolveAll, reject) => {
+      const responses = new Array<kvrpcpb.GetResponse>(requests.length);
+      let open = requests.length;
+      requests.forEach((request, at) => {
+        const resolve = ({ response }: RegionAnswer<kvrpcpb.GetResponse>): void => {
+          responses[at] = response;
+          open -= 1;
+          if (open === 0) resolveAll(responses);
+        };
+        this.#add({ type: 'get', clusterKey: clusterKeyOf(request.key), request, time, resolve, reject });
+      });
+    });
   }
 
   /** Scans in the region of `clusterKey`. */
@@ -196,12 +208,14 @@ export class TurnReads {
     const { clusterKey, time } = read;
     if (read.type === 'get') {
       const build = (context: kvrpcpb.Context) => ({ ...read.request, context });
-      read.resolve(requests.byClusterKey('get', clusterKey, kvGet, build, time.options));
+      requests.byClusterKey('get', clusterKey, kvGet, build, time.options).then(read.resolve, read.reject);
       return;
     }
     const build = (context: kvrpcpb.Context) => ({ ...read.request, context });
     const weight = weightOfRange(read.request.limit);
-    read.resolve(requests.byClusterKey('scan', clusterKey, kvScan, build, time.options, undefined, weight));
+    requests
+      .byClusterKey('scan', clusterKey, kvScan, build, time.options, undefined, weight)
+      .then(read.resolve, read.reject);
   }
 }
 

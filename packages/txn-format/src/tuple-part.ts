@@ -46,7 +46,7 @@ export function tuplePartText(part: TuplePart): string {
 
 /** The parts of a tuple; `undefined` for other bytes. */
 export function tuplePartsOf(key: Uint8Array): TuplePart[] | undefined {
-  const bytes = Buffer.from(key);
+  const bytes = Buffer.isBuffer(key) ? key : Buffer.from(key);
   const parts: TuplePart[] = [];
   for (let at = 0; at < bytes.length; ) {
     const found = decodePart(bytes, at + 1, bytes[at] as number);
@@ -99,7 +99,7 @@ function bytesOfString(text: string): Uint8Array {
   return Buffer.concat(pieces);
 }
 
-/** The part of a type whose content begins at `from`. May change `bytes`, and `end` may lie beyond them. */
+/** The part of a type whose content begins at `from`. Its `end` may lie beyond the bytes. */
 export function decodePart(bytes: Buffer, from: number, type: number): { part: TuplePart; end: number } | undefined {
   if (type === tag.false || type === tag.true) return { part: type === tag.true, end: from };
   if (type === tag.bytes || type === tag.string) {
@@ -110,10 +110,10 @@ export function decodePart(bytes: Buffer, from: number, type: number): { part: T
     return { part: type === tag.string ? content.toString() : content, end: end + 1 };
   }
   if (type === tag.number && from + 8 <= bytes.length) {
-    const bits = bytes.subarray(from, from + 8);
-    if ((bits[0] as number) < 0x80) return { part: flipped(bits).readDoubleBE(), end: from + 8 };
-    bits[0] = (bits[0] as number) & 0x7f;
-    return { part: bits.readDoubleBE(), end: from + 8 };
+    const isBelowZero = (bytes[from] as number) < 0x80;
+    double.setInt32(0, bytes.readInt32BE(from) ^ (isBelowZero ? -1 : 1 << 31));
+    double.setInt32(4, bytes.readInt32BE(from + 4) ^ (isBelowZero ? -1 : 0));
+    return { part: double.getFloat64(0), end: from + 8 };
   }
   if (type !== tag.negative && type !== tag.bigint) return undefined;
   const isNegative = type === tag.negative;

@@ -1,0 +1,42 @@
+import type { ClientDependencies } from './client-dependencies.ts';
+import type { CommitPlan } from './prewriter.ts';
+
+/** How a transaction commits. */
+export interface CommitWay {
+  /** Committed by one request, if that still holds all keys when it is sent. */
+  readonly mayCommitAtOnce: boolean;
+  /** Committed once all keys are locked. */
+  readonly isAsync: boolean;
+  /**
+   * What the commit timestamp has to lie after: a fresh timestamp that the leader or the client fetches, or the start. Readers may push a
+   * commit that has such a bound, and have to wait for one that has none.
+   */
+  readonly after: 'leaderTimestamp' | 'clientTimestamp' | 'start' | 'nothing';
+}
+
+/**
+ * Chooses the way of a commit. Stores compute the commit timestamp if the keys are few or fit into one request, and nothing is checked between
+ * the locks and the commit. For its lower bound, the first row that fits counts.
+ *
+ * | case                                       | after                          | because                                                    |
+ * | ------------------------------------------ | ------------------------------ | ---------------------------------------------------------- |
+ * | the writes rest on presumptions or nothing | the leader's timestamp         | a store that would ignore presumptions refuses that        |
+ * | a run under a claim checks its reads       | nothing                        | each push by a reader would repeat the check               |
+ * | not computed                               | the start                      | the client fetches the commit timestamp after the locks    |
+ * | the start was given out just now           | the start                      | nobody can tell whether a later snapshot came first        |
+ * | otherwise                                  | the leader's, or the client's  | a snapshot from before the call must not see the commit    |
+ */
+export function commitWayOf(
+  { claim, mutations, restsOn }: CommitPlan,
+  { isChecked, requests }: { readonly isChecked: boolean; readonly requests: number },
+  { config, leaderTimestamps }: ClientDependencies,
+): CommitWay {
+  const keyBytes = mutations.reduce((sum, { mutation }) => sum + mutation.key.length, 0);
+  const isAsync = !isChecked && mutations.length <= config.maxAsyncCommitKeys && keyBytes <= config.maxAsyncCommitBytes;
+  const mayCommitAtOnce = !isChecked && config.onePhaseCommit && requests === 1;
+  const way = (after: CommitWay['after']): CommitWay => ({ isAsync, mayCommitAtOnce, after });
+  if (restsOn === 'presumptions' || restsOn === 'noSnapshot') return way('leaderTimestamp');
+  if (claim !== undefined && isChecked) return way('nothing');
+  if (!(isAsync || mayCommitAtOnce) || restsOn === 'freshSnapshot') return way('start');
+  return way(leaderTimestamps.areOffered ? 'leaderTimestamp' : 'clientTimestamp');
+}
