@@ -22,7 +22,7 @@ const maxCollections = 64;
 
 /** Looks for a key in transactions and collections, for the hints of tools. What cannot be read is left out, so this never rejects. */
 export async function searchKey(
-  client: WholeTransactionClient<Uint8Array>,
+  client: Pick<WholeTransactionClient<Uint8Array>, 'collection' | 'collections' | 'snapshot'>,
   key: Uint8Array,
   { includes = () => true, signal }: KeySearchOptions,
 ): Promise<KeyPlaces> {
