@@ -48,6 +48,7 @@ import type { PlaygroundLink } from './playground-link.ts';
 import { hasQueueRecords } from './queue-records.ts';
 import type { ReadinessProbe } from './readiness-probe.ts';
 import { currentEndpoints, linkScheduler, type SchedulerLink } from './scheduler-link.ts';
+import { tendShortRun } from './short-run.ts';
 import { checkFirstStart } from './start-checks.ts';
 import type { WaitListener } from './start-wait.ts';
 import type { NodeAddresses } from './storage-node.ts';
@@ -285,6 +286,7 @@ function runOf(
   const { versionLifetimeMs = defaultStorageNodeConfig.versionLifetimeMs } = context.config;
   const collection = { client: collector, schedulerClient: link.client, defaultLifetimeMs: versionLifetimeMs, runtime };
   context.cleanup.push('collection', startVersionCollection(store, collection));
+  const catchUp = tendShortRun(context, { archive, store }, collection);
   let hasFailed = false;
   void failed.then((error) => {
     hasFailed = true;
@@ -299,7 +301,8 @@ function runOf(
     ended: watch.ended,
     stop(closing = Closing.of(runtime, undefined, stopMsOf(context.config))) {
       if (stopping === undefined) context.probe.phase = 'stopping';
-      stopping ??= stopNode(context, hasFailed ? undefined : { archive, host: context.host, store }, closing);
+      const stop = () => stopNode(context, hasFailed ? undefined : { archive, host: context.host, store }, closing);
+      stopping ??= (hasFailed ? undefined : catchUp(closing)?.then(stop)) ?? stop();
       return stopping;
     },
   };

@@ -19,6 +19,9 @@ export interface LocalArchiveOptions {
 
 const { Archives } = flotillapb;
 
+/** Short runs wait for the removal of old files this often, as a long run removes them. */
+const retentionEveryMs = 600_000;
+
 /** The archives of this process. One listener serves them all. */
 const archives = new Set<LocalArchive>();
 /** Whether the work that the process has just run out of was that of the listener itself. */
@@ -86,6 +89,21 @@ export class LocalArchive {
 
   whenCaughtUp(): Promise<void> {
     return this.#writer.whenCaughtUp();
+  }
+
+  /** Brings the archive up to date until the signal aborts, unless it is in trouble. Never rejects. */
+  async catchUp(extent: 'changes' | 'restorable', signal: AbortSignal): Promise<void> {
+    if (this.status().problem === '') await this.#writer.complete(extent, { patienceMs: 0, signal }).catch(() => {});
+  }
+
+  /** Waits for the removal of old files if the last one, at `lastMs`, is long ago. Resolves with whether this process has had one. */
+  async awaitRetention(lastMs: number, signal: AbortSignal): Promise<boolean> {
+    const everyMs = Math.min(retentionEveryMs, this.#writer.settings.keepMs / 4);
+    if (Math.abs(this.#runtime.clock.wallMs() - lastMs) >= everyMs) {
+      const hasEnded = (): boolean => this.#writer.hasRemovedOldFiles || this.status().problem !== '';
+      await poll(this.#runtime, { policy: retryPolicies.inProcess, signal }, hasEnded);
+    }
+    return this.#writer.hasRemovedOldFiles;
   }
 
   status(): flotillapb.ArchiveStatus {

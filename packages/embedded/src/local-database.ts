@@ -14,12 +14,13 @@ import {
   syncDirectory,
 } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { openLocalNode, type Predecessors } from '@flotilla/server/local-node';
+import { type LocalNode, openLocalNode, type Predecessors } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
 import type { TransactionClient } from '@flotilla/transaction';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
 import { awaitFirstLeaders } from './first-leaders.ts';
 import type { LocalArchive, LocalArchiveOptions } from './local-archive.ts';
+import { LocalUpkeep } from './local-upkeep.ts';
 
 type Collector = Pick<TransactionClient<unknown>, 'collect'>;
 
@@ -31,6 +32,7 @@ export interface LocalDatabase {
   readonly sessions: Predecessors['sessions'] | undefined;
   /** Its timers do not keep the process alive. Those of a client do, while the client has a call, a watch or a lease. */
   readonly runtime: Runtime;
+  readonly upkeep: LocalUpkeep;
   /** Resolves when calls are served without a retry, or after a short time. */
   whenLeading(): Promise<void>;
   /** The metrics of the store, in Prometheus's text format. */
@@ -43,7 +45,7 @@ export interface LocalDatabase {
   startArchive(options: LocalArchiveOptions, isChecked: boolean): Promise<void>;
   /** Is called before the first call is served. From then on a restored copy is never replaced. The database is closed if that fails. */
   beginServing(): Promise<void>;
-  /** A collector that leaves old versions alone until the archive has read the changes from before the opening. */
+  /** @deprecated Use `upkeep.startCollecting`, which waits for the archive too. */
   behindArchive(collector: Collector): Collector;
   /** Makes the database the successor of those that a backup came from. */
   inherit(timestampMs: number, formerClusterIds: readonly number[]): Promise<void>;
@@ -53,20 +55,23 @@ export interface LocalDatabase {
 
 /**
  * Starts a cluster of one inside this process, in a directory or in memory. A `versionLifetimeMs` becomes its scheduler's setting.
- * With `servesOnlyThisProcess` nobody waits for what earlier such processes have left.
+ * With `servesOnlyThisProcess` nobody waits for what earlier such processes have left. With `catchesUp` the caller tells `upkeep` of the
+ * opening and of the close.
  */
 export async function openLocalDatabase(
   directory: string | undefined,
   versionLifetimeMs?: number,
-  { servesOnlyThisProcess = false } = {},
+  { catchesUp = false, servesOnlyThisProcess = false } = {},
 ): Promise<LocalDatabase> {
   const runtime = createSystemRuntime({ logger: silentLogger, unref: true });
-  const machines = [createCoordinationMachine()];
+  let shortRuns: LocalNode['shortRuns'];
+  const machines = [createCoordinationMachine({}, undefined, () => shortRuns?.notes)];
   const storeConfig = { maxKeyBytes: maxRecordKeyBytes };
   const node = await keepingAlive(
     runtime,
-    openLocalNode({ runtime, dataDirectory: directory, machines, servesOnlyThisProcess, storeConfig }),
+    openLocalNode({ runtime, dataDirectory: directory, catchesUp, machines, servesOnlyThisProcess, storeConfig }),
   );
+  shortRuns = node.shortRuns;
   const { kvEngine, predecessors, schedulerClient, store } = node;
   try {
     if (versionLifetimeMs !== undefined) await schedulerClient.changeVersionLifetime?.(versionLifetimeMs);
@@ -89,9 +94,15 @@ export async function openLocalDatabase(
     isAlone: true,
     isOfDeadProcess: predecessors?.isOfDeadProcess,
   };
+  const upkeep = new LocalUpkeep({ node, transactions, localStore, runtime, archive: () => archive });
   const closeNode = (): Promise<void> => {
     transactions.close();
     return node.close();
+  };
+  const close = async (): Promise<void> => {
+    await upkeep.close();
+    await archive?.close();
+    await closeNode();
   };
   const startArchive = async (options: LocalArchiveOptions, isChecked: boolean): Promise<void> => {
     try {
@@ -112,6 +123,7 @@ export async function openLocalDatabase(
     localStore,
     sessions: predecessors?.sessions,
     runtime,
+    upkeep,
     whenLeading: () => keepingAlive(runtime, awaitFirstLeaders(store, runtime.timers)),
     metrics: async () =>
       (await import('./store-metrics.ts')).storeMetrics(store, transactions, archive?.status.bind(archive)),
@@ -134,7 +146,7 @@ export async function openLocalDatabase(
       },
     }),
     inherit: async (timestampMs, formerClusterIds) => node.inherit?.(timestampMs, formerClusterIds),
-    close: () => keepingAlive(runtime, archive === undefined ? closeNode() : archive.close().then(closeNode)),
+    close: () => keepingAlive(runtime, close()),
   };
 }
 

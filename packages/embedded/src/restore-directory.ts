@@ -29,7 +29,7 @@ import {
   silentLogger,
   syncDirectory,
 } from '@flotilla/runtime';
-import { sessionFileName } from '@flotilla/server/local-node';
+import { sessionFileName, upkeepFileName } from '@flotilla/server/local-node';
 import { openLocalDatabase } from './local-database.ts';
 import { noteUnusedCopy, unusedCopyIn } from './unused-copy.ts';
 
@@ -51,7 +51,7 @@ export interface DirectoryOptions
 
 /** The files and folders of a database that `open` has made. The marker comes last, since it says that all others exist. */
 export const databaseNames: readonly string[] = [
-  ...['kv', 'log', 'scheduler', 'snapshots', sessionFileName, restoreNames.unused],
+  ...['kv', 'log', 'scheduler', 'snapshots', sessionFileName, upkeepFileName, restoreNames.unused],
   ...[`${nodeFormats.markerName}.copy`, nodeFormats.markerName],
 ];
 const wantedName = 'WANTED';

@@ -1,5 +1,5 @@
 import { revokeFormerSessions } from '@flotilla/coordination';
-import { openLocalDatabase, ownerOtherThanRoot, startLocalGarbageCollection } from '@flotilla/embedded';
+import { openLocalDatabase, ownerOtherThanRoot } from '@flotilla/embedded';
 import { EngineError } from '@flotilla/engine';
 import { createSystemRuntime, hasCode, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
@@ -16,36 +16,28 @@ export async function openAlone(
   archive?: DatabaseArchive,
 ): Promise<Database> {
   if (directory !== undefined) await warnOfOwner(directory);
-  const alone = { servesOnlyThisProcess: true };
+  const alone = { catchesUp: true, servesOnlyThisProcess: true };
   const local = await openLocalDatabase(directory, options.versionLifetimeMs, alone).catch(adviseSharing);
   await local.whenLeading();
   if (archive !== undefined) await local.startArchive(archive, true);
   await local.beginServing();
   const { localStore, schedulerClient, sessions } = local;
   const runtime = createSystemRuntime({ logger: silentLogger });
-  let stopGarbageCollection: (() => void) | undefined;
   const reach = { runtime, schedulerClient, localStore };
   const database = databaseOver(reach, {
     timeoutMs,
     sessions,
     storeMetrics: local.metrics,
-    onTransact(client) {
-      stopGarbageCollection ??= startLocalGarbageCollection(
-        local.behindArchive(client),
-        schedulerClient,
-        local.runtime,
-      );
-    },
-    close(closing) {
-      // From now on none begins.
-      stopGarbageCollection ??= () => {};
-      stopGarbageCollection();
+    onTransact: () => local.upkeep.startCollecting(),
+    async close(closing) {
+      await local.upkeep.beforeClose(closing);
       return local.close(closing);
     },
   });
   if (sessions !== undefined && sessions.former.length > 0) {
     await revokeFormerSessions(database.coordinator.backend, sessions, runtime, { signal: options.signal, timeoutMs });
   }
+  await local.upkeep.afterOpen(options.signal);
   return database;
 }
 

@@ -116,6 +116,14 @@ export class EntryStore {
     this.#sweepers.follow(this.#isClosed ? [] : regions, lookAgain);
   }
 
+  /** See `StoreSweepers.sweepNow`. */
+  sweepNow(
+    regions: readonly flotillapb.RegionStatus[],
+    after: Uint8Array | undefined,
+  ): AsyncGenerator<Uint8Array | undefined> {
+    return this.#sweepers.sweepNow(this.#isClosed ? [] : regions, after);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#schemas.source?.close();

@@ -1,4 +1,5 @@
 import type { errorpb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
 import { keyAfterVersions, laterOf, maxTimestamp } from '@flotilla/txn-format';
 import type { TransactionLimits } from './limits.ts';
 import type { RegionKnowledge } from './memory/region-knowledge.ts';
@@ -10,6 +11,7 @@ import {
   unlinkCollectable,
 } from './records/collectable-versions.ts';
 import { KeyVersions } from './records/key-versions.ts';
+import { transactionalRange } from './records/key-walk.ts';
 import type { RecordChanges } from './records/record-changes.ts';
 import { recordSafePoint } from './records/safe-point-record.ts';
 import type { RecordSnapshot, RegionOutcome, RegionView } from './region-storage.ts';
@@ -32,6 +34,14 @@ export interface CollectedRegion {
   ): Promise<Refusal>;
 }
 
+/** Carries a collection over several processes of a store that is alone. Its regions are collected in the order of their keys. */
+export interface CollectionBookmark {
+  /** The key of the cluster before which earlier processes have collected. */
+  readonly from: Uint8Array | undefined;
+  /** Hears that all keys before this one are done. */
+  reached(clusterKey: Uint8Array): void;
+}
+
 /** A step ends early with this many versions. */
 const versionsPerStep = 4_096;
 /** A snapshot keeps in memory all that the run changes or deletes. So the run takes a new one after this many keys and versions. */
@@ -43,6 +53,7 @@ const recordsPerSnapshot = 4_096;
  * a run may end anywhere.
  */
 export class GarbageCollector {
+  bookmark: CollectionBookmark | undefined;
   readonly #knowledge: RegionKnowledge;
   readonly #limits: TransactionLimits;
   readonly #counts: TransactionCounts;
@@ -106,6 +117,7 @@ export class GarbageCollector {
   }
 
   async #pass(pass: CollectingPass, region: CollectedRegion): Promise<Refusal> {
+    if (this.bookmark !== undefined && pass.passesHeads) return this.#passInStretches(pass, region, this.bookmark);
     const place: { next: Uint8Array | undefined } = { next: undefined };
     do {
       const from = place.next;
@@ -118,6 +130,40 @@ export class GarbageCollector {
       if (refusal !== undefined) return refusal;
     } while (place.next !== undefined);
     return undefined;
+  }
+
+  /** As `#pass`, from the bookmark on. A snapshot also ends after many keys without garbage, so that the bookmark keeps moving. */
+  async #passInStretches(
+    pass: CollectingPass,
+    region: CollectedRegion,
+    bookmark: CollectionBookmark,
+  ): Promise<Refusal> {
+    const place = { next: bookmark.from };
+    let isFirst = true;
+    const stretch = async (snapshot: RecordSnapshot): Promise<Refusal> => {
+      const { end, start } = transactionalRange(snapshot);
+      const from = place.next !== undefined && compareKeys(place.next, start) > 0 ? place.next : start;
+      place.next = undefined;
+      // Nothing is known of the keys that are skipped.
+      if (isFirst && from !== start) pass.onFormerLayout();
+      if (isFirst && (from !== start || (await hasLock(snapshot)))) pass.onLeft();
+      isFirst = false;
+      if (compareKeys(from, end) >= 0) return undefined;
+      let keys = 0;
+      const endsBefore = (clusterKey: Uint8Array): boolean => {
+        if (++keys <= recordsPerSnapshot) return false;
+        place.next = Uint8Array.from(clusterKey);
+        return true;
+      };
+      const found = findCollectable(snapshot, { ...pass, endsBefore }, from);
+      const error = await this.#sweep(found, pass.safePoint, region, place);
+      if (error === undefined) bookmark.reached(place.next ?? end);
+      return error;
+    };
+    let error: Refusal;
+    do error = await region.read(stretch);
+    while (error === undefined && place.next !== undefined);
+    return error;
   }
 
   /** Collects what one snapshot shows. If that is much, it ends early, and sets the `place` at which the next snapshot goes on. */

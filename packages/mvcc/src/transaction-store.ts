@@ -10,7 +10,7 @@ import { type ClusterFeatures, featuresOf, type HistoryFamilySource } from './cl
 import { EntryWriter } from './entries/entry-writer.ts';
 import { StoreSweepers } from './entries/store-sweepers.ts';
 import { EntryStore } from './entry-store.ts';
-import { GarbageCollector } from './garbage-collector.ts';
+import { type CollectionBookmark, GarbageCollector } from './garbage-collector.ts';
 import { type CatalogSource, SchemaVersions } from './indexes/schema-versions.ts';
 import { lockInfoOf, retryableError, takenError } from './key-error.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
@@ -133,6 +133,11 @@ export class TransactionStore {
     this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, limits, this.#counts, this.#steps.hits);
     this.nearby = new NearbyReads(this.#steps, this.#counts, watermarks);
     this.#waits = new WaitTable(runtime.clock);
+  }
+
+  /** Has collections of old versions keep to a bookmark, or to none again. */
+  useBookmark(bookmark: CollectionBookmark | undefined): void {
+    this.#garbageCollector.bookmark = bookmark;
   }
 
   /** Answers clients that wait for locks. */

@@ -55,6 +55,11 @@ export interface RaftStore extends Required<RaftStoreHandle> {
   suspect(storeId: number): void;
   /** Says that this store is about to close. From now on other stores hand it no leadership, and its replicas campaign last. */
   announceStop?(): void;
+  /**
+   * Does the periodic duties now, for a process that may end before their turn: those of the state machines, the compaction of long logs,
+   * and giving space back. `beforeCompaction` lets an archive read the logs first. The signal ends the work after the present step. Never rejects.
+   */
+  catchUp?(signal: AbortSignal, beforeCompaction?: () => Promise<void>): Promise<void>;
 }
 
 /** Which region to split, and where. */

@@ -5,6 +5,7 @@ import { raft_cmdpb as cmd } from '@flotilla/protocol';
 import type { Logger } from '@flotilla/runtime';
 import { BehaviorSubject, type Observable } from 'rxjs';
 import { adminCommand } from './admin-command.ts';
+import { catchUp } from './catch-up.ts';
 import type { LeadershipChange, RegionChange, SnapshotEvent, SplitChange } from './change-feeds.ts';
 import type { CommandResult } from './command-result.ts';
 import type { Inconsistency } from './consistency/inconsistency.ts';
@@ -247,6 +248,11 @@ export class RunningStore implements RaftStore {
 
   announceStop(): void {
     if (this.health.value.status === 'serving') this.#wiring.announceStop();
+  }
+
+  async catchUp(limit: AbortSignal, beforeCompaction?: () => Promise<void>): Promise<void> {
+    const signal = AbortSignal.any([limit, this.#reclaiming.signal]);
+    if (!signal.aborted) await catchUp({ ...this.#options, wiring: this.#wiring, signal }, beforeCompaction);
   }
 
   transferLeadershipAway(signal: AbortSignal): Promise<void> {

@@ -18,6 +18,10 @@ export interface VersionCollectionOptions {
   readonly isResponsible: () => boolean;
   /** Collects at once if a run is overdue, for a program that may not live until its first look. */
   readonly catchesUp?: boolean | undefined;
+  /** Whether an earlier process has ended during a run, which makes one overdue. */
+  readonly isUnfinished?: boolean | undefined;
+  /** Hears that the overdue run has ended, or that none was overdue. */
+  readonly onCaughtUp?: (() => void) | undefined;
   readonly runtime: Pick<Runtime, 'clock' | 'logger' | 'timers'>;
 }
 
@@ -34,6 +38,7 @@ export function repeatVersionCollection(options: VersionCollectionOptions): () =
   let lastRunMs = Number.NEGATIVE_INFINITY;
 
   const isOverdue = async (): Promise<boolean> => {
+    if (options.isUnfinished === true) return true;
     const safePoint = (await schedulerClient.getGcSafePoint?.(signal)) ?? 0;
     const safePointMs = timeOfTick((await schedulerClient.getLeadHistory?.(signal)) ?? [], safePoint);
     // A safe point in the future was set by a clock that was ahead.
@@ -53,6 +58,7 @@ export function repeatVersionCollection(options: VersionCollectionOptions): () =
   const pauseMs = (): number => Math.min(lifetimeMs / 2, maxLookMs);
   const run = async (): Promise<void> => {
     if (options.catchesUp === true) await look(isOverdue);
+    options.onCaughtUp?.();
     await repeat(options.runtime, { firstPauseMs: pauseMs(), pauseMs, signal }, async () => {
       const pausedMs = pauseMs();
       // A timer may be a little early.

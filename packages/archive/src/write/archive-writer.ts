@@ -205,6 +205,11 @@ export class ArchiveWriter {
     return this.#within(warnOfLagMs * 10, isDone);
   }
 
+  /** Whether the present session has been through the removal of old files once. */
+  get hasRemovedOldFiles(): boolean {
+    return this.#session?.schedule.hasRemovedOldFiles === true;
+  }
+
   status(): flotillapb.WholeArchiveStatus {
     const { intervalMs = defaultIntervalMs, keepMs, keyFile, url } = this.settings;
     const { clock } = this.#runtime;

@@ -21,6 +21,8 @@ const pausePerDuration = 20;
 
 /** Decides when a session makes a full backup, and when it removes old files. */
 export class BackupSchedule {
+  /** Whether this session has been through the removal of old files once. */
+  hasRemovedOldFiles = false;
   readonly #parts: BackupParts;
   readonly #backups = new Semaphore(1);
   readonly #changed: Wakeup;
@@ -78,6 +80,7 @@ export class BackupSchedule {
         await removeOldFiles(this.#parts, this.#shelf, { known, steadyMs: log.steadyMs ?? 0 });
         await this.#shelf.findChainEnds(head?.chain ?? known.sequence + 1);
         if (head !== undefined) await removeLeftovers(files, this.#shelf, head.sequence, () => log.confirm());
+        this.hasRemovedOldFiles = true;
       }),
     );
     throw signal.reason;

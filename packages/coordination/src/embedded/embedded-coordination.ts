@@ -3,6 +3,7 @@ import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runti
 import { GrpcSchedulerClient, type SchedulerClient } from '@flotilla/scheduler-client';
 import { BackendError, isPassing } from '../backend/backend-error.ts';
 import type { BackendLocation, CoordinationBackend } from '../backend/coordination-backend.ts';
+import type { LeaseNotes } from '../machine/inherited-leases.ts';
 import { type CoordinationMachineConfig, defaultCoordinationMachineConfig } from '../machine/machine-config.ts';
 import { machineRange } from '../machine/record-key.ts';
 import { ClientChannel } from './client-channel.ts';
@@ -63,17 +64,30 @@ export async function openEmbeddedCoordination(options: EmbeddedCoordinationOpti
     import('../machine/coordination-machine.ts'),
   ]);
   let loading: Promise<unknown> | undefined;
-  const kind = createCoordinationMachine(machine, (load) => {
+  let notes: LeaseNotes | undefined;
+  const onLoad = (load: Promise<unknown>): void => {
     loading = load;
+  };
+  const kind = createCoordinationMachine(machine, onLoad, () => notes);
+  const node = await openLocalNode({
+    runtime,
+    dataDirectory,
+    machines: [kind],
+    servesOnlyThisProcess: true,
+    catchesUp: true,
   });
-  const node = await openLocalNode({ runtime, dataDirectory, machines: [kind], servesOnlyThisProcess: true });
+  notes = node.shortRuns?.notes;
+  const duties = [async (signal: AbortSignal) => node.store.catchUp?.(signal)];
   const sessions = node.predecessors?.sessions;
   const { localStore, schedulerClient } = node;
   const name = dataDirectory === undefined ? 'embedded in memory' : `embedded in ${dataDirectory}`;
   const backend = backendOver(
     { schedulerClient, runtime, localStore: { ...localStore, isAlone: true } },
     { name, location: { type: 'here' }, sessions, timeoutMs },
-    () => node.close(),
+    async () => {
+      await node.shortRuns?.beforeClose(duties);
+      await node.close();
+    },
   );
   const ping = backend.ping().catch(async (error: unknown) => {
     if (!isPassing(error)) throw error;
@@ -82,6 +96,7 @@ export async function openEmbeddedCoordination(options: EmbeddedCoordinationOpti
   });
   await answering(backend, ping);
   if (sessions !== undefined) await revokeFormerSessions(backend, sessions, runtime, { timeoutMs: afterLoadMs });
+  await node.shortRuns?.afterOpen(duties);
   return backend;
 }
 

@@ -7,10 +7,12 @@ import type {
   RegionMachineHost,
   RegionMachineKind,
 } from '@flotilla/raftstore';
+import { poll, retryPolicies } from '@flotilla/runtime';
 import { AccountsFollowers } from './accounts-subscription.ts';
 import { runCommand } from './command-run.ts';
 import { freesSpace } from './frees-space.ts';
 import { ImageKeeper } from './image-keeper.ts';
+import type { LeaseNotes } from './inherited-leases.ts';
 import { LargeAnswer } from './large-answer.ts';
 import type { Lease } from './lease-table.ts';
 import { Lessor } from './lessor.ts';
@@ -34,17 +36,19 @@ type LoadListener = (loading: Promise<unknown>) => void;
  * are `coordinationpb.Command` and `Query`, answered by `Answer`; a refusal is an answer too.
  *
  * @param onLoad Is given each load of a replica's state as it begins.
+ * @param leaseNotes Gives the notes of a directory whose replica is the only one.
  */
 export function createCoordinationMachine(
   config: Partial<CoordinationMachineConfig> = {},
   onLoad?: LoadListener,
+  leaseNotes?: () => LeaseNotes | undefined,
 ): RegionMachineKind {
   const complete = completeMachineConfig(config);
   return {
     name: 'coordination',
     range: machineRange,
     freesSpace,
-    create: (host) => new CoordinationMachine(host, complete, onLoad),
+    create: (host) => new CoordinationMachine(host, complete, onLoad, leaseNotes),
   };
 }
 
@@ -69,7 +73,12 @@ class CoordinationMachine implements RegionMachine {
   /** The ticks that have come between the steps of the call that is being applied; `undefined` between calls. */
   #ticksInCall: number | undefined;
 
-  constructor(host: RegionMachineHost, config: Required<CoordinationMachineConfig>, onLoad?: LoadListener) {
+  constructor(
+    host: RegionMachineHost,
+    config: Required<CoordinationMachineConfig>,
+    onLoad?: LoadListener,
+    leaseNotes?: () => LeaseNotes | undefined,
+  ) {
     this.#onLoad = onLoad;
     this.#host = host;
     this.#config = config;
@@ -82,6 +91,7 @@ class CoordinationMachine implements RegionMachine {
       expire: (leases) => this.#expire(leases),
       standstillMs: config.standstillMs,
       expireBatch: config.expireBatch,
+      notes: leaseNotes,
     });
     this.#watches = new WatchHub({
       store: () => this.#store,
@@ -174,6 +184,13 @@ class CoordinationMachine implements RegionMachine {
     this.#upkeep.tick(leadership !== undefined);
     this.#watches.tick();
     this.#images?.tick(this.#host.runtime.clock.monotonicMs());
+  }
+
+  async catchUp(leadership: MachineLeadership, signal: AbortSignal): Promise<void> {
+    this.tick(leadership);
+    await this.#upkeep.catchUp(signal);
+    const isIdle = (): boolean => !this.#lessor.isProposing && this.#images?.isWriting !== true;
+    await poll(this.#host.runtime, { policy: retryPolicies.inProcess, signal }, isIdle);
   }
 
   subscribe(payload: Uint8Array): MachineSubscription {

@@ -38,6 +38,10 @@ export class ImageKeeper {
     this.#reach = reach;
   }
 
+  get isWriting(): boolean {
+    return this.#isWriting;
+  }
+
   tick(nowMs: number): void {
     if (this.#isWriting || nowMs < this.#notBeforeMs) return;
     const { imageAfterBytes, store } = this.#options;

@@ -1,5 +1,6 @@
 import type { MachineLeadership } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
+import { InheritedLeases, type LeaseNotes } from './inherited-leases.ts';
 import type { Lease, LeaseObserver, LeaseTable } from './lease-table.ts';
 
 /** The parts of the machine that a lessor uses. */
@@ -11,6 +12,7 @@ export interface LessorOptions {
   readonly expire: (leases: readonly Lease[]) => Promise<void>;
   readonly standstillMs: number;
   readonly expireBatch: number;
+  readonly notes?: (() => LeaseNotes | undefined) | undefined;
 }
 
 /** A lease whose expiry is being timed. */
@@ -35,7 +37,7 @@ const maxProposals = 8;
  *
  * Invariants: a lease never ends earlier than its whole time after it was granted or last kept alive here, or after
  * this replica began to lead, not counting time in which this replica stood still. Once its end was proposed it is kept
- * alive no more.
+ * alive no more. With `notes`, only the first term after a renewal restarts a lease's time: see `inherited-leases.ts`.
  */
 export class Lessor implements LeaseObserver {
   readonly #options: LessorOptions;
@@ -52,10 +54,15 @@ export class Lessor implements LeaseObserver {
   /** The clock when the lessor's time was last brought up to it. */
   #clockMs: number;
   #timeMs = 0;
+  #inherited: InheritedLeases | undefined;
 
   constructor(options: LessorOptions) {
     this.#options = options;
     this.#clockMs = options.clock.monotonicMs();
+  }
+
+  get isProposing(): boolean {
+    return this.#proposals > 0;
   }
 
   /** Tracks leadership: every lease gets its full ttl again at the beginning of a term. */
@@ -68,6 +75,9 @@ export class Lessor implements LeaseObserver {
     if (this.#term === undefined) return;
     this.#clockMs = this.#options.clock.monotonicMs();
     this.#nextStep = stepOf(this.#timeMs);
+    const notes = this.#options.notes?.();
+    this.#inherited =
+      notes && new InheritedLeases(notes, this.#term, this.#options.leases().all(), this.#options.clock);
     for (const lease of this.#options.leases().all()) this.granted(lease);
   }
 
@@ -93,9 +103,11 @@ export class Lessor implements LeaseObserver {
 
   granted(lease: Lease): void {
     if (this.#term === undefined) return;
-    const timed = { lease, deadlineMs: this.#advance() + lease.ttlSeconds * 1_000 };
+    const leftMs = this.#inherited?.leftMs(lease) ?? lease.ttlSeconds * 1_000;
+    const timed = { lease, deadlineMs: this.#advance() + leftMs };
     this.#timed.set(lease.id, timed);
-    this.#lookLater(timed);
+    if (leftMs < 0) this.#due.set(lease.id, lease);
+    else this.#lookLater(timed);
   }
 
   ended(id: bigint): void {
@@ -107,6 +119,7 @@ export class Lessor implements LeaseObserver {
   keepAlive(lease: Lease): boolean {
     const timed = this.#timed.get(lease.id);
     if (timed === undefined || this.#isEnding(lease)) return false;
+    this.#inherited?.renewed(lease);
     timed.deadlineMs = this.#advance() + lease.ttlSeconds * 1_000;
     return true;
   }

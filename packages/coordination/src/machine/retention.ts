@@ -63,6 +63,11 @@ export class Retention {
     }
   }
 
+  /** Resolves once the notes of earlier processes count, and this one's are saved. */
+  get saved(): Promise<void> | undefined {
+    return this.#saving;
+  }
+
   /** The revision to compact at now, if any. */
   due(store: MvccStore): number | undefined {
     const { retainedRevisions, retainedHeapBytes } = this.#config;

@@ -21,6 +21,7 @@ export class Upkeep {
   readonly #retention: Retention;
   #isLeading = false;
   #isProposed = false;
+  #proposal: Promise<void> | undefined;
 
   constructor(config: Required<CoordinationMachineConfig>, host: UpkeepHost) {
     this.#config = config;
@@ -34,6 +35,16 @@ export class Upkeep {
     this.#proceed();
   }
 
+  /** Goes on without a tick, once the saved notes are read. */
+  async catchUp(signal: AbortSignal): Promise<void> {
+    await this.#retention.saved;
+    // One turn each to configure, to end an earlier purge, to compact, and to purge.
+    for (let turn = 0; turn < 4 && !signal.aborted; turn += 1) {
+      this.tick(this.#isLeading);
+      while (this.#isProposed && !signal.aborted) await this.#proposal;
+    }
+  }
+
   #proceed(): void {
     if (!this.#isLeading || this.#isProposed) return;
     const command = this.#next();
@@ -41,7 +52,7 @@ export class Upkeep {
     this.#isProposed = true;
     const { store } = this.#host;
     const before = store().purgeQueue.purged;
-    void this.#host.propose(command).then(() => {
+    this.#proposal = this.#host.propose(command).then(() => {
       this.#isProposed = false;
       // Purging goes on as fast as the log takes it; whatever was refused waits for the next tick.
       if (store().purgeQueue.purged > before) this.#proceed();

@@ -2,9 +2,7 @@ import { createServer, type Server } from 'node:net';
 import type { LocalStream } from '@flotilla/client';
 import { flotillapb } from '@flotilla/protocol';
 import { type CloseOptions, Closing, nextTurn, type Runtime } from '@flotilla/runtime';
-import { createTransactionClient } from '@flotilla/transaction';
 import { type LocalDatabase, openLocalDatabase } from '../local-database.ts';
-import { startLocalGarbageCollection } from '../local-garbage-collection.ts';
 import { serveFrames } from './framed-protocol.ts';
 import { type Greeting, type Identity, type SchedulerCall, schedulerCalls } from './question.ts';
 import { type Holder, ServedClient } from './served-client.ts';
@@ -26,7 +24,6 @@ export class ServerTransport implements Holder {
   readonly #underWay = new Set<Promise<unknown>>();
   readonly #servers: Server[] = [];
   readonly #socketRemovals: (() => Promise<void>)[] = [];
-  readonly #stopCollecting: () => Promise<void>;
 
   private constructor(local: LocalDatabase, runtime: Runtime, onRelief: (() => void) | undefined) {
     const { localStore, schedulerClient } = local;
@@ -35,13 +32,7 @@ export class ServerTransport implements Holder {
     this.#local = local;
     this.#runtime = runtime;
     this.#onRelief = onRelief;
-    // With a client of its own, since the other processes may be the only ones that write.
-    const collector = createTransactionClient({ schedulerClient, localStore, runtime: local.runtime });
-    const stop = startLocalGarbageCollection(local.behindArchive(collector), schedulerClient, local.runtime);
-    this.#stopCollecting = () => {
-      stop();
-      return collector.close();
-    };
+    local.upkeep.startCollecting();
   }
 
   /**
@@ -57,7 +48,7 @@ export class ServerTransport implements Holder {
     prepare?: (local: LocalDatabase) => Promise<void>,
     versionLifetimeMs?: number,
   ): Promise<ServerTransport> {
-    const local = await openLocalDatabase(directory, versionLifetimeMs);
+    const local = await openLocalDatabase(directory, versionLifetimeMs, { catchesUp: true });
     await prepare?.(local);
     await local.beginServing();
     const transport = new ServerTransport(local, runtime, onRelief);
@@ -68,6 +59,7 @@ export class ServerTransport implements Holder {
       await transport.close();
       throw error;
     }
+    await local.upkeep.afterOpen();
     return transport;
   }
 
@@ -105,9 +97,11 @@ export class ServerTransport implements Holder {
   async close(options?: CloseOptions): Promise<void> {
     const closing = Closing.of(this.#runtime, options);
     try {
+      // The other processes are served meanwhile.
+      await this.#local.upkeep.beforeClose(closing);
       for (const server of this.#servers) server.close();
       for (const client of this.#clients) client.isListenedTo = false;
-      await closing.step(answering).wait(Promise.allSettled([...this.#underWay, this.#stopCollecting()]));
+      await closing.step(answering).wait(Promise.allSettled(this.#underWay));
       // The answers are sent by now.
       await nextTurn(this.#runtime.timers);
       for (const client of this.#clients) client.dismiss();

@@ -125,16 +125,18 @@ export class LogEngine extends TreeReader<Place> implements Engine {
   /**
    * Gives space back when little has been written since the last call, and the files are much larger than their live data: the live data
    * move to a new segment, and all other files are removed. Writes go on meanwhile. The log's owner calls this every few seconds.
+   * With `isPressed` it does not matter how much has been written.
    *
    * @throws {EngineError} A failure to make room, as on a full disk, leaves the log usable.
    */
-  async shrink(signal?: AbortSignal): Promise<void> {
+  async shrink(signal?: AbortSignal, { isPressed = false } = {}): Promise<void> {
     // A log that takes a minute or more to fill a segment gains nothing from whole files that are kept ready.
     const isQuiet = this.#bytesSinceShrink <= Math.max(this.#sizes.extentBytes, this.#sizes.segmentBytes / 8);
     this.#bytesSinceShrink = 0;
     const mayGoOn = (): boolean =>
       !this.#isClosed && this.#failure === undefined && this.#pins === 0 && signal?.aborted !== true;
-    if (!isQuiet || this.#isShrinking || !mayGoOn() || !this.#tail.isOversized(this.#index.liveBytes)) return;
+    if (!(isQuiet || isPressed) || this.#isShrinking || !mayGoOn() || !this.#tail.isOversized(this.#index.liveBytes))
+      return;
     this.#isShrinking = true;
     try {
       await this.#tail.removeSpares();

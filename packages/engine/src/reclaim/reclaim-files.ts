@@ -10,6 +10,7 @@ export interface ReclaimFiles {
   logs(): Promise<{ readonly newest: number; readonly bytes: number }>;
   /** The bytes of the tables of each level, from level 0 on. */
   levelBytes(): readonly number[];
+  levelZeroTables?(): number;
   /** The bytes of all table files, also of those that no level has. A large database tells none. */
   tableFileBytes?(): Promise<number | undefined>;
   /** The piles that the last process left. */
@@ -33,6 +34,7 @@ export async function openReclaimFiles(path: string, levels: LevelSource): Promi
       return names.length > maxMeasuredTables ? undefined : bytesOf(path, names);
     },
     levelBytes: () => levels.read()?.bytes ?? [],
+    levelZeroTables: () => levels.read()?.levelZeroTables ?? 0,
     savedPiles: await loadPiles(path),
     savePiles: (piles) => savePiles(path, piles),
   };

@@ -1,4 +1,4 @@
-import { repeat } from '@flotilla/runtime';
+import { poll, repeat, retryPolicies } from '@flotilla/runtime';
 import { compareBytes, hasEnd } from '../byte-order.ts';
 import type { Engine } from '../engine.ts';
 import { EngineError } from '../engine-error.ts';
@@ -21,11 +21,17 @@ const noKey = new Uint8Array(0);
 const planIntervalMs = 5_000;
 /** LevelDB cannot be interrupted within a slice, and does no other compaction meanwhile. Closing waits for the slice too. */
 const sliceBytes = 64 * mib;
+/** Somebody waits while the reclaimer catches up. So it takes smaller slices, and begins only for so many deleted bytes. */
+const catchingUp = { sliceBytes: 16 * mib, leastBytes: 4 * mib };
+/** Each opening adds a table to level 0, and each close ends LevelDB's compaction of them. With so many, LevelDB delays every write. */
+const crowdedTables = 8;
 const markersPerSlice = 8;
 /** The pause after a slice, as a share of the slice's time. LevelDB's own compactions have their turn then. */
 const pauseShare = 0.25;
 /** Deleted bytes after which the piles are saved. A crash forgets no more than these, and those that came during the last save. */
 const unsavedBytesLimit = mib;
+
+type CompactOptions = ReclaimOptions & { readonly sliceBytes?: number };
 
 /** The parts of an engine that its reclaimer works with. */
 export interface ReclaimerParts {
@@ -52,6 +58,7 @@ export class SpaceReclaimer implements Space {
   #working: Promise<unknown> = Promise.resolve();
   #saving: Promise<void> | undefined;
   #unsavedBytes = 0;
+  #isClosed = false;
   #compactions = 0;
   #reclaimedBytes = 0;
 
@@ -98,6 +105,23 @@ export class SpaceReclaimer implements Space {
     });
   }
 
+  async catchUp(limit: AbortSignal): Promise<void> {
+    const running = this.#options;
+    if (running === undefined) return;
+    const signal = AbortSignal.any([running.signal, limit]);
+    const isPressed = running.disk?.isFull === true;
+    const hasRoom = (): boolean => (this.#parts.files.levelZeroTables?.() ?? 0) < crowdedTables;
+    await poll(running.runtime, { policy: retryPolicies.inProcess, signal }, hasRoom);
+    if (this.#unsavedBytes > 0) this.#save();
+    if (isPressed || this.#piles.bytes >= catchingUp.leastBytes) {
+      await this.#inTurn(async () => {
+        this.#piles.age();
+        await this.#compactAll(await this.#plan(isPressed), { ...running, signal, sliceBytes: catchingUp.sliceBytes });
+      });
+    }
+    await this.#saving;
+  }
+
   async workingBytes(): Promise<number> {
     const { files } = this.#parts;
     const { bytes: logBytes } = await files.logs();
@@ -109,6 +133,7 @@ export class SpaceReclaimer implements Space {
 
   /** Saves the piles for the next process. To be called after the last write. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     if (this.#unsavedBytes > 0) this.#save();
     await this.#saving;
   }
@@ -162,7 +187,7 @@ export class SpaceReclaimer implements Space {
     return planReclaim(placed, { databaseBytes: await this.#databaseBytes(), isPressed });
   }
 
-  async #compactAll(ranges: readonly Pick<Pile, 'first' | 'last'>[], options: ReclaimOptions): Promise<void> {
+  async #compactAll(ranges: readonly Pick<Pile, 'first' | 'last'>[], options: CompactOptions): Promise<void> {
     if (ranges.length === 0) return;
     const { clock, logger, timers } = options.runtime;
     const [startedAtMs, reclaimedBefore] = [clock.monotonicMs(), this.#reclaimedBytes];
@@ -185,15 +210,22 @@ export class SpaceReclaimer implements Space {
     });
   }
 
-  async #compactInSlices(first: Uint8Array, last: Uint8Array, options: ReclaimOptions): Promise<void> {
+  async #compactInSlices(first: Uint8Array, last: Uint8Array, options: CompactOptions): Promise<void> {
     const deletedKeys = this.#taken.flatMap((pile) => [pile.first, pile.last]);
     for (let start: Uint8Array | undefined = first; start !== undefined; ) {
       const from: Uint8Array = start;
-      const to = await findSliceEnd(from, last, sliceBytes, (low, high) => this.#sizeBetween(low, high));
+      const to = await findSliceEnd(from, last, options.sliceBytes ?? sliceBytes, (low, high) =>
+        this.#sizeBetween(low, high),
+      );
       const inside = deletedKeys.filter((key) => compareBytes(from, key) <= 0 && compareBytes(key, to) <= 0);
       const stride = Math.ceil(inside.length / markersPerSlice);
       const markers = [from, to, ...inside.filter((_, position) => position % stride === 0)];
-      await this.#step(options, () => this.#compactor.compact(from, to, markers, options.runtime.timers));
+      await this.#step(options, async () => {
+        await this.#compactor.compact(from, to, markers, options.runtime.timers);
+        // A range that takes longer than the process lives goes on behind this slice.
+        this.#taken = this.#taken.filter((pile) => compareBytes(pile.last, to) > 0);
+        if (!this.#isClosed) this.#save();
+      });
       this.#compactions += 1;
       start = compareBytes(to, last) < 0 ? to : undefined;
     }

@@ -58,6 +58,23 @@ export class RegionSweeper {
     if (!this.#isBusy) this.#arm(retryMs);
   }
 
+  /** Removes the entries that are due behind the mark `from`, beside the schedule. Ends at a refusal. */
+  async *sweepPages(
+    from: Uint8Array | undefined,
+  ): AsyncGenerator<{ readonly dueKeys: number; readonly last: Uint8Array }> {
+    if (!this.#isBusy && this.#schedule.nextMs > this.#steps.nowMs()) return;
+    for (let last = from; !this.#isClosed; ) {
+      const marks = (await this.#readMarks(last)) ?? [];
+      const nowMs = this.#steps.nowMs();
+      const keys = marks.flatMap(({ key, value }) =>
+        isMarkKey(key) && decodeMark(value) <= nowMs ? (userKeyOf(key) ?? []) : [],
+      );
+      last = marks.at(-1)?.key;
+      if (last === undefined || !(await this.#expire(keys))) return;
+      yield { dueKeys: keys.length, last };
+    }
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -132,7 +149,8 @@ export class RegionSweeper {
     if (opened.type === 'refused') return undefined;
     try {
       const { start: first, end } = rangeWithin(opened.value, entriesPrefix, entriesEnd);
-      return await this.#scanPastDamage(opened.value, after === undefined ? first : successorOf(after), end);
+      const start = after === undefined || compareKeys(after, first) < 0 ? first : successorOf(after);
+      return await this.#scanPastDamage(opened.value, start, end);
     } finally {
       await opened.value.close();
     }

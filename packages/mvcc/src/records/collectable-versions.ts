@@ -40,6 +40,8 @@ export interface CollectingPass {
   onLeft(): void;
   /** Hears of each key that has a pointer, or a version in the write family. */
   onFormerLayout(): void;
+  /** Is asked before each key whether the search ends there. */
+  endsBefore?(clusterKey: Uint8Array): boolean;
 }
 
 /** Passes the keys of a region that have versions which no reader from the safe point on can see. `from` is a key of the cluster in the region. */
@@ -59,7 +61,7 @@ export async function* findCollectable(
       const next = records.current && clusterKeyIn(records.current.key);
       if (next !== undefined && (clusterKey === undefined || compareKeys(next, clusterKey) < 0)) clusterKey = next;
     }
-    if (clusterKey === undefined) return;
+    if (clusterKey === undefined || pass.endsBefore?.(clusterKey) === true) return;
     const key = pooledUserKeyOf(clusterKey);
     const versions: FoundVersion[] = [];
     let head: Uint8Array | undefined;

@@ -88,6 +88,10 @@ export class MachineReplica {
     if (this.isReady) this.#machine.tick(leadership);
   }
 
+  async catchUp(leadership: MachineLeadership, signal: AbortSignal): Promise<void> {
+    if (this.isReady) await this.#machine.catchUp?.(leadership, signal);
+  }
+
   subscribe(payload: Uint8Array): ReplicaSubscription {
     assert(this.isReady, 'a machine is loaded before it is followed', { machine: this.kind.name });
     const subscription = new CutSubscription(this.#machine.subscribe(payload), (self) =>

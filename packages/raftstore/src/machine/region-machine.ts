@@ -111,6 +111,8 @@ export interface RegionMachine {
   read(payload: Uint8Array, leadership: MachineLeadership | undefined): Uint8Array;
   /** Some time has passed, about a base tick; `undefined` while the replica does not lead. */
   tick(leadership: MachineLeadership | undefined): void;
+  /** Does now what the next ticks of a leader would begin, and resolves when that is done. The signal ends the waiting. */
+  catchUp?(leadership: MachineLeadership, signal: AbortSignal): Promise<void>;
   /** Follows the machine from now on, or from the point of its history that the payload names. */
   subscribe(payload: Uint8Array): MachineSubscription;
   /** The replica goes, its data are about to be replaced, or its store ends: subscriptions end. Nothing follows. */

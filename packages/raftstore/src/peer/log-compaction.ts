@@ -19,6 +19,12 @@ export function compactBeforeSleep(peer: Replica): boolean {
 
 /** Proposes to compact the log as far as it can go, when that is worth a command. */
 export function proposeCompaction(peer: Replica): void {
+  const request = compactionCommandOf(peer, peer.storage.logBytes);
+  if (request !== undefined) handleCommand(peer, request, ignoreReply);
+}
+
+/** The command that compacts a leader's log of so many bytes, if one is worth it. */
+export function compactionCommandOf(peer: Replica, bytes: number): raft_cmdpb.RaftCmdRequest | undefined {
   const { meta, node, storage } = peer;
   const { config } = peer.context;
   const { progress } = node.status();
@@ -38,15 +44,14 @@ export function proposeCompaction(peer: Replica): void {
     members.push(logReader);
   }
   const catchUpIndex = followCatchingUp(peer, progress);
-  const log = { firstIndex: storage.firstIndex(), appliedIndex, bytes: storage.logBytes, members, catchUpIndex };
+  const log = { firstIndex: storage.firstIndex(), appliedIndex, bytes, members, catchUpIndex };
   const compactIndex = compactionIndexOf(log, config);
-  if (compactIndex === undefined) return;
+  if (compactIndex === undefined) return undefined;
   const compactTerm = storage.term(compactIndex);
-  if (typeof compactTerm !== 'number') return;
+  if (typeof compactTerm !== 'number') return undefined;
   const { CompactLog: cmdType } = raft_cmdpb.AdminCmdType;
   const target = { regionId: peer.regionId, peer: meta, regionEpoch: peer.region.regionEpoch };
-  const request = adminCommand(target, { cmdType, compactLog: { compactIndex, compactTerm } });
-  handleCommand(peer, request, ignoreReply);
+  return adminCommand(target, { cmdType, compactLog: { compactIndex, compactTerm } });
 }
 
 /** Schedules a compaction check for the next tick if the log is too long: more than the limit may be written in one interval. */

@@ -6,6 +6,7 @@
 //   scheduler/     the scheduler's database
 //   snapshots/     snapshots of regions
 //   SESSIONS       the leases of a process that has the directory alone; see `session-file.ts`
+//   UPKEEP         how far the periodic duties have come; see `upkeep-file.ts`
 //
 // The directories of earlier versions, whose marker is COORDINATION, are taken over when they are opened.
 import { existsSync } from 'node:fs';

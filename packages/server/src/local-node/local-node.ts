@@ -16,8 +16,11 @@ import { damageAdvice, nameDamage } from './damaged-directory.ts';
 import { openLocalDirectory } from './local-directory.ts';
 import { noAddress, openLocalScheduler } from './local-scheduler.ts';
 import { SessionFile } from './session-file.ts';
+import { ShortRuns } from './short-runs.ts';
+import { UpkeepFile } from './upkeep-file.ts';
 
 export { sessionFileName } from './session-file.ts';
+export { upkeepFileName } from './upkeep-file.ts';
 
 /** The options of a node inside this process. */
 export interface LocalNodeOptions {
@@ -28,6 +31,8 @@ export interface LocalNodeOptions {
   readonly storeConfig?: Partial<RaftStoreConfig>;
   /** Promises that no other process is served through this node, so that whatever is begun on it dies with this process. */
   readonly servesOnlyThisProcess?: boolean | undefined;
+  /** Promises that the caller gives its periodic duties to `shortRuns`. */
+  readonly catchesUp?: boolean | undefined;
 }
 
 /** What has died with the earlier processes that had a directory alone, and will die with this one. */
@@ -45,6 +50,8 @@ export interface LocalNode {
   readonly localStore: Required<LocalStoreCalls>;
   /** Set for a directory with `servesOnlyThisProcess`. */
   readonly predecessors?: Predecessors | undefined;
+  /** Set for a directory with `catchesUp`. */
+  readonly shortRuns?: ShortRuns | undefined;
   /** Makes the database the successor of those that a backup came from: its timestamps go on after `timestampMs`. */
   inherit?(timestampMs: number, formerClusterIds: readonly number[]): Promise<void>;
   close(): Promise<void>;
@@ -73,7 +80,7 @@ export async function openLocalNode(options: LocalNodeOptions): Promise<LocalNod
 }
 
 async function openParts(
-  { dataDirectory, machines, runtime, servesOnlyThisProcess, storeConfig = {} }: LocalNodeOptions,
+  { catchesUp, dataDirectory, machines, runtime, servesOnlyThisProcess, storeConfig = {} }: LocalNodeOptions,
   closing: (() => Promise<void>)[],
   close: () => Promise<void>,
 ): Promise<LocalNode> {
@@ -88,6 +95,9 @@ async function openParts(
     onOpen(sessions);
     predecessors = { sessions, isOfDeadProcess: (timestamp) => tickOf(timestamp) >= from && tickOf(timestamp) < until };
   }
+  const shortRuns =
+    path !== undefined && catchesUp === true ? new ShortRuns(await UpkeepFile.open(path), runtime) : undefined;
+  if (shortRuns !== undefined) onOpen(shortRuns);
   const schedulerClient = new LocalSchedulerClient(core, runtime.timers);
   closing.push(() => schedulerClient.close());
   const store = await openRaftStore({
@@ -110,6 +120,7 @@ async function openParts(
     schedulerClient,
     localStore: createLocalStore(store),
     predecessors,
+    shortRuns,
     inherit: (timestampMs, formerClusterIds) => core.inherit(timestampMs, { formerClusterIds, givenUpClusterIds: [] }),
     close() {
       isClosing ??= close();
