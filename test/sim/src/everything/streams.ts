@@ -131,18 +131,20 @@ async function reportBesideExpiry(scene: RushScene): Promise<void> {
 async function overruleReport(scene: RushScene): Promise<void> {
   const counters = countersOf(scene, 1);
   const limits = { timeoutMs: 1_200 };
-  const write = oneOf<(key: string) => Promise<unknown>>(scene.random, [
+  const ways: ((key: string) => Promise<unknown>)[] = [
     (key) => counters.put(key, 0, limits),
     (key) => scene.databaseOf(1).transaction(async (tx) => tx.in(counters).put(key, 0), limits),
-  ]);
-  const crowd = () => Promise.all(Array.from({ length: 10 }, (_, at) => scene.write(() => write(`b new ${at}`))));
-  await beside(scene, [], rushKeys, async () => {
-    const ending = count(scene, () => Promise.all([crowd(), scene.timers.sleep(1_400)]), 2);
-    const failure = await ending.catch((error: Error) => error);
-    assert(failure instanceof Error, 'no serializable transaction commits over a write into its range');
-    if (!failure.message.includes('db.snapshot()')) throw failure;
-    return 0;
-  });
+  ];
+  for (const write of ways) {
+    const crowd = () => Promise.all(Array.from({ length: 10 }, (_, at) => scene.write(() => write(`b new ${at}`))));
+    await beside(scene, [], rushKeys, async () => {
+      const ending = count(scene, () => Promise.all([crowd(), scene.timers.sleep(1_400)]), 2);
+      const failure = await ending.catch((error: Error) => error);
+      assert(failure instanceof Error, 'no serializable transaction commits over a write into its range');
+      if (!failure.message.includes('db.snapshot()')) throw failure;
+      return 0;
+    });
+  }
 }
 
 /** The closure's client runs no timer for longer than a claim's lease. */
@@ -163,7 +165,7 @@ function compute(scene: RushScene): Promise<void> {
 
 function lockMany(scene: RushScene): Promise<void> {
   const keys = rushKeys.flatMap((key) => [1, 2, 3, 4].map((at) => `${key}${at}`));
-  const lock = oneOf<(counters: Counters) => Promise<(number | undefined)[]>>(scene.random, [
+  const ways: ((counters: Counters) => Promise<(number | undefined)[]>)[] = [
     (counters) => counters.getManyForUpdate(keys),
     (counters) => Promise.all(keys.map((key) => counters.getForUpdate(key))),
     async (counters) => {
@@ -172,8 +174,8 @@ function lockMany(scene: RushScene): Promise<void> {
       for (const key of keys) counts.push(await counters.getForUpdate(key));
       return counts;
     },
-  ]);
-  const charge = async (counters: Counters): Promise<number> => {
+  ];
+  const charge = async (counters: Counters, lock: (typeof ways)[number]): Promise<number> => {
     const counts = await lock(counters);
     if (String(await counters.getMany(keys)) !== String(counts))
       throw new ViolationError('the snapshot differs from the values that were locked');
@@ -186,7 +188,11 @@ function lockMany(scene: RushScene): Promise<void> {
       (_scene, caller) =>
         writes.increment(scene, caller, [key]),
   );
-  return beside(scene, kinds, keys, () => contend(scene, 'snapshot', charge, 2));
+  return beside(scene, kinds, keys, async () => {
+    let added = 0;
+    for (const lock of ways) added += await contend(scene, 'snapshot', (counters) => charge(counters, lock), 2);
+    return added;
+  });
 }
 
 /** The transaction adds to two counters, or to none. */
