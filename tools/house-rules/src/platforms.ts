@@ -21,6 +21,7 @@ const restrictions: readonly Restriction[] = [
       'packages/engine/src/log/node-log-disk.ts',
       'packages/engine/src/log/segment-work.ts',
       'packages/raftstore/src/snapshot/node-snapshot-directory.ts',
+      'packages/server/src/local-node/upkeep-file.ts',
       'apps/cli/src/whole-file.ts',
     ],
   },
