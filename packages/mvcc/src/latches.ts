@@ -18,11 +18,11 @@ export interface HeldKeys {
   release(): void;
 }
 
-/** Invariant: no queue is empty, its first claim holds the key, and any two claims have the same order in all queues. */
-type Queues = TransientMap<string, Claim[]>;
+/** Invariant: no queue is empty, its first request holds the key, and any two requests have the same order in all queues. */
+type Queues = TransientMap<string, LatchRequest[]>;
 
 /** A request's position in the wait queue of each of its keys. */
-class Claim implements HeldKeys {
+class LatchRequest implements HeldKeys {
   readonly names: string[] = [];
   /** The keys of the first `names`. */
   readonly keys: Uint8Array[] = [];
@@ -72,7 +72,7 @@ class Claim implements HeldKeys {
         continue;
       }
       queue.shift();
-      const next = queue[0] as Claim;
+      const next = queue[0] as LatchRequest;
       next.behind -= 1;
       if (next.behind === 0) next.proceed?.(next);
     }
@@ -88,24 +88,24 @@ export class Latches {
 
   /** The keys once no earlier request holds any of them: at once where that is so already. */
   acquire(keys: readonly Uint8Array[]): HeldKeys | Promise<HeldKeys> {
-    const claim = new Claim(this.#queues);
+    const request = new LatchRequest(this.#queues);
     for (const key of keys) {
       const name = keyText(key);
       const queue = this.#queues.get(name);
       // The request names this key twice.
-      if (queue?.at(-1) === claim) continue;
-      claim.names.push(name);
-      claim.keys.push(key);
+      if (queue?.at(-1) === request) continue;
+      request.names.push(name);
+      request.keys.push(key);
       if (queue === undefined) {
-        this.#queues.set(name, [claim]);
+        this.#queues.set(name, [request]);
       } else {
-        claim.behind += 1;
-        queue.push(claim);
+        request.behind += 1;
+        queue.push(request);
       }
     }
-    if (claim.behind === 0) return claim;
+    if (request.behind === 0) return request;
     return new Promise((resolve) => {
-      claim.proceed = resolve;
+      request.proceed = resolve;
     });
   }
 
@@ -121,7 +121,7 @@ export class Latches {
 
   /** The requests that are first in any queue. */
   firsts(): HeldKeys[] {
-    return [...new Set(this.#queues.values().map((queue) => queue[0] as Claim))];
+    return [...new Set(this.#queues.values().map((queue) => queue[0] as LatchRequest))];
   }
 
   /** Resolves once those who hold keys now have released them. */
