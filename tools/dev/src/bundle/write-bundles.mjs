@@ -46,7 +46,10 @@ export async function writeBundles({ entries, folder, addressOf, quick = [], lea
   const fromRoot = (module) => relative(root, module).split(sep).join('/');
   const merged = await withMergedChunks(files, metafile, { quick: quick.map(fromRoot), lean: lean.map(fromRoot) });
   for (const [name, text] of merged)
-    writeFileSync(join(folder, name), asAscii(withGatheredImports(withOwnBuffer(withClassNames(withoutDocComments(text))))));
+    writeFileSync(
+      join(folder, name),
+      asAscii(withGatheredImports(withOwnBuffer(withClassNames(withoutDocComments(text))))),
+    );
   for (const [name, text] of [...lateLoaders, tracedLibraries]) writeFileSync(join(folder, name), text);
   writeLicences(folder, [metafile], root);
 }
