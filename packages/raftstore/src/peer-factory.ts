@@ -145,7 +145,6 @@ function raftConfig(
     withholdRemovals: true,
     handOverWithoutQuorum: true,
     yieldPreVotes: true,
-    thriftyReads: true,
     asyncStorageWrites: true,
     batchAppends: true,
   };
