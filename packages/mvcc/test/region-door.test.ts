@@ -101,6 +101,17 @@ describe.each([
   });
 });
 
+test('the figures count the claims that are held, and not those that wait', async () => {
+  const store = createTwoRegions(bound).lead();
+  await claim(store, {});
+  const waiting = claim(store, { claimId: 2, waitMs: 10_000 });
+  expect(store.figures().heldClaims).toBe(1);
+  await claim(store, { releases: true });
+  expect((await waiting).isHeld).toBe(true);
+  await claim(store, { claimId: 2, releases: true });
+  expect(store.figures().heldClaims).toBe(0);
+});
+
 test('a look for locks behind the region is refused', async () => {
   const request = kvrpcpb.ScanLocksRequest.create({ context: left, startKey: user, maxVersion: late, limit: 1 });
   expect((await createTwoRegions(bound).lead().scanLocks(request)).regionError?.keyNotInRegion).toBeDefined();

@@ -269,6 +269,10 @@ test('a user keeps writers only from keys that the user may write', async () => 
   expect(await claim({ writtenKeys: [bytes('prices/a')] })).toBe(denied);
   expect(await claim({ readKeys: [bytes('prices/a')] })).toBe(denied);
   expect(await claim({ ranges: [range('prices')] })).toBe(denied);
+  // Clients ask in this way, so that a permitted transaction is never refused.
+  const prices = { writtenKeys: [bytes('prices/a')], readKeys: [bytes('prices/a')], ranges: [range('prices')] };
+  expect(await claim({ ...prices, claimId: 2, omitsForbidden: true, busyMs: 60_000 })).toBe(0);
+  await root.transactions.transaction((tx) => tx.getForUpdate('prices/a', { waitMs: 0 }));
   const count = () =>
     alice.transactions.transaction(
       async (tx) => {
