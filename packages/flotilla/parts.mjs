@@ -9,7 +9,7 @@ export const home = dirname(fileURLToPath(import.meta.url));
 
 /** Names of entries that are not those of their packages. */
 const entryNames = { 'test-harness': 'test' };
-/** Packages without an entry. What users may import of them is exported by other entries, so the rest is free to change. */
+/** Packages without an entry. What users may import of them is exported by other entries. */
 const internalPackages = ['txn-format', 'mvcc', 'txn-client', 'collection', 'queue', 'archive', 'embedded'];
 /** The programs that are libraries too, and so have entries. */
 const importedPrograms = ['storage-node'];
@@ -71,6 +71,7 @@ export function derivedFields(parts, at) {
     const isLibrary = directory.includes(join('packages', name)) && !internalPackages.includes(name);
     const hasEntries = isLibrary || importedPrograms.includes(name);
     for (const [subpath, { default: file }] of Object.entries(hasEntries ? manifest.exports : {})) {
+      if (subpath.startsWith('./internal')) continue;
       const entry = `./${entryNames[name] ?? name}${subpath.slice(1)}`;
       entries[entry] = target(`${name}/${file.slice(2, -3)}`);
     }

@@ -3,7 +3,7 @@ import type { ArchiveCalls } from '@flotilla/archive/calls';
 import type { BackupSource, Pair, RegionHashReport, StoreReport } from '@flotilla/client';
 import type { flotillapb } from '@flotilla/protocol';
 import type { OperatorClient, RegionWithLeader } from '@flotilla/scheduler-client';
-import type { IndexingClient, WholeQueueCalls } from '@flotilla/transaction';
+import type { QueueCalls, TransactionClient } from '@flotilla/transaction/internal';
 import type { RecordLimits } from './load/record-line.ts';
 
 /** A range of keys; an empty `end` is the end of all keys. */
@@ -63,7 +63,7 @@ export type ReadKeys = 'raw' | 'collections' | { readonly collection: string };
 /** The data of a cluster or of a data directory: the raw keys, and the way to the others. */
 export interface DataAccess extends KeyAccess {
   /** Transactions over any keys, and collections; connected when first asked for. */
-  transactions(): Promise<IndexingClient<Uint8Array> & WholeQueueCalls>;
+  transactions(): Promise<TransactionClient<Uint8Array> & QueueCalls>;
 }
 
 /** A cluster as the commands see it: its data, the scheduler and the stores' own reports. */

@@ -1,8 +1,9 @@
 import type { ClusterRecords } from '@flotilla/archive';
-import { createRawClient, type WholeRawClient } from '@flotilla/client';
+import { createRawClient } from '@flotilla/client';
+import type { RawClient } from '@flotilla/client/internal';
 import type { ClusterReach } from '@flotilla/client/routing';
 import type { OperatorClient, RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
-import type { IndexingClient, WholeQueueCalls } from '@flotilla/transaction';
+import type { QueueCalls, TransactionClient } from '@flotilla/transaction/internal';
 import type { ClusterConnection } from './cluster-connection.ts';
 import { CommandError } from './command-context.ts';
 import { exitCode } from './exit-code.ts';
@@ -31,8 +32,8 @@ export function connectionOver(
   const clientParts = { ...reach, config: { requestTimeoutMs: timeoutMs } };
   const client = createRawClient({ ...clientParts, prefersFrames: true });
   // Many writes at once travel best over the streams of gRPC, and a cut is taken with streams.
-  let bulk: WholeRawClient | undefined;
-  const bulkClient = (): WholeRawClient => {
+  let bulk: RawClient | undefined;
+  const bulkClient = (): RawClient => {
     bulk ??= createRawClient(clientParts);
     return bulk;
   };
@@ -43,7 +44,7 @@ export function connectionOver(
     administration ??= connectOperators(signal);
     return administration;
   };
-  let transactions: (IndexingClient<Uint8Array> & WholeQueueCalls) | undefined;
+  let transactions: (TransactionClient<Uint8Array> & QueueCalls) | undefined;
   let records: ClusterRecords | undefined;
   return {
     ...rawAccess(schedulerClient.clusterId, client, bulkClient),

@@ -1,8 +1,9 @@
-import { defaultRawClientConfig, type WholeRawClient } from '@flotilla/client';
+import { defaultRawClientConfig } from '@flotilla/client';
+import type { RawClient } from '@flotilla/client/internal';
 import type { KeyAccess } from './cluster-connection.ts';
 
 /** The raw keys behind the calls that commands make. `bulkClient` takes many writes at once. */
-export function rawAccess(clusterId: number, client: WholeRawClient, bulkClient: () => WholeRawClient): KeyAccess {
+export function rawAccess(clusterId: number, client: RawClient, bulkClient: () => RawClient): KeyAccess {
   const { maxKeyBytes, maxValueBytes } = defaultRawClientConfig;
   return {
     clusterId,

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import { hostname } from 'node:os';
-import { answerCommandLine, exitCode, logStopRequest, ProgramOutput, stopOnRequest } from '@flotilla/program';
+import { answerCommandLine, exitCode, stopOnRequest } from '@flotilla/program';
+import { logStopRequest, ProgramOutput } from '@flotilla/program/internal';
 import { createSystemRuntime } from '@flotilla/runtime';
 import type { DiscoveryAppConfig } from './config.ts';
 import { startDiscovery } from './discovery-process.ts';

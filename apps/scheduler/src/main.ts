@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module';
-import { answerCommandLine, exitCode, logStopRequest, ProgramOutput, stopOnRequest } from '@flotilla/program';
+import { answerCommandLine, exitCode, stopOnRequest } from '@flotilla/program';
+import { logStopRequest, ProgramOutput } from '@flotilla/program/internal';
 import { createSystemRuntime, type Logger } from '@flotilla/runtime';
 import { routeGrpcLogs } from '@flotilla/server';
 import type { SchedulerAppConfig } from './config.ts';

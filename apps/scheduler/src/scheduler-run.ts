@@ -2,7 +2,8 @@ import { join } from 'node:path';
 import { createMachineClient } from '@flotilla/client';
 import { followAccess, machineRange } from '@flotilla/coordination/machine';
 import { type Engine, isDirectoryLocked } from '@flotilla/engine';
-import { insecureWarning, RunRecord, trustedSitesOf } from '@flotilla/program';
+import { insecureWarning, trustedSitesOf } from '@flotilla/program';
+import { RunRecord } from '@flotilla/program/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { hostOf } from '@flotilla/runtime';
 import {
@@ -24,7 +25,6 @@ import {
   type GrpcServerOptions,
   RememberedMembers,
   registerLinkMetrics,
-  registerLogMetrics,
   registerRenewalCount,
   renewMember,
   resolveServerConfig,
@@ -36,6 +36,7 @@ import {
   startHttpServer,
   watchLinks,
 } from '@flotilla/server';
+import { registerLogMetrics } from '@flotilla/server/internal/log-metrics';
 import type { SchedulerAppConfig } from './config.ts';
 import { openDataDirectory, runRecordName } from './data-directory.ts';
 import { MemberDamage, whenDamaged } from './member-damage.ts';

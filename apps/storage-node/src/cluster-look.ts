@@ -1,4 +1,5 @@
-import { createRawClient, type RawClient } from '@flotilla/client';
+import { createRawClient } from '@flotilla/client';
+import type { RawClient } from '@flotilla/client/internal';
 import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import {
   type AskedStore,

@@ -1,13 +1,6 @@
 import { readFileSync } from 'node:fs';
-import {
-  type CommandLine,
-  logStopRequest,
-  OptionsError,
-  ProgramOutput,
-  portOf,
-  readCommandLine,
-  stopOnRequest,
-} from '@flotilla/program';
+import { type CommandLine, OptionsError, portOf, readCommandLine, stopOnRequest } from '@flotilla/program';
+import { logStopRequest, ProgramOutput } from '@flotilla/program/internal';
 import { createSystemRuntime } from '@flotilla/runtime';
 import { routeGrpcLogs } from '@flotilla/server';
 import { CommanderError } from 'commander';

@@ -1,7 +1,8 @@
 import type { EngineReader } from '@flotilla/engine';
 import { isDirectoryLocked } from '@flotilla/engine';
 import type { RaftStore } from '@flotilla/raftstore';
-import { Closing, type Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
+import { Closing } from '@flotilla/runtime/internal';
 import type { AskedStore } from '@flotilla/scheduler-client';
 import { AccessList } from '@flotilla/security';
 import {

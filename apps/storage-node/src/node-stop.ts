@@ -1,5 +1,6 @@
 import type { RaftStore } from '@flotilla/raftstore';
-import type { Closing, Deadline, Runtime, TimerHandle } from '@flotilla/runtime';
+import type { Deadline, Runtime, TimerHandle } from '@flotilla/runtime';
+import type { Closing } from '@flotilla/runtime/internal';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';
 import { handOver, type NodeDuties } from './hand-over.ts';

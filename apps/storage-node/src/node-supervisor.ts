@@ -1,15 +1,9 @@
 import { insecureWarning, portOf } from '@flotilla/program';
-import {
-  type CloseOptions,
-  type Closing,
-  closeOptionCheck,
-  type Runtime,
-  SingleClose,
-  untilAborted,
-  withSharedBeat,
-} from '@flotilla/runtime';
+import { type CloseOptions, type Runtime, untilAborted, withSharedBeat } from '@flotilla/runtime';
+import { type Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
 import { CertificateFiles } from '@flotilla/security';
-import { registerLogMetrics, registerProcessMetrics, watchLinks } from '@flotilla/server';
+import { registerProcessMetrics, watchLinks } from '@flotilla/server';
+import { registerLogMetrics } from '@flotilla/server/internal/log-metrics';
 import { Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';

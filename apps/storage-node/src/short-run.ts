@@ -2,7 +2,8 @@
 // duties pass to the nodes that stay.
 import type { ArchiveKeeper } from '@flotilla/archive/keeper';
 import type { RaftStore } from '@flotilla/raftstore';
-import { type Closing, Deadline, poll, type Runtime, retryPolicies } from '@flotilla/runtime';
+import { Deadline, poll, type Runtime, retryPolicies } from '@flotilla/runtime';
+import type { Closing } from '@flotilla/runtime/internal';
 import { repeatVersionCollection, type VersionCollectionOptions } from '@flotilla/transaction';
 import type { CleanupStack } from './cleanup-stack.ts';
 

@@ -3,7 +3,6 @@ export { type ArchiveLimits, defaultArchiveLimits } from './archive-limits.ts';
 export type { KnownArchive } from './archive-record.ts';
 export { BackupError, type BackupErrorCode } from './backup-error.ts';
 export { type DatabasePlace, type Opening, type PlaceContent, prepareOpening } from './claim/opening.ts';
-export { directoryIdOf } from './directory-id.ts';
 export { ArchiveKey } from './format/archive-key.ts';
 export {
   type BackupStream,

@@ -47,15 +47,11 @@ export {
   type MachineStream,
   type MachineStreamOptions,
 } from './machine-client.ts';
-export {
-  createRawClient,
-  type RawClient,
-  type RawClientOptions,
-  type WholeRawClient,
-} from './raw-client.ts';
+export { createRawClient, type RawClientOptions } from './raw-client.ts';
 export type { BatchOptions, RawCallOptions } from './raw-options.ts';
 export type { ScanOptions } from './raw-scan.ts';
 export type { RegionHashReport } from './region-hash.ts';
+export type { RawClient, WholeRawClient } from './released.ts';
 export type { Pair, ScanRange } from './scan-range.ts';
 export type { AttemptOutcome, OpenCommands, StoreChannels, StoreStream, StreamEvent } from './store-channels.ts';
 export type { StoreReport } from './store-report.ts';

@@ -59,6 +59,12 @@ export interface RawClient {
   putMany(pairs: Items<Pair>, options?: BatchOptions): Promise<number>;
   /** Deletes keys as `putMany` puts pairs. */
   deleteMany(keys: Items<Uint8Array>, options?: BatchOptions): Promise<number>;
+  /**
+   * Deletes the keys of a range, batch by batch, and resolves with their number. It needs the permissions to read and to write the whole
+   * range. The deletion is not atomic: a key that is put meanwhile may stay or go, and after a failure a part of the range is left, which
+   * another call deletes. When the signal aborts, the batches under way are finished, so `onProgress` hears of every deleted key.
+   */
+  deleteRange(range: DeletedRange, options?: DeleteRangeOptions): Promise<number>;
   /** The status of every store, or for one that does not answer the reason. */
   storeReports(options?: CallOptions): Promise<readonly StoreReport[]>;
   /** One store's hash of a region. `compute` makes every replica compute it anew, and must be sent to the region's leader. */
@@ -69,26 +75,16 @@ export interface RawClient {
   close(): Promise<void>;
 }
 
-/** A raw client with the calls that were added after programs could implement `RawClient` themselves. */
-export interface WholeRawClient extends RawClient {
-  /**
-   * Deletes the keys of a range, batch by batch, and resolves with their number. It needs the permissions to read and to write the whole
-   * range. The deletion is not atomic: a key that is put meanwhile may stay or go, and after a failure a part of the range is left, which
-   * another call deletes. When the signal aborts, the batches under way are finished, so `onProgress` hears of every deleted key.
-   */
-  deleteRange(range: DeletedRange, options?: DeleteRangeOptions): Promise<number>;
-}
-
 /**
  * A client of the cluster that `schedulerClient` knows.
  *
  * @throws {RawClientConfigError} with code `invalidConfig`.
  */
-export function createRawClient(options: RawClientOptions): WholeRawClient {
+export function createRawClient(options: RawClientOptions): RawClient {
   return new RoutingRawClient(options);
 }
 
-class RoutingRawClient implements WholeRawClient {
+class RoutingRawClient implements RawClient {
   readonly #config: RawClientConfig;
   readonly #space: KeySpace;
   readonly #routing: Routing;

@@ -168,7 +168,8 @@ type SchemaOptions<Value, Keys, Input> =
       readonly keys?: Keys;
     };
 
-interface FirstOverloads {
+/** The overloads that the compiler tries first. */
+export interface FirstOverloads {
   <Value = unknown>(
     name: string,
     options?: { readonly values?: Values<Value>; readonly updateSchema?: ValueSchema<Value>; readonly keys?: 'text' },
@@ -208,7 +209,7 @@ interface TupleSchemaOverloads {
 }
 
 /** The compiler reports a mistake against the last overload. */
-interface LastOverload {
+export interface LastOverload {
   // biome-ignore lint/style/useShorthandFunctionType: it is one overload among others
   <Value, Keys extends keyof KeyTypes = 'text', Input = Value>(
     name: string,
@@ -217,7 +218,4 @@ interface LastOverload {
 }
 
 /** Makes a collection, with the types that its options say. */
-export interface WholeCollectionFactory extends FirstOverloads, LastOverload {}
-
-/** A `WholeCollectionFactory` that also takes a schema together with the type of a tuple key. */
 export interface TypedCollectionFactory extends FirstOverloads, TupleSchemaOverloads, LastOverload {}

@@ -28,11 +28,11 @@ export const joinTransaction: unique symbol = Symbol('joinTransaction');
 
 /** What `tx.in` takes besides a collection. `Calls` are what `tx.in` then gives. */
 export interface Joinable<Calls> {
-  [joinTransaction](tx: WholeTransaction<unknown>): Calls;
+  [joinTransaction](tx: DatabaseTransaction<unknown>): Calls;
 }
 
 /** The snapshot that a client gives out. */
-export class WholeSnapshot<Data> extends ViewReader<Data> implements Snapshot<Data> {
+export class DatabaseSnapshot<Data> extends ViewReader<Data> implements Snapshot<Data> {
   readonly #home: Home;
 
   constructor(home: Home, ...view: ConstructorParameters<typeof ViewReader<Data>>) {
@@ -46,7 +46,7 @@ export class WholeSnapshot<Data> extends ViewReader<Data> implements Snapshot<Da
 }
 
 /** The transaction that a client gives out. */
-export class WholeTransaction<Data> extends ClientTransaction<Data> implements CollectionCalls {
+export class DatabaseTransaction<Data> extends ClientTransaction<Data> implements CollectionCalls {
   readonly #home: Home;
   readonly #time: () => CallTime;
   readonly #runtime: Runtime;

@@ -14,20 +14,13 @@ export type {
   IndexedCollection,
   TypedCollectionFactory,
   Values,
-  WholeCollectionFactory,
 } from './collection-calls.ts';
 export type { CollectionDependencies } from './collection-dependencies.ts';
-export {
-  type CollectionCalls,
-  joinTransaction,
-  type Snapshot,
-  WholeSnapshot,
-  WholeTransaction,
-} from './collection-readers.ts';
+export { type CollectionCalls, joinTransaction, type Snapshot } from './collection-readers.ts';
 export { CollectionView, TransactionCollection } from './collection-view.ts';
 export type { BatchWrite, Condition } from './entries/batch-write.ts';
 export type { Home } from './entries/collection-home.ts';
-export { type CollectionOptions, CollectionShape, type WholeCollectionOptions } from './entries/collection-shape.ts';
+export { CollectionShape } from './entries/collection-shape.ts';
 export { ConditionError } from './entries/condition-error.ts';
 export type { Entry } from './entries/entry.ts';
 export { listCollections, listIndexedCollections } from './entries/entry-ranges.ts';
@@ -47,14 +40,12 @@ export type {
   IndexField,
   IndexFieldInfo,
   IndexInfo,
-  IndexOptions,
   IndexPart,
   IndexPath,
   IndexProgress,
   IndexRange,
   IndexScan,
   IndexValue,
-  WholeIndexOptions,
   WholeIndexRange,
   WholeIndexScan,
   WholeIndexValue,
@@ -72,10 +63,19 @@ export type {
   MigrationProgress,
   MigrationResult,
   MigrationStep,
-  MigrationSteps,
-  WholeMigrationSteps,
 } from './migration/migration-calls.ts';
 export { type TakeBackOptions, takeBackStep } from './migration/step-take-back.ts';
+export {
+  type CollectionOptions,
+  type IndexOptions,
+  type MigrationSteps,
+  type WholeCollectionFactory,
+  type WholeCollectionOptions,
+  type WholeIndexOptions,
+  type WholeMigrationSteps,
+  WholeSnapshot,
+  WholeTransaction,
+} from './released.ts';
 export type { RewriteOptions, RewriteResult } from './rewrite.ts';
 export { RoutedCollection } from './routed-collection.ts';
 export { structuredText } from './values/structured-value.ts';
@@ -83,5 +83,4 @@ export { decodeTuple, encodeTuple, type TupleKey } from './values/tuple-key.ts';
 export { bytesOfText, type ValueCodec } from './values/value-codec.ts';
 export type { InputOf, OutputOf, ValueSchema } from './values/value-schema.ts';
 export { ChangeFeeds } from './watch/change-feed.ts';
-export { hearRetries } from './watch/collection-watch.ts';
 export type { Change, ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';

@@ -39,7 +39,7 @@ import type { UpdatePlace } from './entries/update-lines.ts';
 import { formatVersion, looksLikeVersion, parseVersion } from './entries/version.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
 import { expiryOfWrite, expiryOptions, withExpiry } from './entries/write-expiry.ts';
-import type { Index, IndexCheck, IndexInfo, IndexWorkOptions, WholeIndexOptions } from './indexes/index-calls.ts';
+import type { Index, IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions } from './indexes/index-calls.ts';
 import { checkIndex } from './indexes/index-check.ts';
 import { createIndex, dropIndex, listIndexes } from './indexes/index-management.ts';
 import { IndexView } from './indexes/index-view.ts';
@@ -289,8 +289,8 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     }
   }
 
-  createIndex(name: string, options: WholeIndexOptions<Value>): Promise<IndexInfo> {
-    return createIndex(this.#deps, this.#shape, name, options as WholeIndexOptions);
+  createIndex(name: string, options: IndexOptions<Value>): Promise<IndexInfo> {
+    return createIndex(this.#deps, this.#shape, name, options as IndexOptions);
   }
 
   dropIndex(name: string, options?: Options): Promise<boolean> {

@@ -116,7 +116,6 @@ export {
 } from './embedded/embedded-coordination.ts';
 export { MachineBackend, type MachineBackendOptions } from './embedded/machine-backend.ts';
 export type { MachineCallKind, MachineCallOptions, MachineChannel } from './embedded/machine-channel.ts';
-export { revokeFormerSessions, type SessionList } from './embedded/session-list.ts';
 export { openEtcdBackend } from './etcd/etcd-backend.ts';
 export type { EtcdBackendOptions, EtcdLocation, EtcdTls } from './etcd/etcd-options.ts';
 export { type LocalNode, type LocalNodeOptions, openLocalNode } from './local-node.ts';

@@ -29,7 +29,7 @@ import {
   silentLogger,
   syncDirectory,
 } from '@flotilla/runtime';
-import { sessionFileName, upkeepFileName } from '@flotilla/server/local-node';
+import { sessionFileName, upkeepFileName } from '@flotilla/server/internal';
 import { openLocalDatabase } from './local-database.ts';
 import { noteUnusedCopy, unusedCopyIn } from './unused-copy.ts';
 

@@ -1,4 +1,5 @@
-import type { CloseWaits, Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
+import type { CloseWaits } from '@flotilla/runtime/internal';
 import { type CollectionFactory, TransactionError } from '@flotilla/transaction';
 
 /** What an adapter needs of a database. */

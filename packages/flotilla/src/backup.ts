@@ -5,8 +5,8 @@ import {
   CancelledError,
   ClosedError,
   InvalidArgumentError,
-  type WholeRawClient,
 } from '@flotilla/client';
+import type { RawClient } from '@flotilla/client/internal';
 import { isStream, optionCheck, writeWholeFile } from '@flotilla/runtime';
 import { OperatorClient } from '@flotilla/scheduler-client';
 import { type ClusterAccess, linkedRuntime } from './cluster-access.ts';
@@ -24,7 +24,7 @@ export interface BackupOptions {
 /** The database that is backed up. `closed` aborts when it closes. */
 export interface BackedUpDatabase {
   readonly cluster: ClusterAccess;
-  readonly client: WholeRawClient;
+  readonly client: RawClient;
   readonly closed: AbortSignal;
 }
 

@@ -1,8 +1,10 @@
 import { createRawClient, resolveRawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRoutes, prepareRoutes } from '@flotilla/client/routing';
-import { coordinatorOver, type SessionList } from '@flotilla/coordination';
-import { CloseWaits } from '@flotilla/runtime';
-import { createTransactionClient, type TransactionClient } from '@flotilla/transaction';
+import { coordinatorOver } from '@flotilla/coordination';
+import type { SessionList } from '@flotilla/coordination/internal';
+import { CloseWaits } from '@flotilla/runtime/internal';
+import { createTransactionClient } from '@flotilla/transaction';
+import type { TransactionClient } from '@flotilla/transaction/internal';
 import { Database, type DatabaseParts } from './database.ts';
 
 /** What differs between the databases of `connect` and `open`. */

@@ -1,4 +1,5 @@
-import type { BackupSize, WholeRawClient } from '@flotilla/client';
+import type { BackupSize } from '@flotilla/client';
+import type { RawClient } from '@flotilla/client/internal';
 import type {
   ConfigCenter,
   CallOptions as CoordinationCall,
@@ -8,22 +9,12 @@ import type {
   ServiceRegistry,
 } from '@flotilla/coordination';
 import { prefixEnd } from '@flotilla/region';
-import {
-  type CloseOptions,
-  type CloseWaits,
-  type Closing,
-  closeOptionCheck,
-  optionCheck,
-  rangeFlawOf,
-  SingleClose,
-  utf8BytesOf,
-  utf8TextOf,
-} from '@flotilla/runtime';
+import { type CloseOptions, optionCheck, rangeFlawOf, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
+import { type CloseWaits, type Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
 import type {
   BeginOptions,
   CollectionCallOptions,
   DataOf,
-  IndexingClient,
   MigrateOptions,
   MigrationResult,
   Snapshot,
@@ -33,12 +24,15 @@ import type {
   TransactionEncoding,
   TransactionOptions,
   TypedCollectionFactory,
-  WholeCollectionCalls,
-  WholeCollectionOptions,
-  WholeMigrationSteps,
-  WholeQueueCalls,
-  WholeQueueFactory,
 } from '@flotilla/transaction';
+import type {
+  CollectionOptions,
+  JoinCalls,
+  MigrationSteps,
+  QueueCalls,
+  QueueFactory,
+  TransactionClient,
+} from '@flotilla/transaction/internal';
 import { closeWaitsOf } from './adapted-database.ts';
 import { type BackupOptions, backUp } from './backup.ts';
 import type { ClusterAccess } from './cluster-access.ts';
@@ -97,7 +91,7 @@ const releasing = { reserveMs: 900, leastMs: 500 };
 const cleaningUp = { reserveMs: 700, leastMs: 200 };
 
 /** Keys and values as they are stored, whatever the keys are given as. */
-export interface ByteView extends Pick<IndexingClient<Uint8Array>, 'transaction' | 'begin' | 'snapshot'> {
+export interface ByteView extends Pick<TransactionClient<Uint8Array>, 'transaction' | 'begin' | 'snapshot'> {
   /** The value of a key; `undefined` when there is none. */
   get(key: TextOrBytes, options?: CallOptions): Promise<Uint8Array | undefined>;
   /** Pairs in the order of their keys' bytes. */
@@ -106,13 +100,13 @@ export interface ByteView extends Pick<IndexingClient<Uint8Array>, 'transaction'
 
 /** The components behind a `Database`. */
 export interface DatabaseParts {
-  readonly client: WholeRawClient;
+  readonly client: RawClient;
   /** Creates the coordinator over the same data. Called on first use. */
   readonly coordinate: () => Coordinator;
   /** Makes a client of transactions over the same cluster; called when one with this encoding is first asked for. */
   readonly transact: <Encoding extends TransactionEncoding>(
     encoding: Encoding,
-  ) => IndexingClient<DataOf<Encoding>> & WholeQueueCalls;
+  ) => TransactionClient<DataOf<Encoding>> & QueueCalls;
   readonly cluster: ClusterAccess;
   /** The metrics of the store in Prometheus's text format, where no node serves them. */
   readonly storeMetrics?: ((signal: AbortSignal) => Promise<string>) | undefined;
@@ -143,7 +137,7 @@ export class Database implements AsyncDisposable {
    *
    * @throws {TransactionError} with code `invalidArgument` for a name that has not 1 to 128 characters, or an unknown option.
    */
-  readonly collection = ((name: string, options?: WholeCollectionOptions) => {
+  readonly collection = ((name: string, options?: CollectionOptions) => {
     return this.#transact().collection(name, options as undefined);
   }) as TypedCollectionFactory;
   /**
@@ -151,13 +145,13 @@ export class Database implements AsyncDisposable {
    *
    * @throws {TransactionError} with code `invalidArgument` for a name that has not 1 to 122 characters, or an unknown option.
    */
-  readonly queue = ((name: string, options?: undefined) => this.#transact().queue(name, options)) as WholeQueueFactory;
+  readonly queue = ((name: string, options?: undefined) => this.#transact().queue(name, options)) as QueueFactory;
   readonly #parts: DatabaseParts;
   readonly #closing = new AbortController();
   readonly #singleClose: SingleClose;
   #coordinator: Coordinator | undefined;
-  #textTransactions: (IndexingClient<string> & WholeQueueCalls) | undefined;
-  #byteTransactions: IndexingClient<Uint8Array> | undefined;
+  #textTransactions: (TransactionClient<string> & QueueCalls) | undefined;
+  #byteTransactions: TransactionClient<Uint8Array> | undefined;
 
   /** For `open` and `connect`. */
   constructor(parts: DatabaseParts) {
@@ -218,14 +212,14 @@ export class Database implements AsyncDisposable {
    * Transactions have keys of their own, apart from those of `put` and `get`; keys and values come back as text, and from `bytes.transaction` as bytes.
    */
   transaction<Result>(
-    body: (tx: TransactionBody<string> & WholeCollectionCalls) => Promise<Result>,
+    body: (tx: TransactionBody<string> & JoinCalls) => Promise<Result>,
     options?: TransactionOptions,
   ): Promise<Result> {
     return this.#transact().transaction(body, options);
   }
 
   /** Begins a transaction that is committed by hand; with `await using` it is rolled back unless it was. */
-  begin(options?: BeginOptions): Promise<Transaction<string> & WholeCollectionCalls> {
+  begin(options?: BeginOptions): Promise<Transaction<string> & JoinCalls> {
     return this.#transact().begin(options);
   }
 
@@ -250,7 +244,7 @@ export class Database implements AsyncDisposable {
    *
    * @throws {TransactionError} with code `outdated` if the data have a later step than all of these that is not `compatible`; or what a step has thrown.
    */
-  migrate(steps: WholeMigrationSteps, options?: MigrateOptions): Promise<MigrationResult> {
+  migrate(steps: MigrationSteps, options?: MigrateOptions): Promise<MigrationResult> {
     return this.#transact().migrate(steps, options);
   }
 
@@ -333,12 +327,12 @@ export class Database implements AsyncDisposable {
     return this.close();
   }
 
-  #transact(): IndexingClient<string> & WholeQueueCalls {
+  #transact(): TransactionClient<string> & QueueCalls {
     this.#textTransactions ??= this.#closedIfLate(this.#parts.transact('text'));
     return this.#textTransactions;
   }
 
-  #transactBytes(): IndexingClient<Uint8Array> {
+  #transactBytes(): TransactionClient<Uint8Array> {
     this.#byteTransactions ??= this.#closedIfLate(this.#parts.transact('bytes'));
     return this.#byteTransactions;
   }

@@ -1,4 +1,5 @@
-import { type CloseOptions, Closing, closeOptionCheck } from '@flotilla/runtime';
+import type { CloseOptions } from '@flotilla/runtime';
+import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
 import type { BatchWrite, KeyCollection } from '@flotilla/transaction';
 import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { type AdaptedDatabase, checkDatabase, closeWaitsOf } from './adapted-database.ts';

@@ -1,12 +1,12 @@
 import { CancelledError, ClosedError, DeadlineExceededError } from '@flotilla/client';
 import { Deadline, optionCheck, type Runtime, untilAborted } from '@flotilla/runtime';
 import { registerQueueMetrics } from '@flotilla/server/metrics';
-import type { WholeQueueCalls } from '@flotilla/transaction';
+import type { QueueCalls } from '@flotilla/transaction/internal';
 import { Registry } from 'prom-client';
 
 /** The database whose metrics are read. `closed` aborts when it closes. */
 export interface MeasuredDatabase {
-  readonly queues: WholeQueueCalls;
+  readonly queues: QueueCalls;
   readonly storeMetrics: ((signal: AbortSignal) => Promise<string>) | undefined;
   readonly runtime: Runtime;
   readonly timeoutMs: number | undefined;

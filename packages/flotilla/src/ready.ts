@@ -3,9 +3,9 @@ import {
   ClosedError,
   DeadlineExceededError,
   InvalidArgumentError,
-  type RawClient,
   UnavailableError,
 } from '@flotilla/client';
+import type { RawClient } from '@flotilla/client/internal';
 import { metapb } from '@flotilla/protocol';
 import { Deadline, optionCheck, poll, retryPolicies, untilAborted } from '@flotilla/runtime';
 import {

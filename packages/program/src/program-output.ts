@@ -1,4 +1,5 @@
-import { type Logger, StandardLog } from '@flotilla/runtime';
+import type { Logger } from '@flotilla/runtime';
+import { StandardLog } from '@flotilla/runtime/internal';
 import { createProgramLogger, isPrettyLog, type LogOptions, showsColour } from './program-logger.ts';
 
 /**

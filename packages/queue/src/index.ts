@@ -2,7 +2,6 @@ export { queueCollectionPrefix } from '@flotilla/txn-format';
 export { PermanentError } from './job-errors.ts';
 export { QueueActivity } from './queue-activity.ts';
 export type {
-  FailedJob,
   FailedRange,
   Job,
   JobError,
@@ -13,10 +12,7 @@ export type {
   JobStateName,
   ListedJob,
   NewJob,
-  Queue,
-  QueueCalls,
   QueueCounts,
-  QueueFactory,
   QueueSurvey,
   QueueWorker,
   Rate,
@@ -24,12 +20,18 @@ export type {
   Schedule,
   ScheduleTimes,
   TransactionQueue,
-  WholeFailedJob,
-  WholeQueue,
-  WholeQueueCalls,
-  WholeQueueFactory,
   WorkOptions,
 } from './queue-calls.ts';
 export type { QueueDependencies, QueueOptions } from './queue-store.ts';
 export { type SurveyedQueue, surveyQueues } from './queue-survey.ts';
+export type {
+  FailedJob,
+  Queue,
+  QueueCalls,
+  QueueFactory,
+  WholeFailedJob,
+  WholeQueue,
+  WholeQueueCalls,
+  WholeQueueFactory,
+} from './released.ts';
 export { StoredQueue } from './stored-queue.ts';

@@ -1,4 +1,5 @@
-import { type Collection, hearRetries, versionBehind } from '@flotilla/collection';
+import { type Collection, versionBehind } from '@flotilla/collection';
+import { hearRetries } from '@flotilla/collection/internal';
 import type { TimerHandle } from '@flotilla/runtime';
 import { type JobOffer, offerOf } from './job-offer.ts';
 import { QueueClock } from './queue-clock.ts';

@@ -14,6 +14,7 @@ import { bundleOf } from './held-bundles.ts';
 import { type DueJob, type DueRecord, jobsIn } from './job-bundles.ts';
 import { type FoundFailed, type FoundHeld, findJobs, heldJobs } from './job-finder.ts';
 import type {
+  FailedJob,
   FailedRange,
   JobError,
   JobInfo,
@@ -21,7 +22,6 @@ import type {
   JobRange,
   JobStateName,
   ListedJob,
-  WholeFailedJob,
 } from './queue-calls.ts';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
@@ -78,7 +78,7 @@ export class JobReader<Value> {
     };
   }
 
-  async failed(range?: FailedRange): Promise<WholeFailedJob<Value>[]> {
+  async failed(range?: FailedRange): Promise<FailedJob<Value>[]> {
     checkRange('failed', range, failedOptions);
     const { after, limit = limits.defaultListedJobs, signal, timeoutMs } = range ?? {};
     const afterId = after === undefined ? '' : checkedId(after);

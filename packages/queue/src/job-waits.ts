@@ -1,7 +1,7 @@
 // Waiting for jobs to end. A watch of the queue's records would bring every job of a busy queue to the caller, so a wait looks now and then.
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '@flotilla/collection';
 import { TransactionError } from '@flotilla/txn-client';
-import type { DrainOptions, JobInfo, WholeQueue } from './queue-calls.ts';
+import type { DrainOptions, JobInfo, Queue } from './queue-calls.ts';
 import type { QueueStore } from './queue-store.ts';
 
 type Time = Pick<QueueStore<unknown>, 'clock' | 'runtime'>;
@@ -9,9 +9,9 @@ type Time = Pick<QueueStore<unknown>, 'clock' | 'runtime'>;
 /** The pause between two looks is a tenth of the time waited so far, within these bounds. */
 const pauseMs = { least: 10, most: 1_000 };
 
-/** See `WholeQueue.drained`. */
+/** See `Queue.drained`. */
 export async function awaitDrained(
-  queue: Pick<WholeQueue, 'counts' | 'name'>,
+  queue: Pick<Queue, 'counts' | 'name'>,
   time: Time,
   options: DrainOptions = {},
 ): Promise<void> {
@@ -26,9 +26,9 @@ export async function awaitDrained(
   });
 }
 
-/** See `WholeQueue.ended`. */
+/** See `Queue.ended`. */
 export async function awaitEnd<Value>(
-  queue: WholeQueue<Value>,
+  queue: Queue<Value>,
   time: Time,
   id: string,
   options: CollectionCallOptions = {},

@@ -1,14 +1,6 @@
 import { type CollectionCallOptions, callOptions, checkOptions, shown } from '@flotilla/collection';
-import {
-  assert,
-  Closing,
-  type GiveUpReason,
-  InvariantError,
-  keepProcessAlive,
-  nextTurn,
-  pauseAfter,
-  type TimerHandle,
-} from '@flotilla/runtime';
+import { assert, InvariantError, keepProcessAlive, nextTurn, pauseAfter, type TimerHandle } from '@flotilla/runtime';
+import { Closing, type GiveUpReason } from '@flotilla/runtime/internal';
 import { TransactionError } from '@flotilla/txn-client';
 import { HandlerContext } from './handler-context.ts';
 import { type ClockReading, type JobOffer, localMsBefore } from './job-offer.ts';

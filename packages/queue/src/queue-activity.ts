@@ -1,4 +1,5 @@
-import { type CloseOptions, type CloseWaits, type Closing, defaultCloseMs, type GiveUpReason } from '@flotilla/runtime';
+import type { CloseOptions } from '@flotilla/runtime';
+import { type CloseWaits, type Closing, defaultCloseMs, type GiveUpReason } from '@flotilla/runtime/internal';
 import { TransactionError } from '@flotilla/txn-client';
 import type { QueueWorker } from './queue-calls.ts';
 import { limits } from './queue-limits.ts';

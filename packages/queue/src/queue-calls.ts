@@ -58,12 +58,8 @@ export interface FailedJob<Value> {
   readonly attempts: number;
   /** The message of the last attempt's error. */
   readonly error: string;
-  readonly failedAt: Date;
-}
-
-/** A failed job with all that is kept of its error. */
-export interface WholeFailedJob<Value> extends FailedJob<Value> {
   readonly lastError: JobError;
+  readonly failedAt: Date;
 }
 
 /** The states of the jobs that a queue holds. */
@@ -202,7 +198,7 @@ export interface Queue<Value = unknown, Input = Value> {
   /** Adds all jobs or none, and resolves with their ids. */
   addMany(jobs: readonly NewJob<Input>[], options?: CollectionCallOptions): Promise<string[]>;
   /** Starts a worker. A job is done when `handler` resolves. @throws {TransactionError} with code `invalidArgument` or `closed`. */
-  work(handler: (job: Job<Value>) => unknown, options?: WorkOptions<Value>): QueueWorker;
+  work(handler: (job: RunningJob<Value>) => unknown, options?: WorkOptions<Value>): QueueWorker;
   counts(options?: CollectionCallOptions): Promise<QueueCounts>;
   /** The jobs that have used up their attempts, in the order of their ids. */
   failed(range?: FailedRange): Promise<FailedJob<Value>[]>;
@@ -210,18 +206,6 @@ export interface Queue<Value = unknown, Input = Value> {
   retry(id: string, options?: CollectionCallOptions): Promise<boolean>;
   /** Removes a waiting, delayed or failed job, and resolves with whether there was one. An active job stays, but loses its replacement. */
   remove(id: string, options?: CollectionCallOptions): Promise<boolean>;
-}
-
-/** What `drained` waits for. Without `timeoutMs` it waits for as long as that takes. */
-export interface DrainOptions extends CollectionCallOptions {
-  /** Does not wait for the jobs that are not due yet, among which are those that pause before another attempt. */
-  readonly ignoreDelayed?: boolean | undefined;
-}
-
-/** A queue with all its calls, as a database gives it. */
-export interface WholeQueue<Value = unknown, Input = Value> extends Queue<Value, Input> {
-  work(handler: (job: RunningJob<Value>) => unknown, options?: WorkOptions<Value>): QueueWorker;
-  failed(range?: FailedRange): Promise<WholeFailedJob<Value>[]>;
   /** The counts, with the age of the oldest waiting job. */
   survey(options?: CollectionCallOptions): Promise<QueueSurvey>;
   /** The job with this id; `undefined` if the queue neither has nor remembers it. */
@@ -238,6 +222,12 @@ export interface WholeQueue<Value = unknown, Input = Value> extends Queue<Value,
   schedules(options?: CollectionCallOptions): Promise<Schedule<Value>[]>;
   /** Deletes a schedule, and resolves with whether there was one. The jobs that it has added stay. */
   unschedule(name: string, options?: CollectionCallOptions): Promise<boolean>;
+}
+
+/** What `drained` waits for. Without `timeoutMs` it waits for as long as that takes. */
+export interface DrainOptions extends CollectionCallOptions {
+  /** Does not wait for the jobs that are not due yet, among which are those that pause before another attempt. */
+  readonly ignoreDelayed?: boolean | undefined;
 }
 
 /** A queue in one transaction. */
@@ -264,22 +254,6 @@ export interface QueueFactory {
   <Value>(name: string, options: { readonly values: ValueSchema<Value> }): Queue<Value>;
 }
 
-/** Makes a queue with all its calls, and with the types that its options say. */
-export interface WholeQueueFactory {
-  <Value = unknown>(name: string, options?: { readonly values?: Values<Value> }): WholeQueue<Value>;
-  (name: string, options: { readonly values: 'text' }): WholeQueue<string>;
-  (name: string, options: { readonly values: 'bytes' }): WholeQueue<Uint8Array>;
-  <Schema extends ValueSchema>(
-    name: string,
-    options: { readonly values?: Values<OutputOf<Schema>>; readonly schema: Schema },
-  ): WholeQueue<OutputOf<Schema>, InputOf<Schema>>;
-  <Schema extends ValueSchema>(
-    name: string,
-    options: { readonly values: Schema },
-  ): WholeQueue<OutputOf<Schema>, InputOf<Schema>>;
-  <Value>(name: string, options: { readonly values: ValueSchema<Value> }): WholeQueue<Value>;
-}
-
 /** What a client does with queues. */
 export interface QueueCalls {
   /** A named queue of jobs. This makes no call. @throws {TransactionError} with code `invalidArgument`. */
@@ -288,9 +262,4 @@ export interface QueueCalls {
   queues(options?: CollectionCallOptions): Promise<string[]>;
   /** Ends the work of queues while the client still takes calls, as `close` does first; `undefined` if nothing is under way. */
   closeQueues(options?: CloseOptions): Promise<void> | undefined;
-}
-
-/** What a client does with queues that have all their calls. */
-export interface WholeQueueCalls extends QueueCalls {
-  readonly queue: WholeQueueFactory;
 }

@@ -1,4 +1,5 @@
-import type { Collection, CollectionShape, TransactionCollection, WholeTransaction } from '@flotilla/collection';
+import type { Collection, CollectionShape, TransactionCollection } from '@flotilla/collection';
+import type { DatabaseTransaction } from '@flotilla/collection/internal';
 import { durationOf, ticksIn, timeOf } from '@flotilla/txn-format';
 import { type DueJob, type DueRecord, isBundle, isSoundBundle, isSoundDue, jobsIn, runsOf } from './job-bundles.ts';
 import type { JobError } from './queue-calls.ts';
@@ -56,13 +57,13 @@ export class QueueEdit {
   /** Set by a worker, which hears of each record that it cannot read, and goes on as if the record were not there. A call fails instead. */
   onUnreadable: ((error: Error) => void) | undefined;
   readonly #collections: QueueCollections;
-  readonly #tx: WholeTransaction<unknown>;
+  readonly #tx: DatabaseTransaction<unknown>;
   readonly #tally = new Tally();
   #lastStep: (() => Promise<void>) | undefined;
   /** The jobs for `due/`, which are written together so that they can share bundles. */
   readonly #arrivals: DueJob[] = [];
 
-  constructor(collections: QueueCollections, tx: WholeTransaction<unknown>, now?: bigint) {
+  constructor(collections: QueueCollections, tx: DatabaseTransaction<unknown>, now?: bigint) {
     this.records = tx.in(collections.records);
     this.values = tx.in(collections.values);
     tx.beforeCommit(this.#finish);

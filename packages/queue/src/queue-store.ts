@@ -1,18 +1,8 @@
-import type {
-  Collection,
-  CollectionDependencies,
-  WholeCollectionFactory,
-  WholeTransaction,
-} from '@flotilla/collection';
-import {
-  type CollectionCallOptions,
-  CollectionShape,
-  checkOptions,
-  invalid,
-  shown,
-  type WholeCollectionOptions,
-} from '@flotilla/collection';
-import { type CloseOptions, CloseWaits, Closing, type Runtime, utf8TextOf } from '@flotilla/runtime';
+import type { Collection, CollectionDependencies, WholeCollectionFactory } from '@flotilla/collection';
+import { type CollectionCallOptions, CollectionShape, checkOptions, invalid, shown } from '@flotilla/collection';
+import type { CollectionOptions, DatabaseTransaction } from '@flotilla/collection/internal';
+import { type CloseOptions, type Runtime, utf8TextOf } from '@flotilla/runtime';
+import { CloseWaits, Closing } from '@flotilla/runtime/internal';
 import { type RetryPermit, type TimestampSource, TransactionError, weightOf } from '@flotilla/txn-client';
 import { queueCollectionPrefix, storedValue } from '@flotilla/txn-format';
 import type { JobOffer } from './job-offer.ts';
@@ -25,7 +15,7 @@ import { limits } from './queue-limits.ts';
 import { prefixOf } from './queue-records.ts';
 
 /** How the values of a queue's jobs are given and returned. The choice is the program's, and is not stored. */
-export type QueueOptions = Omit<WholeCollectionOptions, 'keys' | 'updateSchema'>;
+export type QueueOptions = Omit<CollectionOptions, 'keys' | 'updateSchema'>;
 
 type EditOptions = CollectionCallOptions & { readonly attempts?: number };
 
@@ -46,7 +36,7 @@ export interface QueueDependencies
   readonly timeoutMs: number;
   readonly collection: WholeCollectionFactory;
   readonly transact: <Result>(
-    body: (tx: WholeTransaction<unknown>) => Promise<Result>,
+    body: (tx: DatabaseTransaction<unknown>) => Promise<Result>,
     options: EditOptions,
     weight?: number,
   ) => Promise<Result>;
@@ -124,7 +114,7 @@ export class QueueStore<Value> implements QueueCollections {
     leaseKey: (edit: QueueEdit) => string,
     steps: (edit: QueueEdit) => Promise<Result>,
   ): Promise<Result> {
-    const run = (tx: WholeTransaction<unknown>): Promise<Result> => {
+    const run = (tx: DatabaseTransaction<unknown>): Promise<Result> => {
       const edit = new QueueEdit(this, tx, offer.commit);
       const key = this.shape.storedKey(prefixOf.due + offer.record.place);
       tx.presume(key, { key, value: storedValue(offer.text, undefined), commitTs: offer.commit });

@@ -6,8 +6,8 @@ import {
   joinTransaction,
   type CollectionCallOptions as Options,
   shown,
-  type WholeTransaction,
 } from '@flotilla/collection';
+import type { DatabaseTransaction } from '@flotilla/collection/internal';
 import { TransactionError } from '@flotilla/txn-client';
 import { AddBatcher } from './add-batcher.ts';
 import { type CheckedJob, checkedId, checkedJob, jobOptions } from './checked-job.ts';
@@ -20,12 +20,14 @@ import { LeasingWorker } from './leasing-worker.ts';
 import type { QueueActivity } from './queue-activity.ts';
 import type {
   DrainOptions,
+  FailedJob,
   FailedRange,
   JobInfo,
   JobList,
   JobOptions,
   JobRange,
   NewJob,
+  Queue,
   QueueCounts,
   QueueSurvey,
   QueueWorker,
@@ -33,8 +35,6 @@ import type {
   Schedule,
   ScheduleTimes,
   TransactionQueue,
-  WholeFailedJob,
-  WholeQueue,
   WorkOptions,
 } from './queue-calls.ts';
 import { countJobs, surveyJobs } from './queue-counts.ts';
@@ -52,7 +52,7 @@ const known = {
 const joined = new WeakMap<object, Map<string, JobAdditions>>();
 
 /** A queue whose calls are transactions over its collection. */
-export class StoredQueue<Value> implements WholeQueue<Value> {
+export class StoredQueue<Value> implements Queue<Value> {
   readonly name: string;
   readonly #store: QueueStore<Value>;
   readonly #reader: JobReader<Value>;
@@ -132,7 +132,7 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
     return this.#reader.list(range);
   }
 
-  failed(range?: FailedRange): Promise<WholeFailedJob<Value>[]> {
+  failed(range?: FailedRange): Promise<FailedJob<Value>[]> {
     return this.#reader.failed(range);
   }
 
@@ -170,7 +170,7 @@ export class StoredQueue<Value> implements WholeQueue<Value> {
     return this.#store.call((edit) => deleteSchedule(edit, name), options);
   }
 
-  [joinTransaction](tx: WholeTransaction<unknown>): TransactionQueue<Value> {
+  [joinTransaction](tx: DatabaseTransaction<unknown>): TransactionQueue<Value> {
     // This refuses a queue of another database, which may have the same name as one of the transaction's.
     tx.in(this.#store.records);
     const byName = joined.get(tx) ?? new Map<string, JobAdditions>();

@@ -45,6 +45,7 @@ export { openRaftStore } from './open-raft-store.ts';
 export type { OpenRaftStoreOptions, RaftStore, SplitOrder, StoreHealth } from './raft-store.ts';
 export { dataDamaged } from './region-error.ts';
 export { RegionSnapshotError, type RegionSnapshotErrorCode } from './region-snapshot.ts';
+export { storeFeatures } from './released.ts';
 export type { ReplicaView, ReplicaViewOutcome } from './replica-view.ts';
 export {
   MemorySnapshotDirectory,
@@ -58,6 +59,6 @@ export { SnapshotError, type SnapshotErrorCode } from './snapshot/snapshot-error
 export type { SnapshotReceiver } from './snapshot/snapshot-receiver.ts';
 export { RaftStoreError, type RaftStoreErrorCode } from './store-error.ts';
 export type { ConsistencyOutcome, RaftStoreHandle } from './store-handle.ts';
-export { type DirectoryFormat, storeFeatures } from './store-version.ts';
+export type { DirectoryFormat } from './store-version.ts';
 export type { Transport, TransportOutcome } from './transport.ts';
 export { gapsBetween } from './unowned-data.ts';

@@ -16,9 +16,6 @@ export interface DirectoryFormat {
   mark(format: number): Promise<void>;
 }
 
-/** The flags of a store whose directory has the latest format. @deprecated Use `versionFieldsOf` of `@flotilla/scheduler-client`. */
-export const storeFeatures = { hasCollections: true, hasIndexes: true, hasHistoryFamily: true } as const;
-
 const latestFormat = directoryFormatOf(currentVersion);
 
 /**

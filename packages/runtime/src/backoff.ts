@@ -15,12 +15,3 @@ export function backoffMs(failures: number, bounds: BackoffBounds, random?: Rand
   const fullMs = Math.min(bounds.backoffInitialMs * 2 ** doublings, bounds.backoffMaxMs);
   return random === undefined ? fullMs : fullMs * (1 - random.fraction() / 2);
 }
-
-/** @deprecated Use {@link backoffMs}, which differs only in the names of its bounds. */
-export function retryPauseMs(
-  failures: number,
-  { retryInitialMs, retryMaxMs }: { readonly retryInitialMs: number; readonly retryMaxMs: number },
-  random: Random,
-): number {
-  return backoffMs(failures, { backoffInitialMs: retryInitialMs, backoffMaxMs: retryMaxMs }, random);
-}

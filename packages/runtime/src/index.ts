@@ -1,5 +1,5 @@
 export { assert, InvariantError, unreachable } from './assert.ts';
-export { type BackoffBounds, backoffMs, retryPauseMs } from './backoff.ts';
+export { type BackoffBounds, backoffMs } from './backoff.ts';
 export { ByteRing } from './byte-ring.ts';
 export type { CertificatePlace, CertificateSet, Certificates, PeerCertificates, TlsLimits } from './certificates.ts';
 export {
@@ -10,15 +10,7 @@ export {
   writeCheckedFile,
 } from './checked-file.ts';
 export { type Clock, processClock, systemClock } from './clock.ts';
-export { CloseWaits, type GiveUpReason } from './close-waits.ts';
-export {
-  type CloseOptions,
-  Closing,
-  type ClosingStep,
-  closeOptionCheck,
-  defaultCloseMs,
-  SingleClose,
-} from './closing.ts';
+export type { CloseOptions } from './closing.ts';
 export { ConfigError, type ConfigRules, checkConfig, wholeNumberViolations } from './config.ts';
 export { Deadline, type DeadlineEnd, type DeadlineErrors, type DeadlineLimits } from './deadline.ts';
 export { DeadlineQueue, type QueuedDeadline } from './deadline-queue.ts';
@@ -36,7 +28,7 @@ export { firstWhere } from './first-where.ts';
 export { CodedError, FlotillaError } from './flotilla-error.ts';
 export { fnv32, fnv32OfText } from './fnv-hash.ts';
 export { hostOf, isDialable, isLoopback, portOf } from './host-port.ts';
-export { type AskConnection, type DownLink, directWay, type LinkSocket, type Links, type Way } from './links.ts';
+export { type DownLink, directWay, type LinkSocket, type Links, type Way } from './links.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';
 export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-logger.ts';
 export { notLoadedError } from './not-loaded-error.ts';
@@ -48,6 +40,7 @@ export { createPinoLogger, type LogDestination, type PinoLoggerOptions } from '.
 export type { Random } from './random.ts';
 export { rangeFlawOf } from './range-flaw.ts';
 export { realNextTick } from './real-timers.ts';
+export { retryPauseMs } from './released.ts';
 export { type Look, pauseAfter, poll, type RepeatPlan, type RetryPlan, repeat, retry, retryPolicies } from './retry.ts';
 export { runBounded } from './run-bounded.ts';
 export type { Runtime } from './runtime.ts';
@@ -58,7 +51,6 @@ export { silentLogger } from './silent-logger.ts';
 export { SimulatedClock } from './simulated-clock.ts';
 export { type SimulatedRuntime, SimulatedWorld } from './simulated-world.ts';
 export { sleepOn } from './sleep.ts';
-export { StandardLog } from './standard-log.ts';
 export { createSystemRuntime, type SystemRuntimeOptions } from './system-runtime.ts';
 export { createSystemTimers } from './system-timers.ts';
 export { ThreadClock } from './thread-clock.ts';

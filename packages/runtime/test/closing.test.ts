@@ -1,6 +1,7 @@
 import { getEventListeners } from 'node:events';
 import { expect, it } from 'vitest';
-import { CloseWaits, Closing, closeOptionCheck, SimulatedWorld, SingleClose } from '../src/index.ts';
+import { SimulatedWorld } from '../src/index.ts';
+import { CloseWaits, Closing, closeOptionCheck, SingleClose } from '../src/internal.ts';
 
 const never = new Promise<void>(() => {});
 

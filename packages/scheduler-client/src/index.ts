@@ -154,4 +154,3 @@ export {
 export { ClusterVersionTracker, UnsupportedFeatureError } from './version/cluster-version-tracker.ts';
 export { featureRefusal, type LaggingStores, laggingStores } from './version/lagging-stores.ts';
 export { withConfirmedVersion, withLaterVersions } from './version/recorded-version.ts';
-export { type VersionStatus, versionHoldersText, versionStatusOf } from './version/version-status.ts';

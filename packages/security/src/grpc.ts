@@ -1,3 +1,3 @@
 export { clusterChannelOptions, openClient } from './cluster-channel.ts';
-export { createGrpcClient, pingOverGrpc } from './grpc-client.ts';
+export { createGrpcClient } from './grpc-client.ts';
 export { type CallFailure, callOnce, type SingleCallOptions, type SingleMethod } from './single-call.ts';

@@ -53,7 +53,6 @@ export {
 } from './http-server.ts';
 export { registerCallMetrics } from './metrics/call-metrics.ts';
 export { registerLinkMetrics } from './metrics/link-metrics.ts';
-export { registerLogMetrics } from './metrics/log-metrics.ts';
 export { registerProcessMetrics } from './metrics/process-metrics.ts';
 export {
   createSchedulerMetrics,

@@ -143,16 +143,12 @@ export {
 } from '@flotilla/txn-format';
 export { type KeyPlaces, type KeySearchOptions, searchKey } from './key-search.ts';
 export { unknownTimeText } from './past-snapshot.ts';
-export {
-  createTransactionClient,
-  type IndexingClient,
-  type TransactionClient,
-  type WholeTransactionClient,
-} from './transaction-client.ts';
 export type {
-  SnapshotOptions,
-  TransactionClientOptions,
-  TransactionOptions,
+  IndexingClient,
+  TransactionClient,
   WholeCollectionCalls,
-} from './transaction-runner.ts';
+  WholeTransactionClient,
+} from './released.ts';
+export { createTransactionClient } from './transaction-client.ts';
+export type { SnapshotOptions, TransactionClientOptions, TransactionOptions } from './transaction-runner.ts';
 export { repeatVersionCollection, type VersionCollectionOptions } from './version-collection.ts';

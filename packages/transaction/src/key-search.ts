@@ -1,5 +1,5 @@
 import { isReservedKey } from '@flotilla/region';
-import type { WholeTransactionClient } from './transaction-client.ts';
+import type { WholeTransactionClient } from './released.ts';
 
 /** Where a key exists. */
 export interface KeyPlaces {

@@ -1,16 +1,13 @@
 import type {
   CollectionCallOptions,
   CollectionDependencies,
-  CollectionFactory,
   MigrateOptions,
   MigrationCalls,
   MigrationResult,
   TypedCollectionFactory,
-  WholeMigrationSteps,
 } from '@flotilla/collection';
 import {
   ChangeFeeds,
-  type CollectionCalls,
   CollectionShape,
   IndexKeeper,
   listCollections,
@@ -19,13 +16,15 @@ import {
   RoutedCollection,
   type Snapshot,
   UpdateLines,
-  type WholeCollectionOptions,
 } from '@flotilla/collection';
-import type { QueueDependencies, QueueOptions, WholeQueueCalls, WholeQueueFactory } from '@flotilla/queue';
+import type { CollectionOptions, MigrationSteps } from '@flotilla/collection/internal';
+import type { QueueDependencies, QueueOptions } from '@flotilla/queue';
 import { QueueActivity, queueCollectionPrefix, StoredQueue } from '@flotilla/queue';
-import { type CloseOptions, Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime';
+import type { QueueCalls, QueueFactory } from '@flotilla/queue/internal';
+import type { CloseOptions } from '@flotilla/runtime';
+import { Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import type { ReadView, Transaction, TransactionBody } from '@flotilla/txn-client';
+import type { Transaction, TransactionBody } from '@flotilla/txn-client';
 import {
   type BeginOptions,
   codecOf,
@@ -38,33 +37,39 @@ import {
   toTransactionError,
 } from '@flotilla/txn-client';
 import {
+  type JoinCalls,
   type RunPlan,
   type SnapshotOptions,
   type TransactionClientOptions,
   type TransactionOptions,
   TransactionRunner,
   transactionWeight,
-  type WholeCollectionCalls,
 } from './transaction-runner.ts';
 
 /** The longest that one update, or one round of a worker, keeps others of the client waiting. */
 const maxHoldMs = 1_000;
 
 /** Transactions over any keys of a cluster. Every call rejects with a `TransactionError` of a stable `code`. */
-export interface TransactionClient<Data> {
+export interface TransactionClient<Data> extends MigrationCalls {
   /**
    * Runs `body` and commits its writes, all of them or none; resolves with the result of `body`. After a `conflict` or a `deadlock`, `body`
    * runs again with a new snapshot, so that its other effects, such as sending a mail, may happen several times. An error that `body`
    * throws rolls the transaction back and reaches the caller unchanged.
    */
   transaction<Result>(
-    body: (tx: TransactionBody<Data>) => Promise<Result>,
+    body: (tx: TransactionBody<Data> & JoinCalls) => Promise<Result>,
     options?: TransactionOptions,
   ): Promise<Result>;
   /** Begins a transaction that the caller commits or rolls back. Nothing runs it again. */
-  begin(options?: BeginOptions): Promise<Transaction<Data>>;
+  begin(options?: BeginOptions): Promise<Transaction<Data> & JoinCalls>;
   /** A view of the cluster as it is now, or was. A view blocks nobody, never conflicts, and need not be closed. */
-  snapshot(options?: SnapshotOptions): Promise<ReadView<Data>>;
+  snapshot(options?: SnapshotOptions): Promise<Snapshot<Data>>;
+  /** A named set of keys. This makes no call. @throws {TransactionError} with code `invalidArgument`. */
+  readonly collection: TypedCollectionFactory;
+  /** The names of the collections that hold keys, in ascending order. */
+  collections(options?: CollectionCallOptions): Promise<string[]>;
+  /** The names of the collections that have or had an index, whether or not they hold keys. */
+  indexedCollections(options?: CollectionCallOptions): Promise<string[]>;
   /**
    * Forgets versions that are older than `lifetimeMs`, unless a live transaction may read them. Storage nodes do so by themselves.
    * The call waits up to an hour for each region; `signal` ends it earlier.
@@ -74,32 +79,6 @@ export interface TransactionClient<Data> {
   close(options?: CloseOptions): Promise<void>;
 }
 
-/** A `TransactionClient` with collections. */
-export interface WholeTransactionClient<Data> extends TransactionClient<Data> {
-  transaction<Result>(
-    body: (tx: TransactionBody<Data> & CollectionCalls) => Promise<Result>,
-    options?: TransactionOptions,
-  ): Promise<Result>;
-  begin(options?: BeginOptions): Promise<Transaction<Data> & CollectionCalls>;
-  snapshot(options?: SnapshotOptions): Promise<Snapshot<Data>>;
-  /** A named set of keys. This makes no call. @throws {TransactionError} with code `invalidArgument`. */
-  readonly collection: CollectionFactory;
-  /** The names of the collections that hold keys, in ascending order. */
-  collections(options?: CollectionCallOptions): Promise<string[]>;
-}
-
-/** What `createTransactionClient` makes: a client whose collections have indexes and take codecs, and whose transactions reach queues. */
-export interface IndexingClient<Data> extends WholeTransactionClient<Data>, MigrationCalls {
-  transaction<Result>(
-    body: (tx: TransactionBody<Data> & WholeCollectionCalls) => Promise<Result>,
-    options?: TransactionOptions,
-  ): Promise<Result>;
-  begin(options?: BeginOptions): Promise<Transaction<Data> & WholeCollectionCalls>;
-  readonly collection: TypedCollectionFactory;
-  /** The names of the collections that have or had an index, whether or not they hold keys. */
-  indexedCollections(options?: CollectionCallOptions): Promise<string[]>;
-}
-
 /**
  * A client whose keys and values come back as `encoding` says, as bytes unless given; they can be given as text or as bytes.
  *
@@ -107,7 +86,7 @@ export interface IndexingClient<Data> extends WholeTransactionClient<Data>, Migr
  */
 export function createTransactionClient<Encoding extends TransactionEncoding = 'bytes'>(
   options: TransactionClientOptions & { readonly encoding?: Encoding | undefined },
-): IndexingClient<DataOf<Encoding>> & WholeQueueCalls {
+): TransactionClient<DataOf<Encoding>> & QueueCalls {
   return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
@@ -115,12 +94,12 @@ const checkCloseOptions = closeOptionCheck('close');
 
 const ofProgram: RunPlan = { weight: transactionWeight, isOfProgram: true };
 
-class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, WholeQueueCalls {
-  readonly collection = ((name: string, options?: WholeCollectionOptions) => {
+class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCalls {
+  readonly collection = ((name: string, options?: CollectionOptions) => {
     return new RoutedCollection(new CollectionShape(name, options), this.#entries);
   }) as TypedCollectionFactory;
   readonly queue = ((name: string, options?: QueueOptions) =>
-    new StoredQueue(name, options, this.#queues)) as WholeQueueFactory;
+    new StoredQueue(name, options, this.#queues)) as QueueFactory;
   readonly #entries: CollectionDependencies;
   readonly #queues: QueueDependencies;
   readonly #transactions: TransactionRunner<Data>;
@@ -180,7 +159,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
     return listCollections(this.#entries, options);
   }
 
-  migrate(steps: WholeMigrationSteps, options?: MigrateOptions): Promise<MigrationResult> {
+  migrate(steps: MigrationSteps, options?: MigrateOptions): Promise<MigrationResult> {
     return migrate(this.#entries, steps, options);
   }
 
@@ -189,13 +168,13 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
   }
 
   transaction<Result>(
-    body: (tx: TransactionBody<Data> & WholeCollectionCalls) => Promise<Result>,
+    body: (tx: TransactionBody<Data> & JoinCalls) => Promise<Result>,
     options?: TransactionOptions,
   ): Promise<Result> {
     return this.#transactions.run(body, options ?? {}, ofProgram);
   }
 
-  begin(options?: BeginOptions): Promise<Transaction<Data> & WholeCollectionCalls> {
+  begin(options?: BeginOptions): Promise<Transaction<Data> & JoinCalls> {
     return this.#transactions.begin(options ?? {});
   }
 

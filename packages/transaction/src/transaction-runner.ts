@@ -1,9 +1,10 @@
 import type { RawClientConfig, StoreChannels } from '@flotilla/client';
 import { type CallKind, type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
-import type { Home } from '@flotilla/collection';
-import { type CollectionCalls, WholeSnapshot, WholeTransaction } from '@flotilla/collection';
+import type { CollectionCalls, Home } from '@flotilla/collection';
+import { DatabaseSnapshot, DatabaseTransaction } from '@flotilla/collection/internal';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
-import { backoffMs, type CloseOptions, CloseWaits, Closing, optionCheck, TransientMap } from '@flotilla/runtime';
+import { backoffMs, type CloseOptions, optionCheck, TransientMap } from '@flotilla/runtime';
+import { CloseWaits, Closing } from '@flotilla/runtime/internal';
 import { ClusterVersionTracker, type SchedulerClient } from '@flotilla/scheduler-client';
 import type { Beginning, ClientDependencies, FirstScan, IndexUpkeep, Transaction } from '@flotilla/txn-client';
 import {
@@ -68,7 +69,7 @@ export interface SnapshotOptions {
 }
 
 /** What a transaction does with collections, locks and queues. */
-export type WholeCollectionCalls = CollectionCalls & {
+export type JoinCalls = CollectionCalls & {
   /** Adds jobs to a queue in this transaction. */
   in<Value, Input>(queue: Queue<Value, Input>): TransactionQueue<Input>;
 };
@@ -173,7 +174,7 @@ export class TransactionRunner<Data> {
 
   /** See `TransactionClient.transaction`. This is not `async`, so that a transaction that waits in a burst takes less memory. */
   run<Result>(
-    body: (tx: WholeTransaction<Data> & WholeCollectionCalls) => Promise<Result>,
+    body: (tx: DatabaseTransaction<Data> & JoinCalls) => Promise<Result>,
     options: TransactionOptions,
     plan: RunPlan = {},
   ): Promise<Result> {
@@ -210,7 +211,7 @@ export class TransactionRunner<Data> {
 
   /** Runs a closure until it commits, or must not be run again. */
   async #repeat<Result>(
-    body: (tx: WholeTransaction<Data> & WholeCollectionCalls) => Promise<Result>,
+    body: (tx: DatabaseTransaction<Data> & JoinCalls) => Promise<Result>,
     options: TransactionOptions,
     attempts: number,
     time: CallTime,
@@ -297,7 +298,7 @@ export class TransactionRunner<Data> {
     return outcome !== 'late' && !isOver();
   }
 
-  async begin(options: BeginOptions = {}): Promise<Transaction<Data> & WholeCollectionCalls> {
+  async begin(options: BeginOptions = {}): Promise<Transaction<Data> & JoinCalls> {
     checkOptionsOf.begin(options);
     this.#checkOpen();
     checkBeginOptions(options);
@@ -305,12 +306,12 @@ export class TransactionRunner<Data> {
   }
 
   /** A snapshot for the program, which waits for admission. */
-  async admittedSnapshot(options: SnapshotOptions = {}): Promise<WholeSnapshot<Data>> {
+  async admittedSnapshot(options: SnapshotOptions = {}): Promise<DatabaseSnapshot<Data>> {
     return admit(this.deps, options, 1, (time) => this.snapshot(options, time.options.sinceMs), opening);
   }
 
   /** `sinceMs` is when the call's time began to run. A snapshot of the present begins with the scan `first`, if that is given. */
-  async snapshot(options: SnapshotOptions = {}, sinceMs?: number, first?: FirstScan): Promise<WholeSnapshot<Data>> {
+  async snapshot(options: SnapshotOptions = {}, sinceMs?: number, first?: FirstScan): Promise<DatabaseSnapshot<Data>> {
     checkOptionsOf.snapshot(options);
     const { agoMs, at, maxStaleMs, signal, timeoutMs } = options;
     this.#checkOpen();
@@ -335,9 +336,9 @@ export class TransactionRunner<Data> {
     return this.#snapshotOf(reader, limits);
   }
 
-  #snapshotOf(reader: SnapshotReader, limits: Pick<SnapshotOptions, 'signal' | 'timeoutMs'>): WholeSnapshot<Data> {
+  #snapshotOf(reader: SnapshotReader, limits: Pick<SnapshotOptions, 'signal' | 'timeoutMs'>): DatabaseSnapshot<Data> {
     const noteUse = this.#hold.followUse(reader);
-    return new WholeSnapshot(this.home, reader, this.#codec, {
+    return new DatabaseSnapshot(this.home, reader, this.#codec, {
       config: this.deps.config,
       time: () => {
         noteUse();
@@ -379,24 +380,17 @@ export class TransactionRunner<Data> {
     if (this.#isClosed) throw new TransactionError('closed', 'the client is closed');
   }
 
-  #beginWithoutSnapshot(
-    options: BeginOptions,
-    call: CallTime,
-  ): (WholeTransaction<Data> & WholeCollectionCalls) | undefined {
+  #beginWithoutSnapshot(options: BeginOptions, call: CallTime): (DatabaseTransaction<Data> & JoinCalls) | undefined {
     const id = this.deps.leaderTimestamps.takeWriteId();
     if (id === undefined) return undefined;
     const { start, startMs } = id;
     const beginning = { start, startMs, hasNoSnapshot: true, attempt: 1, call, isRepeatable: false };
-    const transaction = new WholeTransaction(this.home, beginning, options, this.#codec, this.deps);
-    return transaction as WholeTransaction<Data> & WholeCollectionCalls;
+    const transaction = new DatabaseTransaction(this.home, beginning, options, this.#codec, this.deps);
+    return transaction as DatabaseTransaction<Data> & JoinCalls;
   }
 
   /** All steps of a closure's run share `time`. */
-  async #begin(
-    options: BeginOptions,
-    run: Run,
-    time: CallTime,
-  ): Promise<WholeTransaction<Data> & WholeCollectionCalls> {
+  async #begin(options: BeginOptions, run: Run, time: CallTime): Promise<DatabaseTransaction<Data> & JoinCalls> {
     const deps = this.deps;
     const startMs = deps.runtime.clock.monotonicMs();
     try {
@@ -406,10 +400,10 @@ export class TransactionRunner<Data> {
         ...run,
         call: run === byHand ? undefined : time,
       };
-      const transaction = new WholeTransaction(this.home, beginning, options, this.#codec, deps);
+      const transaction = new DatabaseTransaction(this.home, beginning, options, this.#codec, deps);
       this.#hold.follow(transaction);
       // The type `Queue` hides the method by which a queue is `Joinable`.
-      return transaction as WholeTransaction<Data> & WholeCollectionCalls;
+      return transaction as DatabaseTransaction<Data> & JoinCalls;
     } catch (cause) {
       throw time.explain(cause);
     }

@@ -1,4 +1,5 @@
-import type { CloseWaits, Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
+import type { CloseWaits } from '@flotilla/runtime/internal';
 import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';

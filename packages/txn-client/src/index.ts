@@ -4,7 +4,6 @@ export { type BeginOptions, checkBeginOptions, checkMs, checkSignal, type LockOp
 export type { BytePair } from './byte-pair.ts';
 export { CallTime } from './call-time.ts';
 export { Claim, type ClaimOutcome } from './claim.ts';
-export { claimIn, yieldToClaim } from './claim-wait.ts';
 export type {
   ClientDependencies,
   CommitBasis,
@@ -29,11 +28,9 @@ export {
   toBytes,
 } from './data-codec.ts';
 export type { Fence, FenceHolder } from './fences.ts';
-export { FirstReads } from './first-reads.ts';
-export { Contention, Reservation, Retries } from './former-remedies.ts';
 export { HeartBeats } from './heart-beats.ts';
 export { historyStart } from './history-start.ts';
-export { LeaderTimestamps, type WriteId, type WriteName } from './leader-timestamps.ts';
+export { LeaderTimestamps, type WriteId } from './leader-timestamps.ts';
 export { byTransaction, isBadLock, LockResolver, type Locks } from './lock-resolver.ts';
 export { yieldTo } from './lock-wait.ts';
 export { NearbyReplicas } from './nearby/nearby-replicas.ts';
@@ -42,6 +39,7 @@ export { getNearby, goesNearby, NearbyReader } from './nearby-reader.ts';
 export { maxPresumedValueBytes, PresumptionError } from './presumptions.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 export { RegionRequests } from './region-requests.ts';
+export { type Collection, Contention, FirstReads, Reservation, Retries, type WriteName } from './released.ts';
 export { requireFeature } from './required-feature.ts';
 export { isRestoring } from './restore-mark.ts';
 export { type RetryPermit, RetryQueue } from './retry-queue.ts';
@@ -58,5 +56,5 @@ export {
   type TransactionErrorCode,
   toTransactionError,
 } from './transaction-error.ts';
-export { type Collection, collectVersions, type GarbageCollectionResult } from './version-collector.ts';
+export { collectVersions, type GarbageCollectionResult } from './version-collector.ts';
 export { type BufferedWrite, WriteBuffer } from './write-buffer.ts';

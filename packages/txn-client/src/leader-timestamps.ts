@@ -17,9 +17,6 @@ export interface WriteId {
   readonly startMs: number;
 }
 
-/** @deprecated The same as `WriteId`. */
-export type WriteName = WriteId;
-
 interface IdRange {
   next: bigint;
   left: number;

@@ -1,5 +1,6 @@
 import type { AdmittedCall } from '@flotilla/client/routing';
-import { afterContinuations, type CloseOptions, Closing, closeOptionCheck, optionCheck } from '@flotilla/runtime';
+import { afterContinuations, type CloseOptions, optionCheck } from '@flotilla/runtime';
+import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import type { BytePair } from './byte-pair.ts';
 import { CallTime } from './call-time.ts';
@@ -11,7 +12,6 @@ import { Committer } from './committer.ts';
 import { lostTo } from './contention-errors.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
-import type { Reservation } from './former-remedies.ts';
 import { HeldLocks } from './held-locks.ts';
 import { KeyLocker, type LockingTransaction } from './key-locker.ts';
 import { OpenReads } from './open-reads.ts';
@@ -19,6 +19,7 @@ import { PresumedReader, PresumptionError, Presumptions } from './presumptions.t
 import type { CommitPlan } from './prewriter.ts';
 import { ReadSet, type Validator } from './read-set.ts';
 import { ownScanOptions, type Pair, type ScanOptions, ViewReader } from './read-view.ts';
+import type { Reservation } from './released.ts';
 import { requireFeature } from './required-feature.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import type { EntryAccess, Transaction } from './transaction-calls.ts';

@@ -27,9 +27,6 @@ export interface GarbageCollectionResult {
   readonly skippedRegions: number;
 }
 
-/** @deprecated Use `GarbageCollectionResult`. The type of a collection of keys is `KeyCollection`. */
-export type Collection = GarbageCollectionResult;
-
 /**
  * Forgets versions that nobody reads any more, in all regions: first the safe point is made known, then locks from before it are ended
  * in all regions, and only then each region collects. The fate of a lock is recorded at its primary key, which may lie in any region.

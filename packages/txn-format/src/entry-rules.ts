@@ -16,9 +16,6 @@ export interface Decision {
   readonly answer?: Partial<kvrpcpb.WriteEntryResponse> | undefined;
 }
 
-/** @deprecated The same as `Decision`. */
-export type Ruling = Decision;
-
 /** Decides a write. `stored` reads the entry, which may have expired. */
 export type Rule = (stored: () => StoredEntry | undefined, nowMs: number) => Decision;
 

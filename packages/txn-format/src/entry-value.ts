@@ -72,9 +72,6 @@ export function withFixedExpiry(value: Uint8Array, nowMs: number): Uint8Array {
   return ttlMs === undefined ? value : storedValue(contentOf(value), nowMs + ttlMs);
 }
 
-/** @deprecated The same as `withFixedExpiry`. */
-export const stamped = withFixedExpiry;
-
 function timeOf(value: Uint8Array, form: number): number | undefined {
   if (value[0] !== form || value.length < longHeadBytes) return undefined;
   const ms = new DataView(value.buffer, value.byteOffset).getFloat64(1);

@@ -14,25 +14,8 @@ export {
   timestampOf,
 } from '@flotilla/protocol';
 export { type ClaimedKeys, ClaimLine, type ClaimPlace, type NamedRange } from './claim-line.ts';
-export {
-  clearingRule,
-  type Decision,
-  expiryRule,
-  type Rule,
-  type Ruling,
-  ruleOf,
-  type StoredEntry,
-} from './entry-rules.ts';
-export {
-  contentOf,
-  entryValue,
-  expiryOf,
-  numberIn,
-  stamped,
-  storedValue,
-  withContent,
-  withFixedExpiry,
-} from './entry-value.ts';
+export { clearingRule, type Decision, expiryRule, type Rule, ruleOf, type StoredEntry } from './entry-rules.ts';
+export { contentOf, entryValue, expiryOf, numberIn, storedValue, withContent, withFixedExpiry } from './entry-value.ts';
 export { conditionOf, fieldOfCondition } from './indexes/field-condition.ts';
 export {
   type Backfill,
@@ -84,6 +67,7 @@ export {
 export { type KeyCommit, packCommits, unpackCommits } from './packed-commits.ts';
 export { queueCollectionPrefix } from './queue-name.ts';
 export { maxBatchGets, maxBatchScans } from './read-batch.ts';
+export { type Ruling, stamped } from './released.ts';
 export {
   describedKey,
   readableTextOf,

@@ -23,6 +23,20 @@ export const strictProject = {
 
 /** Finds everything in the types of the released entries that a program can no longer use with the current entries. */
 export function compareEntries(released: Entries, current: Entries): Incompatibility[] {
+  return withComparison(released, current, (comparison) => comparison.compare(released, current));
+}
+
+/** Finds the names that the current entries export and the released ones do not, each as `entry: name`. */
+export function addedNames(released: Entries, current: Entries): string[] {
+  return withComparison(released, current, (comparison) =>
+    [...current].flatMap(([entry, file]) => {
+      const before = released.has(entry) ? comparison.namesOf(released.get(entry)!) : [];
+      return comparison.namesOf(file).flatMap((name) => (before.includes(name) ? [] : `${entry}: ${name}`));
+    }),
+  );
+}
+
+function withComparison<Result>(released: Entries, current: Entries, use: (one: EntryComparison) => Result): Result {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-compat-'));
   const api = new API({ cwd: directory });
   try {
@@ -30,7 +44,7 @@ export function compareEntries(released: Entries, current: Entries): Incompatibi
     const files = [...released.values(), ...current.values()].map((file) => realpathSync(file));
     writeFileSync(config, JSON.stringify({ ...strictProject, files }));
     const [project] = api.updateSnapshot({ openProjects: [config] }).getProjects();
-    return new EntryComparison(project!).compare(released, current);
+    return use(new EntryComparison(project!));
   } finally {
     api.close();
     rmSync(directory, { recursive: true, force: true });
@@ -71,6 +85,10 @@ class EntryComparison {
     // Options and the like have been compared as supplied already, and may come to accept more.
     this.#types.compare(this.#namedTypes.filter(({ released }) => !this.#types.isOnlySupplied(released)));
     return [...this.#found.values()];
+  }
+
+  namesOf(file: string): string[] {
+    return this.#project.checker.getExportsOfModule(this.#moduleOf(file)).map(({ name }) => name);
   }
 
   #report(found: Incompatibility): void {

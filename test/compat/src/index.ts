@@ -1,7 +1,8 @@
 export { compareCommands } from './command-comparison.ts';
-export { compareEntries } from './entry-comparison.ts';
+export { addedNames, compareEntries } from './entry-comparison.ts';
 export { exceptions } from './exceptions.ts';
 export { complaintsAbout } from './incompatibility.ts';
+export { additions, comparedReleases, frozenEntries } from './public-surface.ts';
 export {
   buildRelease,
   isAtLeast,

@@ -46,12 +46,12 @@ export function publicPackages(root: string): Package[] {
   return [...ordered];
 }
 
-/** The declaration file of each entry of the packages, by the name under which programs import the entry. */
+/** The declaration file of each public entry of the packages, by the name under which programs import the entry. */
 export function entriesOf(packages: readonly Package[]): Map<string, string> {
   const entries = new Map<string, string>();
   for (const { directory, manifest } of packages) {
     for (const [subpath, target] of Object.entries(manifest.exports ?? {})) {
-      if (typeof target === 'string' || target.types === undefined) continue;
+      if (subpath.startsWith('./internal') || typeof target === 'string' || target.types === undefined) continue;
       entries.set(`${manifest.name}${subpath.slice(1)}`, join(directory, target.types));
     }
   }

@@ -1,16 +1,20 @@
 import { join } from 'node:path';
 import { describe, expect, type TestContext, test } from 'vitest';
 import {
+  addedNames,
+  additions,
   buildRelease,
   checkoutRoot,
   commandsOf,
   compareCommands,
+  comparedReleases,
   compareEntries,
   compileExamples,
   complaintsAbout,
   entriesOf,
   examplesIn,
   exceptions,
+  frozenEntries,
   type Package,
   packageAt,
   publicPackages,
@@ -41,17 +45,19 @@ function typesOf(packages: readonly Package[]): Map<string, string> {
   return entriesOf(packages).set('the exit codes of flotilla', join(directory, 'dist', 'exit-code.d.ts'));
 }
 
+/** The name that the entry of a workspace package has in the packed package. */
+const copyOf = (entry: string) => entry.slice(1).replace('test-harness', 'test');
+
 /** Fails with all complaints in the message, where no reporter shortens them. */
 function expectNone(complaints: readonly string[]): void {
   if (complaints.length > 0) expect.fail(`see test/compat/README.md:\n${complaints.join('\n')}`);
 }
 
-describe.each(testedReleases)('what was written against %s', { timeout: 600_000 }, (number) => {
+describe.each(comparedReleases)('what was written against %s', { timeout: 600_000 }, (number) => {
   test('finds every export, and types that it fits', async (context) => {
-    const before = typesOf((await releaseOf(number, context)).packages);
+    const before = frozenEntries(number, typesOf((await releaseOf(number, context)).packages));
     const now = typesOf(current);
     // `flotilla/client` is a copy of the declarations of `@flotilla/client`, and comparing both would take twice as long.
-    const copyOf = (entry: string) => entry.slice(1).replace('test-harness', 'test');
     const isCopied = (entry: string) => entry.startsWith('@') && before.has(copyOf(entry)) && now.has(entry);
     const found = compareEntries(new Map([...before].filter(([entry]) => !isCopied(entry))), now);
     expectNone(complaintsAbout(found, exceptions[number]));
@@ -69,6 +75,17 @@ describe.each(testedReleases)('what was written against %s', { timeout: 600_000 
     expectNone(complaintsAbout(await compareCommands(commands, commandsOf(current))));
   });
 });
+
+test('the public entries gain only the names that are listed', async (context) => {
+  const before = entriesOf((await releaseOf(releaseNumbers.at(-1)!, context)).packages);
+  const now = entriesOf(current.filter(({ directory }) => !directory.startsWith(join(checkoutRoot, 'tools'))));
+  const added = addedNames(before, new Map([...now].filter(([entry]) => !now.has(copyOf(entry)))));
+  const advice = 'belongs in `internal.ts` of its package, or in `additions` if users are meant to call it';
+  expectNone([
+    ...added.filter((name) => !additions.includes(name)).map((name) => `${name} ${advice}`),
+    ...additions.filter((name) => !added.includes(name)).map((name) => `${name} is in \`additions\`, but is not new`),
+  ]);
+}, 600_000);
 
 test.runIf(testedReleases === releaseNumbers)(
   'the code generator knows the fields that each message had in its first release',

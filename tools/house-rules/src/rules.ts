@@ -6,6 +6,7 @@ import { librariesRule } from './libraries.ts';
 import { linksRule } from './links.ts';
 import { mapRule } from './map.ts';
 import { namesRule } from './names.ts';
+import { oldFormsRule } from './old-forms.ts';
 import { pausesRule } from './pauses.ts';
 import { platformsRule } from './platforms.ts';
 import { seamsRule } from './seams.ts';
@@ -18,6 +19,7 @@ export const rules: readonly Rule[] = [
   librariesRule,
   namesRule,
   indexFilesRule,
+  oldFormsRule,
   docCommentsRule,
   seamsRule,
   timestampsRule,

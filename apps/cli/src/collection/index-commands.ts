@@ -3,12 +3,12 @@ import {
   fieldsOfTexts,
   type IndexCheck,
   type IndexInfo,
-  type IndexingClient,
   type IndexProgress,
   indexAsJson,
   indexText,
   shownEntryKey,
 } from '@flotilla/transaction';
+import type { TransactionClient } from '@flotilla/transaction/internal';
 import { printPages } from '../command/scan.ts';
 import {
   type Command,
@@ -43,7 +43,7 @@ interface LookupArguments extends OneIndex, EncodingOptions {
   readonly keysOnly?: boolean | undefined;
 }
 
-type Client = IndexingClient<Uint8Array>;
+type Client = TransactionClient<Uint8Array>;
 type Limits = { readonly signal: AbortSignal; readonly timeoutMs: number };
 type Listed = IndexInfo & { readonly collection: string };
 

@@ -1,4 +1,5 @@
-import { fieldOfText, type IndexPart, type WholeIndexOptions } from '@flotilla/transaction';
+import { fieldOfText, type IndexPart } from '@flotilla/transaction';
+import type { IndexOptions } from '@flotilla/transaction/internal';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 
@@ -14,7 +15,7 @@ export interface IndexFlags {
 }
 
 /** The options of `createIndex` that these flags stand for. @throws {CommandError} for flags that do not fit together. */
-export function indexOptionsOf(flags: IndexFlags): WholeIndexOptions {
+export function indexOptionsOf(flags: IndexFlags): IndexOptions {
   const paths = pathsIn(flags.on);
   const chosenBy = (flag: string, text: string | undefined): readonly string[] => {
     const chosen = text === undefined ? [] : pathsIn(text);

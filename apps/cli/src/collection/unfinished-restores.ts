@@ -1,6 +1,7 @@
 // A collection is restored in many transactions. From before the first to after the last, it has an entry in the collection
 // `restores:unfinished`. That entry tells people that the collection is not whole, and lets the same restore go on.
-import type { IndexedCollection, IndexingClient } from '@flotilla/transaction';
+import type { IndexedCollection } from '@flotilla/transaction';
+import type { TransactionClient } from '@flotilla/transaction/internal';
 import type { CommandContext } from '../command-context.ts';
 
 /** The name of the collection of unfinished restores. Its keys are the names of their targets. */
@@ -17,14 +18,14 @@ export interface RestoreOrigin {
 }
 
 /** The restores that have begun and not ended. */
-export function unfinishedRestores(client: IndexingClient<Uint8Array>): IndexedCollection<RestoreOrigin> {
+export function unfinishedRestores(client: TransactionClient<Uint8Array>): IndexedCollection<RestoreOrigin> {
   return client.collection<RestoreOrigin>(unfinishedName);
 }
 
 /** Warns of each of the collections whose restore has not ended. A user who may not read that gets no warning. */
 export async function warnOfUnfinished(
   { interrupt: signal, options, terminal }: CommandContext,
-  client: IndexingClient<Uint8Array>,
+  client: TransactionClient<Uint8Array>,
   names: readonly string[],
 ): Promise<void> {
   const origins = await unfinishedRestores(client)

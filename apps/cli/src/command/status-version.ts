@@ -1,4 +1,4 @@
-import { type VersionStatus, versionHoldersText } from '@flotilla/scheduler-client';
+import { type VersionStatus, versionHoldersText } from '@flotilla/scheduler-client/internal';
 
 /** One line for the version, and one for each cause that holds it back. */
 export function renderVersion(status: VersionStatus): string {

@@ -1,12 +1,10 @@
 import {
   type CollectionCallOptions,
-  type FailedJob,
   type JobStateName,
   queueCollectionPrefix,
   surveyQueues,
-  type WholeQueue,
-  type WholeTransactionClient,
 } from '@flotilla/transaction';
+import type { FailedJob, Queue, TransactionClient } from '@flotilla/transaction/internal';
 import { type Command, type CommandContext, CommandError, printOk, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { shortDuration } from '../load/progress.ts';
@@ -171,9 +169,9 @@ function withQueue<Result>(
   context: CommandContext,
   name: string,
   work: (
-    queue: WholeQueue<Uint8Array>,
+    queue: Queue<Uint8Array>,
     limits: CollectionCallOptions,
-    client: WholeTransactionClient<unknown>,
+    client: TransactionClient<unknown>,
   ) => Promise<Result>,
 ): Promise<Result> {
   return withConnection(context, async (connection) => {
@@ -184,7 +182,7 @@ function withQueue<Result>(
 
 /** A queue that has ever had a job keeps a record of its counts. Reading that takes no permission to list queues. */
 async function requireQueue(
-  client: WholeTransactionClient<unknown>,
+  client: TransactionClient<unknown>,
   name: string,
   limits: CollectionCallOptions,
 ): Promise<void> {

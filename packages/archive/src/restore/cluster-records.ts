@@ -4,9 +4,9 @@ import {
   createRawClient,
   type MachineClient,
   type Pair,
-  type RawClient,
   restoreMarkKey,
 } from '@flotilla/client';
+import type { RawClient } from '@flotilla/client/internal';
 import type { ClusterReach } from '@flotilla/client/routing';
 import { coordinationpb, tickOf, timestampIn } from '@flotilla/protocol';
 import {

@@ -22,19 +22,16 @@ import { formatVersion } from './version.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
 /** How a collection's keys and values are given and returned. The choice is the program's, and is not stored. */
-export interface CollectionOptions {
+export type CollectionOptions = {
   /** `'json'` unless given. A schema checks each value that is written. */
-  readonly values?: 'json' | 'structured' | 'text' | 'bytes' | ValueSchema | undefined;
+  readonly values?: ValueKind | undefined;
   /** A schema for values that are not stored as JSON. */
   readonly schema?: ValueSchema | undefined;
   /** Checks the results of `update` and `increment` in the place of the other schema. It describes values as they are stored. */
   readonly updateSchema?: ValueSchema | undefined;
   /** `'text'` unless given. */
   readonly keys?: 'text' | 'bytes' | 'tuple' | undefined;
-}
-
-/** `CollectionOptions`, or the same with a codec of the program's own. */
-export type WholeCollectionOptions = Omit<CollectionOptions, 'values'> & { readonly values?: ValueKind | undefined };
+};
 
 /** A range of stored keys that has an end. */
 export interface StoredRange extends ByteRange {
@@ -85,7 +82,7 @@ export class CollectionShape<Value, Key> {
   readonly #updateSchema: ValueSchema | undefined;
 
   /** @throws {TransactionError} with code `invalidArgument`. */
-  constructor(name: string, options: WholeCollectionOptions = {}) {
+  constructor(name: string, options: CollectionOptions = {}) {
     if (
       typeof name !== 'string' ||
       name === '' ||

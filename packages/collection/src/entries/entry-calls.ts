@@ -3,7 +3,8 @@
 import { weightOf } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
-import { claimIn, TransactionError, yieldTo, yieldToClaim } from '@flotilla/txn-client';
+import { TransactionError, yieldTo } from '@flotilla/txn-client';
+import { claimIn, yieldToClaim } from '@flotilla/txn-client/internal';
 import { clusterKeyOf, leaderTimestamp, maxTimestamp, snapshotTooOld } from '@flotilla/txn-format';
 import { invalid } from '../call-options.ts';
 import { mismatchIn } from './index-mismatch.ts';

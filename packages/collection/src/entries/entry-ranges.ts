@@ -11,15 +11,8 @@ import {
   successorOf,
 } from '@flotilla/region';
 import type { BytePair, ByteRange, ClientDependencies, NearbyReader } from '@flotilla/txn-client';
-import {
-  byTransaction,
-  CallTime,
-  claimIn,
-  SnapshotReader,
-  toTransactionError,
-  yieldTo,
-  yieldToClaim,
-} from '@flotilla/txn-client';
+import { byTransaction, CallTime, SnapshotReader, toTransactionError, yieldTo } from '@flotilla/txn-client';
+import { claimIn, yieldToClaim } from '@flotilla/txn-client/internal';
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions } from '../call-options.ts';
 import type { StoredRange } from './collection-shape.ts';

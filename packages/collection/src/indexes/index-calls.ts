@@ -49,7 +49,7 @@ export interface IndexWorkOptions extends CollectionCallOptions {
 }
 
 /** What an index holds. */
-export interface WholeIndexOptions<Value = unknown> extends IndexWorkOptions {
+export interface IndexOptions<Value = unknown> extends IndexWorkOptions {
   /** A field, or several. Entries sort by the first field, then by the next, and at last by their keys. */
   readonly on: IndexField<Value> | readonly IndexField<Value>[];
   /** Refuses a write that would give two entries the same fields. */
@@ -58,11 +58,6 @@ export interface WholeIndexOptions<Value = unknown> extends IndexWorkOptions {
   readonly where?: IndexWhere<Value> | undefined;
   /** Hears, in the place of a warning of the process, that the build has found arrays or objects that give no row. */
   readonly onWarning?: ((text: string) => void) | undefined;
-}
-
-/** `WholeIndexOptions` whose fields are paths without options. */
-export interface IndexOptions<Value = unknown> extends WholeIndexOptions<Value> {
-  readonly on: IndexPath<Value> | readonly IndexPath<Value>[];
 }
 
 /** An index of a collection. */
@@ -160,7 +155,7 @@ export interface IndexCalls<Value = unknown, Key = string> {
    *
    * @throws {DuplicateError} if the entries do not fit a unique index, which is then removed.
    */
-  createIndex(name: string, options: WholeIndexOptions<Value>): Promise<IndexInfo>;
+  createIndex(name: string, options: IndexOptions<Value>): Promise<IndexInfo>;
   /** Removes an index; resolves with whether it existed. */
   dropIndex(name: string, options?: CollectionCallOptions): Promise<boolean>;
   /** The collection's indexes, the oldest first. */

@@ -2,7 +2,7 @@ import { indexCatalogKey } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { type ReadView, ViewReader } from '@flotilla/txn-client';
 import { decodeCatalog, type StoredIndex } from '@flotilla/txn-format';
-import type { WholeIndexOptions } from './index-calls.ts';
+import type { IndexOptions } from './index-calls.ts';
 import { infoOfDefinition } from './index-definition.ts';
 
 /** What makes the same index on another collection. */
@@ -10,7 +10,7 @@ export interface IndexCopy {
   readonly name: string;
   /** The kind of keys with which to open the collection for `createIndex`. */
   readonly keys: StoredIndex['keys'];
-  readonly options: WholeIndexOptions;
+  readonly options: IndexOptions;
 }
 
 /** The indexes that a collection has in a snapshot, those that are still being built included. */

@@ -10,7 +10,7 @@ import { leasePollMs } from '../lease-watch.ts';
 import { bytesOfText } from '../values/value-codec.ts';
 import { ConfinedCollection, type SchemaState } from './confined-collection.ts';
 import { DuplicateError } from './duplicate-error.ts';
-import type { IndexInfo, IndexProgress, IndexWorkOptions, WholeIndexOptions } from './index-calls.ts';
+import type { IndexInfo, IndexOptions, IndexProgress, IndexWorkOptions } from './index-calls.ts';
 import { arrayWarnings, definitionIn, infoOfDefinition, isSameDefinition, optionsText } from './index-definition.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { SchemaChangeRunner, without } from './schema-change.ts';
@@ -29,7 +29,7 @@ export async function createIndex(
   deps: IndexDependencies,
   shape: Shape,
   name: string,
-  options: WholeIndexOptions,
+  options: IndexOptions,
 ): Promise<IndexInfo> {
   const wanted = definitionOf(shape, name, options);
   const limits = { signal: options.signal, timeoutMs: options.timeoutMs };
@@ -167,7 +167,7 @@ function checkRoom({ dropped, indexes }: IndexCatalog): void {
     );
 }
 
-function definitionOf(shape: Shape, name: string, options: WholeIndexOptions): Definition {
+function definitionOf(shape: Shape, name: string, options: IndexOptions): Definition {
   checkIndexName(name);
   checkOptions('createIndex', options, { ...workOptions, on: true, unique: true, where: true, onWarning: true });
   const definition = definitionIn(options ?? {});

@@ -7,7 +7,7 @@ export interface MigrationContext {
 }
 
 /** The steps of a program by their numbers, which are whole and above 0. */
-export type MigrationSteps = { readonly [step: number]: (context: MigrationContext) => unknown };
+export type MigrationSteps = { readonly [step: number]: MigrationStep['run'] | MigrationStep };
 
 /** A step with options. */
 export interface MigrationStep {
@@ -18,9 +18,6 @@ export interface MigrationStep {
    */
   readonly compatible?: boolean | number | undefined;
 }
-
-/** `MigrationSteps` of which some may have options. */
-export type WholeMigrationSteps = { readonly [step: number]: MigrationSteps[number] | MigrationStep };
 
 /** What a call of `migrate` is doing: it is `waiting` for another process's step, `running` a step, or has recorded that one is `done`. */
 export interface MigrationProgress {
@@ -58,5 +55,5 @@ export interface MigrationCalls {
    *
    * @throws {TransactionError} with code `outdated` if the data have a later step than all of these that is not `compatible`; or what a step has thrown.
    */
-  migrate(steps: WholeMigrationSteps, options?: MigrateOptions): Promise<MigrationResult>;
+  migrate(steps: MigrationSteps, options?: MigrateOptions): Promise<MigrationResult>;
 }

@@ -15,7 +15,7 @@ import { parseVersion } from '../entries/version.ts';
 import { withWriteFence, writeFencesOf } from '../entries/write-fence.ts';
 import { LeaseWatch, leasePollMs, renewalsPerLease } from '../lease-watch.ts';
 import { RoutedCollection } from '../routed-collection.ts';
-import type { MigrateOptions, MigrationResult, MigrationStep, WholeMigrationSteps } from './migration-calls.ts';
+import type { MigrateOptions, MigrationResult, MigrationStep, MigrationSteps } from './migration-calls.ts';
 import {
   collectionPrefix,
   defaultName,
@@ -44,7 +44,7 @@ const passingCodes = new Set(['unavailable', 'outcomeUnknown', 'lockTimeout', 'c
 /** See `MigrationCalls.migrate`. */
 export async function migrate(
   deps: CollectionDependencies,
-  steps: WholeMigrationSteps,
+  steps: MigrationSteps,
   options: MigrateOptions = {},
 ): Promise<MigrationResult> {
   checkOptions('migrate', options, { ...callOptions, name: true, leaseMs: true, startsAfter: true, onProgress: true });
@@ -64,7 +64,7 @@ export async function migrate(
 }
 
 /** The steps in rising order. */
-function checkedSteps(steps: WholeMigrationSteps): Map<number, MigrationStep> {
+function checkedSteps(steps: MigrationSteps): Map<number, MigrationStep> {
   if (Object.prototype.toString.call(steps) !== '[object Object]')
     throw invalid(`migrate: expected an object of steps such as { 1: async () => {} }, got ${shown(steps)}`);
   const numbered = Object.entries(steps).map(([text, work]) => {

@@ -1,10 +1,5 @@
-import {
-  createRawClient,
-  FramedStoreChannels,
-  type LocalStore,
-  type RawClient,
-  type StoreChannels,
-} from '@flotilla/client';
+import { createRawClient, FramedStoreChannels, type LocalStore, type StoreChannels } from '@flotilla/client';
+import type { RawClient } from '@flotilla/client/internal';
 import { type Coordinator, coordinatorOver } from '@flotilla/coordination';
 import type { flotillapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
@@ -16,13 +11,8 @@ import type {
   SchedulerClient,
   Tolerance,
 } from '@flotilla/scheduler-client';
-import {
-  createTransactionClient,
-  type IndexedCollection,
-  type IndexingClient,
-  type WholeQueue,
-  type WholeQueueCalls,
-} from '@flotilla/transaction';
+import { createTransactionClient, type IndexedCollection } from '@flotilla/transaction';
+import type { Queue, QueueCalls, TransactionClient } from '@flotilla/transaction/internal';
 import type { StoreHistory } from '../history/store-history.ts';
 
 /** The cluster as the node that serves the console reaches it. */
@@ -63,7 +53,7 @@ export class ClusterAccess {
   #stores: readonly flotillapb.WholeStoreInfo[] = [];
   #channels: StoreChannels | undefined;
   #client: RawClient | undefined;
-  #transactions: (IndexingClient<Uint8Array> & WholeQueueCalls) | undefined;
+  #transactions: (TransactionClient<Uint8Array> & QueueCalls) | undefined;
   #coordinator: Coordinator | undefined;
 
   constructor(cluster: ConsoleCluster, runtime: Runtime) {
@@ -121,7 +111,7 @@ export class ClusterAccess {
   }
 
   /** The client for transactions and collections. */
-  get transactions(): IndexingClient<Uint8Array> & WholeQueueCalls {
+  get transactions(): TransactionClient<Uint8Array> & QueueCalls {
     const { schedulerClient, localStore } = this.cluster;
     const config = { timeoutMs: 10_000 };
     this.#transactions ??= createTransactionClient({ schedulerClient, localStore, runtime: this.#runtime, config });
@@ -134,7 +124,7 @@ export class ClusterAccess {
   }
 
   /** @throws {TransactionError} with code `invalidArgument` for a name that no queue can have. */
-  queue(name: string): WholeQueue<Uint8Array> {
+  queue(name: string): Queue<Uint8Array> {
     return this.transactions.queue(name, { values: 'bytes' });
   }
 

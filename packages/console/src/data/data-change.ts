@@ -1,4 +1,4 @@
-import type { RawClient } from '@flotilla/client';
+import type { RawClient } from '@flotilla/client/internal';
 import { ConditionError } from '@flotilla/transaction';
 import * as z from 'zod';
 import type { ByteCollection } from '../cluster/cluster-access.ts';

@@ -1,4 +1,5 @@
-import { KeySpace, type Pair, type RawClient, rawKeyPrefix } from '@flotilla/client';
+import { KeySpace, type Pair, rawKeyPrefix } from '@flotilla/client';
+import type { RawClient } from '@flotilla/client/internal';
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import {

@@ -1,4 +1,5 @@
-import { type JobError, type JobInfo, structuredText, type WholeQueue } from '@flotilla/transaction';
+import { type JobError, type JobInfo, structuredText } from '@flotilla/transaction';
+import type { Queue } from '@flotilla/transaction/internal';
 import type { JobErrorView, JobPage, JobState, JobValueView, JobView, Schedules } from '../api/queues.ts';
 
 const jobsPerPage = 50;
@@ -8,7 +9,7 @@ const detailLength = 64 * 1024;
 
 /** A page of jobs, in one state or in all. */
 export async function readJobs(
-  queue: WholeQueue<Uint8Array>,
+  queue: Queue<Uint8Array>,
   state: JobState | undefined,
   after: string | undefined,
 ): Promise<JobPage> {
@@ -21,7 +22,7 @@ export async function readJobs(
 }
 
 /** One job with its whole error; `null` if there is none. */
-export async function readJob(queue: WholeQueue<Uint8Array>, id: string): Promise<JobView | null> {
+export async function readJob(queue: Queue<Uint8Array>, id: string): Promise<JobView | null> {
   const job = await queue.get(id);
   if (job === undefined) return null;
   const errors: JobErrorView[] = [];
@@ -30,7 +31,7 @@ export async function readJob(queue: WholeQueue<Uint8Array>, id: string): Promis
 }
 
 /** The schedules of a queue. */
-export async function readSchedules(queue: WholeQueue<Uint8Array>): Promise<Schedules> {
+export async function readSchedules(queue: Queue<Uint8Array>): Promise<Schedules> {
   const schedules = (await queue.schedules()).map(({ cron, lastAt, name, nextAt, timeZone, value }) => ({
     name,
     cron,

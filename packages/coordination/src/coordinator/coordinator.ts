@@ -1,13 +1,5 @@
-import {
-  type CloseOptions,
-  type CloseWaits,
-  type Closing,
-  closeOptionCheck,
-  createPinoLogger,
-  createSystemRuntime,
-  type Runtime,
-  SingleClose,
-} from '@flotilla/runtime';
+import { type CloseOptions, createPinoLogger, createSystemRuntime, type Runtime } from '@flotilla/runtime';
+import { type CloseWaits, type Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
 import { trace } from '@opentelemetry/api';
 import type { Registry } from 'prom-client';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';

@@ -1,6 +1,7 @@
 import { createElapsedClock, Deadline, type Runtime, systemClock, untilAborted } from '@flotilla/runtime';
 import { HandshakeTime } from '@flotilla/security';
-import { createGrpcClient, pingOverGrpc } from '@flotilla/security/grpc';
+import { createGrpcClient } from '@flotilla/security/grpc';
+import { pingOverGrpc } from '@flotilla/security/internal/grpc-client';
 import { type Client, connectivityState } from '@grpc/grpc-js';
 import type { EtcdSettings } from './etcd-options.ts';
 

@@ -1,4 +1,5 @@
-import { type CloseOptions, Closing, closeOptionCheck, type Deadline, whenAborted } from '@flotilla/runtime';
+import { type CloseOptions, type Deadline, whenAborted } from '@flotilla/runtime';
+import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ClosedError } from '../coordination-error.ts';
 import { sessionsOf } from '../session/backend-sessions.ts';

@@ -1,12 +1,5 @@
-import {
-  assert,
-  type CloseOptions,
-  Closing,
-  closeOptionCheck,
-  optionCheck,
-  type Runtime,
-  whenAborted,
-} from '@flotilla/runtime';
+import { assert, type CloseOptions, optionCheck, type Runtime, whenAborted } from '@flotilla/runtime';
+import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Compare, Operation, TransactionRequest, TransactionResult } from '../backend/transaction.ts';
 import { callScope } from '../call-scope.ts';

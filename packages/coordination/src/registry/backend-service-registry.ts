@@ -1,11 +1,5 @@
-import {
-  type CloseOptions,
-  type Closing,
-  closeOptionCheck,
-  optionCheck,
-  type Runtime,
-  SingleClose,
-} from '@flotilla/runtime';
+import { type CloseOptions, optionCheck, type Runtime } from '@flotilla/runtime';
+import { type Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { throwIfCancelled } from '../cancellation.ts';

@@ -1,4 +1,5 @@
-import { type CloseOptions, Closing, type Runtime } from '@flotilla/runtime';
+import type { CloseOptions, Runtime } from '@flotilla/runtime';
+import { Closing } from '@flotilla/runtime/internal';
 import type { ServiceRegistryConfig } from './config.ts';
 import type { FeedLease } from './feed-pool.ts';
 import type { HealthCheck, HealthProber } from './health-check.ts';

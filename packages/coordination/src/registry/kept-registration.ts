@@ -1,12 +1,5 @@
-import {
-  backoffMs,
-  type CloseOptions,
-  Closing,
-  closeOptionCheck,
-  Deadline,
-  optionCheck,
-  type Runtime,
-} from '@flotilla/runtime';
+import { backoffMs, type CloseOptions, Deadline, optionCheck, type Runtime } from '@flotilla/runtime';
+import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
 import { type Observable, Subject } from 'rxjs';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';

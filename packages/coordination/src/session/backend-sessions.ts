@@ -1,4 +1,5 @@
-import { CloseWaits, type Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
+import { CloseWaits } from '@flotilla/runtime/internal';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Session } from './session.ts';
 

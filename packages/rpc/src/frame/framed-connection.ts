@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { Deadline, directWay, type Runtime, untilAborted, whenAborted } from '@flotilla/runtime';
-import { dial, handshakeMs, onRetired } from '@flotilla/security';
+import { dial, handshakeMs } from '@flotilla/security';
+import { onRetired } from '@flotilla/security/internal';
 import { formatListenAddress } from '../port/listen-address.ts';
 import { emptyFrame, FrameReader, textFrame } from './frame.ts';
 

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { asBuffer } from '@flotilla/protocol';
-import { onRetired, tokenHeader } from '@flotilla/security';
+import { tokenHeader } from '@flotilla/security';
+import { onRetired } from '@flotilla/security/internal';
 import {
   type handleUnaryCall,
   type MethodDefinition,

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { realNextTick, type Timers, TransientMap } from '@flotilla/runtime';
-import { onRetired } from '@flotilla/security';
+import { onRetired } from '@flotilla/security/internal';
 import { checkFrameHead, checkPriority, headerBlockOf, ProtocolError, readSettings, unpadded } from './frame-rules.ts';
 import { HeaderDecoder } from './header-decoder.ts';
 import { HeaderError } from './hpack-reader.ts';

@@ -1,5 +1,4 @@
 import {
-  type AskConnection,
   createElapsedClock,
   createSystemRuntime,
   type DownLink,
@@ -13,6 +12,7 @@ import {
   type Timers,
   type Way,
 } from '@flotilla/runtime';
+import type { AskConnection } from '@flotilla/runtime/internal';
 import { linkTiming } from './link-timing.ts';
 import { type OpenProbe, SocketProbe } from './probe.ts';
 import { WatchedLink } from './watched-link.ts';

@@ -1,4 +1,5 @@
-import type { AskConnection, LinkSocket } from '@flotilla/runtime';
+import type { LinkSocket } from '@flotilla/runtime';
+import type { AskConnection } from '@flotilla/runtime/internal';
 import { linkTiming } from './link-timing.ts';
 import { cutSockets } from './link-traffic.ts';
 import type { Probe } from './probe.ts';

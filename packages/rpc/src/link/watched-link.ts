@@ -1,4 +1,5 @@
-import { type AskConnection, backoffMs, directWay, type LinkSocket, type Way } from '@flotilla/runtime';
+import { backoffMs, directWay, type LinkSocket, type Way } from '@flotilla/runtime';
+import type { AskConnection } from '@flotilla/runtime/internal';
 import { LingeringWay } from './lingering-way.ts';
 import { linkTiming } from './link-timing.ts';
 import { LinkTraffic } from './link-traffic.ts';

@@ -15,12 +15,9 @@ import { createLocalStore, type LocalStoreCalls } from '../store/local-store.ts'
 import { damageAdvice, nameDamage } from './damaged-directory.ts';
 import { openLocalDirectory } from './local-directory.ts';
 import { noAddress, openLocalScheduler } from './local-scheduler.ts';
-import { SessionFile } from './session-file.ts';
+import { type Predecessors, SessionFile } from './session-file.ts';
 import { ShortRuns } from './short-runs.ts';
 import { UpkeepFile } from './upkeep-file.ts';
-
-export { sessionFileName } from './session-file.ts';
-export { upkeepFileName } from './upkeep-file.ts';
 
 /** The options of a node inside this process. */
 export interface LocalNodeOptions {
@@ -33,13 +30,6 @@ export interface LocalNodeOptions {
   readonly servesOnlyThisProcess?: boolean | undefined;
   /** Promises that the caller gives its periodic duties to `shortRuns`. */
   readonly catchesUp?: boolean | undefined;
-}
-
-/** What has died with the earlier processes that had a directory alone, and will die with this one. */
-export interface Predecessors {
-  /** Whether such an earlier process has got this timestamp. */
-  readonly isOfDeadProcess: (timestamp: bigint) => boolean;
-  readonly sessions: Pick<SessionFile, 'add' | 'delete' | 'former'>;
 }
 
 /** A store and its scheduler in this process, without a socket: a cluster of one. */

@@ -76,3 +76,10 @@ export class SessionFile {
     }
   }
 }
+
+/** What has died with the earlier processes that had a directory alone, and will die with this one. */
+export interface Predecessors {
+  /** Whether such an earlier process has got this timestamp. */
+  readonly isOfDeadProcess: (timestamp: bigint) => boolean;
+  readonly sessions: Pick<SessionFile, 'add' | 'delete' | 'former'>;
+}

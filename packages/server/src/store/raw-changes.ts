@@ -1,7 +1,8 @@
 import type { StoredFamily } from '@flotilla/engine';
 import { flotillapb, raft_cmdpb } from '@flotilla/protocol';
 import type { LeaderView, RaftStoreHandle } from '@flotilla/raftstore';
-import { intersectionOf, isKeyInRegion, type KeyRange, keyText, successorOf } from '@flotilla/region';
+import { isKeyInRegion, type KeyRange, keyText, successorOf } from '@flotilla/region';
+import { intersectionOf } from '@flotilla/region/internal';
 import { assert } from '@flotilla/runtime';
 
 type Store = Pick<RaftStoreHandle, 'execute' | 'leaderView' | 'status'>;

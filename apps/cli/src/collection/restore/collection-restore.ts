@@ -3,7 +3,8 @@
 // step can be repeated, and a second run needs no place to go on from.
 import { isDeepStrictEqual } from 'node:util';
 import { hasCode, runBounded } from '@flotilla/runtime';
-import { type Entry, type IndexingClient, indexCopiesIn, type TransactionCollection } from '@flotilla/transaction';
+import { type Entry, indexCopiesIn, type TransactionCollection } from '@flotilla/transaction';
+import type { TransactionClient } from '@flotilla/transaction/internal';
 import { type CommandContext, CommandError } from '../../command-context.ts';
 import { exitCode } from '../../exit-code.ts';
 import { ProgressDisplay } from '../../load/progress-display.ts';
@@ -51,13 +52,13 @@ export class CollectionRestore {
   /** Whether this run may have changed the database, and has not ended. */
   isUnderWay = false;
   readonly #context: CommandContext;
-  readonly #client: IndexingClient<Uint8Array>;
+  readonly #client: TransactionClient<Uint8Array>;
   readonly #plan: RestorePlan;
   readonly #target: ByteCollection;
   readonly #limits: { readonly signal: AbortSignal; readonly timeoutMs: number };
   #display: ProgressDisplay | undefined;
 
-  constructor(context: CommandContext, client: IndexingClient<Uint8Array>, plan: RestorePlan) {
+  constructor(context: CommandContext, client: TransactionClient<Uint8Array>, plan: RestorePlan) {
     this.#context = context;
     this.#client = client;
     this.#plan = plan;

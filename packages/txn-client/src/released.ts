@@ -1,9 +1,11 @@
-// What release 0.5 exported for contention. `Claim` has taken its place, and nothing here acts.
+// The old forms that programs still import from this package. See `test/compat/README.md`.
 import type { Runtime } from '@flotilla/runtime';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
+import type { WriteId } from './leader-timestamps.ts';
 import type { RetryPermit } from './retry-queue.ts';
 import type { TransactionError } from './transaction-error.ts';
+import type { GarbageCollectionResult } from './version-collector.ts';
 
 interface Admission {
   readonly granted: Promise<void>;
@@ -77,3 +79,26 @@ export class Retries {
     this.#permit.release();
   }
 }
+
+/** @deprecated Every transaction takes its start timestamp from the scheduler. Kept for programs written against 0.5. */
+export class FirstReads {
+  readonly #deps: ClientDependencies;
+
+  constructor(deps: ClientDependencies) {
+    this.#deps = deps;
+  }
+
+  /** Does nothing. */
+  note(_key: Uint8Array | undefined): void {}
+
+  /** The start timestamp of a transaction. */
+  timestamp(time: CallTime): Promise<bigint> {
+    return time.timestamp(this.#deps.timestamps);
+  }
+}
+
+/** @deprecated The same as `WriteId`. */
+export type WriteName = WriteId;
+
+/** @deprecated Use `GarbageCollectionResult`. The type of a collection of keys is `KeyCollection`. */
+export type Collection = GarbageCollectionResult;

@@ -1,0 +1,1 @@
+export { directoryIdOf } from './directory-id.ts';

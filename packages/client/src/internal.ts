@@ -1,0 +1,1 @@
+export type { RawClient } from './raw-client.ts';

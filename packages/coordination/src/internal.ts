@@ -1,0 +1,1 @@
+export { revokeFormerSessions, type SessionList } from './embedded/session-list.ts';

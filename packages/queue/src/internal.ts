@@ -1,0 +1,1 @@
+export type { FailedJob, Queue, QueueCalls, QueueFactory } from './queue-calls.ts';

@@ -1,0 +1,1 @@
+export { intersectionOf } from './key-range.ts';

@@ -1,0 +1,1 @@
+export { type VersionStatus, versionHoldersText, versionStatusOf } from './version/version-status.ts';

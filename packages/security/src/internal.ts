@@ -1,0 +1,1 @@
+export { onRetired, TrustWatch } from './trust-watch.ts';

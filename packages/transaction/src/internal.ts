@@ -1,0 +1,4 @@
+export type { CollectionOptions, IndexOptions, MigrationSteps } from '@flotilla/collection/internal';
+export type { FailedJob, Queue, QueueCalls, QueueFactory } from '@flotilla/queue/internal';
+export type { TransactionClient } from './transaction-client.ts';
+export type { JoinCalls } from './transaction-runner.ts';

@@ -1,0 +1,1 @@
+export { claimIn, yieldToClaim } from './claim-wait.ts';

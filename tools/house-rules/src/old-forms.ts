@@ -1,0 +1,56 @@
+import type { Rule, Tree } from './tree.ts';
+
+/** The files with a released signature through which programs supply an old form, and the types that they name for it. */
+const suppliedForms: Readonly<Record<string, readonly string[]>> = {
+  'apps/storage-node/src/storage-node.ts': ['RawClient', 'TransactionClient'],
+  'packages/archive/src/write/archived-database.ts': ['RawClient'],
+  'packages/queue/src/queue-store.ts': ['WholeCollectionFactory'],
+  'packages/queue/src/queue-survey.ts': ['QueueCalls'],
+  'packages/transaction/src/key-search.ts': ['WholeTransactionClient'],
+  'packages/transaction/src/transaction-runner.ts': ['Queue'],
+  'packages/txn-client/src/transaction.ts': ['Reservation'],
+};
+
+/** Old forms: the product takes nothing from a `released.ts`, neither directly nor through a package's index. */
+export const oldFormsRule: Rule = {
+  name: 'old forms',
+  check(tree) {
+    const isOldForm = oldFormsIn(tree);
+    return tree.files
+      .filter(({ path }) => /^(packages|apps)\/(?!test-harness\/)[^/]+\/src\/(?!(index|released)\.ts$)/.test(path))
+      .flatMap(({ path, text }) =>
+        bindingsOf(text)
+          .filter((binding) => isOldForm(binding) && !suppliedForms[path]?.includes(binding.name))
+          .map(({ name, specifier, offset }) => ({
+            path,
+            line: text.slice(0, offset).split('\n').length,
+            message: `${name} of ${specifier} is an old form; take the present one from its own file, or from \`internal\``,
+          })),
+      );
+  },
+};
+
+/** A name that a file imports or re-exports. */
+interface Binding {
+  readonly name: string;
+  readonly alias: string;
+  readonly specifier: string;
+  readonly offset: number;
+}
+
+function bindingsOf(text: string): Binding[] {
+  const statements = [...text.matchAll(/^(?:import|export) (?:type )?(\{[^}]*\}|\* as \w+) from '([^']+)'/gm)];
+  return statements.flatMap(({ 1: list = '', 2: specifier = '', index: offset }) => {
+    const names = [...list.matchAll(/(?:type )?(\w+|\*)(?: as (\w+))?/g)];
+    return names.map(([, name = '', alias = name]) => ({ name, alias, specifier, offset }));
+  });
+}
+
+function oldFormsIn({ files, packages }: Tree): (binding: Binding) => boolean {
+  const indexOf = (directory: string) => files.find(({ path }) => path === `${directory}/src/index.ts`)?.text ?? '';
+  const exported = new Map(packages.map(({ name, directory }) => [name, bindingsOf(indexOf(directory))]));
+  return function isOldForm({ name, specifier }): boolean {
+    const origin = exported.get(specifier)?.find(({ alias }) => alias === name);
+    return origin === undefined ? specifier.endsWith('/released.ts') : isOldForm(origin);
+  };
+}
