@@ -6,7 +6,16 @@ import type { Queue, TransactionQueue } from '@flotilla/queue';
 import { backoffMs, type CloseOptions, optionCheck, TransientMap } from '@flotilla/runtime';
 import { CloseWaits, Closing } from '@flotilla/runtime/internal';
 import { ClusterVersionTracker, type SchedulerClient } from '@flotilla/scheduler-client';
-import type { Beginning, ClientDependencies, FirstScan, IndexUpkeep, Transaction } from '@flotilla/txn-client';
+import type {
+  Beginning,
+  ClientDependencies,
+  DataInput,
+  FirstScan,
+  IndexUpkeep,
+  LockOptions,
+  ReadView,
+  Transaction,
+} from '@flotilla/txn-client';
 import {
   admit,
   type BeginOptions,
@@ -72,6 +81,12 @@ export interface SnapshotOptions {
 export type JoinCalls = CollectionCalls & {
   /** Adds jobs to a queue in this transaction. */
   in<Value, Input>(queue: Queue<Value, Input>): TransactionQueue<Input>;
+  /** As `getForUpdate` for a list, with one request for each region. The values have the order of the keys. */
+  getManyForUpdate<Data>(
+    this: ReadView<Data>,
+    keys: readonly DataInput[],
+    options?: LockOptions,
+  ): Promise<(Data | undefined)[]>;
 };
 
 /** How a closure is run, apart from its caller's options. */

@@ -16,8 +16,6 @@ export interface TransactionBody<Data> extends ReadView<Data> {
    * value; later on a key that has changed since the transaction began is a `conflict`, except in a run that follows a lost one.
    */
   getForUpdate(key: DataInput, options?: LockOptions): Promise<Data | undefined>;
-  /** As `getForUpdate` for a list, with one request for each region. The values have the order of the keys. */
-  getManyForUpdate(keys: readonly DataInput[], options?: LockOptions): Promise<(Data | undefined)[]>;
 }
 
 /** Reads stored keys in one snapshot. */
