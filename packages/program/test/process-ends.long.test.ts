@@ -10,7 +10,8 @@ const cwd = fileURLToPath(new URL('..', import.meta.url));
 
 function programOf({ before = '', after = '', stop = '' } = {}): string {
   return `
-    import { logStopRequest, ProgramOutput, stopOnRequest } from '@flotilla/program';
+    import { stopOnRequest } from '@flotilla/program';
+    import { logStopRequest, ProgramOutput } from '@flotilla/program/internal';
     ${before}
     const output = new ProgramOutput(process, { logLevel: 'info', logFormat: 'json' });
     stopOnRequest(process, {
