@@ -1,5 +1,5 @@
 import type { AdmittedCall } from '@flotilla/client/routing';
-import { afterContinuations, type CloseOptions, optionCheck } from '@flotilla/runtime';
+import { type CloseOptions, optionCheck } from '@flotilla/runtime';
 import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import type { BytePair } from './byte-pair.ts';
@@ -7,14 +7,15 @@ import { CallTime } from './call-time.ts';
 import type { Claim } from './claim.ts';
 import { reserveMs } from './claim-wait.ts';
 import type { ReadRange, UsedKeys } from './claimed-keys.ts';
-import type { ClientDependencies, CommitBasis, KeptSchemaVersions } from './client-dependencies.ts';
+import type { ClientDependencies, CommitBasis } from './client-dependencies.ts';
+import { CommitRows } from './commit-rows.ts';
 import { Committer } from './committer.ts';
 import { lostTo } from './contention-errors.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
 import { HeldLocks } from './held-locks.ts';
 import { KeyLocker, type LockingTransaction } from './key-locker.ts';
-import { OpenReads } from './open-reads.ts';
+import { OpenCalls } from './open-calls.ts';
 import { PresumedReader, PresumptionError, Presumptions } from './presumptions.ts';
 import type { CommitPlan } from './prewriter.ts';
 import { ReadSet, type Validator } from './read-set.ts';
@@ -61,9 +62,6 @@ const checkOptionsOf = {
   getManyForUpdate: optionCheck<LockOptions>('tx.getManyForUpdate', { waitMs: true }),
 };
 
-/** A commit learns of the indexes of one collection from each refusal. */
-const maxIndexRefusals = 1_024;
-
 /**
  * A transaction of one client: reads one snapshot, keeps its writes to itself, and commits them at once.
  *
@@ -82,21 +80,14 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   readonly #locks: HeldLocks;
   /** Kept by a serializable transaction, and by a run under a claim, whose snapshot may have to catch up with a lock. */
   readonly #reads: ReadSet | undefined;
-  readonly #openReads = new OpenReads();
+  readonly #open = new OpenCalls();
   /** The snapshot's timestamp, once that is later than the start. */
   #caughtUpTo: bigint | undefined;
   /** What is checked at the commit: all reads of a serializable transaction, and fences. */
   #checked: ReadSet | undefined;
   readonly #fences: Fence[] = [];
-  /** Checks of values by asynchronous schemas, which the commit waits for. */
-  #pendingWrites: Promise<void> | undefined;
   #usesCollections = false;
-  /** Set once the rows of indexes are among the writes. */
-  #schemaVersions: KeptSchemaVersions | undefined;
-  /** How often a store has refused the commit for indexes that the client did not know. The primary lock may lack their rows in its list of keys. */
-  #indexRefusals = 0;
-  /** Whether the rows of such indexes are still to be added. No prewrite may be sent until they are. */
-  #lacksRows = false;
+  readonly #rows: CommitRows;
   /** Made when they are first needed. */
   #presumptions: Presumptions | undefined;
   /** As `Beginning.mayPresume`. */
@@ -106,12 +97,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #beforeCommit: Set<() => Promise<void>> | undefined;
   /** Made at the first read of a snapshot. */
   #reader: ViewReader<Data> | undefined;
-  /** The last `getForUpdate`. Such calls run one after another: the first decides the start timestamp and the primary key. */
-  #locking: Promise<unknown> | undefined;
   /** How many calls the transaction has had. */
   #calls = 0;
-  /** Whether anything was written since the commit began to wait for reads. */
-  #hasWrittenLate = false;
   readonly #begin: Beginning;
   readonly #call: CallTime | undefined;
   readonly #isRepeatable: boolean;
@@ -130,6 +117,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#hasSnapshot = begin.hasNoSnapshot !== true;
     this.#mayPresume = begin.mayPresume === true;
     this.#options = options;
+    this.#rows = new CommitRows(deps.indexes);
     this.#codec = codec;
     this.#deps = deps;
     this.#writes = new WriteBuffer(deps.config);
@@ -188,7 +176,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       return this.#view;
     };
     return {
-      reader: () => this.#pendingWrites?.then(view) ?? view(),
+      reader: () => this.#open.writing?.then(view) ?? view(),
       write: (key, value, name) => this.#writeInTurn(key, value, name),
       lock: (key, options) => this.#readForUpdate([key], options, true).then(([value]) => value),
       lockMany: (keys, options) => this.#readForUpdate(keys, options, true),
@@ -199,7 +187,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   beforeCommit(step: () => Promise<void>): void {
     this.#checkActive();
     this.#refuseFixed();
-    this.#hasWrittenLate = true;
+    this.#open.noteWrite();
     this.#beforeCommit ??= new Set();
     this.#beforeCommit.add(step);
   }
@@ -270,12 +258,12 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     let values: (Uint8Array | undefined)[];
     const lockEntries = async () => {
       await requireFeature(this.#deps.clusterVersion, 'collections', time);
-      await this.#pendingWrites;
+      await this.#open.writing;
       return this.#lock(keys, isFirst, time);
     };
     const lock = () => this.#guard(areEntries ? lockEntries : () => this.#lock(keys, isFirst, time), time);
-    const locking = this.#locking?.then(lock, lock) ?? lock();
-    this.#locking = locking;
+    const locking = this.#open.locking?.then(lock, lock) ?? lock();
+    this.#open.locking = locking;
     try {
       values = await locking;
     } catch (error) {
@@ -296,13 +284,17 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   async commit(): Promise<void> {
     const mayReadOn =
-      this.#begin.isOfProgram === true && (this.#reader ?? this.#locking ?? this.#pendingWrites) !== undefined;
-    if (mayReadOn || (this.#call === undefined && !this.#openReads.isEmpty)) await this.#awaitOpenCalls();
-    // The prewrite has to know every key that is locked.
-    else if (this.#locking !== undefined) await this.#locking.catch(() => {});
+      this.#begin.isOfProgram === true && (this.#reader ?? this.#open.locking ?? this.#open.writing) !== undefined;
+    if (this.#state.type === 'active' && (mayReadOn || (this.#call === undefined && this.#open.hasReads))) {
+      const failure = await this.#open.finish(this.#deps.runtime.timers, () => this.isWriting);
+      if (failure !== undefined) this.#fail(failure);
+    } else if (this.#open.locking !== undefined) {
+      // The prewrite has to know every key that is locked.
+      await this.#open.locking.catch(() => {});
+    }
     this.#use();
     const time = this.#time();
-    if (this.#usesCollections || this.#lacksRows || this.#fences.length > 0) {
+    if (this.#usesCollections || this.#rows.areMissing || this.#fences.length > 0) {
       await this.#prepareCollections(time);
       // No wait may lie between this check and the change of the state, or a rollback could get in between.
       this.#checkActive();
@@ -320,11 +312,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const taken = givesWay && earlierLocks === 'none' ? this.#firstClaimedKey() : undefined;
     if (taken !== undefined) throw this.#fail(lostTo(taken));
     this.#enter({ type: 'committing' });
-    const { mutations, primary } = locks.beginPrewrite(this.#schemaVersions, this.#presumptions);
+    const { mutations, primary } = locks.beginPrewrite(this.#rows.schemaVersions, this.#presumptions);
     // A transaction without writes needs no validation: it is serialized at its snapshot.
     const reads = this.#writes.size > 0 ? this.#checked : undefined;
     const validate =
-      reads === undefined && this.#indexRefusals === 0
+      reads === undefined && !this.#rows.areLate
         ? undefined
         : async (commit: bigint, step: CallTime) => reads?.validateFor(this.#validator(commit), this.#deps, step);
     const plan = {
@@ -343,7 +335,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     try {
       await committer.run(time);
     } catch (cause) {
-      const error = await this.#failureOfCommit(cause, time);
+      const run = { isPresuming: this.#restsOnPresumptions, isRepeatable: this.#isRepeatable };
+      const error = await this.#rows.failureOf(cause, run, time);
       if (error === undefined) {
         this.#enter({ type: 'active' });
         return this.commit();
@@ -422,33 +415,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** Whether a layer above has work under way that will end with a write. */
   protected get isWriting(): boolean {
     return false;
-  }
-
-  /**
-   * Waits for the reads and locks that the program has not awaited, and for the code that follows them. If that code writes after a read, the
-   * transaction fails: more of its writes may be yet to come, and a commit would store only a part.
-   */
-  async #awaitOpenCalls(): Promise<void> {
-    let hasWaited = false;
-    for (let ended: readonly unknown[] = []; this.#state.type === 'active'; ) {
-      await new Promise<void>((resolve) => afterContinuations(this.#deps.runtime.timers, resolve));
-      const others = [this.#locking, this.#pendingWrites];
-      if (this.isWriting || (hasWaited && this.#hasWrittenLate)) {
-        const text = 'the transaction was to commit while one of its reads was under way, and a write followed';
-        throw this.#fail(
-          new TransactionError('transactionEnded', `${text}; nothing is stored; was an await forgotten?`),
-        );
-      }
-      if (!this.#openReads.isEmpty) {
-        hasWaited = true;
-        this.#hasWrittenLate = false;
-        await this.#openReads.allEnded();
-      } else if (others.every((work, at) => work === ended[at])) return;
-      else {
-        ended = others;
-        await Promise.allSettled(others);
-      }
-    }
   }
 
   get #view(): ViewReader<Data> {
@@ -530,21 +496,21 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #writeStored(key: Uint8Array, value: Uint8Array | undefined, name?: string): void {
     this.#use();
     this.#refuseFixed();
-    this.#hasWrittenLate = true;
+    this.#open.noteWrite();
     this.#writes.set(key, value, name);
   }
 
   /** Keeps the order of writes while a value is still being checked. A refusal reaches the next read, and the commit. */
   #writeInTurn(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined, name?: string): void {
-    if (this.#pendingWrites === undefined && !(value instanceof Promise)) {
+    if (this.#open.writing === undefined && !(value instanceof Promise)) {
       this.#writeStored(key, value, name);
       return;
     }
     this.#use();
     this.#refuseFixed();
-    this.#hasWrittenLate = true;
-    this.#pendingWrites = Promise.all([this.#pendingWrites, value]).then(([, bytes]) => this.#writes.set(key, bytes));
-    this.#pendingWrites.catch(() => {});
+    this.#open.noteWrite();
+    this.#open.writing = Promise.all([this.#open.writing, value]).then(([, bytes]) => this.#writes.set(key, bytes));
+    this.#open.writing.catch(() => {});
   }
 
   /** Ends the transaction if a value is refused, the cluster has older nodes, or a fence is higher. */
@@ -554,7 +520,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         await step();
         this.#beforeCommit?.delete(step);
       }
-      await this.#pendingWrites;
+      await this.#open.writing;
       await requireFeature(this.#deps.clusterVersion, 'collections', time);
       // A key that is not written has no mutation that could carry its presumption, and a fence is read in a snapshot.
       const isUnchecked = this.#presumptions?.areAmong(this.#writes.byKey) === false;
@@ -568,32 +534,25 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         else this.#checked = (this.#checked ?? new ReadSet()).addKey(fence.key);
       }
       this.#checkActive();
-      const adding = this.#locks.isOpen || this.#lacksRows ? this.#addRowsAlone(time) : undefined;
+      const adding = this.#locks.isOpen || this.#rows.areMissing ? this.#addRowsAlone(time) : undefined;
       if (adding !== undefined) await adding;
-      this.#lacksRows = false;
+      this.#rows.areMissing = false;
     } catch (cause) {
       const error = time.explain(cause);
       if (error.code === 'lockTimeout') throw error;
       // As after any commit that has failed, others need not wait for the locks of the earlier try.
-      if (this.#lacksRows && this.#state.type === 'active') this.#deps.inBackground(() => this.#locks.rollBack(false));
+      if (this.#rows.areMissing && this.#state.type === 'active')
+        this.#deps.inBackground(() => this.#locks.rollBack(false));
       throw this.#fail(error);
     }
   }
 
   /** Adds the rows of indexes, and takes no call meanwhile, since a further write would have no rows. */
   #addRowsAlone(time: CallTime): Promise<void> | undefined {
-    const adding = this.#addRows(time);
+    const adding = this.#rows.add(this.#writes, () => this.#basis(), time);
     if (adding === undefined) return undefined;
     this.#enter({ type: 'committing' });
     return adding.finally(() => this.#enter({ type: 'active' }));
-  }
-
-  #addRows(time: CallTime): Promise<void> | undefined {
-    return this.#deps.indexes
-      .addRows(this.#writes, () => this.#basis(), time)
-      ?.then((schemaVersions) => {
-        this.#schemaVersions = schemaVersions;
-      });
   }
 
   #basis(): CommitBasis {
@@ -619,26 +578,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return this.#call !== undefined && this.#call.waitLeftMs > 3 * this.#call.spentMs;
   }
 
-  /**
-   * The error with which a commit ends; `undefined` if the commit has met indexes that the client did not know, and goes on with their
-   * rows. A transaction that is ended by hand could not be run again, and a program's first write should not need two runs.
-   */
-  async #failureOfCommit(cause: unknown, time: CallTime): Promise<TransactionError | undefined> {
-    try {
-      if (!(await this.#deps.indexes.learnFrom(cause, time))) return toTransactionError(cause);
-    } catch (error) {
-      return time.explain(error);
-    }
-    // A new run leaves no rows of a dropped index behind.
-    const runsAgain = this.#restsOnPresumptions || (this.#schemaVersions !== undefined && this.#isRepeatable);
-    if (runsAgain || this.#indexRefusals === maxIndexRefusals)
-      return new TransactionError('conflict', 'the indexes of a collection have changed');
-    this.#indexRefusals += 1;
-    this.#schemaVersions = undefined;
-    this.#lacksRows = true;
-    return undefined;
-  }
-
   #refuseFixed(): void {
     if (this.#locks.isOpen) return;
     const text = 'a commit was tried, so that the writes are fixed: commit again, or roll back and begin anew';
@@ -647,7 +586,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** Runs a read, or with `time` a call that locks. A failure that ends the transaction is told by every later one too. */
   async #guard<T>(work: () => Promise<T>, time?: CallTime): Promise<T> {
-    if (time === undefined) this.#openReads.begin();
+    if (time === undefined) this.#open.beginRead();
     try {
       return await work();
     } catch (cause) {
@@ -655,7 +594,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       const isEnd = error.isRetryable || error.code === 'snapshotExpired';
       throw isEnd ? this.#fail(error) : error;
     } finally {
-      if (time === undefined) this.#openReads.end();
+      if (time === undefined) this.#open.endRead();
     }
   }
 

@@ -79,8 +79,8 @@ export const claimMutants: readonly Mutant[] = [
   mutant(
     'commit-beside-read',
     'a transaction commits while one of its reads is under way',
-    'txn-client/transaction',
-    '!this.#openReads.isEmpty) {',
-    'false) {',
+    'txn-client/open-calls',
+    'if (this.hasReads)',
+    'if (false)',
   ),
 ];

@@ -1,0 +1,56 @@
+import type { CallTime } from './call-time.ts';
+import type { CommitBasis, IndexUpkeep, KeptSchemaVersions, OwnWrites } from './client-dependencies.ts';
+import { TransactionError, toTransactionError } from './transaction-error.ts';
+
+/** A commit learns of the indexes of one collection from each refusal. */
+const maxRefusals = 1_024;
+
+/** Adds the rows of indexes to a transaction's writes, and again after a store has told of indexes that the client did not know. */
+export class CommitRows {
+  /** Set once the rows are among the writes. */
+  schemaVersions: KeptSchemaVersions | undefined;
+  /** Whether the rows of such indexes are still to be added. No prewrite may be sent until they are. */
+  areMissing = false;
+  readonly #indexes: IndexUpkeep;
+  #refusals = 0;
+
+  constructor(indexes: IndexUpkeep) {
+    this.#indexes = indexes;
+  }
+
+  /** Whether rows were added after a prewrite. The primary lock may then lack them in its list of keys. */
+  get areLate(): boolean {
+    return this.#refusals > 0;
+  }
+
+  /** Returns `undefined` if no written collection is known to have an index. */
+  add(writes: OwnWrites, basis: () => CommitBasis, time: CallTime): Promise<void> | undefined {
+    return this.#indexes.addRows(writes, basis, time)?.then((schemaVersions) => {
+      this.schemaVersions = schemaVersions;
+    });
+  }
+
+  /**
+   * The error with which a commit ends; `undefined` if the commit has met indexes that the client did not know, and goes on with their
+   * rows. A transaction that is ended by hand could not be run again, and a program's first write should not need two runs.
+   */
+  async failureOf(
+    cause: unknown,
+    run: { readonly isPresuming: boolean; readonly isRepeatable: boolean },
+    time: CallTime,
+  ): Promise<TransactionError | undefined> {
+    try {
+      if (!(await this.#indexes.learnFrom(cause, time))) return toTransactionError(cause);
+    } catch (error) {
+      return time.explain(error);
+    }
+    // A new run leaves no rows of a dropped index behind.
+    const runsAgain = run.isPresuming || (this.schemaVersions !== undefined && run.isRepeatable);
+    if (runsAgain || this.#refusals === maxRefusals)
+      return new TransactionError('conflict', 'the indexes of a collection have changed');
+    this.#refusals += 1;
+    this.schemaVersions = undefined;
+    this.areMissing = true;
+    return undefined;
+  }
+}

@@ -1,0 +1,53 @@
+import { afterContinuations, type Timers } from '@flotilla/runtime';
+import { TransactionError } from './transaction-error.ts';
+
+/** The calls of a transaction that are under way. Its commit waits for them, since a write may follow each. */
+export class OpenCalls {
+  /** The last call that locks. Such calls run one after another: the first decides the start timestamp and the primary key. */
+  locking: Promise<unknown> | undefined;
+  /** The writes whose values are still being made, as by an asynchronous schema. */
+  writing: Promise<void> | undefined;
+  #reads = 0;
+  #writes = 0;
+  readonly #waiters: (() => void)[] = [];
+
+  get hasReads(): boolean {
+    return this.#reads > 0;
+  }
+
+  beginRead(): void {
+    this.#reads += 1;
+  }
+
+  endRead(): void {
+    this.#reads -= 1;
+    while (this.#reads === 0 && this.#waiters.length > 0) this.#waiters.pop()?.();
+  }
+
+  noteWrite(): void {
+    this.#writes += 1;
+  }
+
+  /**
+   * Waits for the calls that the program has not awaited, and for the code that follows them. Resolves with an error if that code writes after
+   * a read, or `isWriting` says that it will. More of its writes may be yet to come, and a commit would store only a part.
+   */
+  async finish(timers: Timers, isWriting: () => boolean): Promise<TransactionError | undefined> {
+    let writesBefore = Number.POSITIVE_INFINITY;
+    for (let ended: readonly unknown[] = []; ; ) {
+      await new Promise<void>((resolve) => afterContinuations(timers, resolve));
+      if (this.#writes > writesBefore || isWriting()) {
+        const text = 'the transaction was to commit while one of its reads was under way, and a write followed';
+        return new TransactionError('transactionEnded', `${text}; nothing is stored; was an await forgotten?`);
+      }
+      if (this.hasReads) {
+        writesBefore = this.#writes;
+        await new Promise<void>((resolve) => this.#waiters.push(resolve));
+        continue;
+      }
+      if (this.locking === ended[0] && this.writing === ended[1]) return undefined;
+      ended = [this.locking, this.writing];
+      await Promise.allSettled(ended);
+    }
+  }
+}
