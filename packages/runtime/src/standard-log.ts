@@ -1,9 +1,9 @@
 // A write to the standard output blocks when a pipe or a socket is full, a terminal is paused, or a file's disk hangs.
 //
 // Pipes, sockets and terminals are written at once, without blocking, so that a crash loses no line. A file has no such mode, and is
-// written by the thread pool, as is everything on Windows and in worker threads. Rejected: the thread pool for all of them, because Node
+// written by the thread pool, as is everything on Windows, and all but Linux's pipes in worker threads. Rejected: the thread pool for all of them, because Node
 // cannot exit while a write of the pool blocks; and a thread for the log, which an idle node would have to keep.
-import { write, writeSync } from 'node:fs';
+import { constants, fstatSync, openSync, write, writeSync } from 'node:fs';
 import { backoffMs } from './backoff.ts';
 import { processClock } from './clock.ts';
 import { hasCode } from './error-code.ts';
@@ -172,7 +172,8 @@ export class StandardLog {
  * blocking mode back at once, since a shell may read from the same open file.
  */
 function writerWithoutBlocking(descriptor: number, stream: StandardStream): ((bytes: Buffer) => number) | undefined {
-  if (process.platform === 'win32' || stream._handle?.setBlocking === undefined) return undefined;
+  if (process.platform === 'win32') return undefined;
+  if (stream._handle?.setBlocking === undefined) return writerToOwnPipe(descriptor);
   return (bytes) => {
     stream._handle?.setBlocking?.(false);
     try {
@@ -181,6 +182,21 @@ function writerWithoutBlocking(descriptor: number, stream: StandardStream): ((by
       if (stream.isTTY === true) stream._handle?.setBlocking?.(true);
     }
   };
+}
+
+/**
+ * A worker thread cannot set the mode, but Linux lets it open a pipe once more with a mode of its own. A write of the thread pool may fill a
+ * pipe halfway through, and a thread that exits would not learn how many lines are missing.
+ */
+function writerToOwnPipe(descriptor: number): ((bytes: Buffer) => number) | undefined {
+  try {
+    if (process.platform !== 'linux' || !fstatSync(descriptor).isFIFO()) return undefined;
+    const own = openSync(`/proc/self/fd/${descriptor}`, constants.O_WRONLY | constants.O_NONBLOCK);
+    return (bytes) => writeSync(own, bytes);
+  } catch {
+    // The pipe belongs to another user, or has no reader.
+    return undefined;
+  }
 }
 
 function pause(delayMs: number): void {
