@@ -1,8 +1,11 @@
 // No run here waits for a periodic duty. The wall clock is set forward between runs, and a close without time stands for a kill.
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { dataRange, openClassicLevelEngine, type StoredFamily } from '@flotilla/engine';
+import { collectionPrefix } from '@flotilla/region';
+import { UpkeepFile } from '@flotilla/server/internal';
+import { clusterKeyOf } from '@flotilla/transaction';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { type Database, type OpenOptions, open, restore } from '../src/index.ts';
 import { temporaryDirectory } from './databases.ts';
@@ -109,11 +112,18 @@ describe.each<[string, OpenOptions, number?]>([
 test('a collection of old versions goes on where the last run has left it', async () => {
   const { directory, recordsIn, run, runUntil } = await program();
   await run(async (db) => {
-    for (const name of 'abcdefghii') await db.collection(name).batch(puts(4_000));
+    for (const name of 'aaii') await db.collection(name).batch(puts(4_000));
   });
+  // How far a run comes depends on the machine, so the test leaves the bookmark of a run that has come as far as "b".
+  const from = Buffer.from(clusterKeyOf(collectionPrefix('b'))).toString('base64');
+  const bookmark = async () => (await UpkeepFile.open(directory)).get('collectsFrom');
+  (await UpkeepFile.open(directory)).set('collectsFrom', from);
+  using noted = vi.spyOn(UpkeepFile.prototype, 'set');
   letPass(hourMs);
-  await run();
-  expect(readFileSync(join(directory, 'UPKEEP'), 'utf8')).toContain('collectsFrom');
+  await runUntil(async () => (await bookmark()) === undefined);
+  expect(noted.mock.calls.some(([name, key]) => name === 'collectsFrom' && key && key !== from)).toBe(true);
+  expect(await recordsIn('history')).toBe(4_000);
+  letPass(hourMs);
   await runUntil(async () => (await recordsIn('history')) === 0);
   expect(await run((db) => db.collection('i').count())).toBe(4_000);
 });

@@ -1,2 +1,2 @@
 export { type Predecessors, sessionFileName } from './local-node/session-file.ts';
-export { upkeepFileName } from './local-node/upkeep-file.ts';
+export { UpkeepFile, upkeepFileName } from './local-node/upkeep-file.ts';
