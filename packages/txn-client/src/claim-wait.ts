@@ -9,7 +9,7 @@ import { resumeInTurn } from './lock-wait.ts';
 import type { ClaimedKey } from './shared-lock-waits.ts';
 
 /** The time that each call is expected to take when many go on together. */
-const msPerCall = 2;
+export const msPerCall = 2;
 
 /** The claim for which a store has refused a write; `undefined` for any other failure. */
 export function claimIn(error: unknown): ClaimedKey | undefined {
@@ -17,10 +17,10 @@ export function claimIn(error: unknown): ClaimedKey | undefined {
   return claim === undefined || key === undefined ? undefined : { claim, key };
 }
 
-/** The time that a call keeps for its own work, when `ahead` calls of its client will go first. It is one of the default ten seconds. */
-export function reserveMs({ limitMs }: CallTime, ahead = 0): number {
+/** The time that a call keeps for its own work, and for the `aheadMs` of its client's calls that will go first. For a lone call it is one of the default ten seconds. */
+export function reserveMs({ limitMs }: CallTime, aheadMs = 0): number {
   if (!Number.isFinite(limitMs)) return 0;
-  return Math.min(limitMs / 2, Math.max(limitMs / 10, Math.min(limitMs / 3, 1_000)) + ahead * msPerCall);
+  return Math.min(limitMs / 2, Math.max(limitMs / 10, Math.min(limitMs / 3, 1_000)) + aheadMs);
 }
 
 /**
@@ -37,7 +37,7 @@ export async function yieldToClaim(
   const { waits } = deps.resolver;
   const { remainingMs } = time;
   // A call that was late before it met the claim still gives a short claim the time to end.
-  const dueInMs = Math.max(remainingMs - reserveMs(time, waits.callsBehind(claimed)), remainingMs / 4);
+  const dueInMs = Math.max(remainingMs - reserveMs(time, msPerCall * waits.callsBehind(claimed)), remainingMs / 4);
   const deadline = new Deadline(deps.runtime, { signal: time.options.signal, timeoutMs: Math.min(dueInMs, mostMs) });
   const ahead = await waits.joinBehind(claimed, deadline, (signal) => awaitEnd(claimed, deps, signal));
   time.throwIfCancelled();

@@ -15,7 +15,7 @@ import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { Deadline, type TimerHandle } from '@flotilla/runtime';
 import { type ClaimPlace, describedKey } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
-import { reserveMs } from './claim-wait.ts';
+import { msPerCall, reserveMs } from './claim-wait.ts';
 import { type ClaimItem, type ClaimPart, firstPartOf, type UsedKeys, WantedKeys } from './claimed-keys.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { lostTo, overruled, reportAdvice } from './contention-errors.ts';
@@ -40,6 +40,8 @@ const maxPatienceMs = 4_000;
 const renewEveryMs = 400;
 /** A run is expected to take up to this many times as long as the longest lost one. */
 const runFactor = 1.5;
+/** The guess for a transaction that waits at its first lock, and so has not run yet. */
+const unknownRunMs = 75;
 /** A program is warned of a claim that keeps others waiting for longer than this. */
 const warnAfterMs = 1_000;
 /** A further region tells of its locks this soon, so that the regions before it can let the holders finish. */
@@ -78,8 +80,8 @@ export class Claim {
   /** The key at which the latest run was lost. */
   #lostAt: Uint8Array | undefined;
   #hasGrown = false;
-  /** The claims that were in the client's line when this one began to wait. */
-  #ahead = 0;
+  /** The time that the claims before this one in the client's line are expected to take. */
+  #aheadMs = 0;
   /** The leaders' answers to the latest release. */
   #released: Promise<unknown> | undefined;
   #failure: TransactionError | undefined;
@@ -141,7 +143,6 @@ export class Claim {
   async take(time: CallTime): Promise<ClaimOutcome> {
     const { clusterVersion, resolver, runtime } = this.#deps;
     const waiter = { start: this.#age, primary: undefined };
-    this.#ahead = resolver.claims.size;
     while (true) {
       const stay = this.#join();
       if (!(await this.#awaitTurn(stay.place, time))) return 'late';
@@ -205,17 +206,24 @@ export class Claim {
   /** The age from which on other claims are overruled, if the transaction may wait no longer; and the time after which to look again. */
   #urgency(time: CallTime): { readonly overrulesAfterMs: number | undefined; readonly lookInMs: number } {
     const runMs = runFactor * this.#runMs;
+    const keptMs = reserveMs(time, this.#aheadMs);
     // Only a given time has to include the run.
-    const dueInMs = time.remainingMs - reserveMs(time, this.#ahead) - (time.isGiven ? runMs : 0);
+    const dueInMs = time.remainingMs - keptMs - (time.isGiven ? runMs : 0);
     if (dueInMs > 0) return { overrulesAfterMs: undefined, lookInMs: Math.ceil(dueInMs) };
-    const overrulesAfterMs = Math.ceil(Math.max(reserveMs(time) / 2, runMs));
+    // The less time is left, the younger the claims that have to end.
+    const overrulesAfterMs = Math.ceil(
+      Math.max(Math.min(keptMs, Math.max(reserveMs(time), time.remainingMs)) / 2, runMs),
+    );
     return { overrulesAfterMs, lookInMs: Math.ceil(reserveMs(time) / 4) };
   }
 
   #join(): Stay {
     this.release();
     const id = this.#deps.runtime.random.integer(1, 2 ** 48);
-    const place = this.#deps.resolver.claims.join(this.#age, id, this.#wanted.names());
+    const [line, names] = [this.#deps.resolver.claims, this.#wanted.names()];
+    const turnMs = this.#runMs === 0 ? unknownRunMs : runFactor * this.#runMs;
+    this.#aheadMs = msPerCall * line.size + turnMs * line.mostWritersOf(names.written);
+    const place = line.join(this.#age, id, names);
     this.#stay = { id, place, parts: new Map() };
     return this.#stay;
   }

@@ -117,6 +117,11 @@ export class ClaimLine {
     return ahead === undefined ? [] : [ahead];
   }
 
+  /** The most claims that write one of these keys. They have to run one after another. */
+  mostWritersOf(names: readonly string[]): number {
+    return names.reduce((most, name) => Math.max(most, this.#writers.get(name)?.length ?? 0), 0);
+  }
+
   /** Whether other claims wait for this one. */
   hasFollowers(claim: ClaimPlace): boolean {
     return (claim as Place).followers.size > 0;

@@ -99,6 +99,23 @@ test.each([false, true])(
   },
 );
 
+test.each(['get', 'getForUpdate'] as const)(
+  'a rush on one key with %s ends a report early enough for all its turns',
+  async (read) => {
+    const { ended } = await claimedReport(12_000);
+    const call = () =>
+      other.transaction(async (tx) => {
+        const orders = tx.in(other.collection<number>('orders'));
+        const next = ((await orders[read]('hot')) ?? 0) + 1;
+        await sleep(50);
+        orders.put('hot', next);
+        return next;
+      });
+    expect(Math.max(...(await cluster.run(Promise.all(range(40).map(call)))))).toBe(40);
+    expect(await cluster.run(ended)).toMatchObject({ code: 'conflict' });
+  },
+);
+
 test('a lock with a wait of its own ends no claim, and says what it has waited for', async () => {
   const { ended } = await claimedReport(2_000);
   const tx = await cluster.run(other.begin());
