@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -121,15 +121,11 @@ test.skipIf(process.platform === 'win32')('under nohup, a hangup that ends npm i
 test.runIf(process.platform === 'linux')(
   'a write of the log that hangs, as on a disk, blocks neither the process nor its end',
   async () => {
-    // A full pipe in blocking mode, and without Node's handle for it, is written as a file is.
-    const path = temporaryPath();
-    execFileSync('mkfifo', [path]);
-    const log = openSync(path, 'r+');
-    onTestFinished(() => closeSync(log));
+    // A full socket in blocking mode, and without Node's handle for it, is written as a file is. Nobody reads this one.
     const before = 'process.stdout._handle.setBlocking(true); process.stdout._handle.setBlocking = undefined;';
-    const after = "output.logger.info('x'.repeat(200_000)); setTimeout(() => process.send('alive'), 50);";
+    const after = "output.logger.info('x'.repeat(3_000_000)); setTimeout(() => process.send('alive'), 50);";
     const args = ['--input-type=module', '-e', programOf({ before, after })];
-    const child = spawn(process.execPath, args, { cwd, env: {}, stdio: ['ignore', log, 'inherit', 'ipc'] });
+    const child = spawn(process.execPath, args, { cwd, env: {}, stdio: ['ignore', 'pipe', 'inherit', 'ipc'] });
     onTestFinished(() => void child.kill('SIGKILL'));
     await once(child, 'message');
     child.kill('SIGTERM');
