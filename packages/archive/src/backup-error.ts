@@ -45,6 +45,10 @@ export class BackupError extends CodedError<BackupErrorCode> {
     this.file = options.file;
     this.wasAnswered = options.wasAnswered === true;
   }
+
+  override get isRetryable(): boolean {
+    return this.code === 'archiveUnavailable';
+  }
 }
 
 /** Whether an error is a `BackupError` with one of the codes. */

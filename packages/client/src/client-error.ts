@@ -37,6 +37,10 @@ export abstract class ClientError extends FlotillaError {
     super(message, options);
     this.name = new.target.name;
   }
+
+  override get isRetryable(): boolean {
+    return this.code === 'deadlineExceeded' || this.code === 'unavailable' || this.code === 'regionError';
+  }
 }
 
 /** The call is wrong, and was not sent or was refused; nothing has changed. */

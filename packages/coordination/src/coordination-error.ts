@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/runtime';
-import { BackendError } from './backend/backend-error.ts';
+import { BackendError, isBackendError } from './backend/backend-error.ts';
 
 /**
  * The reason why a call of registry, locks or configuration failed. All but `outcomeUnknown` promise that nothing was changed.
@@ -36,6 +36,11 @@ export abstract class CoordinationError extends FlotillaError {
 /** The backend could not be reached in time, refused user, password or rights, or has no room; nothing has changed. */
 export class ConnectionError extends CoordinationError {
   readonly code = 'connection';
+
+  /** A refused user and a full server stay so until an operator acts. */
+  override get isRetryable(): boolean {
+    return !isBackendError(this.cause, 'unauthenticated', 'permissionDenied', 'noSpace');
+  }
 }
 
 /** The call is wrong, or a value does not fit its schema; nothing has changed. */
@@ -51,6 +56,10 @@ export class ConflictError extends CoordinationError {
 /** The time was over; a write was not sent, or certainly took no effect. */
 export class TimeoutError extends CoordinationError {
   readonly code = 'timeout';
+
+  override get isRetryable(): boolean {
+    return true;
+  }
 }
 
 /** The write was sent and nobody knows its outcome: it may have taken effect, may yet do so, or never will. */

@@ -54,6 +54,7 @@ test.each(Object.entries(codes))('a backend error %s is %s to callers, with its 
   expect(error).toBeInstanceOf(classes[to]);
   expect(error).toMatchObject({ code: to, name: classes[to].name, message: 'reading a value: the reason' });
   expect(error.cause).toBe(cause);
+  expect(error.isRetryable).toBe(['unavailable', 'timeout', 'restoring'].includes(from));
 });
 
 test('what a call answers comes through', async () => {

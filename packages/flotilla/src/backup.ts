@@ -10,6 +10,7 @@ import type { RawClient } from '@flotilla/client/internal';
 import { isStream, optionCheck, writeWholeFile } from '@flotilla/runtime';
 import { OperatorClient } from '@flotilla/scheduler-client';
 import { type ClusterAccess, linkedRuntime } from './cluster-access.ts';
+import { retryableIfUnreached } from './unreached-scheduler.ts';
 
 /** How a backup is followed and stopped. */
 export interface BackupOptions {
@@ -53,6 +54,6 @@ export async function backUp(database: BackedUpDatabase, file: string, options: 
   } catch (cause) {
     if (closed.aborted) throw new ClosedError('the database is closed; no backup was written', { cause });
     if (signal.aborted) throw new CancelledError('the caller gave up; no backup was written', { cause: signal.reason });
-    throw cause;
+    throw retryableIfUnreached(cause);
   }
 }

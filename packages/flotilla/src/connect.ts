@@ -3,6 +3,7 @@ import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient } from '@flotilla
 import { CertificateFiles, findUser } from '@flotilla/security';
 import type { Database } from './database.ts';
 import { databaseOver } from './database-over.ts';
+import { retryableIfUnreached } from './unreached-scheduler.ts';
 
 /** How a cluster is reached. */
 export interface ConnectOptions {
@@ -50,6 +51,9 @@ export async function connect(
       requestTimeoutMs: Math.min(timeoutMs, defaultGrpcSchedulerClientConfig.requestTimeoutMs),
     },
     ...(signal === undefined ? {} : { signal }),
+  }).catch((error: unknown) => {
+    certificates?.close();
+    throw retryableIfUnreached(error);
   });
   const close = async (): Promise<void> => {
     certificates?.close();

@@ -354,7 +354,7 @@ export class LeasingWorker<Value> implements ClientWorker {
   }
 
   async #recover(error: unknown, failures: number): Promise<void> {
-    const isConflict = error instanceof TransactionError && error.isRetryable;
+    const isConflict = error instanceof TransactionError && error.isLostRace;
     this.#mayFindJobs = true;
     if (isConflict) {
       this.#shardsUntilMs = this.#clock.localMs() + limits.shardsForMs;

@@ -83,7 +83,7 @@ export class ScheduleTimer {
       this.#stalls?.end();
       if (!hasRival) return aheadMs;
     } catch (error) {
-      const hasLost = error instanceof TransactionError && (error.isRetryable || error.code === 'lockTimeout');
+      const hasLost = error instanceof TransactionError && (error.isLostRace || error.code === 'lockTimeout');
       if (!hasLost) throw error;
       this.#stalls?.noteLoss(error);
     }

@@ -2,6 +2,11 @@
 export abstract class FlotillaError extends Error {
   /** Names the kind of failure, and stays the same from version to version. */
   abstract readonly code: string;
+
+  /** Whether the same call is safe to repeat, and can succeed later. It is false where a write may have taken effect unseen. */
+  get isRetryable(): boolean {
+    return false;
+  }
 }
 
 /** An error whose kinds of failure are one set of codes. A subclass gives itself its `name`. */

@@ -35,12 +35,20 @@ export type SchedulerErrorCode =
 /** A failed call to the scheduler. */
 export class SchedulerError extends CodedError<SchedulerErrorCode> {
   override name = 'SchedulerError';
+
+  override get isRetryable(): boolean {
+    return this.code === 'notBootstrapped';
+  }
 }
 
 /** A member cannot be sure that it leads, and refused a call before the call had any effect. So every call may be repeated. */
 export class NotLeadingError extends SchedulerError {
   constructor(message: string) {
     super('unavailable', message);
+  }
+
+  override get isRetryable(): boolean {
+    return true;
   }
 }
 

@@ -268,7 +268,7 @@ export class TransactionRunner<Data> {
             .catch(() => {});
           const failure = tx.error;
           if (failure !== undefined) failure.attempts = attempt;
-          const isOurs = failure?.isRetryable === true && comesFrom(error, failure);
+          const isOurs = failure?.isLostRace === true && comesFrom(error, failure);
           if (isOurs && claim?.failure !== undefined) throw Object.assign(claim.failure, { attempts: attempt });
           if (!isOurs || attempt >= attempts) throw error;
           // A wrong presumption is the only conflict that needs no other transaction.

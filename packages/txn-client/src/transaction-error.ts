@@ -87,7 +87,12 @@ export class TransactionError extends FlotillaError {
   }
 
   /** Whether nothing was written and running the transaction again can succeed. */
-  get isRetryable(): boolean {
+  override get isRetryable(): boolean {
+    return this.isLostRace || this.code === 'lockTimeout' || this.code === 'unavailable';
+  }
+
+  /** Whether the transaction has lost to another and is over. A new run can succeed at once, and `transaction` begins one by itself. */
+  get isLostRace(): boolean {
     return this.code === 'conflict' || this.code === 'deadlock';
   }
 }

@@ -591,7 +591,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       return await work();
     } catch (cause) {
       const error = time?.explain(cause) ?? toTransactionError(cause);
-      const isEnd = error.isRetryable || error.code === 'snapshotExpired';
+      const isEnd = error.isLostRace || error.code === 'snapshotExpired';
       throw isEnd ? this.#fail(error) : error;
     } finally {
       if (time === undefined) this.#open.endRead();

@@ -142,7 +142,7 @@ export class ClosureSession implements SessionTransaction {
         const isRefused = this.#isReadOnly && !isRead(turn.verb);
         this.#settle(isRefused ? '!readOnly' : await perform(tx, turn.verb, turn.args));
       } catch (error) {
-        if (error instanceof TransactionError && error.isRetryable) throw error;
+        if (error instanceof TransactionError && error.isLostRace) throw error;
         this.#settle(errorClassOf(error));
       }
     }

@@ -15,7 +15,7 @@ export class ConditionError<Value = unknown, Key = unknown> extends TransactionE
   }
 
   /** The same write would fail again. */
-  override get isRetryable(): boolean {
+  override get isLostRace(): boolean {
     return false;
   }
 }

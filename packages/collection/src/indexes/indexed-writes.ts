@@ -164,7 +164,7 @@ async function writeInTransaction(
   );
   const { decision, tx } = await running.catch((error: unknown) => {
     // For a single write, `conflict` means a condition that has failed.
-    if (!(error instanceof TransactionError && error.isRetryable)) throw error;
+    if (!(error instanceof TransactionError && error.isLostRace)) throw error;
     // A commit that got no answer counts as a conflict only so that it is run again.
     if (error.cause !== undefined && toTransactionError(error.cause).code === 'unavailable')
       throw new TransactionError('unavailable', error.message, { cause: error });

@@ -99,7 +99,7 @@ async function commitOver(
     );
     return committed;
   } catch (error) {
-    if (error instanceof TransactionError && error.isRetryable) return undefined;
+    if (error instanceof TransactionError && error.isLostRace) return undefined;
     throw error;
   }
 }

@@ -50,6 +50,10 @@ export class BackendError extends FlotillaError {
     this.code = code;
     this.revision = options.revision;
   }
+
+  override get isRetryable(): boolean {
+    return this.code === 'unavailable' || this.code === 'timeout' || this.code === 'restoring';
+  }
 }
 
 /** Whether `error` is a backend's, with one of the codes. */

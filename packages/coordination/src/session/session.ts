@@ -41,4 +41,9 @@ export class SessionLostError extends FlotillaError {
     super(message, options);
     this.name = 'SessionLostError';
   }
+
+  /** A new wait gets a new lease. */
+  override get isRetryable(): boolean {
+    return true;
+  }
 }

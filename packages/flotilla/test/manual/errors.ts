@@ -1,41 +1,68 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import type { ClientErrorCode } from '@flotilla/client';
-import type { BackendErrorCode, CoordinationErrorCode } from '@flotilla/coordination';
-import type { SchedulerErrorCode } from '@flotilla/scheduler-client';
+import { ClientError, type ClientErrorCode } from '@flotilla/client';
+import {
+  BackendError,
+  type BackendErrorCode,
+  CancelledError,
+  ClosedError,
+  ConflictError,
+  ConnectionError,
+  type CoordinationErrorCode,
+  DamagedDataError,
+  OutcomeUnknownError,
+  TimeoutError,
+  ValidationError,
+} from '@flotilla/coordination';
+import type { FlotillaError } from '@flotilla/runtime';
+import { SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
 import { NodeError, type NodeErrorCode } from '@flotilla/storage-node';
-import type { TransactionErrorCode } from '@flotilla/transaction';
+import { TransactionError, type TransactionErrorCode } from '@flotilla/transaction';
 import { code, plain, table } from './markdown.ts';
 
 /** What a caller may conclude from the codes of a union. */
 interface Outcomes<Code> {
   /** The codes after which a write may have been applied. */
   readonly open: readonly Code[];
-  /** The codes after which the same call can succeed. */
-  readonly passing: readonly Code[];
+  /** An error with the code, whose `isRetryable` the table shows. */
+  readonly errorOf: (code: Code) => FlotillaError;
 }
+
+const coordinationErrors = {
+  connection: ConnectionError,
+  validation: ValidationError,
+  conflict: ConflictError,
+  timeout: TimeoutError,
+  outcomeUnknown: OutcomeUnknownError,
+  cancelled: CancelledError,
+  closed: ClosedError,
+  damaged: DamagedDataError,
+};
 
 /** The generated parts of `errors.md`, from the unions of codes and their doc comments. */
 export function errorParts(): Record<string, string> {
   return {
     transaction: callErrors<TransactionErrorCode>('packages/txn-client/src/transaction-error.ts', {
       open: ['outcomeUnknown'],
-      passing: ['conflict', 'deadlock', 'lockTimeout', 'unavailable'],
+      errorOf: (name) => new TransactionError(name, ''),
     }),
     client: callErrors<ClientErrorCode>('packages/client/src/client-error.ts', {
       open: ['outcomeUnknown', 'batchIncomplete'],
-      passing: ['deadlineExceeded', 'unavailable', 'regionError'],
+      errorOf: (name) =>
+        new (class extends ClientError {
+          readonly code = name;
+        })(''),
     }),
     coordination: callErrors<CoordinationErrorCode>('packages/coordination/src/coordination-error.ts', {
       open: ['outcomeUnknown'],
-      passing: ['connection', 'timeout'],
+      errorOf: (name) => new coordinationErrors[name](''),
     }),
     backend: callErrors<BackendErrorCode>('packages/coordination/src/backend/backend-error.ts', {
       open: ['outcomeUnknown'],
-      passing: ['unavailable', 'timeout', 'restoring'],
+      errorOf: (name) => new BackendError(name, ''),
     }),
     scheduler: callErrors<SchedulerErrorCode>('packages/scheduler-client/src/scheduler-error.ts', {
       open: ['unavailable', 'cancelled', 'closed', 'unknown'],
-      passing: ['notBootstrapped'],
+      errorOf: (name) => new SchedulerError(name, ''),
     }),
     backup: table(
       ['code', 'meaning'],
@@ -84,10 +111,10 @@ export function codesThatReachUsers(): string[] {
     .flatMap((declaration) => declaration.match(/(?<=')\w+(?=')/g) ?? []);
 }
 
-function callErrors<Code extends string>(path: string, { open, passing }: Outcomes<Code>): string {
+function callErrors<Code extends string>(path: string, { open, errorOf }: Outcomes<Code>): string {
   const rows = meaningsIn<Code>(path).map(([name, meaning]) => {
-    if (open.includes(name)) return [code(name), meaning, '**maybe**', 'read first'];
-    return [code(name), meaning, 'no', passing.includes(name) ? 'yes' : 'no'];
+    const [applied, otherwise] = open.includes(name) ? ['**maybe**', 'read first'] : ['no', 'no'];
+    return [code(name), meaning, applied, errorOf(name).isRetryable ? 'yes' : otherwise];
   });
   return table(['code', 'meaning', 'applied?', 'retry?'], rows);
 }
