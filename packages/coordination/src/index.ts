@@ -51,7 +51,12 @@ export {
 export type { ConfigWatch, ConfigWatchOptions } from './config-center/config-watch.ts';
 export type { JsonChange } from './config-center/json-diff.ts';
 export type { LineChange } from './config-center/line-diff.ts';
-export type { TypedConfig, TypedConfigValue } from './config-center/typed-config.ts';
+export type {
+  TypedConfig,
+  TypedConfigValue,
+  TypedConfigWatch,
+  TypedConfigWatchOptions,
+} from './config-center/typed-config.ts';
 export type { EncryptionKey } from './config-center/value-cipher.ts';
 export { VersionConflictError } from './config-center/version-conflict-error.ts';
 export {
@@ -123,7 +128,7 @@ export { AtomicCounter } from './lock/atomic-counter.ts';
 export { Barrier } from './lock/barrier.ts';
 export { type AcquireOptions, DistributedLock, type DistributedLockOptions } from './lock/distributed-lock.ts';
 export { DoubleBarrier, type EnterOptions, type Participant } from './lock/double-barrier.ts';
-export { type CampaignOptions, Election, type Leader, Leadership } from './lock/election.ts';
+export { type CampaignOptions, Election, type ElectionRunOptions, type Leader, Leadership } from './lock/election.ts';
 export type { LineOptions } from './lock/line-options.ts';
 export type { GuardedPutOptions, Lock, LockCallOptions, ReentrantLock } from './lock/lock.ts';
 export { NotHeldError } from './lock/lock-error.ts';

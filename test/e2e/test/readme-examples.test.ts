@@ -33,10 +33,11 @@ const outputs: Readonly<Record<string, string>> = {
   'packages/client/README.md 1': 'found Endurance\nship = Endurance\n',
   'packages/flotilla/docs/coordination.md 1': 'the lock is released, or lost\n',
   'packages/flotilla/docs/coordination.md 2': '',
-  'packages/flotilla/docs/coordination.md 3':
+  'packages/flotilla/docs/coordination.md 3': 'replica-1 writes the invoices\n',
+  'packages/flotilla/docs/coordination.md 4':
     '{"maxUsers":10} -> {"maxUsers":20}\n20 users\n{"maxUsers":10} first guess\n{"maxUsers":20} \n' +
     '{"maxUsers":10} rollback to version 2\n',
-  'packages/flotilla/docs/coordination.md 4': '127.0.0.1:8080\n1 instance\n',
+  'packages/flotilla/docs/coordination.md 5': '127.0.0.1:8080\n1 instance\n',
   'packages/raftstore/README.md 1': 'Endurance\n',
   'packages/flotilla/docs/transactions.md 1': '',
   'packages/flotilla/docs/undo.md 1': 'Endurance\n',

@@ -17,6 +17,7 @@ import { BackendConfigWatch, type ConfigWatch, type ConfigWatchOptions } from '.
 import { type ConfigWrite, operationsPerWrite, type WriteContext, writeConfig } from './config-write.ts';
 import { TypedConfig } from './typed-config.ts';
 import { type EncryptionKey, ValueCipher } from './value-cipher.ts';
+import { changeItems, valueItems } from './watch-items.ts';
 
 /** One write of a transaction. */
 export type ConfigOperation = { readonly key: string; readonly version?: bigint | undefined } & (
@@ -112,7 +113,15 @@ export class ConfigCenter {
   /** One key with values of a type; `set` checks by this schema too. */
   typed<T>(key: string, schema: ZodType<T>): TypedConfig<T> {
     checkText('key', key);
-    return new TypedConfig(this, key, schema);
+    return new TypedConfig(this, key, schema, (signal) => {
+      const { backend, layout } = this.#parts;
+      const items = valueItems((kv) => this.#decode(kv));
+      return new BackendConfigWatch(
+        { backend, items },
+        { key: layout.valueKey(this.#full(key)) },
+        { initial: true, signal },
+      );
+    });
   }
 
   /** The value as it stands; `undefined` when there is none. */
@@ -262,11 +271,12 @@ export class ConfigCenter {
 
   #watch(range: KeyRange, options: ConfigWatchOptions): ConfigWatch {
     const { backend, now } = this.#parts;
-    return new BackendConfigWatch(
-      { backend, now, decode: (kv) => this.#decode(kv), keyOf: (kv) => this.#keyOf(kv) },
-      range,
-      options,
+    const items = changeItems(
+      (kv) => this.#decode(kv),
+      (kv) => this.#keyOf(kv),
+      now,
     );
+    return new BackendConfigWatch({ backend, items }, range, options);
   }
 
   /** A stored value, named as this view names it. */

@@ -4,7 +4,7 @@ import type { KeyRange, KeyValue } from '../backend/key-value.ts';
 import type { Watch, WatchEvent, WatchUpdate } from '../backend/watch.ts';
 import { ClosableIterator } from '../closable-iterator.ts';
 import { withCoordinationErrors } from '../coordination-error.ts';
-import type { ConfigChange, ConfigValue } from './config-value.ts';
+import type { ConfigChange } from './config-value.ts';
 
 /**
  * A stream of changes, in the order of their revisions, without gap and none twice. Read by one reader; other watches of the same keys are
@@ -26,26 +26,34 @@ export interface ConfigWatchOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Makes the items of a watch from what the backend tells. */
+export interface WatchItems<Item> {
+  /** The items for all values at a revision: at the start, and after changes were lost to compaction. */
+  ofState(kvs: readonly KeyValue[], revision: bigint): readonly Item[];
+  ofEvent(event: WatchEvent): Item;
+}
+
 /** The dependencies of a watch. */
-export interface ConfigWatchContext {
+export interface ConfigWatchContext<Item> {
   readonly backend: CoordinationBackend;
-  readonly now: () => Date;
-  /** A stored value, its key as the watch's reader names it. */
-  readonly decode: (kv: KeyValue) => ConfigValue;
-  readonly keyOf: (kv: KeyValue) => string;
+  readonly items: WatchItems<Item>;
 }
 
 /** A watch of the values in `range`. */
-export class BackendConfigWatch extends ClosableIterator<ConfigChange> implements ConfigWatch {
-  readonly #context: ConfigWatchContext;
+export class BackendConfigWatch<Item> extends ClosableIterator<Item> {
+  readonly #context: ConfigWatchContext<Item>;
   readonly #range: KeyRange;
   /** Ends reads and the watch beneath. */
   readonly #end = new AbortController();
   readonly #unlink: () => void;
-  readonly #changes: AsyncGenerator<ConfigChange, void>;
-  readonly #standing: Promise<Beginning>;
+  readonly #changes: AsyncGenerator<Item, void>;
+  readonly #standing: Promise<Beginning<Item>>;
 
-  constructor(context: ConfigWatchContext, range: KeyRange, { signal, initial, fromVersion }: ConfigWatchOptions) {
+  constructor(
+    context: ConfigWatchContext<Item>,
+    range: KeyRange,
+    { signal, initial, fromVersion }: ConfigWatchOptions,
+  ) {
     super();
     this.#context = context;
     this.#range = range;
@@ -60,7 +68,7 @@ export class BackendConfigWatch extends ClosableIterator<ConfigChange> implement
     return (await this.#standing).revision;
   }
 
-  next(): Promise<IteratorResult<ConfigChange, void>> {
+  next(): Promise<IteratorResult<Item, void>> {
     return this.#changes.next();
   }
 
@@ -74,7 +82,7 @@ export class BackendConfigWatch extends ClosableIterator<ConfigChange> implement
   }
 
   /** Waits until the server has the watch. */
-  async #stand(watch: Watch): Promise<Beginning> {
+  async #stand(watch: Watch): Promise<Beginning<Item>> {
     const first = await withCoordinationErrors('watching configuration', () => watch.next());
     if (first.done === true) return { revision: 0n, watch, changes: [] };
     if (first.value.type === 'compacted') return this.#readAll();
@@ -82,16 +90,16 @@ export class BackendConfigWatch extends ClosableIterator<ConfigChange> implement
   }
 
   /** Reads the current values, and starts a watch of later changes. */
-  async #readAll(): Promise<Beginning> {
-    const { backend, decode, now } = this.#context;
+  async #readAll(): Promise<Beginning<Item>> {
+    const { backend, items } = this.#context;
     const { kvs, revision } = await withCoordinationErrors('reading configuration', () =>
       backend.range(this.#range, { signal: this.#end.signal }),
     );
-    const reset: ConfigChange = { type: 'reset', values: kvs.map(decode), version: revision, timestamp: now() };
-    return { revision, watch: this.#open(revision + 1n), changes: [reset] };
+    const changes = items.ofState(kvs, revision);
+    return { revision, watch: this.#open(revision + 1n), changes };
   }
 
-  async *#follow(): AsyncGenerator<ConfigChange, void> {
+  async *#follow(): AsyncGenerator<Item, void> {
     let watch: Watch | undefined;
     try {
       let beginning = await this.#standing;
@@ -112,7 +120,7 @@ export class BackendConfigWatch extends ClosableIterator<ConfigChange> implement
   }
 
   /** Yields what a watch brings until it ends; returns whether it lost changes to compaction. */
-  async *#read(watch: Watch): AsyncGenerator<ConfigChange, boolean> {
+  async *#read(watch: Watch): AsyncGenerator<Item, boolean> {
     for (;;) {
       const { done, value } = await withCoordinationErrors('watching configuration', () => watch.next());
       if (done === true) return false;
@@ -121,27 +129,14 @@ export class BackendConfigWatch extends ClosableIterator<ConfigChange> implement
     }
   }
 
-  #changesOf(update: WatchUpdate): readonly ConfigChange[] {
-    return update.type === 'events' ? update.events.map((event) => this.#changeOf(event)) : [];
-  }
-
-  #changeOf({ type, kv, previous }: WatchEvent): ConfigChange {
-    const { decode, keyOf, now } = this.#context;
-    const version = kv.modRevision;
-    const oldValue = previous === undefined ? undefined : decode(previous).value;
-    // A deletion brings the key alone.
-    if (type === 'delete') {
-      return { type, key: keyOf(kv), oldValue, newValue: undefined, version, timestamp: now() };
-    }
-    const { key, value, updateTime } = decode(kv);
-    const timestamp = updateTime.getTime() === 0 ? now() : updateTime;
-    return { type: kv.version === 1n ? 'create' : 'update', key, oldValue, newValue: value, version, timestamp };
+  #changesOf(update: WatchUpdate): readonly Item[] {
+    return update.type === 'events' ? update.events.map((event) => this.#context.items.ofEvent(event)) : [];
   }
 }
 
 /** An established watch, and the changes to yield before its first update. */
-interface Beginning {
+interface Beginning<Item> {
   readonly revision: bigint;
   readonly watch: Watch;
-  readonly changes: readonly ConfigChange[];
+  readonly changes: readonly Item[];
 }

@@ -1,9 +1,11 @@
-import { assert, type CloseOptions, optionCheck } from '@flotilla/runtime';
+import { assert, type CloseOptions, optionCheck, utf8TextOf } from '@flotilla/runtime';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { ScopeOptions } from '../call-scope.ts';
+import { ValidationError } from '../coordination-error.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { awaitChange, eventsOf } from './await-change.ts';
 import { HoldKeeper } from './hold-keeper.ts';
+import { leadRepeatedly } from './lead-repeatedly.ts';
 import { rivalsOf } from './line-layout.ts';
 import { type LineOptions, lineName } from './line-options.ts';
 import type { LockCallOptions } from './lock.ts';
@@ -14,6 +16,8 @@ import { SessionHold, type SessionHoldOptions } from './session-hold.ts';
 export interface Leader {
   /** The value that the leader proclaimed last. */
   readonly value: Uint8Array;
+  /** The value as text; `undefined` for bytes that are not UTF-8. */
+  readonly text: string | undefined;
   /** Identifies its term, and grows from leader to leader. */
   readonly fencingToken: bigint;
   /** The revision of its last proclamation. */
@@ -26,10 +30,21 @@ export interface CampaignOptions extends ScopeOptions {
   readonly ttlMs?: number | undefined;
 }
 
+/** The options of `election.run`. */
+export interface ElectionRunOptions extends Pick<CampaignOptions, 'ttlMs'> {
+  /** What observers see while this candidate leads; empty unless given. */
+  readonly value?: string | Uint8Array | undefined;
+  /** Ends the run. A leader resigns once its function has ended. */
+  readonly signal?: AbortSignal | undefined;
+  /** Hears the failures that `run` does not reject with; they are logged unless this is given. */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
+
 const bounds = { signal: true, timeoutMs: true } as const;
 const checkOptionsOf = {
   proclaim: optionCheck<LockCallOptions>('leadership.proclaim', { signal: true }),
   campaign: optionCheck<CampaignOptions>('election.campaign', { ...bounds, ttlMs: true }),
+  run: optionCheck<ElectionRunOptions>('election.run', { value: true, ttlMs: true, signal: true, onError: true }),
   leader: optionCheck<ScopeOptions>('election.leader', bounds),
   observe: optionCheck<NonNullable<Parameters<Election['observe']>[0]>>('election.observe', { signal: true }),
 };
@@ -93,6 +108,29 @@ export class Election implements AsyncDisposable {
     return leadership;
   }
 
+  /**
+   * Campaigns, and calls `lead` with a signal that aborts when the leadership or the run ends. After a loss or an outage, it waits for
+   * `lead` to end and campaigns again. It resigns and resolves when `lead` returns as the leader, when the caller's signal aborts, or when
+   * the election is closed.
+   *
+   * @throws what a campaign throws, or `lead` as the leader, unless an outage or a rival is the cause.
+   */
+  async run(
+    lead: (signal: AbortSignal, leadership: Leadership) => unknown,
+    options: ElectionRunOptions = {},
+  ): Promise<void> {
+    checkOptionsOf.run(options);
+    const { runtime } = this.#options;
+    const log = (error: unknown): void =>
+      runtime.logger.warn('a candidate has failed', { election: this.election, error });
+    const { value = '', ttlMs, signal, onError = log } = options;
+    if (typeof lead !== 'function') throw new ValidationError(`run takes a function, not ${typeof lead}`);
+    if (typeof onError !== 'function') throw new ValidationError(`onError must be a function, not ${typeof onError}`);
+    using scope = this.#keeper.scope('running for leader', { signal });
+    const campaign = (): Promise<Leadership> => this.campaign(value, { ttlMs, signal });
+    await leadRepeatedly({ runtime, campaign, lead, onError, stop: scope.signal });
+  }
+
   /** The current leader; `undefined` when there is none. */
   async leader(options: ScopeOptions = {}): Promise<Leader | undefined> {
     checkOptionsOf.leader(options);
@@ -152,5 +190,5 @@ export class Election implements AsyncDisposable {
 }
 
 function leaderOf(kv: KeyValue): Leader {
-  return { value: kv.value, fencingToken: kv.createRevision, revision: kv.modRevision };
+  return { value: kv.value, text: utf8TextOf(kv.value), fencingToken: kv.createRevision, revision: kv.modRevision };
 }

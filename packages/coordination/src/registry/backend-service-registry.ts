@@ -60,7 +60,7 @@ const call = { signal: true } as const;
 const query = { ...call, metadata: true, where: true, includeUnhealthy: true } as const;
 const checkOptionsOf = {
   close: closeOptionCheck('services.close'),
-  register: optionCheck<RegisterOptions>('services.register', { ...call, onConflict: true, check: true }),
+  register: optionCheck<RegisterOptions>('services.register', { ...call, onConflict: true, check: true, ttlMs: true }),
   registration: optionCheck<ServiceRegistration>('services.register', {
     name: true,
     instanceId: true,
@@ -122,7 +122,7 @@ class BackendServiceRegistry implements ServiceRegistry {
 
   async register(registration: ServiceRegistration, options: RegisterOptions = {}): Promise<Registration> {
     checkOptionsOf.register(options);
-    const { signal, onConflict = 'takeOver', check = { type: 'tcp' } } = options;
+    const { signal, onConflict = 'takeOver', check = { type: 'tcp' }, ttlMs = this.#config.ttlMs } = options;
     this.#checkOpen();
     checkRegistration(registration);
     checkOptionsOf.registration(registration);
@@ -133,7 +133,7 @@ class BackendServiceRegistry implements ServiceRegistry {
       runtime: this.#runtime,
       layout: this.#layout,
       store: this.#store,
-      config: this.#config,
+      config: { ...this.#config, ttlMs },
       openSession: this.#openSession,
       info: this.#firstInfo(registration, isChecked ? HealthStatus.Unknown : HealthStatus.Healthy),
       onEnd: () => this.#registrations.delete(kept),

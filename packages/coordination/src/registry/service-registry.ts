@@ -20,6 +20,8 @@ export interface RegisterOptions extends RegistryCallOptions {
   readonly onConflict?: RegistrationConflict | undefined;
   /** How the registry checks its health, where checks are enabled: by a connection unless given; `none` for not at all. */
   readonly check?: HealthCheck | 'none' | undefined;
+  /** The longest that the instance stays listed after its process has died, at least 1; the ttl of the registry unless given. */
+  readonly ttlMs?: number | undefined;
 }
 
 /** How a service's instances are checked. */

@@ -1,5 +1,6 @@
 import { createSeededRandom, SimulatedWorld } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
+import * as z from 'zod';
 import {
   BackendError,
   ConfigCenter,
@@ -77,6 +78,28 @@ test('semantics 7: what is compacted while a watch is cut off comes as an explic
   expect(change).toMatchObject({ type: 'reset', values: [{ key: 'a', value: '3', version }] });
   await run(center.set('a', '4'));
   expect((await run(watch.next())).value).toMatchObject({ type: 'update', oldValue: '3', newValue: '4' });
+});
+
+test.each([
+  ['a', [3, 4]],
+  ['other', [4]],
+])('a typed watch gives each value once when changes of %s are compacted away', async (key, values) => {
+  const { world, run, direct, backend, centerOn } = await build();
+  const typed = centerOn(backend).typed('a', z.number());
+  await run(typed.set(1));
+  const watch = typed.watch();
+  expect((await run(watch.next())).value.value).toBe(1);
+  direct.isCut = true;
+  direct.loseConnections();
+  await world.advance(1_000);
+  direct.isCut = false;
+  const other = centerOn(direct.connect());
+  await run(other.set(key, '2'));
+  await run(backend.compact((await run(other.set(key, '3'))).version));
+  const seen = Promise.all(values.map(async () => (await watch.next()).value.value));
+  await world.advance(10_000);
+  await run(typed.set(4));
+  expect(await run(seen)).toEqual(values);
 });
 
 test('semantics 8: a write whose answer was lost is reported as such, and is not sent twice', async () => {

@@ -1,5 +1,14 @@
+import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { CancelledError, ClosedError, Election, NotHeldError, TimeoutError } from '../../src/index.ts';
+import {
+  CancelledError,
+  ClosedError,
+  Election,
+  NotHeldError,
+  OutcomeUnknownError,
+  TimeoutError,
+  ValidationError,
+} from '../../src/index.ts';
 import { LockWorld } from './lock-world.ts';
 
 const ttlMs = 9_000;
@@ -136,5 +145,64 @@ describe('an election', () => {
     await w.run(a.election.close());
     expect(leadership.isLeader).toBe(false);
     expect(await w.keys()).toEqual([]);
+  });
+});
+
+describe('election.run', () => {
+  it.each(['returns', 'throws'])('campaigns again after a loss and an outage, once its function %s', async (end) => {
+    const w = await LockWorld.open();
+    const { election, link, runtime } = candidate(w, 'a');
+    const steps: string[] = [];
+    const running = election.run(async (signal) => {
+      steps.push('leads');
+      await once(signal, 'abort');
+      await runtime.timers.sleep(20_000);
+      steps.push('ends');
+      if (end === 'throws' && steps.length < 6) throw new Error('cut short');
+    });
+    await w.world.advance(100);
+    // The first cut ends before the function does, and the second outlasts several campaigns.
+    for (const cutMs of [ttlMs, 200_000]) {
+      link.isCut = true;
+      await w.world.advance(cutMs);
+      link.isCut = false;
+      await w.world.advance(40_000);
+    }
+    expect(steps).toEqual(['leads', 'ends', 'leads', 'ends', 'leads']);
+    await w.run(Promise.all([election.close(), running]));
+    expect(await w.keys()).toEqual([]);
+  });
+
+  it('keeps the leadership after its signal until the function has ended', async () => {
+    const w = await LockWorld.open();
+    const { election, runtime } = candidate(w, 'a');
+    const stop = new AbortController();
+    let terms = 0;
+    const lead = async (signal: AbortSignal) => {
+      terms += 1;
+      await once(signal, 'abort');
+      await runtime.timers.sleep(30_000);
+      signal.throwIfAborted();
+    };
+    const runs = [1, 2].map(() => election.run(lead, { signal: stop.signal }));
+    await w.world.advance(100);
+    stop.abort();
+    const next = candidate(w, 'b').election.campaign('b');
+    expect(await w.isOpen(next, 29_000)).toBe(true);
+    await w.run(Promise.all([...runs, next]), 2_000);
+    expect(terms).toBe(1);
+  });
+
+  it('outlasts the errors of an outage, and resigns and rejects at any other', async () => {
+    const w = await LockWorld.open();
+    const { election } = candidate(w, 'a');
+    const errors = [new TimeoutError('slow'), new OutcomeUnknownError('no answer'), new Error('a bug')];
+    const heard: unknown[] = [];
+    const running = election.run(() => Promise.reject(errors[heard.length]), { onError: (error) => heard.push(error) });
+    await expect(w.run(running)).rejects.toBe(errors[2]);
+    expect(heard).toEqual(errors.slice(0, 2));
+    expect(await w.keys()).toEqual([]);
+    await expect(w.run(election.run(() => {}, { ttlMs: 0 }))).rejects.toBeInstanceOf(ValidationError);
+    await expect(w.run(election.run('a' as never))).rejects.toBeInstanceOf(ValidationError);
   });
 });
