@@ -141,9 +141,9 @@ export async function openLocalDatabase(
       }
     },
     behindArchive: (collector) => ({
-      async collect(lifetimeMs, signal) {
+      async collect(lifetimeMs, signal, spreadMs) {
         await archive?.whenCaughtUp();
-        return collector.collect(lifetimeMs, signal);
+        return collector.collect(lifetimeMs, signal, spreadMs);
       },
     }),
     inherit: async (timestampMs, formerClusterIds) => node.inherit?.(timestampMs, formerClusterIds),

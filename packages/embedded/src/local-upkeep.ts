@@ -101,7 +101,11 @@ export class LocalUpkeep {
     await poll(runtime, { policy: retryPolicies.inProcess, signal }, mayGo);
   }
 
-  async #collect(lifetimeMs: number, signal?: AbortSignal): ReturnType<TransactionClient<unknown>['collect']> {
+  async #collect(
+    lifetimeMs: number,
+    signal?: AbortSignal,
+    spreadMs?: number,
+  ): ReturnType<TransactionClient<unknown>['collect']> {
     const { archive, localStore, node, runtime, transactions } = this.#parts;
     const notes = this.#notes;
     // The safe point moves first, and would tell the next process that nothing is due.
@@ -119,7 +123,7 @@ export class LocalUpkeep {
     this.#isCollecting = true;
     transactions.useBookmark(notes && { from: keyOf(notes.get('collectsFrom')), reached });
     try {
-      return await this.#client.collect(lifetimeMs, signal);
+      return await this.#client.collect(lifetimeMs, signal, spreadMs);
     } finally {
       // After a failure too, or a damaged key would keep the collection from all keys before it.
       if (!this.#isClosed) notes?.set('collectsFrom', undefined);

@@ -2,10 +2,10 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { dataRange, openClassicLevelEngine, type StoredFamily } from '@flotilla/engine';
+import { dataRange, openClassicLevelEngine, type StoredFamily, userKey } from '@flotilla/engine';
 import { collectionPrefix } from '@flotilla/region';
 import { UpkeepFile } from '@flotilla/server/internal';
-import { clusterKeyOf } from '@flotilla/transaction';
+import { clusterKeyOf, userKeyOf } from '@flotilla/transaction';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { type Database, type OpenOptions, open, restore } from '../src/index.ts';
 import { temporaryDirectory } from './databases.ts';
@@ -41,11 +41,12 @@ async function program(options: OpenOptions = {}, timeoutMs?: number) {
     },
     bytesIn: (part: string) =>
       readdirSync(join(directory, part)).reduce((sum, name) => sum + statSync(join(directory, part, name)).size, 0),
+    /** The records of keys, without those that the region keeps about itself. */
     async recordsIn(family: StoredFamily) {
       const engine = await openClassicLevelEngine({ path: join(directory, 'kv') });
       let count = 0;
       for await (const pairs of engine.iterate(dataRange(family, Uint8Array.of(), Uint8Array.of())))
-        count += pairs.length;
+        count += pairs.filter(({ key }) => userKeyOf(userKey(family, key)) !== undefined).length;
       await engine.close();
       return count;
     },

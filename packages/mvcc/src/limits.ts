@@ -87,9 +87,15 @@ export const defaultTransactionLimits = {
   expiryMarksPerPage: 512,
   /** Keys whose locks a resolution ends in one step. */
   resolvedKeysPerStep: 64,
-  /** Keys whose old versions a garbage collection unlinks in one step, and the records that it deletes in one write. */
+  /** Keys that a garbage collection latches in one step, and the records that it deletes in one write. */
   collectedKeysPerStep: 128,
   collectedRecordsPerWrite: 512,
+  /** The records that a garbage collection passes in one snapshot, which keeps in memory all that is changed meanwhile. */
+  recordsPerStretch: 4_096,
+  /** The `KnownGarbage` of all regions of a store; 0 turns that off. */
+  garbageBytes: 32 * mib,
+  /** A block of a `GarbageList` before it is compressed. A collection rests after each block. */
+  garbageBlockBytes: 24 * 1024,
 };
 
 /** The sizes of a store's caches and pages; `defaultTransactionLimits` describes each. */

@@ -36,7 +36,7 @@ export interface SharedState {
   readonly hits: ShortcutHits;
 }
 
-type ScopeMemory = Pick<LeaderMemory, 'isConverted' | 'locked'>;
+type ScopeMemory = Pick<LeaderMemory, 'locked'> & { readonly conversion: { readonly isDone: boolean } };
 
 /**
  * The records that one request reads and changes. The keys that it changes are latched, so that nobody else changes them meanwhile.
@@ -73,7 +73,7 @@ export class RequestScope implements Histories {
   }
 
   get isConverted(): boolean {
-    return this.#memory.isConverted;
+    return this.#memory.conversion.isDone;
   }
 
   records(key: Uint8Array, name: string = this.#held?.nameOf(key) ?? keyText(key)): KeyRecords {

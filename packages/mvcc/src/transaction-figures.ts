@@ -74,6 +74,8 @@ export function createShortcutHits() {
     cleanRegions: 0,
     /** Garbage collections that passed the history alone. */
     historyPasses: 0,
+    /** Entries of `KnownGarbage` that were collected. */
+    listedGarbage: 0,
   };
 }
 
@@ -81,7 +83,7 @@ export function createShortcutHits() {
 export type ShortcutHits = ReturnType<typeof createShortcutHits>;
 
 /** The shortcuts that are missing from figures which a program of release 0.4 supplies. */
-type LaterShortcut = 'absentRows' | 'confirmedSnapshots' | 'followedRows' | 'leaderRows';
+type LaterShortcut = 'absentRows' | 'confirmedSnapshots' | 'followedRows' | 'leaderRows' | 'listedGarbage';
 
 type Counter = Exclude<keyof TransactionFigures, 'latchedKeys' | 'waitingClients' | 'heldClaims' | 'shortcutHits'>;
 

@@ -10,14 +10,15 @@ import { type ClusterFeatures, featuresOf, type HistoryFamilySource } from './cl
 import { EntryWriter } from './entries/entry-writer.ts';
 import { StoreSweepers } from './entries/store-sweepers.ts';
 import { EntryStore } from './entry-store.ts';
-import { type CollectionBookmark, GarbageCollector } from './garbage-collector.ts';
+import { GarbageCollector } from './garbage/garbage-collector.ts';
+import type { CollectionBookmark } from './garbage/region-collection.ts';
 import { type CatalogSource, SchemaVersions } from './indexes/schema-versions.ts';
 import { lockInfoOf, retryableError, takenError } from './key-error.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
 import type { ClusterTime } from './memory/region-knowledge.ts';
 import { NearbyReads, type WatermarkSource } from './nearby/nearby-reads.ts';
 import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
-import type { RecordSnapshot, RegionStorage, RegionView } from './region-storage.ts';
+import type { RegionStorage, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
 import { notePrewrite } from './request-span.ts';
 import type { SchedulerTime } from './scheduler-time.ts';
@@ -130,7 +131,7 @@ export class TransactionStore {
     const schemas = new SchemaVersions(this.#steps, indexAgent);
     const sweepers = new StoreSweepers(this.#steps, writer);
     this.entries = new EntryStore(this.#steps, writer, this.#reads, schemas, sweepers);
-    this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, limits, this.#counts, this.#steps.hits);
+    this.#garbageCollector = new GarbageCollector(this.#steps, this.#counts);
     this.nearby = new NearbyReads(this.#steps, this.#counts, watermarks);
     this.#waits = new WaitTable(runtime.clock);
   }
@@ -148,6 +149,7 @@ export class TransactionStore {
     this.entries.close();
     this.nearby.close();
     this.#backgroundScans.close();
+    this.#garbageCollector.close();
     this.#arbiter?.close();
   }
 
@@ -156,7 +158,10 @@ export class TransactionStore {
    * clients ask again.
    */
   noteLeadershipLost(regionIds: readonly number[]): void {
-    for (const regionId of regionIds) this.#claims.forget(regionId);
+    for (const regionId of regionIds) {
+      this.#claims.forget(regionId);
+      this.#steps.knowledge.forgetGarbage(regionId);
+    }
     this.#steps.waiters.wakeAll();
     this.entries.endWaits();
   }
@@ -381,13 +386,16 @@ export class TransactionStore {
     // Each garbage collection begins here, and converts the region once the cluster is upgraded.
     await this.#steps.knowledge.features.refresh('historyFamily');
     const view = this.#steps.storage.view(contextOf(request));
+    const convertedUpTo = view.type === 'done' ? this.#steps.knowledge.memory(view.value).conversion.upTo : undefined;
     if (view.type === 'done' && this.#garbageCollector.isClean(view.value)) {
       this.#steps.hits.cleanRegions += 1;
-      return kvrpcpb.ScanLocksResponse.create({ isClean: true });
+      return kvrpcpb.ScanLocksResponse.create({ isClean: true, convertedUpTo });
     }
-    return this.#steps.withSnapshot(request, kvrpcpb.ScanLocksResponse.create, (snapshot) =>
-      scanLocks(snapshot, request),
-    );
+    const maxRecords = request.mayStop === true ? this.#steps.limits.recordsPerStretch : undefined;
+    return this.#steps.withSnapshot(request, kvrpcpb.ScanLocksResponse.create, async (snapshot) => ({
+      ...(await scanLocks(snapshot, { ...request, maxRecords })),
+      convertedUpTo,
+    }));
   }
 
   /**
@@ -456,11 +464,13 @@ export class TransactionStore {
     });
   }
 
-  /** Forgets a region's runs of deleted keys, in memory and in its data, because a restore may have written keys into them. */
+  /** Forgets a region's runs of deleted keys and its conversion, in memory and in its data, because a restore has written keys of the former layout. */
   async dropDeadRanges(context: kvrpcpb.Context): Promise<errorpb.Error | undefined> {
     const { create } = kvrpcpb.GcResponse;
     const decide = ({ changes }: RequestScope, view: RegionView) => {
-      const { tombstones, savedTombstones } = this.#steps.knowledge.memory(view);
+      const { conversion, tombstones, savedTombstones } = this.#steps.knowledge.memory(view);
+      conversion.noteFormerLayout();
+      conversion.save(changes);
       tombstones.clear();
       savedTombstones.clear(changes);
       return create();
@@ -469,30 +479,8 @@ export class TransactionStore {
   }
 
   /** Forgets versions that no snapshot from the safe point on can see. The locks of earlier transactions are resolved already. */
-  async gc(given: kvrpcpb.GcRequest): Promise<kvrpcpb.GcResponse> {
-    const { create } = kvrpcpb.GcResponse;
-    const seen = this.#steps.enter(given, {});
-    if (seen.type === 'refused') return create({ regionError: seen.error });
-    // A run ends with its term, since another leader may move or collect what the run has found.
-    const context = { ...contextOf(given), term: seen.value.term };
-    const request = { ...given, context };
-    const regionError = await this.#garbageCollector.run(context.regionId, request.safePoint, {
-      view: () => this.#steps.storage.view(context),
-      writesEnded: () => this.#steps.latches.allReleased(),
-      read: async (work) => {
-        const read = async (snapshot: RecordSnapshot) => create({ regionError: await work(snapshot) });
-        return (await this.#steps.withSnapshot(request, create, read)).regionError;
-      },
-      change: async (keys, addChanges, addsData = false) => {
-        const decide = ({ changes }: RequestScope, view: RegionView) => {
-          addChanges(changes, view);
-          return create();
-        };
-        return (await this.#steps.change(request, create, { keys, decide, addsData, needsSafePoint: true }))
-          .regionError;
-      },
-    });
-    return create({ regionError });
+  gc(request: kvrpcpb.GcRequest): Promise<kvrpcpb.GcResponse> {
+    return this.#garbageCollector.collect(request);
   }
 }
 

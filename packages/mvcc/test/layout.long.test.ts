@@ -108,13 +108,13 @@ async function restoredFrom(engine: MemoryEngine): Promise<MemoryEngine> {
   return restored;
 }
 
-test('an insert writes one record, a scan reads one at any age, and a collection reads the garbage alone', async () => {
+test('an insert writes one record, a scan reads one at any age, and a collection reads none', async () => {
   const { costOf, gc, scan, write } = createLeader(new MemoryEngine());
   expect((await costOf(() => write(10n, Put, numbers(100)))).written).toBe(100);
   await gc(5n);
   for (const start of [20n, 30n, 40n]) await write(start, Put, numbers(10));
   expect((await costOf(() => scan(50n))).paged).toBe(100);
-  expect(await costOf(() => gc(50n))).toEqual({ paged: 30, written: 31 });
+  expect(await costOf(() => gc(50n))).toEqual({ paged: 0, written: 31 });
 });
 
 test('nothing is written to the history before the cluster is upgraded', async () => {
@@ -139,7 +139,8 @@ test('a key that was only locked leaves nothing in a converted region', async ()
   await write(20n, Lock, [2]);
   await write(30n, Del, [3]);
   await gc(40n);
-  expect([await recordsOf(engine, 'history'), await recordsOf(engine, 'write')]).toEqual([0, 0]);
+  // The one record says that the region is converted.
+  expect([await recordsOf(engine, 'history'), await recordsOf(engine, 'write')]).toEqual([1, 0]);
 });
 
 test('a conversion that ends at any write changes no snapshot and no backup, and the next leaders complete it', async () => {
@@ -180,7 +181,8 @@ test('a conversion that ends at any write changes no snapshot and no backup, and
     const records = await Promise.all(
       (['write', 'history', 'default'] as const).map((family) => recordsOf(engine, family)),
     );
-    expect(records, `seed ${seed}`).toEqual([present.size, 0, long + 1]);
+    // The region has its records of the conversion and of the safe point.
+    expect(records, `seed ${seed}`).toEqual([present.size, 1, long + 1]);
   }
 });
 

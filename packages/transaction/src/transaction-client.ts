@@ -72,9 +72,9 @@ export interface TransactionClient<Data> extends MigrationCalls {
   indexedCollections(options?: CollectionCallOptions): Promise<string[]>;
   /**
    * Forgets versions that are older than `lifetimeMs`, unless a live transaction may read them. Storage nodes do so by themselves.
-   * The call waits up to an hour for each region; `signal` ends it earlier.
+   * The call waits up to an hour for each region; `signal` ends it earlier. With `spreadMs` the stores spread the work over that time, and may go on after the call.
    */
-  collect(lifetimeMs: number, signal?: AbortSignal): Promise<GarbageCollectionResult>;
+  collect(lifetimeMs: number, signal?: AbortSignal, spreadMs?: number): Promise<GarbageCollectionResult>;
   /** Waits for what goes on in the background, then ends the connections. */
   close(options?: CloseOptions): Promise<void>;
 }
@@ -182,8 +182,8 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
     return this.#transactions.admittedSnapshot(options ?? {});
   }
 
-  collect(lifetimeMs: number, signal?: AbortSignal): Promise<GarbageCollectionResult> {
-    return collectVersions(this.#transactions.deps, this.#schedulerClient, lifetimeMs, signal).catch(
+  collect(lifetimeMs: number, signal?: AbortSignal, spreadMs?: number): Promise<GarbageCollectionResult> {
+    return collectVersions(this.#transactions.deps, this.#schedulerClient, lifetimeMs, signal, spreadMs).catch(
       (error: unknown) => {
         throw toTransactionError(error);
       },

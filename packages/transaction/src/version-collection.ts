@@ -7,6 +7,8 @@ import type { TransactionClient } from './transaction-client.ts';
 const leastLifetimeMs = 10_000;
 /** The longest pause between two looks at the lifetime, and at whether to collect. */
 const maxLookMs = 60_000;
+/** A periodic run is spread over this share of the lifetime, and so ends shortly before the next. */
+const spreadShare = 0.45;
 
 /** Who collects old versions, and which. */
 export interface VersionCollectionOptions {
@@ -44,12 +46,16 @@ export function repeatVersionCollection(options: VersionCollectionOptions): () =
     // A safe point in the future was set by a clock that was ahead.
     return Math.abs(clock.wallMs() - safePointMs) > 1.5 * lifetimeMs;
   };
-  const look = async (isDue: () => boolean | Promise<boolean>): Promise<void> => {
+  const look = async (isDue: () => boolean | Promise<boolean>, share: number): Promise<void> => {
     try {
       lifetimeMs = (await schedulerClient.getVersionLifetime?.(signal)) || defaultLifetimeMs;
       if (!(await isDue())) return;
       lastRunMs = clock.monotonicMs();
-      const { skippedRegions } = await client.collect(Math.max(lifetimeMs, leastLifetimeMs), signal);
+      const { skippedRegions } = await client.collect(
+        Math.max(lifetimeMs, leastLifetimeMs),
+        signal,
+        share * lifetimeMs,
+      );
       if (skippedRegions > 0) logger.info('old transactions keep versions from being collected', { skippedRegions });
     } catch (error) {
       if (!signal.aborted) logger.warn('old versions could not be collected; trying again later', { error });
@@ -57,12 +63,12 @@ export function repeatVersionCollection(options: VersionCollectionOptions): () =
   };
   const pauseMs = (): number => Math.min(lifetimeMs / 2, maxLookMs);
   const run = async (): Promise<void> => {
-    if (options.catchesUp === true) await look(isOverdue);
+    if (options.catchesUp === true) await look(isOverdue, 0);
     options.onCaughtUp?.();
     await repeat(options.runtime, { firstPauseMs: pauseMs(), pauseMs, signal }, async () => {
       const pausedMs = pauseMs();
       // A timer may be a little early.
-      if (isResponsible()) await look(() => clock.monotonicMs() - lastRunMs > (lifetimeMs - pausedMs) / 2);
+      if (isResponsible()) await look(() => clock.monotonicMs() - lastRunMs > (lifetimeMs - pausedMs) / 2, spreadShare);
     });
   };
   const repeating = run();

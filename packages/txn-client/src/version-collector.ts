@@ -16,6 +16,8 @@ import { isRestoring } from './restore-mark.ts';
 import { readHolds, removeHold } from './snapshot-hold.ts';
 
 const locksPerRequest = 256;
+/** The most that a request can name. */
+const maxSpreadMs = 2 ** 32 - 1;
 
 const { Transactions } = flotillapb;
 
@@ -30,13 +32,17 @@ export interface GarbageCollectionResult {
 /**
  * Forgets versions that nobody reads any more, in all regions: first the safe point is made known, then locks from before it are ended
  * in all regions, and only then each region collects. The fate of a lock is recorded at its primary key, which may lie in any region.
+ * With `spreadMs` the leaders take that long for the work, and may go on after the call.
  */
 export async function collectVersions(
   deps: ClientDependencies,
   schedulerClient: Pick<SchedulerClient, 'updateGcSafePoint'>,
   lifetimeMs: number,
   signal?: AbortSignal,
+  spreadMs = 0,
 ): Promise<GarbageCollectionResult> {
+  const { clock } = deps.runtime;
+  const endMs = clock.monotonicMs() + Math.min(spreadMs, maxSpreadMs);
   const now = await new CallTime(deps, { signal }).timestamp(deps.timestamps);
   const nowMs = tickOf(now);
   let safeMs = Math.max(0, nowMs - lifetimeMs);
@@ -49,45 +55,55 @@ export async function collectVersions(
   const safePoint = firstTimestampOf(await timestampCallsOf(schedulerClient).updateGcSafePoint(safeMs, signal));
   // A deletion would be collected before the puts that it hides are there, and a lock undone before its primary key is.
   if (await isRestoring(deps, signal)) return { safePoint, skippedRegions: 0 };
-  const unclean: Uint8Array[] = [];
+  const unclean: { readonly start: Uint8Array; readonly convertedUpTo: Uint8Array | undefined }[] = [];
+  let convertedUpTo: Uint8Array | undefined;
   let skippedRegions = 0;
   let upTo = safePoint;
   for (let start = transactionKeyStart; start.length > 0 && compareKeys(start, transactionKeyEnd) < 0; ) {
-    const { isClean, live, region } = await endOldLocks(start, { safePoint, nowMs }, deps, signal);
-    if (!isClean) unclean.push(start);
+    const { live, region, response } = await endOldLocks(start, { safePoint, nowMs }, deps, signal);
+    if (!response.isClean) unclean.push({ start, convertedUpTo });
+    // After a split only the first part has the record of the conversion.
+    convertedUpTo = response.convertedUpTo ?? convertedUpTo;
     if (live.length > 0) skippedRegions += 1;
     for (const began of live) if (began <= upTo) upTo = began - 1n;
     start = region.endKey;
   }
-  const build = (context: kvrpcpb.Context) => kvrpcpb.GcRequest.create({ context, safePoint: upTo });
-  for (const start of unclean) {
+  for (const { start, ...known } of unclean) {
+    const build = (context: kvrpcpb.Context) => {
+      const leftMs = Math.max(0, Math.floor(endMs - clock.monotonicMs()));
+      return kvrpcpb.GcRequest.create({ ...known, context, safePoint: upTo, spreadMs: leftMs });
+    };
     await deps.requests.byClusterKey('gc', start, Transactions.kvGc, build, { signal, timeoutMs: maxHeldMs });
   }
   return { safePoint, skippedRegions };
 }
 
-/** Ends locks from before the safe point; tells the start timestamps of those that live on, and whether the region has nothing to collect. */
+/** Ends locks from before the safe point; tells the start timestamps of those that live on, and the region's last answer. */
 async function endOldLocks(
   start: Uint8Array,
   { nowMs, safePoint: maxVersion }: { readonly safePoint: bigint; readonly nowMs: number },
   deps: ClientDependencies,
   signal: AbortSignal | undefined,
-): Promise<{ readonly isClean: boolean; readonly live: readonly bigint[]; readonly region: metapb.Region }> {
+): Promise<{
+  readonly response: kvrpcpb.ScanLocksResponse;
+  readonly live: readonly bigint[];
+  readonly region: metapb.Region;
+}> {
   const live: bigint[] = [];
   for (let from = start; ; ) {
     const startKey = userKeyOf(from) ?? new Uint8Array(0);
     const build = (context: kvrpcpb.Context) => {
-      return kvrpcpb.ScanLocksRequest.create({ context, startKey, maxVersion, limit: locksPerRequest });
+      return kvrpcpb.ScanLocksRequest.create({ context, startKey, maxVersion, limit: locksPerRequest, mayStop: true });
     };
     const { kvScanLocks } = Transactions;
     const { region, response } = await deps.requests.byClusterKey('locks', from, kvScanLocks, build, { signal });
     for (const locks of byTransaction(response.locks)) {
       if (await staysAlive(locks, nowMs, deps, new CallTime(deps, { signal }))) live.push(locks[0].lockVersion);
     }
-    const last = response.locks.at(-1);
-    if (last === undefined || response.locks.length < locksPerRequest)
-      return { isClean: response.isClean, live, region };
-    from = clusterKeyOf(successorOf(last.key));
+    const last = response.locks[locksPerRequest - 1];
+    const next = response.resumeKey ?? (last && successorOf(last.key));
+    if (next === undefined) return { response, live, region };
+    from = clusterKeyOf(next);
   }
 }
 

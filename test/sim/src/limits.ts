@@ -78,6 +78,9 @@ const transaction: {
   resolvedKeysPerStep: { tiny: [1, 2], loadsDisk: true },
   collectedKeysPerStep: { tiny: [1, 3], loadsDisk: true },
   collectedRecordsPerWrite: { tiny: [2, 8], loadsDisk: true },
+  recordsPerStretch: { tiny: [4, 16], loadsDisk: true },
+  garbageBytes: { off: 0, tiny: [2_000, 8_000], isRare: true },
+  garbageBlockBytes: { tiny: [100, 400], loadsDisk: true },
 };
 
 const coordination: { readonly [Name in keyof CoordinationMachineConfig]?: Choices } = {

@@ -18,6 +18,12 @@ const retryMs = 1_000;
 /** Timers run by the monotonic clock, and the wall clock may be set meanwhile. */
 const maxSleepMs = 60_000;
 
+/** A page of marks: how many of their entries were due, and the key of the last. */
+interface SweptPage {
+  readonly dueKeys: number;
+  readonly last: Uint8Array;
+}
+
 /** Commits the expiry of the entries of one region, for one term of its leader and one version of its range. */
 export class RegionSweeper {
   readonly #context: kvrpcpb.Context;
@@ -59,20 +65,8 @@ export class RegionSweeper {
   }
 
   /** Removes the entries that are due behind the mark `from`, beside the schedule. Ends at a refusal. */
-  async *sweepPages(
-    from: Uint8Array | undefined,
-  ): AsyncGenerator<{ readonly dueKeys: number; readonly last: Uint8Array }> {
-    if (!this.#isBusy && this.#schedule.nextMs > this.#steps.nowMs()) return;
-    for (let last = from; !this.#isClosed; ) {
-      const marks = (await this.#readMarks(last)) ?? [];
-      const nowMs = this.#steps.nowMs();
-      const keys = marks.flatMap(({ key, value }) =>
-        isMarkKey(key) && decodeMark(value) <= nowMs ? (userKeyOf(key) ?? []) : [],
-      );
-      last = marks.at(-1)?.key;
-      if (last === undefined || !(await this.#expire(keys))) return;
-      yield { dueKeys: keys.length, last };
-    }
+  async *sweepPages(from: Uint8Array | undefined): AsyncGenerator<SweptPage> {
+    if (this.#isBusy || this.#schedule.nextMs <= this.#steps.nowMs()) yield* this.#passMarks(from);
   }
 
   close(): void {
@@ -125,20 +119,29 @@ export class RegionSweeper {
     await this.#steps.prepared(this.#context);
     // The writes under way were added before, and the marks have to tell of them instead.
     await Promise.all(this.#steps.latches.firsts().map((held) => held.released()));
-    for (let after: Uint8Array | undefined; !this.#isClosed; ) {
+    const pages = this.#passMarks(undefined, this.#schedule);
+    let page = await pages.next();
+    while (page.done !== true) page = await pages.next();
+    return page.value;
+  }
+
+  /** Removes the entries that are due behind the mark `from`, and adds the others to `schedule`. Returns whether it has reached the end. */
+  async *#passMarks(from: Uint8Array | undefined, schedule?: ExpirySchedule): AsyncGenerator<SweptPage, boolean> {
+    for (let after = from; !this.#isClosed; ) {
       const page = await this.#readMarks(after);
       if (page === undefined) return false;
-      if (page.length === 0) return true;
+      after = page.at(-1)?.key;
+      if (after === undefined) return true;
       const due: Uint8Array[] = [];
       for (const record of page) {
         const key = isMarkKey(record.key) ? userKeyOf(record.key) : undefined;
         if (key === undefined) continue;
         const atMs = decodeMark(record.value);
-        if (atMs > this.#steps.nowMs()) this.#schedule.add(keyText(key), atMs);
+        if (atMs > this.#steps.nowMs()) schedule?.add(keyText(key), atMs);
         else due.push(key);
       }
       if (!(await this.#expire(due))) return false;
-      after = page.at(-1)?.key;
+      yield { dueKeys: due.length, last: after };
     }
     return false;
   }

@@ -17,7 +17,7 @@ export interface Schema {
   readonly hasIndexes: boolean;
 }
 
-const record = new RegionRecord({ family: 'default', isSecond: true, versionAt: 0 });
+const record = new RegionRecord({ family: 'default', suffix: Buffer.of(0, 0xff), versionAt: 0 });
 const schemaVersionAt = 8;
 const hasIndexesAt = 16;
 const prefixAt = 17;

@@ -39,9 +39,12 @@ export class LeaderCaches {
     for (const name of names) this.known.forget(name);
     const free = memory.locked.noteProposed(changes);
     if (addsData) memory.savedTombstones.cut(names, changes);
+    memory.conversion.noteProposed(view, changes);
     if (entries.length > 0) memory.recent.propose(entries);
     return ({ error, settled }) => {
       const noteEnd = (): undefined => {
+        if (error === undefined || settled !== undefined)
+          this.#knowledge.noteGarbage(view, changes, error === undefined);
         if (addsData) memory.tombstones.cut(names);
         if (entries.length > 0) memory.recent.settle(entries, error === undefined);
       };
@@ -49,6 +52,7 @@ export class LeaderCaches {
       if (error === undefined) {
         memory.locked.noteApplied(changes);
         memory.savedTombstones.noteApplied(changes);
+        memory.conversion.noteApplied(changes);
         this.known.noteWritten(view, states);
       } else if (settled === undefined) memory.locked.noteRefused(free);
       return settled === undefined ? noteEnd() : settled.then(noteEnd);

@@ -4,11 +4,14 @@ import type { ClusterFeatures } from '../cluster-features.ts';
 import { RecentChanges } from '../commits/recent-changes.ts';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
+import type { RecordChanges } from '../records/record-changes.ts';
 import { readSafePoint } from '../records/safe-point-record.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
+import { KnownGarbage } from './known-garbage.ts';
 import { LockedKeys } from './locked-keys.ts';
 import type { MaxReadTimestamp } from './max-read-timestamp.ts';
+import { RegionConversion } from './region-conversion.ts';
 import { SavedTombstoneRuns } from './saved-tombstone-runs.ts';
 import { TombstoneRuns } from './tombstone-runs.ts';
 
@@ -25,8 +28,8 @@ export interface LeaderMemory {
   readonly tombstones: TombstoneRuns;
   readonly savedTombstones: SavedTombstoneRuns;
   readonly locked: LockedKeys;
-  /** Whether a pass has found no record of the former layout in the region, and none can come any more. */
-  isConverted: boolean;
+  readonly conversion: RegionConversion;
+  readonly garbage: KnownGarbage;
   readonly recent: RecentChanges;
   /** No earlier leader has committed anything after this timestamp. It counts once the leader `knowsReads`. */
   began: bigint;
@@ -82,6 +85,7 @@ export class RegionKnowledge {
   readonly #limits: TransactionLimits;
   readonly #hits: ShortcutHits;
   readonly #regions = new Map<number, Knowledge>();
+  readonly #garbage = new Set<KnownGarbage>();
 
   constructor({ features, hits, maxReadTs, latches, limits, runtime, time }: RegionKnowledgeOptions) {
     this.features = features;
@@ -145,7 +149,19 @@ export class RegionKnowledge {
 
   /** Forgets a region. Its next request learns everything anew, as after an election. */
   forget(regionId: number): void {
+    this.forgetGarbage(regionId);
     this.#regions.delete(regionId);
+  }
+
+  /** Frees the memory that a region's `KnownGarbage` takes. */
+  forgetGarbage(regionId: number): void {
+    this.#regions.get(regionId)?.garbage.forget();
+  }
+
+  /** Notes the garbage of a write that has ended. The leader may have another memory by now than at the write's beginning. */
+  noteGarbage({ regionId, term, version }: RegionView, changes: RecordChanges, isCertain: boolean): void {
+    const known = this.#regions.get(regionId);
+    if (known?.term === term && known.version === version) known.garbage.noteWritten(changes, isCertain, known.began);
   }
 
   /** As `forget`, within a term. The saved tombstone runs stay, since a write of their record may be under way. */
@@ -155,8 +171,8 @@ export class RegionKnowledge {
   }
 
   isClean(view: RegionView): boolean {
-    const { isClean, isConverted } = this.#of(view);
-    return isClean && (isConverted || !this.features.allows('historyFamily'));
+    const { conversion, isClean } = this.#of(view);
+    return isClean && (conversion.isDone || !this.features.allows('historyFamily'));
   }
 
   /** Takes the region for clean until it is written to, or the returned function is called. */
@@ -185,6 +201,7 @@ export class RegionKnowledge {
     const known = this.#regions.get(regionId);
     const isSame = known?.term === term && known.version === version;
     if (isSame && !known.isOutdated) return known;
+    known?.garbage.forget();
     const { isCurrent, safePoint } = readSafePoint(view);
     const savedTombstones = isSame
       ? known.savedTombstones
@@ -200,7 +217,8 @@ export class RegionKnowledge {
       isOutdated: false,
       tombstones: new TombstoneRuns(this.#limits, this.#hits, savedTombstones.runs),
       savedTombstones,
-      isConverted: false,
+      conversion: new RegionConversion(view, this.features),
+      garbage: new KnownGarbage(this.#limits, this.#garbage),
       locked: new LockedKeys(this.#limits, this.#hits),
       recent: new RecentChanges(this.#limits),
       began: 0n,

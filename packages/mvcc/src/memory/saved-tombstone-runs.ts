@@ -15,7 +15,7 @@ import type { TombstoneRun } from './tombstone-runs.ts';
 /** A run with a longer bound is not saved, so that the record stays small. */
 const maxBoundBytes = 512;
 
-const record = new RegionRecord({ family: 'history', isSecond: false, versionAt: 0 });
+const record = new RegionRecord({ family: 'history', versionAt: 0 });
 
 /**
  * The tombstone runs that outlast a leader. A write that gives a key within one of them a value carries the corrected record in the same command,

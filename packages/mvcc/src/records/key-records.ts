@@ -3,6 +3,7 @@ import { assert } from '@flotilla/runtime';
 import { expiryOf, laterOf, versionKeyOf } from '@flotilla/txn-format';
 import type { RecordReader } from '../region-storage.ts';
 import { decodeMark, encodeMark, markKeyOf } from './expiry-mark.ts';
+import { irregular } from './garbage.ts';
 import type { KeyState, KnownKey } from './key-state.ts';
 import { KeyVersions, type VersionLocations } from './key-versions.ts';
 import { decodeLock, encodeLock, type Lock, type LockKind } from './lock-record.ts';
@@ -261,8 +262,13 @@ export class KeyRecords {
   /** Ends a lock that leaves no version. Where garbage collection would not find a head without versions, the head goes too. */
   releaseLock(changes: RecordChanges): void {
     this.deleteLock(changes);
-    if (!this.#histories.isConverted) return;
-    if (this.newest.commit === 0n && this.newest.rollback === 0n) this.#versions.deleteHead(changes);
+    if (this.newest.commit > 0n || this.newest.rollback > 0n) return;
+    if (this.#histories.isConverted) this.#versions.deleteHead(changes);
+    else {
+      changes.needsPassOfHeads = true;
+      // A pass that is under way may be beyond the key.
+      changes.leave(irregular(this.clusterKey, 0n));
+    }
   }
 
   /** Removes what the transaction has left on the key, and keeps it from coming back. */
@@ -304,6 +310,7 @@ export class KeyRecords {
     const write = encodeWrite({ kind, start, hidesRollback, previous, value, lastData, isExpiry });
     if (commit > newest.commit) this.#versions.append(changes, commit, write, hidesRollback);
     else this.#versions.put(changes, commit, write);
+    if (commit <= newest.commit) changes.isOutOfOrder = true;
     if (commit < newest.commit) this.#histories.noteCommitAmongOlder(this.clusterKey, start);
     else {
       const { form } = this.#versions;

@@ -1,10 +1,11 @@
 import { assert } from '@flotilla/runtime';
 import { clusterKeyOf, versionKeyOf } from '@flotilla/txn-format';
 import type { RecordReader } from '../region-storage.ts';
+import { irregular } from './garbage.ts';
 import { decodeHead, encodeHead, type HeadForm, readVersion } from './head-record.ts';
 import type { KnownKey } from './key-state.ts';
 import type { RecordChanges } from './record-changes.ts';
-import { kindOf, type Newest } from './write-record.ts';
+import { decodeWrite, encodeWrite, kindOf, type Newest, previousOf, valueTimestampOf } from './write-record.ts';
 
 /** Moving a write record of this size to the history costs clearly more room than the rest of a deletion does. */
 const bulkyRecordBytes = 256;
@@ -21,7 +22,7 @@ export interface VersionLocations {
  * Reads and writes one key's head and write records, wherever they lie (`head-record.ts`). Used for one step, whose own changes of the head
  * and the newest record it remembers.
  *
- * A garbage collection looks only at keys that have a record in the history. So a head takes in only a put, or the delete that replaces
+ * Each change tells of the garbage that it leaves. But a new leader finds the garbage only of keys that have a record in the history. So a head takes in only a put, or the delete that replaces
  * a put: any other version is garbage without leaving such a record.
  */
 export class KeyVersions {
@@ -84,14 +85,22 @@ export class KeyVersions {
   /** Adds a commit that is later than all others. `replacesRollback` tells that a record lies at its timestamp already. */
   append(changes: RecordChanges, commit: bigint, record: Uint8Array, replacesRollback: boolean): void {
     assert(commit > this.newest.commit, "a head's commit only grows");
-    const { rollback } = this.newest;
+    const { commit: at, rollback } = this.newest;
+    if (this.#form === 'pointer') changes.needsPassOfHeads = true;
     const kind = kindOf(record);
     // The engine gives back the space of deleted records, and would not notice that a head has shrunk.
     if (kind === 'delete' && this.isBulky) this.deleteHead(changes);
     const replaced = this.#form === 'full' ? this.#leaveHead(changes) : undefined;
     const fitsHead = kind === 'put' || (kind === 'delete' && replaced !== undefined && kindOf(replaced) === 'put');
-    if (fitsHead && !replacesRollback && this.#mayBeFull) this.#form = 'full';
-    else this.put(changes, commit, record);
+    if (fitsHead && !replacesRollback && this.#mayBeFull) {
+      const { clusterKey } = this;
+      this.#form = 'full';
+      if (replaced !== undefined) {
+        const type = kind === 'put' ? 'replaced' : 'deleted';
+        const valueAt = valueTimestampOf(replaced);
+        changes.leave({ type, clusterKey, due: commit, at, valueAt, previous: previousOf(replaced) });
+      } else if (at > 0n) changes.leave(irregular(clusterKey, commit));
+    } else this.put(changes, commit, record);
     this.#newest = { commit, rollback };
     this.#newestRecord = record;
     this.putHead(changes);
@@ -108,6 +117,18 @@ export class KeyVersions {
     }
     const key = versionKeyOf(this.clusterKey, at);
     changes.put(this.#familyOf(key), key, record);
+    changes.leave(irregular(this.clusterKey, at));
+  }
+
+  /** Has the commit at `at` follow the one at `previous`. The record stays where it lies. */
+  relink(changes: RecordChanges, at: bigint, previous: bigint): void {
+    const before = this.recordAt(at);
+    if (before === undefined || previousOf(before) === previous) return;
+    const record = encodeWrite({ ...decodeWrite(before), previous });
+    const key = versionKeyOf(this.clusterKey, at);
+    if (at === this.newest.commit) this.#newestRecord = record;
+    if (at === this.newest.commit && this.#form === 'full') this.putHead(changes);
+    else changes.put(this.#familyOf(key), key, record);
   }
 
   /** Writes the head with other timestamps. A version that is no longer the newest moves to the history. */
@@ -140,6 +161,7 @@ export class KeyVersions {
 
   putHead(changes: RecordChanges): void {
     const { commit, rollback } = this.newest;
+    if (this.#form === 'pointer') changes.needsPassOfHeads = true;
     const write = this.#form === 'full' ? this.#recordInHead() : undefined;
     changes.put('write', this.clusterKey, encodeHead({ commit, rollback, form: this.#form, write }));
   }

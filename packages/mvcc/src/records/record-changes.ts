@@ -1,5 +1,6 @@
 import type { StoredFamily } from '@flotilla/engine';
 import type { RecordChange } from '../region-storage.ts';
+import type { Garbage } from './garbage.ts';
 import type { KeyState } from './key-state.ts';
 import type { Lock } from './lock-record.ts';
 
@@ -42,6 +43,18 @@ export class RecordChanges {
 
   /** Whether the changes begin a deletion that copies much to the history. A nearly exhausted disk lets them wait. */
   needsRoom = false;
+
+  /** What the changes leave to the garbage collection. */
+  garbage: Garbage[] | undefined;
+  /** Whether the changes touch a key of the former layout, or leave a head that no record in the history leads to. */
+  needsPassOfHeads = false;
+  /** Whether a commit is not later than its key's newest, so that earlier `garbage` may no longer be true. */
+  isOutOfOrder = false;
+
+  leave(garbage: Garbage): void {
+    if (this.garbage === undefined) this.garbage = [garbage];
+    else this.garbage.push(garbage);
+  }
 
   put(family: StoredFamily, key: Uint8Array, value: Uint8Array): void {
     this.list.push({ family, key, value });

@@ -15,8 +15,8 @@ export type FoundRecord =
 
 interface RegionRecordLayout {
   readonly family: StoredFamily;
-  /** Whether the record lies behind another one of its family. */
-  readonly isSecond: boolean;
+  /** Sets the record's key apart from that of the first record in its family. */
+  readonly suffix?: Uint8Array;
   /** The number of the content's bytes that come before the version. */
   readonly versionAt: number;
 }
@@ -69,7 +69,8 @@ export class RegionRecord {
     const start = compareKeys(region.startKey, transactionKeyStart) > 0 ? region.startKey : transactionKeyStart;
     // A start that is a text may be a key of TinyKV's raw calls.
     const first = isForTransactions(start) ? start : Buffer.concat([start, justBehind]);
-    const key = this.#layout.isSecond ? Buffer.concat([first, justBehind]) : first;
+    const { suffix } = this.#layout;
+    const key = suffix === undefined ? first : Buffer.concat([first, suffix]);
     return endsAfter(region, key) ? key : undefined;
   }
 }

@@ -13,7 +13,7 @@ export interface RecordedSafePoint {
 }
 
 const safePointBytes = 8;
-const record = new RegionRecord({ family: 'default', isSecond: false, versionAt: safePointBytes });
+const record = new RegionRecord({ family: 'default', versionAt: safePointBytes });
 
 /** A damaged record counts as missing, so that the leader asks the scheduler. */
 export function readSafePoint(view: RegionView): RecordedSafePoint {

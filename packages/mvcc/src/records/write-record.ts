@@ -54,6 +54,16 @@ export function kindOf(bytes: Uint8Array): WriteKind | undefined {
   return kinds[bytes[0] ?? kinds.length];
 }
 
+/** The timestamp under which the long value of an encoded write lies; 0 if it has none. */
+export function valueTimestampOf(bytes: Uint8Array): bigint {
+  return kindOf(bytes) === 'put' && ((bytes[1] as number) & hasValueFlag) === 0 ? readTimestamp(bytes, 2) : 0n;
+}
+
+/** The `previous` of an encoded write. */
+export function previousOf(bytes: Uint8Array): bigint {
+  return readTimestamp(bytes, 10);
+}
+
 /** The bytes of a write: kind, flags, start and previous (8 bytes each, big-endian), then the value or `lastData`, if any. */
 export function encodeWrite({ kind, start, hidesRollback, previous, value, lastData, isExpiry }: Write): Uint8Array {
   const bytes = Buffer.allocUnsafe(headerBytes + (lastData === undefined ? (value?.length ?? 0) : 8));

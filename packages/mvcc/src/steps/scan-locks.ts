@@ -14,6 +14,8 @@ export interface LockQuery {
   readonly startKey?: Uint8Array;
   readonly endKey?: Uint8Array;
   readonly limit: number;
+  /** After about this many locks and marks the answer has a `resumeKey`. */
+  readonly maxRecords?: number | undefined;
 }
 
 const noKey = new Uint8Array(0);
@@ -24,10 +26,14 @@ export async function scanLocks(snapshot: RecordSnapshot, query: LockQuery): Pro
   const range = rangeWithin(snapshot, startKey, endKey);
   const cursor = new RecordCursor(snapshot, 'lock', { ...range, isReverse: false, pagePairs: 256 });
   const locks: kvrpcpb.LockInfo[] = [];
-  while (locks.length < limit) {
+  // A key has up to two records, and the next request has to begin at a later key.
+  const maxRecords = Math.max(2, query.maxRecords ?? Number.POSITIVE_INFINITY);
+  for (let passed = 0; locks.length < limit; passed += 1) {
     if (cursor.needsLoad) await cursor.load();
     const record = cursor.current;
     if (record === undefined) break;
+    const resumeKey = passed >= maxRecords ? userKeyOf(record.key) : undefined;
+    if (resumeKey !== undefined) return kvrpcpb.ScanLocksResponse.create({ locks, resumeKey });
     cursor.advance();
     if (isMarkKey(record.key)) continue;
     const lock = decodeLock(record.value);

@@ -253,10 +253,11 @@ export const transactionFields = {
     startVersion: timestamp,
   }),
 
-  gc: message<kvrpcpb.GcRequest>({ context, safePoint: timestamp }),
+  gc: message<kvrpcpb.GcRequest>({ context, safePoint: timestamp, spreadMs: boundedByHandler, convertedUpTo: bound }),
 
   scanLocks: message<kvrpcpb.ScanLocksRequest>({
     context,
+    mayStop: flag,
     startKey: bound,
     maxVersion: timestampOrLatest,
     limit,

@@ -30,7 +30,9 @@ export class Collector {
     const patience = new AbortController();
     const timer = this.#cluster.clock.timers.after(patienceMs, () => patience.abort());
     await this.#auditor.catchUp(patience.signal);
-    await this.client.collect(random.integer(0, 500), patience.signal).catch(() => {});
+    // Half of the collections are spread, and some of those are still at work when the next one comes.
+    const spreadMs = Math.max(0, random.integer(-1_500, 1_500));
+    await this.client.collect(random.integer(0, 500), patience.signal, spreadMs).catch(() => {});
     timer.cancel();
   }
 }

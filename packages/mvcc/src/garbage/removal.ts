@@ -1,0 +1,132 @@
+import { type DeadVersion, deletionsOf } from '../records/garbage.ts';
+import { KeyVersions } from '../records/key-versions.ts';
+import type { RecordChanges } from '../records/record-changes.ts';
+import { decodeWrite } from '../records/write-record.ts';
+import type { RecordChange, RegionView } from '../region-storage.ts';
+import { distinctKeys } from '../request-scope.ts';
+import type { TransactionCounts } from '../transaction-figures.ts';
+import { type CollectedRegion, CollectionRefused } from './collected-region.ts';
+
+/** A key whose newest commit up to some time goes: a deletion, or a commit that only locked the key. Or a key without any such commit. */
+export interface KeyCut {
+  readonly key: Uint8Array;
+  readonly upTo: bigint;
+  /** The commit of the put that stays; 0 for none. */
+  readonly kept: bigint;
+  /** The oldest commit after `upTo`; 0 if there was none when the key was looked at. Needed only with `kept`. */
+  readonly oldestLater: bigint;
+  /** The versions that go in the command which corrects the head. */
+  readonly versions: readonly DeadVersion[];
+  /** Deletes the records through which readers reach the kept put until then. */
+  readonly afterwards: readonly RecordChange[];
+}
+
+/** Gathers what a collection removes, and writes it in an order in which the collection may end after any command. */
+export class Removal {
+  /** The keys with garbage since the last flush. */
+  keys = 0;
+  readonly #region: CollectedRegion;
+  readonly #counts: TransactionCounts;
+  readonly #deletions: RecordChange[] = [];
+  readonly #cuts: KeyCut[] = [];
+  readonly #promotions: { readonly key: Uint8Array; readonly isConversion: boolean }[] = [];
+  #mayPromote = true;
+
+  constructor(region: CollectedRegion, counts: TransactionCounts) {
+    this.#region = region;
+    this.#counts = counts;
+  }
+
+  get isFull(): boolean {
+    const { collectedKeysPerStep, collectedRecordsPerWrite } = this.#region.steps.limits;
+    const latched = Math.max(this.#cuts.length, this.#promotions.length);
+    return latched >= collectedKeysPerStep || this.#deletions.length >= collectedRecordsPerWrite;
+  }
+
+  /** Deletes a version that no reader from the safe point on reaches. That needs no latch, and the link to the version stays. */
+  delete(clusterKey: Uint8Array, version: DeadVersion): void {
+    this.#deletions.push(...deletionsOf(clusterKey, version));
+  }
+
+  cut(cut: KeyCut): void {
+    this.#cuts.push(cut);
+  }
+
+  /** Moves a key's newest version into its head. */
+  promote(key: Uint8Array, isConversion: boolean): void {
+    if (this.#mayPromote) this.#promotions.push({ key, isConversion });
+  }
+
+  /** The cuts come after the deletions: if a deletion's record went before the puts that it hides, the key would come back. */
+  async flush(): Promise<void> {
+    await this.#write(this.#deletions.splice(0));
+    const cuts = this.#cuts.splice(0);
+    if (cuts.length > 0) {
+      await this.#region.change(distinctKeys(cuts.map(({ key }) => key)), (changes, view) => {
+        for (const cut of cuts) applyCut(cut, this.#versionsOf(cut.key, view), view, changes);
+      });
+      await this.#write(cuts.flatMap(({ afterwards }) => afterwards));
+    }
+    this.#counts.add('collectedKeys', this.keys);
+    this.keys = 0;
+    if (this.#promotions.length > 0) await this.#promote();
+  }
+
+  async #write(deletions: readonly RecordChange[]): Promise<void> {
+    const { collectedRecordsPerWrite: most } = this.#region.steps.limits;
+    for (let from = 0; from < deletions.length; from += most)
+      await this.#region.change([], ({ list }) => list.push(...deletions.slice(from, from + most)));
+  }
+
+  async #promote(): Promise<void> {
+    const promotions = this.#promotions.splice(0);
+    const keys = promotions.map(({ key }) => key);
+    const promote = (changes: RecordChanges, view: RegionView): void => {
+      for (const key of keys) this.#versionsOf(key, view).promote(changes);
+    };
+    try {
+      await this.#region.change(keys, promote, true);
+      this.#counts.add('convertedKeys', promotions.filter(({ isConversion }) => isConversion).length);
+    } catch (error) {
+      if (!(error instanceof CollectionRefused)) throw error;
+      // A full disk refuses this, and needs the collection to go on.
+      this.#mayPromote = false;
+    }
+  }
+
+  #versionsOf(key: Uint8Array, view: RegionView): KeyVersions {
+    const hasHistoryFamily = this.#region.steps.knowledge.features.allows('historyFamily');
+    return new KeyVersions(key, view, { hasHistoryFamily });
+  }
+}
+
+/** The key is latched, but it may have been committed to since it was looked at; older records never change. */
+function applyCut(cut: KeyCut, versions: KeyVersions, view: RegionView, changes: RecordChanges): void {
+  const { kept, upTo } = cut;
+  const { clusterKey } = versions;
+  const { commit, rollback } = versions.newest;
+  const inHead = versions.form === 'full' ? commit : undefined;
+  for (const version of cut.versions) {
+    if (version.at === inHead) versions.dropNewest();
+    else changes.list.push(...deletionsOf(clusterKey, version));
+  }
+  if (commit > upTo) {
+    // A link may lead nowhere, unless readers need it to reach the kept put.
+    if (kept > 0n) versions.relink(changes, cut.oldestLater || oldestAfter(upTo, versions), kept);
+    return;
+  }
+  const next = { commit: kept, rollback: kept > 0n || rollback > upTo ? rollback : 0n };
+  if (kept === 0n && next.rollback === 0n && view.get('lock', clusterKey) === undefined) versions.deleteHead(changes);
+  else if (kept !== commit || next.rollback !== rollback) versions.setNewest(changes, next);
+}
+
+/** The first commit after a time, among those that came after the key was looked at. */
+function oldestAfter(upTo: bigint, versions: KeyVersions): bigint {
+  let oldest = 0n;
+  for (let { commit } = versions.newest; commit > upTo; ) {
+    oldest = commit;
+    const record = versions.recordAt(commit);
+    commit = record === undefined ? 0n : decodeWrite(record).previous;
+  }
+  return oldest;
+}
