@@ -24,7 +24,8 @@ async function runsOf(
     const role = world.nowMs >= leadsFromMinute * minuteMs ? Leader : Follower;
     return [flotillapb.RegionStatus.create({ region: metapb.Region.create({ id: 1 }), role })];
   };
-  const collect = async (lifetimeMs: number) => {
+  const collect = async (lifetimeMs: number, _signal?: AbortSignal, spreadMs?: number) => {
+    expect(spreadMs).toBe(0.45 * lifetimeMs);
     runs.push([world.nowMs / minuteMs, lifetimeMs / minuteMs]);
     return { safePoint: 0n, skippedRegions: 0 };
   };
