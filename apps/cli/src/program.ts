@@ -221,6 +221,9 @@ function addLoad(program: Command, run: Run): void {
     )
     .option('--key <name>', 'column or field that holds the keys; without a heading its number')
     .option('--value <name>', 'column or field that holds the values')
+    .option('--documents', 'store whole records as JSON; the default with --in and --key, unless they have a "value"')
+    .option('--types <list>', 'types of columns, such as zip:text,price:number; also boolean and json')
+    .option('--decimal-comma', 'the numbers in a table of documents are written like 3,14')
     .option('--header', 'the first line of a table names its columns')
     .option('--no-header', 'the first line of a table is a record')
     .option('--separator <character>', 'the column separator of a table')
@@ -245,11 +248,12 @@ function addExport(program: Command, run: Run): void {
     .addOption(pastOption())
     .addOption(directoryOption())
     .description(
-      'write pairs to a file that load reads back, and that spreadsheets open without running anything in it',
+      'write pairs or documents to a file that load reads back, and that spreadsheets open without running anything in it',
     )
     .argument('<file>', 'CSV, TSV, JSON or NDJSON by its name; - writes to standard output')
     .addOption(new Option('--format <format>', 'default: detected from the file name, else csv').choices(loadFormats))
     .option('--prefix <text>', 'only keys with this prefix')
+    .option('--key <name>', 'with --in: write documents, with their keys in this column or field')
     .action(runs(run, async () => (await import('./command/export.ts')).exportPairs, 'file'));
 }
 

@@ -1,10 +1,9 @@
 import type { Pair } from '@flotilla/client';
 import type { DataAccess, KeyAccess, KeyRange } from '../cluster-connection.ts';
+import { collectionLimits } from '../collection-limits.ts';
 import { byteCollection } from './byte-collection.ts';
 import { pairPages } from './pair-pages.ts';
 
-/** The limits of collections. `load` checks them itself, so that it can name the line that exceeds one. */
-const limits = { maxKeyBytes: 7 * 1024, maxValueBytes: 6 * 1024 * 1024 - 16 };
 const noValue = new Uint8Array(0);
 
 /** The keys of a collection behind the calls that commands make for raw keys. Rejects if the cluster cannot keep collections. */
@@ -18,7 +17,7 @@ export async function collectionAccess(
   await collection.getMany([], { signal: interrupt, timeoutMs });
   return {
     clusterId: connection.clusterId,
-    limits,
+    limits: collectionLimits,
     get: (key, signal) => collection.get(key, { signal, timeoutMs }),
     put: async (key, value, signal, ttlMs) => {
       await collection.put(key, value, { signal, timeoutMs, ttlMs });

@@ -6,11 +6,11 @@ import { byteCollection } from './byte-collection.ts';
 import { boundsOf } from './collection-access.ts';
 import { pairPages } from './pair-pages.ts';
 
-/** Runs `work` with the keys that a collection had at a time. @throws {CommandError} for the future, and for a time that is no longer kept. */
+/** Runs `work` with the keys that a collection had at a time, or has now. @throws {CommandError} for the future, and for a time that is no longer kept. */
 export async function withPastKeys<T>(
   { interrupt: signal, options }: CommandContext,
   data: DataAccess,
-  { at, name }: { readonly name: string; readonly at: Date },
+  { at, name }: { readonly name: string; readonly at: Date | undefined },
   work: (keys: KeyReads) => Promise<T>,
 ): Promise<T> {
   const client = await data.transactions();

@@ -2,11 +2,16 @@ import { extname } from 'node:path';
 import type { Pair } from '@flotilla/client';
 import { prefixEnd } from '@flotilla/region';
 import { type FileWrite, isStandardOutput, writeWholeFile } from '@flotilla/runtime';
+import type { KeyReads } from '../cluster-connection.ts';
 import type { ReadPlace } from '../collection/collection-option.ts';
+import { withPastKeys } from '../collection/past-access.ts';
 import { warnOfUnfinished } from '../collection/unfinished-restores.ts';
-import type { Command, CommandContext } from '../command-context.ts';
+import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { DocumentTable } from '../load/document-table.ts';
+import { objectText } from '../load/json-members.ts';
 import { counted } from '../load/progress.ts';
+import { storedDocument } from '../load/stored-document.ts';
 import { tableHeading, tableRow } from '../load/table-writer.ts';
 import { withKeysToRead } from '../with-keys.ts';
 import { jsonPair } from './json-pair.ts';
@@ -21,14 +26,21 @@ export interface ExportArguments extends ReadPlace {
   /** Told from the file's name when absent; CSV where that tells nothing. */
   readonly format?: ExportFormat | undefined;
   readonly prefix?: string | undefined;
+  /** Writes documents instead of pairs, with their keys in this field. */
+  readonly key?: string | undefined;
 }
 
 /**
- * `export FILE`: writes pairs in key order as a file that `load` reads back byte for byte. The file appears under its name once it is
+ * `export FILE`: writes pairs or documents in key order as a file that `load` reads back. The file appears under its name once it is
  * whole.
  */
 export const exportPairs: Command<ExportArguments> = async (context, args) => {
   const { terminal } = context;
+  if (args.key !== undefined && args.in === undefined) {
+    throw new CommandError('--key writes the documents of a collection', exitCode.usage, {
+      hint: 'name one with --in',
+    });
+  }
   const format = args.format ?? formatOf(args.file);
   if (isStandardOutput(args.file)) {
     await exportTo((chunk) => terminal.write(chunk), context, format, args);
@@ -57,20 +69,53 @@ async function exportTo(
   return withKeysToRead(context, args, async (keys, data) => {
     if (args.in !== undefined && args.at === undefined)
       await warnOfUnfinished(context, await data.transactions(), [args.in]);
-    let count = 0;
-    await write({ csv: tableHeading(','), tsv: tableHeading('\t'), ndjson: '', json: '[' }[format]);
-    for await (const page of keys.scanPages(range, undefined, context.interrupt)) {
-      const lines = page.map((pair, position) => lineOf(pair, format, count + position === 0));
-      await write(Buffer.concat(lines));
-      count += page.length;
+    const pagesOf = (reads: KeyReads) => () => reads.scanPages(range, undefined, context.interrupt);
+    const { key, in: name, at } = args;
+    if (format === 'json' || format === 'ndjson' || key === undefined || name === undefined) {
+      return writePages(write, pagesOf(keys), layoutOf(format, key));
     }
-    if (format === 'json') await write('\n]\n');
-    return count;
+    // A table is read twice, first for its columns, and both scans have to see the same documents.
+    return withPastKeys(context, data, { name, at }, async (snapshot) => {
+      const pages = pagesOf(snapshot);
+      return writePages(write, pages, await documentTableLayout(pages, separators[format], key));
+    });
   });
 }
 
-function lineOf({ key, value }: Pair, format: ExportFormat, isFirst: boolean): Buffer {
-  if (format === 'ndjson') return Buffer.from(`${jsonPair(key, value, 'utf8')}\n`);
-  if (format === 'json') return Buffer.from(`${isFirst ? '' : ','}\n  ${jsonPair(key, value, 'utf8')}`);
-  return Buffer.from(tableRow(key, value, format === 'csv' ? ',' : '\t'));
+type Pages = () => AsyncIterable<readonly Pair[]>;
+
+/** The text of a file. */
+interface Layout {
+  readonly beginning: string;
+  readonly lineOf: (pair: Pair, isFirst: boolean) => string;
+  readonly end?: string;
+}
+
+const separators = { csv: ',', tsv: '\t' } as const;
+
+async function writePages(write: FileWrite, pages: Pages, { beginning, lineOf, end }: Layout): Promise<number> {
+  let count = 0;
+  await write(beginning);
+  for await (const page of pages()) {
+    await write(Buffer.concat(page.map((pair, position) => Buffer.from(lineOf(pair, count + position === 0)))));
+    count += page.length;
+  }
+  if (end !== undefined) await write(end);
+  return count;
+}
+
+function layoutOf(format: ExportFormat, keyName: string | undefined): Layout {
+  const json = (pair: Pair): string =>
+    keyName === undefined ? jsonPair(pair.key, pair.value, 'utf8') : objectText(storedDocument(pair, keyName));
+  if (format === 'ndjson') return { beginning: '', lineOf: (pair) => `${json(pair)}\n` };
+  if (format === 'json')
+    return { beginning: '[', lineOf: (pair, isFirst) => `${isFirst ? '' : ','}\n  ${json(pair)}`, end: '\n]\n' };
+  const separator = separators[format];
+  return { beginning: tableHeading(separator), lineOf: ({ key, value }) => tableRow(key, value, separator) };
+}
+
+async function documentTableLayout(pages: Pages, separator: ',' | '\t', keyName: string): Promise<Layout> {
+  const table = new DocumentTable(keyName, separator);
+  for await (const page of pages()) for (const pair of page) table.survey(storedDocument(pair, keyName));
+  return { beginning: table.heading, lineOf: (pair) => table.row(storedDocument(pair, keyName)) };
 }

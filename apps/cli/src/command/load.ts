@@ -1,15 +1,14 @@
 import type { KeyAccess } from '../cluster-connection.ts';
-import type { InCollection } from '../collection/collection-option.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { classifyPutFailure, describeFailure } from '../failure.ts';
 import { CheckpointKeeper } from '../load/checkpoint-keeper.ts';
+import { type InputReading, inputReading, type ReadingOptions } from '../load/input-reading.ts';
 import { type LoadEnd, Loader } from '../load/loader.ts';
 import { PrefixFingerprint } from '../load/prefix-fingerprint.ts';
 import { grouped, shortDuration } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
 import { defaultPutBatcherConfig, PutBatcher } from '../load/put-batcher.ts';
-import { type RecordSource, recordSource, type SourceOptions } from '../load/record-source.ts';
 import { defaultRecordWriterConfig, RecordWriter } from '../load/record-writer.ts';
 import { findResumePoint, freshStart } from '../load/resume-point.ts';
 import type { TextInput } from '../load/text-input.ts';
@@ -18,9 +17,7 @@ import { type EncodingOptions, encodingOf } from '../text-argument.ts';
 import { withKeys } from '../with-keys.ts';
 
 /** Arguments of `load`. */
-export interface LoadArguments extends EncodingOptions, InCollection, TextArguments, Omit<SourceOptions, 'encoding'> {
-  /** Goes on past lines that are no records. */
-  readonly skipBad?: boolean | undefined;
+export interface LoadArguments extends EncodingOptions, TextArguments, Omit<ReadingOptions, 'encoding'> {
   /** Begins at the first line even if an earlier load of the file can be resumed. */
   readonly restart?: boolean | undefined;
   /** Records written at once. */
@@ -38,23 +35,23 @@ const namedSkips = 20;
  * on behind the last line up to which everything is acknowledged.
  */
 export const load: Command<LoadArguments> = (context, args) =>
-  withText(context, args, (text) => {
+  withText(context, args, async (text) => {
     const note = (line: string): void => context.terminal.writeError(`${line}\n`);
-    const source = recordSource(text, { ...args, encoding: encodingOf(args) }, note);
-    return withKeys(context, args, (keys) => run(context, keys, text, source, args));
+    const reading = await inputReading(text, { ...args, encoding: encodingOf(args) }, note, context.interrupt);
+    return withKeys(context, args, (keys) => run(context, keys, text, reading, args));
   });
 
 async function run(
   context: CommandContext,
   keys: KeyAccess,
   input: TextInput,
-  source: RecordSource,
+  { source, decided }: InputReading,
   args: LoadArguments,
 ): Promise<ExitCode> {
   const { terminal, runtime, interrupt } = context;
   const note = (text: string): void => display.note(text);
   const fingerprint = input.isResumable ? new PrefixFingerprint(input) : undefined;
-  const target = { clusterId: keys.clusterId, collection: args.in, reading: readingOf(args) };
+  const target = { clusterId: keys.clusterId, collection: args.in, reading: readingOf(args, decided) };
   const start =
     fingerprint === undefined || args.restart === true
       ? freshStart
@@ -113,7 +110,7 @@ async function run(
   });
 }
 
-function readingOf(args: LoadArguments): string {
+function readingOf(args: LoadArguments, decided: string | undefined): string {
   const { charset, format, header, jsonValues, key, quotes, separator, value } = args;
   const valued = Object.entries({ format, key, value, separator, quotes, charset });
   const encoding = encodingOf(args);
@@ -122,6 +119,7 @@ function readingOf(args: LoadArguments): string {
     ...(header === undefined ? [] : [header ? '--header' : '--no-header']),
     ...(jsonValues === true ? ['--json-values'] : []),
     ...(encoding === 'utf8' ? [] : [`--${encoding}`]),
+    ...(decided === undefined ? [] : [decided]),
   ];
   return options.length === 0 ? 'the default options' : options.join(' ');
 }

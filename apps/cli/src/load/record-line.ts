@@ -1,6 +1,7 @@
 import { utf8TextOf } from '@flotilla/runtime';
 import { bytesFromText, describeEncoding, type TextEncoding } from '../text-encoding.ts';
 import { unescapeTsvField } from '../tsv-field.ts';
+import { keyOf, type Members, membersOf, objectText } from './json-members.ts';
 
 /** The formats that `load` reads line by line. */
 export type LineFormat = 'ndjson' | 'tsv';
@@ -12,6 +13,8 @@ export interface RecordShape {
   /** Names of the fields that hold key and value; all others are passed over. Without names there may be no others. */
   readonly key?: string | undefined;
   readonly value?: string | undefined;
+  /** Stores whole records as JSON, each under its field `key`. */
+  readonly documents?: boolean | undefined;
   /** Takes values of JSON that are no strings, as their text. */
   readonly jsonValues?: boolean | undefined;
   /** Whether quotes around a field of TSV belong to it; unless given, an ambiguous field is refused. */
@@ -71,6 +74,8 @@ const jsonFields = new Set(['key', 'value', 'encoding', 'structured']);
 export function parseJsonRecord(json: Uint8Array, shape: RecordShape): RecordLine {
   const text = utf8TextOf(json);
   if (text === undefined) return malformed('not valid UTF-8');
+  const members = shape.documents === true ? membersOf(text) : undefined;
+  if (members !== undefined) return documentRecord(members, shape.key ?? 'key');
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
@@ -78,9 +83,23 @@ export function parseJsonRecord(json: Uint8Array, shape: RecordShape): RecordLin
     return malformed('not valid JSON');
   }
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
-    return malformed(`expected an object with "key" and "value", got ${shapeOf(parsed)}`);
+    const fields = shape.documents === true ? '' : ' with "key" and "value"';
+    return malformed(`expected an object${fields}, got ${shapeOf(parsed)}`);
   }
   return fromFields(parsed as Readonly<Record<string, unknown>>, shape, text);
+}
+
+/** A whole document under the key that one of its fields has. */
+export function documentRecord(members: Members, keyName: string): RecordLine {
+  const field = members.get(keyName);
+  const name = JSON.stringify(keyName);
+  if (field === undefined) {
+    return malformed(`the key ${name} is missing; the record has ${JSON.stringify([...members.keys()]).slice(0, 200)}`);
+  }
+  const key = keyOf(field);
+  if (key === undefined)
+    return malformed(`the key ${name} must be a string or a whole number, got ${field.slice(0, 40)}`);
+  return fromTexts(key, objectText(members), 'utf8');
 }
 
 function fromFields(fields: Readonly<Record<string, unknown>>, shape: RecordShape, source: string): RecordLine {

@@ -12,7 +12,7 @@ import {
   type RecordShape,
   withinLimits,
 } from './record-line.ts';
-import { readTable } from './table-records.ts';
+import { pairOfRow, type RowReader, readTable } from './table-records.ts';
 import { isTitle, plainName, rowsLookedAt, type TableOptions, type TableShape, tableShape } from './table-shape.ts';
 import type { TextInput } from './text-input.ts';
 
@@ -38,10 +38,18 @@ export function recordSource(input: TextInput, options: SourceOptions, note: (te
     return (start, limits) => after(start, readJsonDocument(input.read(0), options, maxRecordBytes(limits)), limits);
   }
   const table = format === 'ndjson' ? undefined : tableOf(input, format, options, note);
-  if (table !== undefined) {
-    return (start, limits) => after(start, readTable(input.read(0), table, options, maxRecordBytes(limits)), limits);
-  }
+  if (table !== undefined) return tableSource(input, table, (row) => pairOfRow(row, table, options));
   return (start, limits) => readRecordLines(input, start, format === 'ndjson' ? 'ndjson' : 'tsv', options, limits);
+}
+
+/** The records that `readRow` makes of a table's rows. */
+export function tableSource(input: TextInput, table: TableShape, readRow: RowReader): RecordSource {
+  return (start, limits) => after(start, readTable(input.read(0), table, readRow, maxRecordBytes(limits)), limits);
+}
+
+/** The options as they apply to TSV. */
+export function tabbed<Options extends SourceOptions>(options: Options): Options & Pick<TableShape, 'keepsQuotes'> {
+  return { ...options, separator: options.separator ?? '\t', keepsQuotes: options.quotes === 'keep' };
 }
 
 /** The format that a file's name or first bytes suggest. */
@@ -83,9 +91,9 @@ function tableOf(
   const head = input.head.toString('utf8');
   if (format === 'csv') return tableShape(head, input.name, options);
   const { key, value, header, separator, quotes } = options;
-  const tabbed = { ...options, separator: separator ?? '\t', keepsQuotes: quotes === 'keep' };
+  const layout = tabbed(options);
   if (key !== undefined || value !== undefined || header === true || separator !== undefined) {
-    return tableShape(head, input.name, tabbed);
+    return tableShape(head, input.name, layout);
   }
   const lines = head.replace(/^\ufeff/, '').split(/\r\n|\r|\n/);
   const rows = lines.filter((line) => line.trim() !== '').map((line) => line.split('\t'));
@@ -94,10 +102,10 @@ function tableOf(
   if (names !== undefined) {
     const above = rows.slice(0, at);
     const isPlain = names.length === 2 && !names.some((name) => name.startsWith('"'));
-    if (!isPlain || !mayBeScanned(rows)) return tableShape(head, input.name, tabbed);
+    if (!isPlain || !mayBeScanned(rows)) return tableShape(head, input.name, layout);
     if (at === 0) {
       note(`the first line of ${input.name} names the columns; if it is a record, load the file with --no-header`);
-      return tableShape(head, input.name, tabbed);
+      return tableShape(head, input.name, layout);
     }
     // A title with an empty cell beside it reads like a key with an empty value.
     if (above.every(isTitle)) {
@@ -108,7 +116,7 @@ function tableOf(
     }
   }
   const isQuoted = quotes === 'remove' || (quotes === undefined && hasTableQuotes(lines));
-  return isQuoted ? tableShape(head, input.name, { ...tabbed, header: false }) : undefined;
+  return isQuoted ? tableShape(head, input.name, { ...layout, header: false }) : undefined;
 }
 
 function isHeading(cells: readonly string[]): boolean {

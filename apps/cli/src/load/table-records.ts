@@ -1,11 +1,16 @@
 import { Readable } from 'node:stream';
 import { type CsvError, parse } from 'csv-parse';
+import { unguarded } from './column-type.ts';
 import type { InputRecord } from './input-record.ts';
 import { fromTexts, malformed, type RecordLine, type RecordShape } from './record-line.ts';
 import type { TableShape } from './table-shape.ts';
 
-/** The prefix that keeps a spreadsheet from taking a text for a formula. */
-export const formulaGuard = "'";
+/** Makes the record of a row that has the table's width. */
+export type RowReader = (row: readonly string[]) => RecordLine;
+
+/** Why a cell with the replacement character is refused. */
+export const notUtf8 =
+  'not valid UTF-8; --charset windows-1252 reads what older spreadsheets of western languages save';
 
 /** The encoding of a row whose texts are guarded. */
 export const guardedEncoding = 'guarded';
@@ -19,7 +24,7 @@ interface Row {
 export async function* readTable(
   chunks: AsyncIterable<Uint8Array>,
   table: TableShape,
-  shape: RecordShape,
+  readRow: RowReader,
   maxRecordBytes: number,
 ): AsyncGenerator<InputRecord> {
   const broken: CsvError[] = [];
@@ -42,7 +47,7 @@ export async function* readTable(
   for await (const { record, info } of source.pipe(parser) as AsyncIterable<Row>) {
     while (broken[0] !== undefined && lineOf(broken[0]) <= info.lines) yield complaint(broken.shift()!, offset, table);
     offset = info.bytes;
-    const content = info.lines <= table.linesBefore ? ({ type: 'blank' } as const) : rowContent(record, table, shape);
+    const content = info.lines <= table.linesBefore ? ({ type: 'blank' } as const) : rowContent(record, table, readRow);
     yield { number: info.lines, endOffset: offset, content };
   }
   for (const error of broken) yield complaint(error, offset, table);
@@ -63,7 +68,7 @@ function lineOf(error: CsvError): number {
   return Number(error['lines'] ?? 0);
 }
 
-function rowContent(cells: readonly string[], table: TableShape, shape: RecordShape): RecordLine {
+function rowContent(cells: readonly string[], table: TableShape, readRow: RowReader): RecordLine {
   const [first = ''] = cells;
   const isMarked = first.startsWith('\ufeff');
   const row = isMarked ? [first.slice(1), ...cells.slice(1)] : cells;
@@ -78,18 +83,17 @@ function rowContent(cells: readonly string[], table: TableShape, shape: RecordSh
     const why = extra ? '; a field that holds the separator must be quoted' : '';
     return malformed(`${row.length} fields where ${table.width} are expected${why}`);
   }
+  return readRow(row);
+}
+
+/** The pair in the columns for keys and values. */
+export function pairOfRow(row: readonly string[], table: TableShape, shape: RecordShape): RecordLine {
   const texts = [row[table.key] ?? '', row[table.value] ?? ''] as const;
-  if (texts.some((text) => text.includes('\ufffd'))) {
-    return malformed('not valid UTF-8; --charset windows-1252 reads what older spreadsheets of western languages save');
-  }
+  if (texts.some((text) => text.includes('\ufffd'))) return malformed(notUtf8);
   const encoding = table.encoding === undefined ? '' : (row[table.encoding] ?? '');
   if (encoding === guardedEncoding) return fromTexts(unguarded(texts[0]), unguarded(texts[1]), 'utf8');
   if (encoding !== '' && encoding !== 'utf8' && encoding !== 'hex' && encoding !== 'base64') {
     return malformed('"encoding" must be "utf8", "guarded", "hex", "base64" or nothing');
   }
   return fromTexts(...texts, encoding === '' ? shape.encoding : encoding);
-}
-
-function unguarded(text: string): string {
-  return text.startsWith(formulaGuard) ? text.slice(formulaGuard.length) : text;
 }

@@ -1,6 +1,7 @@
 import { parse } from 'csv-parse/sync';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { typedName } from './column-type.ts';
 
 /** How a table of values separated by a character is laid out. */
 export interface TableShape {
@@ -29,6 +30,8 @@ export interface TableOptions {
   readonly separator?: string | undefined;
   /** Whether there is a heading; told from the table unless given. */
   readonly header?: boolean | undefined;
+  /** Whole rows are stored, so that there is no column of values. */
+  readonly documents?: boolean | undefined;
 }
 
 /** Comma, semicolon where the comma is for decimals, tab, and the bar of databases. */
@@ -53,6 +56,24 @@ export function tableShape(
   options: TableOptions & Pick<TableShape, 'keepsQuotes'>,
 ): TableShape {
   const { keepsQuotes = false } = options;
+  const { candidates, found } = possibleShapes(head, options);
+  const [shape, other] = found;
+  if (shape !== undefined && other === undefined) return { ...shape, keepsQuotes };
+  if (shape !== undefined) {
+    throw new CommandError(`${name} can be read with more than one separator`, exitCode.badData, {
+      hint: `--separator decides; found ${found.map(({ separator }) => JSON.stringify(separator)).join(' and ')}`,
+    });
+  }
+  throw refusal(name, candidates, options);
+}
+
+/** Whether the table has the columns for keys and for values. */
+export function hasPairColumns(head: string, options: TableOptions): boolean {
+  return possibleShapes(head, options).found.length > 0;
+}
+
+function possibleShapes(head: string, options: TableOptions & Pick<TableShape, 'keepsQuotes'>) {
+  const { keepsQuotes = false } = options;
   const text = head.replace(/^\ufeff/, '');
   const told = /^"?sep=(.)"?\r?\n/i.exec(text)?.[1];
   const chosen = options.separator ?? told;
@@ -64,14 +85,9 @@ export function tableShape(
     const shape = options.header === false ? bareShape(rows, separator, options) : namedShape(rows, separator, options);
     return shape === undefined ? [] : [shape];
   });
-  const [shape, other] = found;
-  if (shape !== undefined && other === undefined) return { ...shape, keepsQuotes };
-  if (shape !== undefined) {
-    throw new CommandError(`${name} can be read with more than one separator`, exitCode.badData, {
-      hint: `--separator decides; found ${found.map(({ separator }) => JSON.stringify(separator)).join(' and ')}`,
-    });
-  }
-  throw refusal(name, candidates, options);
+  // Every separator fits a table of one column.
+  const isOneColumn = options.documents === true && found.every(({ width }) => width === 1);
+  return { candidates, found: isOneColumn ? found.slice(0, 1) : found };
 }
 
 function firstRows(text: string, separator: string, keepsQuotes: boolean): readonly HeadRow[] {
@@ -96,11 +112,11 @@ function firstRows(text: string, separator: string, keepsQuotes: boolean): reado
 
 /** The shape by a heading with the wanted names, above which nothing stands but titles. */
 function namedShape(rows: readonly HeadRow[], separator: string, options: TableOptions): TableShape | undefined {
-  const { key: keyName = 'key', value: valueName = 'value' } = options;
+  const { key: keyName = 'key', value: valueName = 'value', documents = false } = options;
   for (const { cells, line } of rows) {
     const names = cells.map(plainName);
-    const key = names.indexOf(plainName(keyName));
-    const value = names.indexOf(plainName(valueName));
+    const key = documents ? fieldColumn(cells, keyName) : names.indexOf(plainName(keyName));
+    const value = documents ? key : names.indexOf(plainName(valueName));
     if (key !== -1 && value !== -1) {
       const encoding = names.indexOf('encoding');
       const isSpaced = cells.slice(1).every((cell) => cell.startsWith(' '));
@@ -121,6 +137,12 @@ function namedShape(rows: readonly HeadRow[], separator: string, options: TableO
   return undefined;
 }
 
+/** The column of a field, whose heading may name a type. Names that differ only in case are different fields. */
+function fieldColumn(cells: readonly string[], field: string): number {
+  const names = cells.map((cell) => typedName(withoutQuotes(cell)).name);
+  return names.includes(field) ? names.indexOf(field) : names.map(plainName).indexOf(plainName(field));
+}
+
 /** The shape of a table that begins with its first record. */
 function bareShape(rows: readonly HeadRow[], separator: string, options: TableOptions): TableShape | undefined {
   const [first] = rows;
@@ -137,7 +159,7 @@ function bareShape(rows: readonly HeadRow[], separator: string, options: TableOp
 function refusal(
   name: string,
   candidates: readonly { readonly separator: string; readonly rows: readonly HeadRow[] }[],
-  { key, value, header }: TableOptions,
+  { key, value, header, documents }: TableOptions,
 ): CommandError {
   const widest = candidates.reduce((best, next) => (widthOf(next.rows) > widthOf(best.rows) ? next : best));
   const cells = widest.rows.find((row) => row.cells.length > 1)?.cells ?? widest.rows[0]?.cells ?? [];
@@ -147,9 +169,18 @@ function refusal(
       hint: '--separator names the column separator, --key and --value their numbers',
     });
   }
+  if (documents === true) {
+    return new CommandError(
+      `${name} has no column ${JSON.stringify(key)}; its first line reads ${seen}`,
+      exitCode.badData,
+      {
+        hint: '--key NAME chooses the column of the keys, and --separator names the column separator',
+      },
+    );
+  }
   const wanted = `${JSON.stringify(key ?? 'key')} and ${JSON.stringify(value ?? 'value')}`;
   return new CommandError(`${name} has no columns ${wanted}; its first line reads ${seen}`, exitCode.badData, {
-    hint: '--key NAME and --value NAME choose columns; --no-header says that the first line is a record',
+    hint: '--key NAME and --value NAME choose columns; --in COLLECTION --key NAME stores whole rows; --no-header says that the first line is a record',
   });
 }
 

@@ -1,5 +1,6 @@
 import { utf8TextOf } from '@flotilla/runtime';
-import { formulaGuard, guardedEncoding } from './table-records.ts';
+import { formulaGuard } from './column-type.ts';
+import { guardedEncoding } from './table-records.ts';
 
 /** The first line, with the mark by which spreadsheets know UTF-8. */
 export function tableHeading(separator: ',' | '\t'): string {
@@ -14,7 +15,7 @@ export function tableHeading(separator: ',' | '\t'): string {
  */
 export function tableRow(key: Uint8Array, value: Uint8Array, separator: ',' | '\t'): string {
   const texts = [utf8TextOf(key), utf8TextOf(value)];
-  if (texts.some((text) => text === undefined || lost.test(text))) {
+  if (texts.some((text) => text === undefined || hasLostCharacters(text))) {
     const hex = [key, value].map((bytes) => Buffer.from(bytes).toString('hex'));
     return `${[...hex, 'hex'].join(separator)}\r\n`;
   }
@@ -29,11 +30,17 @@ export function tableRow(key: Uint8Array, value: Uint8Array, separator: ',' | '\
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
 const lost = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f\ufeff\ufffd]/;
 
+/** Whether a text would not survive in a cell. */
+export function hasLostCharacters(text: string): boolean {
+  return lost.test(text);
+}
+
 /** Source: OWASP, CSV injection; with the wide forms that some spreadsheets take for the same. Numbers are harmless. */
-function isFormula(text: string): boolean {
+export function isFormula(text: string): boolean {
   return /^\s*[=+\-@\uff1d\uff0b\uff0d\uff20]|^[\t\r\n]/.test(text) && !/^[+-]?\d+([.,]\d+)?$/.test(text);
 }
 
-function field(text: string): string {
+/** A text as a cell, in quotes where it needs them. */
+export function field(text: string): string {
   return /[",;\t\r\n]|^\s|\s$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -1,0 +1,27 @@
+import type { Pair } from '@flotilla/client';
+import { utf8TextOf } from '@flotilla/runtime';
+import { CommandError } from '../command-context.ts';
+import { exitCode } from '../exit-code.ts';
+import { keyOf, type Members, membersOf } from './json-members.ts';
+
+/**
+ * An entry as a document that has its key in the field `keyName`, which is added where it is absent.
+ *
+ * @throws {CommandError} when `load` could not make the entry of any document.
+ */
+export function storedDocument(pair: Pair, keyName: string): Members {
+  const refusal = (message: string, hint = 'without --key, export writes any keys and values') =>
+    new CommandError(message, exitCode.badData, { hint });
+  const key = utf8TextOf(pair.key);
+  if (key === undefined) throw refusal(`the key 0x${Buffer.from(pair.key).toString('hex')} is no text`);
+  const keyJson = JSON.stringify(key);
+  const members = membersOf(utf8TextOf(pair.value) ?? '');
+  if (members === undefined) throw refusal(`the value of ${keyJson} is no JSON object`);
+  const field = members.get(keyName);
+  if (field === undefined) return new Map([[keyName, keyJson], ...members]);
+  if (keyOf(field) === key) return members;
+  throw refusal(
+    `the field ${JSON.stringify(keyName)} of ${keyJson} is ${field.slice(0, 40)}, and not the key`,
+    'give --key a name that no field has',
+  );
+}

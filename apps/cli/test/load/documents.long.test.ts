@@ -1,0 +1,179 @@
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { collectionLimits } from '../../src/collection-limits.ts';
+import { inputReading } from '../../src/load/input-reading.ts';
+import { streamInput } from '../../src/load/load-input.ts';
+import { freshStart } from '../../src/load/resume-point.ts';
+import { openText } from '../../src/load/text-input.ts';
+import { CommandBench } from '../run-command.ts';
+import { openMemoryTransactions } from '../transaction/memory-transactions.ts';
+
+const bench = new CommandBench();
+let transactions: Awaited<ReturnType<typeof openMemoryTransactions>>;
+let directory: string;
+let collections = 0;
+beforeAll(async () => {
+  transactions = await openMemoryTransactions();
+  bench.cluster.transactionClient = transactions.client;
+  directory = await mkdtemp(join(tmpdir(), 'flotilla-documents-'));
+});
+afterAll(() => Promise.all([transactions.close(), rm(directory, { recursive: true, force: true })]));
+
+/** What a program finds in the collection after a load, or the errors of a load that fails. */
+async function loaded(name: string, content: string | Buffer, flags: string[] = [], into = `c${++collections}`) {
+  const file = name === '-' ? name : join(directory, name);
+  bench.clear();
+  if (name === '-') bench.terminal.type(content.toString());
+  else await writeFile(file, content);
+  if ((await bench.run('load', file, '--in', into, '--key', 'sku', ...flags)) !== 0) return bench.terminal.errors;
+  const found: Record<string, unknown> = {};
+  for await (const { key, value } of transactions.client.collection(into).scan()) found[key] = value;
+  return found;
+}
+
+/** The exported file, or the errors of an export that fails. */
+async function exported(format: string, from = `c${collections}`): Promise<string> {
+  const file = join(directory, `out.${format}`);
+  bench.clear();
+  return (await bench.run('export', file, '--in', from, '--key', 'sku')) === 0
+    ? readFile(file, 'utf8')
+    : bench.terminal.errors;
+}
+
+const items = { '007': { sku: '007', name: 'Rope, long', price: 9.5 }, b: { sku: 'b', name: 'Oar' } };
+const csv = 'sku,name,price\n007,"Rope, long",9.50\nb,Oar,\n';
+const ndjson = Object.values(items)
+  .map((item) => `${JSON.stringify(item)}\n`)
+  .join('');
+const array = JSON.stringify(Object.values(items), undefined, 2);
+
+test.each([
+  ['a.csv', csv],
+  ['-', csv],
+  ['a.ndjson', ndjson],
+  ['-', ndjson],
+  ['a.json', array],
+  ['-', array],
+  ['a.tsv', 'Stock\t\t\t\nsku\tname\tprice\t\n007\tRope, long\t9.5\t\nb\tOar\t\t\n'],
+])('rows become documents: %s, case %#', async (name, content) => {
+  expect(await loaded(name, content)).toEqual(items);
+});
+
+test.each(['007', '+49', '1e5', '9007199254740993', '0.12345678901234567890', '3,14', '1.200', 'n/a'])(
+  '%s leaves its whole column text, and is named',
+  async (cell) => {
+    expect(await loaded('a.csv', `sku;n\na;12\nb;${cell}\n`)).toMatchObject({ a: { n: '12' }, b: { n: cell } });
+    expect(bench.terminal.errors).toContain(`column "n" stays text because of "${cell}"`);
+  },
+);
+
+test('options and headings give types', async () => {
+  const table = 'sku;n;price;zip:text;ok;tags\n1;007;3,14;12345;TRUE;[1]\n';
+  expect(await loaded('a.csv', table, ['--decimal-comma', '--types', 'n:number,tags:json'])).toEqual({
+    1: { sku: '1', n: 7, price: 3.14, zip: '12345', ok: true, tags: [1] },
+  });
+  expect(await loaded('a.csv', 'sku\na\n')).toEqual({ a: { sku: 'a' } });
+});
+
+test.each<[string, string, string[]]>([
+  ['a.csv', 'sku,Value,more\na,1,x\n', []],
+  ['-', '{"sku":"a","value":"1","more":"x"}\n', []],
+  ['a.json', '[{"sku":"a","value":1,"more":"x"}]', ['--json-values']],
+  ['a.ndjson', '{"sku":"b"}\n{"sku":"a","value":"1","more":"x"}\n', ['--skip-bad']],
+])('what loads as pairs does so unless --documents is given: %s', async (name, content, flags) => {
+  expect(await loaded(name, content, flags)).toEqual({ a: 1 });
+  expect(bench.terminal.errors).toContain('--documents');
+  expect(await loaded(name, content, [...flags, '--documents'])).toMatchObject({ a: { sku: 'a', more: 'x' } });
+});
+
+test.each<[string, string, string | Buffer, string[]?]>([
+  ['has no column "sku"', 'a.csv', 'id,n\na,1\n'],
+  ['has two columns "n"', 'a.csv', 'sku,n,n\na,1,2\n'],
+  ['line 2: column 2 holds "1", but has no name', 'a.csv', 'sku,\na,1\n'],
+  ['line 2: the key "sku" is missing', 'a.csv', 'sku,n\n,1\n'],
+  ['line 2: not valid UTF-8', 'a.csv', Buffer.from('sku,n\na,é\n', 'latin1')],
+  ['line 2: "x" does not fit the column n:number', 'a.csv', 'sku,n:number\na,x\n'],
+  ['"cost:number" is not COLUMN:TYPE', 'a.csv', csv, ['--types', 'cost:number']],
+  ['exclude --value', 'a.csv', csv, ['--documents', '--value', 'name']],
+  ['must be a string or a whole number, got null', 'a.ndjson', '{"sku":null}\n'],
+  ['must stand in an array', 'a.json', '{\n"items": [{"sku":"a"}]\n}'],
+])('refuses: %s', async (message, name, content, flags) => {
+  expect(await loaded(name, content, flags)).toContain(message);
+});
+
+test('a load goes on behind a mended line, and starts over when that line changes a type', async () => {
+  for (const [cell, n, said] of [
+    ['7', 1, 'resuming'],
+    ['007', '1', 'starting over'],
+  ] as const) {
+    expect(await loaded('mended.csv', 'sku,n\na,1\nb\n', [], cell)).toContain('line 3');
+    expect(await loaded('mended.csv', `sku,n\na,1\nb,${cell}\n`, [], cell)).toMatchObject({ a: { n }, b: {} });
+    expect(bench.terminal.errors).toContain(said);
+  }
+});
+
+test('a pipe loses no row at the end of its preview, and a later 007 does not become a number', async () => {
+  const keys = Array.from({ length: 300 }, (_, at) => `k${at}`);
+  async function* chunks() {
+    yield Buffer.from('sku,n,text\n');
+    for (const key of keys) yield Buffer.from(`${key},1,${'x'.repeat(65_536)}\n`);
+    yield Buffer.from('last,007,x\n');
+  }
+  const input = await openText(streamInput('pipe', chunks()), undefined);
+  const { source } = await inputReading(
+    input,
+    { in: 'c', key: 'sku', encoding: 'utf8' },
+    () => {},
+    bench.interrupt.signal,
+  );
+  const seen: string[] = [];
+  for await (const { content } of source(freshStart, collectionLimits)) {
+    seen.push(content.type === 'record' ? Buffer.from(content.key).toString() : content.type);
+  }
+  expect(seen).toEqual(['blank', ...keys, 'malformed']);
+}, 60_000);
+
+test('export writes back what was loaded, with every digit and without formulas', async () => {
+  await loaded('a.csv', csv);
+  expect(await exported('csv')).toBe(`\ufeff${csv.replaceAll('\n', '\r\n')}`);
+  const line = '{"sku":9007199254740993,"zip":"12345","sum":"=1+1"}\n';
+  await loaded('a.ndjson', line);
+  expect(await exported('ndjson')).toBe(line);
+  expect(await exported('csv')).toBe("\ufeffsku:number,zip:text,sum:guarded\r\n9007199254740993,12345,'=1+1\r\n");
+});
+
+test.each(['csv', 'tsv', 'ndjson', 'json'])('any documents come back from %s', async (format) => {
+  const awkward = fc.constantFrom('007', '12', 'true', '=1', "'a", ' a ', 'a\r\nb', '"');
+  const fields = fc.record(
+    {
+      any: fc.jsonValue({ maxDepth: 2 }),
+      value: fc.integer(),
+      SKU: awkward,
+      'a:text': fc.boolean(),
+      'b, c': fc.constantFrom('', ' ', '\ufffd', '\0', '\ud800', 'a'),
+      n: fc.double({ noNaN: true, noDefaultInfinity: true }),
+    },
+    { requiredKeys: [] },
+  );
+  for (const sample of fc.sample(fc.dictionary(awkward, fields), { seed: 1, numRuns: 12 })) {
+    const documents = Object.entries(sample).map(([sku, rest]) => ({ sku, ...rest }));
+    const stored = await loaded('a.json', JSON.stringify(documents));
+    expect(Object.keys(stored)).toHaveLength(documents.length);
+    expect(await loaded(`back.${format}`, await exported(format))).toEqual(stored);
+  }
+});
+
+test('export adds the key, and refuses what load could not bring back', async () => {
+  for (const [value, text] of [
+    [{ n: 1 }, 'sku,n\r\na,1\r\n'],
+    [[1], 'is no JSON object'],
+    [{ sku: 'b' }, 'is "b", and not the key'],
+    [{ '=1': 1 }, 'cannot name a column'],
+  ] as const) {
+    await transactions.client.collection('written').put('a', value);
+    expect(await exported('csv', 'written')).toContain(text);
+  }
+});
