@@ -1,7 +1,7 @@
 import { encodeSegmentHeader, recordsStart, sectorBytes } from './log-format.ts';
 import { type Segment, segmentName } from './segment.ts';
-import type { SegmentFiles } from './segment-files.ts';
-import { zerosPerWrite } from './segment-work.ts';
+import type { SegmentFile, SegmentFiles } from './segment-files.ts';
+import { zerosPerSync } from './segment-work.ts';
 import { type SpareFile, SpareFiles } from './spare-files.ts';
 
 /** Sizes of a log. */
@@ -12,7 +12,7 @@ export interface LogSizes {
   readonly extentBytes: number;
 }
 
-const zeros = Buffer.alloc(zerosPerWrite);
+const zeros = Buffer.alloc(zerosPerSync);
 
 /**
  * The end of a log: the segment that takes records, the next one, which is made ready in good time, and files to be used again.
@@ -146,7 +146,7 @@ export class LogTail {
     const bytes = Buffer.alloc(spare?.zeroedTo === zeroedTo ? sectorBytes : zeroedTo);
     encodeSegmentHeader({ number, salt }).copy(bytes);
     try {
-      await file.write(bytes, 0, true);
+      await fill(file, bytes, 0);
     } catch (error) {
       this.spares.add(temporary, file);
       throw error;
@@ -173,10 +173,14 @@ export class LogTail {
     const from = Math.max(segment.end, segment.zeroedTo);
     const to = Math.max(from + this.#sizes.extentBytes, segment.end + recordBytes + sectorBytes);
     for (let at = from; at < to; at += zeros.length) {
-      await segment.file.write(zeros.subarray(0, Math.min(zeros.length, to - at)), at, true);
+      await fill(segment.file, zeros.subarray(0, Math.min(zeros.length, to - at)), at);
     }
     segment.zeroedTo = to;
   }
+}
+
+function fill(file: SegmentFile, bytes: Uint8Array, position: number): Promise<void> | undefined {
+  return file.fill?.(bytes, position) ?? file.write(bytes, position, true);
 }
 
 /** Whether zeros are there for the record, and for the beginning of the one behind it, which has to read as none. */

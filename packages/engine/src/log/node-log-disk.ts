@@ -24,6 +24,7 @@ import { EngineError } from '../engine-error.ts';
 import { toEngineError } from '../level-failure.ts';
 import { witnessName } from './log-witness.ts';
 import type { LogDisk, SegmentFile, SegmentFiles } from './segment-files.ts';
+import { zerosPerWrite } from './segment-work.ts';
 import { WriteLatency } from './write-latency.ts';
 
 /** Directories that this thread has open. Other processes are kept out by the lock of the database beside the log. */
@@ -43,13 +44,18 @@ const unlinkAsync = promisify(unlink);
 /** Longer writes go to the pool: switching threads costs little compared with such a write. */
 const maxDirectBytes = 192 * 1024;
 
+/** A file is open twice: with `syncFlag` for records, and without it for zeros, of which many writes share a sync. */
+type Descriptors = readonly [records: number, zeros: number];
+
 class NodeSegmentFile implements SegmentFile {
   readonly #fd: number;
+  readonly #zerosFd: number;
   readonly #latency: WriteLatency;
   readonly #clock: Clock;
 
-  constructor(fd: number, latency: WriteLatency, clock: Clock) {
+  constructor([fd, zerosFd]: Descriptors, latency: WriteLatency, clock: Clock) {
     this.#fd = fd;
+    this.#zerosFd = zerosFd;
     this.#latency = latency;
     this.#clock = clock;
   }
@@ -80,6 +86,15 @@ class NodeSegmentFile implements SegmentFile {
     if (syncFlag === 0) fdatasyncSync(this.#fd);
     notePace();
     return undefined;
+  }
+
+  async fill(bytes: Uint8Array, position: number): Promise<void> {
+    if (bytes.length <= zerosPerWrite) return this.#writeInPool(bytes, position);
+    for (let done = 0; done < bytes.length; ) {
+      const length = Math.min(zerosPerWrite, bytes.length - done);
+      done += (await writeAsync(this.#zerosFd, bytes, done, length, position + done)).bytesWritten;
+    }
+    await syncAsync(this.#zerosFd);
   }
 
   async #writeInPool(bytes: Uint8Array, position: number): Promise<void> {
@@ -118,7 +133,7 @@ class NodeSegmentFiles implements SegmentFiles {
   readonly #path: string;
   readonly #clock: Clock;
   readonly #release: () => void;
-  readonly #descriptors = new Map<string, number>();
+  readonly #descriptors = new Map<string, Descriptors>();
   readonly #latency = new WriteLatency();
   #closingRemoved: Promise<unknown> = Promise.resolve();
   #isDirectoryDurable = false;
@@ -144,9 +159,9 @@ class NodeSegmentFiles implements SegmentFiles {
 
   rename(from: string, to: string): void {
     renameSync(join(this.#path, from), join(this.#path, to));
-    const descriptor = this.#descriptors.get(from);
+    const descriptors = this.#descriptors.get(from);
     this.#descriptors.delete(from);
-    if (descriptor !== undefined) this.#descriptors.set(to, descriptor);
+    if (descriptors !== undefined) this.#descriptors.set(to, descriptors);
   }
 
   remove(name: string): void {
@@ -160,9 +175,9 @@ class NodeSegmentFiles implements SegmentFiles {
   }
 
   release(name: string): void {
-    const descriptor = this.#descriptors.get(name);
+    const descriptors = this.#descriptors.get(name);
     this.#descriptors.delete(name);
-    if (descriptor !== undefined) closeSync(descriptor);
+    for (const descriptor of descriptors ?? []) closeSync(descriptor);
   }
 
   async syncNames(): Promise<void> {
@@ -198,23 +213,30 @@ class NodeSegmentFiles implements SegmentFiles {
   close(): void {
     if (this.#witnessDescriptor !== undefined) closeSync(this.#witnessDescriptor);
     this.#witnessDescriptor = undefined;
-    for (const descriptor of this.#descriptors.values()) closeSync(descriptor);
+    for (const descriptor of [...this.#descriptors.values()].flat()) closeSync(descriptor);
     this.#descriptors.clear();
     this.#release();
   }
 
   #closeRemoved(name: string): void {
-    const descriptor = this.#descriptors.get(name);
+    const descriptors = this.#descriptors.get(name);
     this.#descriptors.delete(name);
     // Closing frees the file's blocks and cached pages, which takes tens of milliseconds. The file is removed, so a failure loses nothing.
-    if (descriptor === undefined) return;
-    const closing = closeAsync(descriptor).catch(() => {});
+    if (descriptors === undefined) return;
+    const closing = Promise.allSettled(descriptors.map((descriptor) => closeAsync(descriptor)));
     this.#closingRemoved = this.#closingRemoved.then(() => closing);
   }
 
   #open(name: string, flags: number): SegmentFile {
-    const descriptor = openSync(join(this.#path, name), flags | syncFlag, 0o644);
-    this.#descriptors.set(name, descriptor);
-    return new NodeSegmentFile(descriptor, this.#latency, this.#clock);
+    const path = join(this.#path, name);
+    const forRecords = openSync(path, flags | syncFlag, 0o644);
+    try {
+      const descriptors: Descriptors = [forRecords, openSync(path, constants.O_RDWR)];
+      this.#descriptors.set(name, descriptors);
+      return new NodeSegmentFile(descriptors, this.#latency, this.#clock);
+    } catch (error) {
+      closeSync(forRecords);
+      throw error;
+    }
   }
 }

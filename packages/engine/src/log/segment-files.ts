@@ -11,6 +11,8 @@ export interface SegmentFile {
    * leaves the bytes alone until then. `isBusy` is that of `WriteOptions`.
    */
   write(bytes: Uint8Array, position: number, isBusy?: boolean): Promise<void> | undefined;
+  /** As `write` with `isBusy`, for the zeros that records will overwrite: in writes of `zerosPerWrite`, with one sync for all. */
+  fill?(bytes: Uint8Array, position: number): Promise<void>;
 }
 
 /** The files of one log, which its owner has to itself. Names are durable after `syncNames`, in whatever order before it. */

@@ -13,8 +13,14 @@ export type SegmentTask =
 /** Has a task done elsewhere, and resolves with the result of {@link performSegmentTask}. */
 export type SegmentWorker = (task: SegmentTask) => Promise<number>;
 
-/** The most zeros that go out in one write, so that records need not wait long behind them. */
-export const zerosPerWrite = 1024 * 1024;
+/** The most zeros that go to the disk in one sync, so that records need not wait long behind them. */
+export const zerosPerSync = 1024 * 1024;
+
+/**
+ * The most zeros in one write. Linux may cache a file in pieces as large as the writes that filled it, and then accounts a whole piece to
+ * each record that is written into that piece.
+ */
+export const zerosPerWrite = 64 * 1024;
 
 /** A file grows ahead of its use only while the disk has room for so many like it. The last free space belongs to records and data. */
 const roomInFiles = 16;
@@ -33,7 +39,8 @@ export function performSegmentTask(directory: string, task: SegmentTask): number
     const bytes = mayGrow ? task.bytes : Math.min(task.bytes, fstatSync(descriptor).size);
     const zeros = Buffer.alloc(Math.min(bytes, zerosPerWrite));
     for (let done = 0; done < bytes; ) {
-      done += writeSync(descriptor, zeros, 0, Math.min(zeros.length, bytes - done), done);
+      const end = Math.min(bytes, done + zerosPerSync);
+      while (done < end) done += writeSync(descriptor, zeros, 0, Math.min(zeros.length, end - done), done);
       fdatasyncSync(descriptor);
     }
     return bytes;

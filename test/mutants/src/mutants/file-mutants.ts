@@ -34,8 +34,8 @@ export const fileMutants: readonly Mutant[] = [
       { module: 'engine/log/log-tail', find: 'const salt = this.#files.newSalt();', replace: 'const salt = 1;' },
       {
         module: 'engine/log/log-tail',
-        find: 'await file.write(bytes, 0, true);',
-        replace: 'await file.write(bytes.subarray(0, 512), 0, true);',
+        find: 'await fill(file, bytes, 0);',
+        replace: 'await fill(file, bytes.subarray(0, 512), 0);',
       },
       {
         module: 'engine/log/log-format',
