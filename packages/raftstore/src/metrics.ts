@@ -90,6 +90,14 @@ export interface StoreMetricsSnapshot extends Partial<FlowFigures> {
   readonly reclaimedBytes?: number;
   /** Slices of the kv database that were compacted to give space back. */
   readonly reclaimCompactions?: number;
+  /** Bytes of the keys and values that were written to the kv database. */
+  readonly kvWrittenBytes?: number;
+  /** Bytes of the tables that write buffers of the kv database have become. */
+  readonly kvFlushedBytes?: number;
+  /** Bytes of the tables that compactions of the kv database have written. */
+  readonly kvRewrittenBytes?: number;
+  /** Times that the write buffer of the kv database was flushed before it was full. */
+  readonly kvEarlyFlushes?: number;
   readonly snapshotsSending: number;
   readonly snapshotsReceiving: number;
   readonly snapshotsApplying: number;

@@ -1,4 +1,5 @@
 import { LiveTables } from '../integrity/live-tables.ts';
+import type { TableWrites } from '../level-format/manifest.ts';
 import type { LevelSizes, LevelSource } from './level-sizes.ts';
 
 const levels = 7;
@@ -28,6 +29,12 @@ export class ManifestLevels implements LevelSource {
       // A measurement must not fail a write. Finding damage is the scrub's job, and LevelDB itself has the manifest's content in memory.
       return undefined;
     }
+  }
+
+  /** What LevelDB has written since the opening, which begins a new manifest. */
+  tableWrites(): TableWrites {
+    this.read();
+    return this.#live.writes;
   }
 
   close(): void {

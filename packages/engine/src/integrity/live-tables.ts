@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { Manifest, type TableFile } from '../level-format/manifest.ts';
+import { Manifest, type TableFile, type TableWrites } from '../level-format/manifest.ts';
 
 /** Follows the manifest of an open database. LevelDB appends to one manifest until the database is closed. */
 export class LiveTables {
@@ -18,6 +18,11 @@ export class LiveTables {
   /** The oldest write-ahead log that was needed at the last `read`. */
   get logNumber(): number {
     return this.#manifest.logNumber ?? 0;
+  }
+
+  /** Up to the last `read`. */
+  get writes(): TableWrites {
+    return this.#manifest.writes;
   }
 
   /** The tables that the database has now. The map changes with the next call. */

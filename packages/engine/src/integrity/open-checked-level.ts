@@ -1,7 +1,6 @@
 import { EngineError } from '../engine-error.ts';
 import { DebtMeter } from '../flow/debt-meter.ts';
 import { EarlySyncs } from '../flow/early-syncs.ts';
-import type { LevelSource } from '../flow/level-sizes.ts';
 import { ManifestLevels } from '../flow/manifest-levels.ts';
 import type { Level, LevelFiles } from '../level.ts';
 import { toEngineError } from '../level-failure.ts';
@@ -32,7 +31,7 @@ export interface CheckedDatabase {
   readonly files: LevelFiles;
   readonly integrity: Integrity;
   readonly flow: DebtMeter;
-  readonly levels: LevelSource;
+  readonly levels: ManifestLevels;
   /** To be called when `level` is closed. */
   close(): Promise<void>;
 }

@@ -13,6 +13,21 @@ export interface TableFile {
   readonly range: KeyRange & { readonly end: Uint8Array };
 }
 
+/** The bytes of the tables that LevelDB has written. */
+export interface TableWrites {
+  /** Of the tables that write buffers have become. */
+  readonly flushedBytes: number;
+  /** Of the tables that compactions have made. A table that only moves to another level is not written. */
+  readonly rewrittenBytes: number;
+}
+
+/** The record that is being read. It names the tables that go before those that come. */
+interface Change {
+  /** Only a manifest's first record names the comparator. That record lists the tables that were there before. */
+  isFirst: boolean;
+  readonly removed: Set<number>;
+}
+
 const tag = {
   comparator: 1,
   logNumber: 2,
@@ -46,19 +61,22 @@ export class Manifest {
   lastSequence = 0;
   /** The offset behind the last record that was read. */
   end = 0;
+  readonly writes = { flushedBytes: 0, rewrittenBytes: 0 };
 
   /** Reads the bytes of the file from `end` on, up to the first fault, which is returned. @throws {FormatError} */
   readMore(bytes: Buffer): LogFault | undefined {
     const { end, fault } = readLogRecords(bytes, this.end, (record) => {
-      for (const reader = new ByteReader(record); !reader.isAtEnd; ) this.#readField(reader);
+      const change: Change = { isFirst: false, removed: new Set() };
+      for (const reader = new ByteReader(record); !reader.isAtEnd; ) this.#readField(reader, change);
     });
     this.end = end;
     return fault;
   }
 
-  #readField(reader: ByteReader): void {
+  #readField(reader: ByteReader, change: Change): void {
     switch (reader.varint()) {
       case tag.comparator:
+        change.isFirst = true;
         reader.skip(reader.varint());
         return;
       case tag.logNumber:
@@ -75,14 +93,19 @@ export class Manifest {
         reader.varint();
         reader.skip(reader.varint());
         return;
-      case tag.deletedTable:
+      case tag.deletedTable: {
         reader.varint();
-        this.tables.delete(reader.varint());
+        const number = reader.varint();
+        this.tables.delete(number);
+        change.removed.add(number);
         return;
+      }
       case tag.newTable: {
         const [level, number, size] = [reader.varint(), reader.varint(), reader.varint()];
         const range = { start: Buffer.from(readKey(reader)), end: successorOf(readKey(reader)) };
         this.tables.set(number, { number, level, size, range });
+        if (change.isFirst || change.removed.has(number)) return;
+        this.writes[change.removed.size === 0 ? 'flushedBytes' : 'rewrittenBytes'] += size;
         return;
       }
       default:

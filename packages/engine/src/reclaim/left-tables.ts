@@ -9,16 +9,21 @@ export class LeftTables {
   #liveBytes: number | undefined;
   #otherBytes = 0;
 
-  /** To be asked every few seconds. Says so once, and not again before the levels have changed. */
-  async areLeft(files: Pick<ReclaimFiles, 'levelBytes' | 'tableFileBytes'>): Promise<boolean> {
+  /** The bytes of the tables that have stayed, or 0 if they are few. To be asked every few seconds. */
+  async measure(files: Pick<ReclaimFiles, 'levelBytes' | 'tableFileBytes'>): Promise<number> {
     const liveBytes = files.levelBytes().reduce((sum, bytes) => sum + bytes, 0);
     const hasChanged = liveBytes !== this.#liveBytes;
-    if (!hasChanged && this.#otherBytes < leastBytes) return false;
+    if (!hasChanged && this.#otherBytes < leastBytes) return 0;
     const otherBytes = ((await files.tableFileBytes?.()) ?? liveBytes) - liveBytes;
     // The output of a compaction that is under way is in no level either, but it grows.
     const areLeft = !hasChanged && otherBytes === this.#otherBytes;
     this.#liveBytes = liveBytes;
-    this.#otherBytes = areLeft ? 0 : otherBytes;
-    return areLeft;
+    this.#otherBytes = otherBytes;
+    return areLeft ? otherBytes : 0;
+  }
+
+  /** To be called after a flush. Files that have outlasted the flush are not reported again before the levels have changed. */
+  forget(): void {
+    this.#otherBytes = 0;
   }
 }

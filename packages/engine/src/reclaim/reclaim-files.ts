@@ -1,6 +1,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { LevelSource } from '../flow/level-sizes.ts';
+import type { ManifestLevels } from '../flow/manifest-levels.ts';
+import type { TableWrites } from '../level-format/manifest.ts';
 import type { Pile } from './delete-piles.ts';
 import { loadPiles, savePiles } from './pile-file.ts';
 
@@ -11,6 +12,8 @@ export interface ReclaimFiles {
   /** The bytes of the tables of each level, from level 0 on. */
   levelBytes(): readonly number[];
   levelZeroTables?(): number;
+  /** Since the database was opened. */
+  tableWrites?(): TableWrites;
   /** The bytes of all table files, also of those that no level has. A large database tells none. */
   tableFileBytes?(): Promise<number | undefined>;
   /** The piles that the last process left. */
@@ -22,7 +25,7 @@ export interface ReclaimFiles {
 const maxMeasuredTables = 64;
 
 /** The files of the LevelDB database in a directory. */
-export async function openReclaimFiles(path: string, levels: LevelSource): Promise<ReclaimFiles> {
+export async function openReclaimFiles(path: string, levels: ManifestLevels): Promise<ReclaimFiles> {
   return {
     async logs() {
       const names = (await readdir(path)).filter((name) => /^\d+\.log$/.test(name));
@@ -35,6 +38,7 @@ export async function openReclaimFiles(path: string, levels: LevelSource): Promi
     },
     levelBytes: () => levels.read()?.bytes ?? [],
     levelZeroTables: () => levels.read()?.levelZeroTables ?? 0,
+    tableWrites: () => levels.tableWrites(),
     savedPiles: await loadPiles(path),
     savePiles: (piles) => savePiles(path, piles),
   };

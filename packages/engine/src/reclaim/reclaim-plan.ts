@@ -52,6 +52,13 @@ export function planReclaim(piles: readonly PlacedPile[], circumstances: Circums
   return gain < leastGain(circumstances) ? [] : chosen.sort((left, right) => shareOf(right) - shareOf(left));
 }
 
+/** The most that compacting the ranges gives back. Piles also count what LevelDB has dropped by itself, so the bytes on the disk bound them. */
+export function gainOf(ranges: readonly PlacedPile[], bufferBytes: number): number {
+  const deletedBytes = ranges.reduce((sum, { bytes }) => sum + bytes, 0);
+  const inTables = ranges.reduce((sum, range) => sum + Math.min(range.bytes, sizeOf(range) + tableBytes), 0);
+  return Math.min(deletedBytes, inTables + bufferBytes);
+}
+
 /** Joins piles across gaps that are rewritten anyway, or that the deletes which were not sampled can account for. */
 function joinNeighbours(piles: readonly PlacedPile[]): PlacedPile[] {
   const runs: PlacedPile[] = [];

@@ -13,6 +13,8 @@ const noKey = new Uint8Array(0);
 
 /** Has LevelDB compact ranges, one at a time, between the writes of an engine. */
 export class SliceCompactor {
+  /** The times that LevelDB was made to write its memory table out, which each slice does too. */
+  flushes = 0;
   readonly #engine: Pick<Engine, 'getSync' | 'write' | 'path'>;
   readonly #level: Pick<Level, 'compactRange'>;
   readonly #files: Pick<ReclaimFiles, 'logs'>;
@@ -88,6 +90,7 @@ export class SliceCompactor {
     try {
       await this.#engine.write(new OperationBatch(), { sync: false });
       await compaction;
+      this.flushes += 1;
     } catch (error) {
       throw toEngineError(error, 'compacting a range', this.#engine.path);
     } finally {

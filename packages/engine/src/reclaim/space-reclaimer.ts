@@ -6,12 +6,12 @@ import type { KeyRange } from '../key-range.ts';
 import type { Level } from '../level.ts';
 import { keySpaceEnd } from '../view-engine.ts';
 import type { OperationBatch } from '../write-batch.ts';
-import { BufferAge } from './buffer-age.ts';
 import { DeletePiles, type Pile } from './delete-piles.ts';
 import { collectDeletedKeys, sampleDeletes } from './delete-samples.ts';
+import { FlushCauses } from './flush-causes.ts';
 import { LeftTables } from './left-tables.ts';
 import type { ReclaimFiles } from './reclaim-files.ts';
-import { leastGain, type PlacedPile, planReclaim } from './reclaim-plan.ts';
+import { gainOf, leastGain, type PlacedPile, planReclaim } from './reclaim-plan.ts';
 import { SliceCompactor } from './slice-compactor.ts';
 import { findSliceEnd } from './slice-end.ts';
 import type { ReclaimOptions, Space, SpaceStats } from './space.ts';
@@ -49,7 +49,6 @@ export class SpaceReclaimer implements Space {
   readonly #parts: ReclaimerParts;
   readonly #compactor: SliceCompactor;
   readonly #piles = new DeletePiles();
-  readonly #bufferAge = new BufferAge();
   readonly #leftTables = new LeftTables();
   /** The piles of the range that is being compacted. */
   #taken: readonly Pile[] = [];
@@ -61,6 +60,7 @@ export class SpaceReclaimer implements Space {
   #isClosed = false;
   #compactions = 0;
   #reclaimedBytes = 0;
+  #writtenBytes = 0;
 
   constructor(parts: ReclaimerParts) {
     this.#parts = parts;
@@ -70,14 +70,25 @@ export class SpaceReclaimer implements Space {
 
   get stats(): SpaceStats {
     const deletedBytes = this.#taken.reduce((sum, { bytes }) => sum + bytes, this.#piles.bytes);
-    return { deletedBytes, compactions: this.#compactions, reclaimedBytes: this.#reclaimedBytes };
+    return {
+      deletedBytes,
+      compactions: this.#compactions,
+      reclaimedBytes: this.#reclaimedBytes,
+      writtenBytes: this.#writtenBytes,
+      earlyFlushes: this.#compactor.flushes,
+      ...this.#parts.files.tableWrites?.(),
+    };
   }
 
   /** To be awaited when a write of the batches may begin, and before it does. Never rejects. */
   async beforeWrite(batches: readonly OperationBatch[]): Promise<void> {
     await this.#compactor.beforeWrite();
     const keys: Uint8Array[] = [];
-    for (const batch of batches) if (!this.#compactor.isOwn(batch)) collectDeletedKeys(batch, keys);
+    for (const batch of batches) {
+      if (this.#compactor.isOwn(batch)) continue;
+      this.#writtenBytes += batch.byteLength;
+      collectDeletedKeys(batch, keys);
+    }
     // Keys that cannot be read, as in a damaged range, have to be deleted all the same.
     const read: ReclaimerParts['read'] = (samples) => this.#parts.read(samples).catch(() => []);
     for (const pile of await sampleDeletes(keys, read)) {
@@ -139,12 +150,12 @@ export class SpaceReclaimer implements Space {
   }
 
   async #run(options: ReclaimOptions): Promise<void> {
-    const { disk, runtime, signal } = options;
+    const { runtime, signal } = options;
+    const causes = new FlushCauses(runtime.clock.monotonicMs());
     let lastFailure: string | undefined;
     await repeat(runtime, { firstPauseMs: planIntervalMs, pauseMs: planIntervalMs, signal }, async () => {
       try {
-        await this.#inTurn(async () => this.#compactAll(await this.#plan(disk?.isFull === true), options));
-        await this.#inTurn(() => this.#flushSlowBuffer(options));
+        await this.#inTurn(() => this.#look(causes, options));
         lastFailure = undefined;
       } catch (error) {
         const code = error instanceof EngineError ? error.code : 'other';
@@ -162,21 +173,42 @@ export class SpaceReclaimer implements Space {
     return done;
   }
 
-  /** Has LevelDB write its buffer out early where `BufferAge` or `LeftTables` says so, unless the disk may lack the room. */
-  async #flushSlowBuffer({ disk, runtime, signal }: ReclaimOptions): Promise<void> {
+  /** Begins all the compactions and flushes that nobody has asked for. */
+  async #look(causes: FlushCauses, options: ReclaimOptions): Promise<void> {
+    const { disk, runtime } = options;
     const { files } = this.#parts;
-    const isOld = this.#bufferAge.isDue(await files.logs(), runtime.clock.monotonicMs());
-    if (!isOld && !(await this.#leftTables.areLeft(files))) return;
+    const log = await files.logs();
+    const tableBytes = files.levelBytes().reduce((sum, bytes) => sum + bytes, 0);
+    causes.see({ nowMs: runtime.clock.monotonicMs(), log, tableBytes, writtenBytes: this.#writtenBytes });
+    const isPressed = disk?.isFull === true;
+    const ranges = await this.#plan(
+      isPressed,
+      (gainBytes) => isPressed || causes.forDeletes(gainBytes, disk?.availableBytes),
+    );
+    if (ranges.length === 0) return this.#flushIfWorth(causes, options);
+    await this.#compactAll(ranges, options);
+    causes.reclaimed(runtime.clock.monotonicMs());
+  }
+
+  /** Flushes a slow buffer, or has LevelDB remove the tables that it has left, unless the disk may lack the room. */
+  async #flushIfWorth(causes: FlushCauses, { disk, runtime, signal }: ReclaimOptions): Promise<void> {
+    const isSlow = causes.forSlowBuffer();
+    const leftBytes = await this.#leftTables.measure(this.#parts.files);
+    const isPressed = leftBytes > 0 && disk?.isFull === true;
+    if (!isSlow && !isPressed && !causes.forLeftTables(leftBytes)) return;
     if ((disk?.availableBytes ?? Number.POSITIVE_INFINITY) < (await this.workingBytes())) return;
     signal.throwIfAborted();
     await this.#compactor.flush(runtime.timers);
-    if (isOld) this.#parts.onEarlyFlush?.();
+    this.#leftTables.forget();
+    if (isSlow) this.#parts.onEarlyFlush?.();
   }
 
-  async #plan(isPressed: boolean): Promise<PlacedPile[]> {
+  async #plan(isPressed: boolean, isWorth?: (gainBytes: number) => boolean): Promise<PlacedPile[]> {
     if (this.#piles.bytes < leastGain({ databaseBytes: 0, isPressed })) return [];
     const piles = this.#piles.list();
     this.#piles.age();
+    // No plan gains more than all piles have, and placing the piles takes hundreds of questions to LevelDB.
+    if (isWorth?.(this.#piles.bytes) === false) return [];
     const placed: PlacedPile[] = [];
     for (const pile of piles) {
       // Each distance is measured by itself, because a compaction may move everything between two questions.
@@ -184,7 +216,8 @@ export class SpaceReclaimer implements Space {
       const from = before === undefined ? 0 : before.to + (await this.#sizeBetween(before.last, pile.first));
       placed.push({ ...pile, from, to: from + (await this.#sizeBetween(pile.first, pile.last)) });
     }
-    return planReclaim(placed, { databaseBytes: await this.#databaseBytes(), isPressed });
+    const ranges = planReclaim(placed, { databaseBytes: await this.#databaseBytes(), isPressed });
+    return isWorth?.(gainOf(ranges, (await this.#parts.files.logs()).bytes)) === false ? [] : ranges;
   }
 
   async #compactAll(ranges: readonly Pick<Pile, 'first' | 'last'>[], options: CompactOptions): Promise<void> {

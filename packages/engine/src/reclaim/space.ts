@@ -25,6 +25,14 @@ export interface SpaceStats {
   readonly compactions: number;
   /** The bytes by which those compactions have shrunk the database's files. */
   readonly reclaimedBytes: number;
+  /** The bytes of the keys and values that the database has taken. */
+  readonly writtenBytes?: number;
+  /** The bytes of the tables that write buffers have become. */
+  readonly flushedBytes?: number;
+  /** The bytes of the tables that compactions have written, LevelDB's own included. */
+  readonly rewrittenBytes?: number;
+  /** The times that the write buffer was flushed before it was full. */
+  readonly earlyFlushes?: number;
 }
 
 /** Gives the space of deleted keys back to the file system. */

@@ -7,7 +7,9 @@ async function findings(looks: readonly (readonly [live: number, files: number |
   const found: number[] = [];
   for (const [look, [live, files]] of looks.entries()) {
     const seen = { levelBytes: () => [live * 1e6], tableFileBytes: async () => files && files * 1e6 };
-    if (await tables.areLeft(seen)) found.push(look);
+    if ((await tables.measure(seen)) === 0) continue;
+    found.push(look);
+    tables.forget();
   }
   return found;
 }

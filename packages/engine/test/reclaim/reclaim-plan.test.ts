@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { DeletePiles } from '../../src/reclaim/delete-piles.ts';
-import { type PlacedPile, planReclaim } from '../../src/reclaim/reclaim-plan.ts';
+import { gainOf, type PlacedPile, planReclaim } from '../../src/reclaim/reclaim-plan.ts';
 import { findSliceEnd } from '../../src/reclaim/slice-end.ts';
 
 const mib = 1024 * 1024;
@@ -45,6 +45,11 @@ test('a range in which deletes go on waits until it is quiet, or has piled up on
   expect(plan(samples(0, 30 * mib, 100, 10 * mib, mib))).toEqual([]);
   expect(plan(samples(0, 30 * mib, 100, 10 * mib, 0))).toEqual([[0, 30]]);
   expect(plan(samples(0, 900 * mib, 100, 10 * mib, mib))).toEqual([[0, 900]]);
+});
+
+test('deletes that LevelDB has dropped by itself are no gain', () => {
+  const ranges = planReclaim(samples(0, 30 * mib, 100, 10 * mib), { databaseBytes: gib, isPressed: false });
+  expect(gainOf(ranges, 2 * mib)).toBe(36 * mib);
 });
 
 test('piles stay few, keep their bytes, and are not joined across unrelated keys', () => {

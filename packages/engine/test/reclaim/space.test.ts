@@ -161,3 +161,44 @@ test('a table that no level has any more is removed, although nothing is written
   await plan();
   expect(await mibOf(engine)).toBeLessThan(1);
 });
+
+test('a large database that is written to flushes for no small gain, until that gain has waited long', async () => {
+  const engine = await open(undefined, 64 * mib);
+  let nowMs = 0;
+  const round = reclaim(engine, undefined, { ...system.clock, monotonicMs: () => nowMs });
+  await write(engine, 'a', 0, 4_000, value);
+  await engine.space!.compact([{ start: Buffer.from('x'), end: Buffer.from('y') }]);
+  const before = engine.space!.stats;
+  // All three causes are there: a slow buffer, a left table, and deletes that have stopped.
+  await write(engine, 'b', 0, 450, value);
+  await writeFile(join(engine.path, '000001.ldb'), Buffer.alloc(9 * mib));
+  await write(engine, 'a', 0, 300);
+  for (const minute of [0, 1, 2, 3, 180]) {
+    expect(engine.space!.stats.earlyFlushes).toBe(before.earlyFlushes);
+    nowMs = minute * 60_000;
+    await write(engine, 'b', 0, 1, value);
+    await round();
+  }
+  expect(engine.space!.stats.earlyFlushes).toBeGreaterThan(before.earlyFlushes!);
+  expect(engine.space!.stats.deletedBytes).toBe(0);
+});
+
+test("the bytes of written tables are those of LevelDB's own log, and are counted from the opening", async () => {
+  const first = await open();
+  reclaim(first);
+  await write(first, 'a', 0, 100, value);
+  await first.space!.compact([{ start: Buffer.of() }]);
+  await first.close();
+  const engine = await open(first.path);
+  reclaim(engine);
+  for (let version = 0; version < 3; version += 1) await write(engine, 'a', 0, 100, value);
+  await engine.space!.compact([{ start: Buffer.of() }]);
+  const log = await readFile(join(engine.path, 'LOG'), 'utf8');
+  const sum = (line: RegExp) => [...log.matchAll(line)].reduce((total, [, bytes]) => total + Number(bytes), 0);
+  expect(engine.space!.stats).toMatchObject({
+    writtenBytes: 300 * (keyOf('a', 0).length + value.length),
+    flushedBytes: sum(/Level-0 table #\d+: (\d+) bytes/g),
+    rewrittenBytes: sum(/Generated table .* (\d+) bytes/g),
+  });
+  expect(engine.space!.stats.rewrittenBytes).toBeGreaterThan(mib);
+});
