@@ -1,4 +1,4 @@
-import { removeIfThere } from '@flotilla/runtime';
+import { removeIfThere, runBounded } from '@flotilla/runtime';
 import { type KeyRange, rangesOverlap } from '../key-range.ts';
 import type { TableFile } from '../level-format/manifest.ts';
 import type { DatabasePaths } from './database-paths.ts';
@@ -10,6 +10,12 @@ import { checkTable, type TableFault } from './table-check.ts';
 import { linkTables, unlinkTables } from './table-links.ts';
 import { type Pace, readTable, readTableSync } from './table-reads.ts';
 import { UnverifiedTables } from './unverified-tables.ts';
+
+/**
+ * Replaced tables that are verified at once, which leaves one of Node's four threads to others. Each read waits for a turn of the event loop,
+ * so on a busy thread one table at a time falls behind the compactions, and the links keep hundreds of megabytes on the disk.
+ */
+const replacedAtOnce = 3;
 
 /** What a watch begins with. */
 export interface TableWatchOptions {
@@ -101,11 +107,12 @@ export class TableWatch {
   /** Verifies the tables that compactions have replaced, and lets go of them. */
   async verifyCompacted(pace: Pace): Promise<void> {
     const live = this.#live.read();
-    for (const table of [...this.#linked.values()].filter(({ number }) => !live.has(number))) {
+    const replaced = [...this.#linked.values()].filter(({ number }) => !live.has(number));
+    await runBounded(replaced, replacedAtOnce, async (table) => {
       await this.#verifyTable(table, pace);
       this.#unverified.delete(table.number);
       await this.#unlink(table);
-    }
+    });
   }
 
   /** To be called when LevelDB is closed. The links of compacted tables stay, and the next opening verifies those. */
