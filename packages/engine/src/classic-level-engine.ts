@@ -157,8 +157,12 @@ export class ClassicLevelEngine implements Engine {
     return this.#database.engine.batch();
   }
 
-  async write(batch: WriteBatch, options: WriteOptions): Promise<void> {
-    await this.#writable().write(batch, options);
+  write(batch: WriteBatch, options: WriteOptions): Promise<void> {
+    try {
+      return this.#writable().write(batch, options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   async deleteRange(range: KeyRange): Promise<void> {

@@ -5,6 +5,7 @@ import type { Level } from './level.ts';
 import { toEngineError } from './level-failure.ts';
 import { LevelReader } from './level-reader.ts';
 import { type CurrentReader, LevelView, type Slice, type SliceLimit } from './level-view.ts';
+import { SnapshotEpochs } from './snapshot-epochs.ts';
 import { type HostMessage, packOperations, unpackOperations } from './thread-message.ts';
 import { ViewEngine } from './view-engine.ts';
 import { OperationBatch } from './write-batch.ts';
@@ -74,8 +75,8 @@ export class GuestEngine extends ViewEngine {
   constructor(level: Level, link: HostLink) {
     super(level);
     this.#link = link;
-    // The host counts the snapshots: each read asks for its leave.
-    this.#reader = new LevelReader(level, { during: (read) => read() });
+    // No writer looks at these epochs. The host counts the snapshots, since each read asks for its leave.
+    this.#reader = new LevelReader(level, new SnapshotEpochs());
   }
 
   override getSync(key: Uint8Array): Uint8Array | undefined {

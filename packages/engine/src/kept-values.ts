@@ -33,7 +33,7 @@ export class KeptValues {
   /** Roughly the memory that the values take. */
   bytes = 0;
   readonly #values = new Map<string, Uint8Array | undefined>();
-  readonly #sorted = createKeyTextMap<undefined>();
+  #sorted: ReturnType<typeof createKeyTextMap<undefined>> | undefined;
   #unsorted: string[] = [];
   #hasReadRange = false;
 
@@ -69,15 +69,15 @@ export class KeptValues {
 
   clear(): void {
     this.#values.clear();
-    this.#sorted.clear();
+    this.#sorted = undefined;
     this.#unsorted = [];
     this.bytes = 0;
   }
 
   contains(key: Uint8Array): boolean {
-    return this.ranges.some(
-      ({ start, end }) => compareBytes(key, start) >= 0 && (!hasEnd(end) || compareBytes(key, end) < 0),
-    );
+    for (const { end, start } of this.ranges)
+      if (compareBytes(key, start) >= 0 && (!hasEnd(end) || compareBytes(key, end) < 0)) return true;
+    return false;
   }
 
   /** Most views read a single slice, for which a pass over the keys is cheaper than the tree. */
@@ -86,6 +86,7 @@ export class KeptValues {
       this.#hasReadRange = true;
       return this.#unsorted.filter((name) => from <= name && name < to).sort();
     }
+    this.#sorted ??= createKeyTextMap();
     for (const name of this.#unsorted) this.#sorted.set(name, undefined);
     this.#unsorted = [];
     return from < to ? this.#sorted.getRange(from, to).map(([name]) => name) : [];

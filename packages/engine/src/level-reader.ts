@@ -1,7 +1,6 @@
 import { successorOf } from '@flotilla/region';
 import { hasEnd } from './byte-order.ts';
 import { DiskWork } from './disk-work.ts';
-import type { KeyValue } from './engine.ts';
 import type { Level, LevelIteratorOptions } from './level.ts';
 import { toEngineError } from './level-failure.ts';
 import type { CurrentReader, Slice, SliceLimit, SliceOptions } from './level-view.ts';
@@ -13,13 +12,13 @@ type Mutable<Fields> = { -readonly [Name in keyof Fields]: Fields[Name] };
 /** Reads LevelDB as it is, with snapshots that are as short as a read and that the epochs know of. */
 export class LevelReader implements CurrentReader {
   readonly #level: Level;
-  readonly #epochs: Pick<SnapshotEpochs, 'during'>;
+  readonly #epochs: SnapshotEpochs;
   readonly #diskWork: DiskWork;
   readonly #overwritten: OverwrittenKeys | undefined;
 
   constructor(
     level: Level,
-    epochs: Pick<SnapshotEpochs, 'during'>,
+    epochs: SnapshotEpochs,
     diskWork: DiskWork = new DiskWork(),
     overwritten?: OverwrittenKeys,
   ) {
@@ -85,39 +84,31 @@ export class LevelReader implements CurrentReader {
 
   async #iterate(options: SliceOptions, limit: SliceLimit): Promise<Slice> {
     const operation = this.#diskWork.begin();
+    const epoch = this.#epochs.enter();
     try {
-      return await this.#epochs.during(() => this.#readSlice(options, limit));
+      const iterator = this.#level.iterator(iteratorOptionsOf(options, limit));
+      try {
+        const pairs = (await iterator.nextv(limit.pairs)).map(({ 0: key, 1: value }) => ({ key, value }));
+        return { pairs, isLast: pairs.length === 0 || iterator.isAtEnd === true };
+      } finally {
+        await iterator.close();
+      }
     } catch (error) {
       throw toEngineError(error, 'reading a range', this.path);
     } finally {
+      this.#epochs.leave(epoch);
       this.#diskWork.end(operation);
     }
   }
+}
 
-  async #readSlice({ start, end, reverse, keysOnly }: SliceOptions, limit: SliceLimit): Promise<Slice> {
-    const options: Mutable<LevelIteratorOptions> = {
-      gte: start,
-      reverse: reverse === true,
-      values: keysOnly !== true,
-      highWaterMarkBytes: limit.bytes,
-    };
-    if (hasEnd(end)) options.lt = end;
-    const iterator = this.#level.iterator(options);
-    try {
-      const pairs: KeyValue[] = [];
-      let bytes = 0;
-      while (pairs.length < limit.pairs && bytes < limit.bytes) {
-        // At the end this costs no further call into the addon: the iterator knows from the one before.
-        const entries = await iterator.nextv(limit.pairs - pairs.length);
-        if (entries.length === 0) return { pairs, isLast: true };
-        for (const { 0: key, 1: value } of entries) {
-          pairs.push({ key, value });
-          bytes += key.length + value.length;
-        }
-      }
-      return { pairs, isLast: false };
-    } finally {
-      await iterator.close();
-    }
-  }
+function iteratorOptionsOf({ end, keysOnly, reverse, start }: SliceOptions, limit: SliceLimit): LevelIteratorOptions {
+  const options: Mutable<LevelIteratorOptions> = {
+    gte: start,
+    reverse: reverse === true,
+    values: keysOnly !== true,
+    highWaterMarkBytes: limit.bytes,
+  };
+  if (hasEnd(end)) options.lt = end;
+  return options;
 }

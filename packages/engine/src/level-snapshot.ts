@@ -49,18 +49,20 @@ export class LevelSnapshot implements EngineSnapshot {
     this.#release();
   }
 
-  async #finish<Value>(read: () => Promise<Value>): Promise<Value> {
-    this.#checkOpen();
-    const value = read();
-    this.#underWay.add(value);
-    try {
-      return await value;
-    } finally {
-      this.#underWay.delete(value);
-    }
+  #finish<Value>(read: () => Promise<Value>): Promise<Value> {
+    if (this.#isClosed) return Promise.reject(this.#closedError());
+    const reading = read();
+    const end = () => this.#underWay.delete(reading);
+    this.#underWay.add(reading);
+    reading.then(end, end);
+    return reading;
+  }
+
+  #closedError(): EngineError {
+    return new EngineError('snapshotClosed', 'the snapshot is closed', this.path);
   }
 
   #checkOpen(): void {
-    if (this.#isClosed) throw new EngineError('snapshotClosed', 'the snapshot is closed', this.path);
+    if (this.#isClosed) throw this.#closedError();
   }
 }

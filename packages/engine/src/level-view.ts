@@ -135,7 +135,8 @@ export class LevelView implements EngineReader, ValueKeeper {
   async scan(options: ScanOptions & SliceOptions): Promise<KeyValue[]> {
     const limit = options.limit ?? Number.POSITIVE_INFINITY;
     const maxBytes = options.maxBytes ?? Number.POSITIVE_INFINITY;
-    const found: KeyValue[] = [];
+    let found: KeyValue[] = [];
+    let count = 0;
     let bytes = 0;
     if (limit < 1) return found;
     this.#checkRange(options);
@@ -143,10 +144,12 @@ export class LevelView implements EngineReader, ValueKeeper {
     for (let rest: SliceOptions | undefined = options; rest !== undefined; ) {
       const slice: CorrectedSlice = this.#correct(await this.#current.readSlice(rest, sliceLimit), rest);
       rest = slice.next;
-      for (const pair of slice.pairs) {
-        found.push(pair);
-        bytes += pair.key.length + pair.value.length;
-        if (found.length >= limit || bytes >= maxBytes) return found;
+      if (count === 0) found = slice.pairs;
+      else for (const pair of slice.pairs) found.push(pair);
+      while (count < found.length) {
+        const { key, value } = found[count++] as KeyValue;
+        bytes += key.length + value.length;
+        if (count >= limit || bytes >= maxBytes) return found.slice(0, count);
       }
     }
     return found;

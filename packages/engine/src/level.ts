@@ -11,6 +11,8 @@ export interface LevelIteratorOptions {
 
 /** Reads pairs in order. */
 export interface LevelIterator {
+  /** Whether the last page is known to have reached the end of the range. */
+  readonly isAtEnd?: boolean;
   /** The next pairs; none at the end. */
   nextv(size: number): Promise<[Uint8Array, Uint8Array][]>;
   close(): Promise<void>;
@@ -25,7 +27,7 @@ export interface LevelBatch {
 }
 
 /**
- * The methods of a LevelDB database that an engine uses. `ClassicLevel` has it, and so has the simulated twin.
+ * The methods of a LevelDB database that an engine uses. `CheckedLevel` has them, and so has the simulated twin.
  *
  * `getMany` and an iterator hold a snapshot of LevelDB, from the call until the promise is settled or the iterator is closed;
  * `getSync` holds none.

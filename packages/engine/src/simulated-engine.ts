@@ -59,8 +59,9 @@ class SimulatedLevel implements Level {
         : pairs.entriesReversed(lt, undefined, true)
       : pairs.entries(gte);
     const release = this.#takeSnapshot();
-    return {
-      nextv: async (size) => {
+    const iterator = {
+      isAtEnd: false,
+      nextv: async (size: number) => {
         await this.#disk.faults.read?.();
         this.#checkAttached();
         const found: [Uint8Array, Uint8Array][] = [];
@@ -74,10 +75,12 @@ class SimulatedLevel implements Level {
           if (isPast) break;
           found.push([key, value]);
         }
+        iterator.isAtEnd = found.length < size;
         return found;
       },
       close: async () => release(),
     };
+    return iterator;
   }
 
   batch(): LevelBatch {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { defaultEngineLimits } from '../src/engine-limits.ts';
+import { CheckedLevel, valuesOnlyGuard } from '../src/integrity/checked-level.ts';
 import { LevelEngine } from '../src/level-engine.ts';
 import { levelFilesIn } from '../src/level-files.ts';
 import { openLevel } from '../src/open-level.ts';
@@ -11,7 +12,13 @@ import { openLevel } from '../src/open-level.ts';
 async function open(limits = defaultEngineLimits) {
   const path = await mkdtemp(join(tmpdir(), 'flotilla-engine-'));
   const level = await openLevel(path, {});
-  const engine = new LevelEngine(level, levelFilesIn(path), undefined, undefined, limits);
+  const engine = new LevelEngine(
+    new CheckedLevel(level, valuesOnlyGuard(path), false),
+    levelFilesIn(path),
+    undefined,
+    undefined,
+    limits,
+  );
   onTestFinished(() => engine.close().then(() => rm(path, { recursive: true })));
   const write = (operations: readonly (readonly [key: string, value: string | undefined])[]) => {
     const batch = engine.batch();

@@ -1,11 +1,11 @@
 import { successorOf } from '@flotilla/region';
 import { hasCode, systemClock } from '@flotilla/runtime';
 import { BlockCacheUse } from '../block-cache-use.ts';
-import { emptiedAtClose } from '../emptied-iterator.ts';
 import { rangeOfKey } from '../key-layout.ts';
 import type { KeyRange } from '../key-range.ts';
 import type { Level, LevelBatch, LevelIterator, LevelIteratorOptions } from '../level.ts';
 import type { ByteLevel } from '../open-level.ts';
+import { PageIterator, type StoredPair } from '../page-iterator.ts';
 import { ReusedBatches } from '../reused-batches.ts';
 import { DamageError } from './damage.ts';
 import { damagedValue, removeChecksums, withChecksum, withoutChecksum } from './value-checksums.ts';
@@ -31,8 +31,6 @@ export function valuesOnlyGuard(directory: string): ReadGuard {
     wrongValue: (key) => new DamageError([damagedValue(directory, key)], directory),
   };
 }
-
-type Pair = [Uint8Array, Uint8Array];
 
 const noBytes = new Uint8Array(0);
 
@@ -76,19 +74,17 @@ export class CheckedLevel implements Level {
   }
 
   iterator(options: LevelIteratorOptions): LevelIterator {
-    const iterator = emptiedAtClose(this.#level.iterator(options));
     const whole = { start: options.gte ?? noBytes, end: options.lt };
-    return {
-      close: () => iterator.close(),
-      nextv: async (size) => {
-        const pairs = await iterator.nextv(size).catch((error) => this.#explain([whole], error));
-        if (options.values === false) return pairs.map(([key]): Pair => [key, noBytes]);
-        if (this.#guard.isWary) this.#guard.check(passedPart(whole, options.reverse, pairs.at(-1)));
+    return new PageIterator(this.#level.iterator(options), options.highWaterMarkBytes, {
+      failed: (error) => this.#explain([whole], error),
+      checked: (pairs, isAtEnd) => {
+        if (options.values === false) return pairs.map(([key]): StoredPair => [key, noBytes]);
+        if (this.#guard.isWary) this.#guard.check(isAtEnd ? whole : passedPart(whole, options.reverse, pairs.at(-1)));
         const wrong = this.#hasChecksums ? removeChecksums(pairs) : undefined;
         if (wrong !== undefined) throw this.#guard.wrongValue(wrong, passedPart(whole, options.reverse, pairs.at(-1)));
         return pairs;
       },
-    };
+    });
   }
 
   batch(): LevelBatch {
@@ -129,7 +125,7 @@ export class CheckedLevel implements Level {
 }
 
 /** The part of a range that an iterator has passed when `last` is the last pair that it returned, or when it returned no more. */
-function passedPart({ start, end }: KeyRange, reverse: boolean, last: Pair | undefined): KeyRange {
+function passedPart({ start, end }: KeyRange, reverse: boolean, last: StoredPair | undefined): KeyRange {
   if (last === undefined) return { start, end };
   return reverse ? { start: last[0], end } : { start, end: successorOf(last[0]) };
 }
