@@ -1,1 +1,2 @@
 export type { RawClient } from './raw-client.ts';
+export { firstChoice } from './region-cache.ts';

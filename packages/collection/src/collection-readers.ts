@@ -51,6 +51,7 @@ export class DatabaseTransaction<Data> extends ClientTransaction<Data> implement
   readonly #time: () => CallTime;
   readonly #runtime: Runtime;
   #updates: PendingUpdates | undefined;
+  readonly #pendingUpdates = (): PendingUpdates => (this.#updates ??= new PendingUpdates(this.#time));
   /** Programs call `in` for each read and write. */
   readonly #views = new Map<object, unknown>();
   #numbers = 0;
@@ -71,11 +72,10 @@ export class DatabaseTransaction<Data> extends ClientTransaction<Data> implement
     const joinable = target as Partial<Joinable<unknown>> | undefined;
     if (joinable?.[joinTransaction] !== undefined) return joinable[joinTransaction](this);
     const collection = target as Collection<Value, Key, Input>;
-    const updates = () => (this.#updates ??= new PendingUpdates(this.#time));
     const view = new TransactionCollection(
       shapeOf<Value, Key>(collection, this.#home),
       this.entries(),
-      updates,
+      this.#pendingUpdates,
       this.#runtime,
     );
     this.#views.set(target, view);

@@ -96,7 +96,8 @@ export class CollectionView<Value, Key = string> {
 
   #read(keys: readonly Key[]): Promise<(BytePair | undefined)[]> {
     if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
-    const stored = Array.from(keys, (key) => this.#shape.storedKey(key));
+    // The copy turns a hole into `undefined`, which is refused.
+    const stored = [...keys].map((key) => this.#shape.storedKey(key));
     const reader = this.#reader();
     // Not awaited unless it has to be: the read sees the transaction's writes as they are at the call.
     return reader instanceof Promise ? reader.then((ready) => ready.readPairs(stored)) : reader.readPairs(stored);
@@ -126,7 +127,9 @@ async function* itemsOf<Item>(
   limit: number,
   itemOf: (pair: BytePair) => Item,
 ): AsyncGenerator<Item> {
-  for await (const run of (await reader()).scanRuns(range, limit)) for (const pair of run) yield itemOf(pair);
+  const coming = reader();
+  const runs = (coming instanceof Promise ? await coming : coming).scanRuns(range, limit);
+  for await (const run of runs) for (const pair of run) yield itemOf(pair);
 }
 
 /** A collection in one transaction. */

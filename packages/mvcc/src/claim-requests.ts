@@ -2,9 +2,10 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import type { Timers } from '@flotilla/runtime';
 import { clusterKeyOf } from '@flotilla/txn-format';
+import { holdsKey } from '@flotilla/txn-format/internal';
 import type { ClaimPart, RegionClaim } from './claims/region-claim.ts';
 import { lockedError, maxKeyErrors } from './key-error.ts';
-import { enterRegion, holdsKey } from './region-door.ts';
+import { enterRegion } from './region-door.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import type { RequestScope } from './request-scope.ts';
 import { scanLocks } from './steps/scan-locks.ts';

@@ -20,6 +20,7 @@ import type {
 } from './region-storage.ts';
 
 const { CmdType } = raft_cmdpb;
+const soon = Promise.resolve();
 
 /** The replicated regions of a store. */
 export function createRaftRegionStorage(
@@ -59,25 +60,13 @@ export function createRaftRegionStorage(
     };
     return { type: 'done', value };
   };
-  /** By region, the confirmations that have not been asked for yet. A later request needs a later confirmation. */
-  const gathering = new TransientMap<number, Promise<errorpb.Error | undefined>>();
-  const confirmSoon = async (context: kvrpcpb.Context, key: Uint8Array): Promise<errorpb.Error | undefined> => {
-    await Promise.resolve();
-    gathering.delete(context.regionId);
-    const get = raft_cmdpb.Request.create({ cmdType: CmdType.Get, get: { cf: 'default', key } });
-    const { error } = await execute(context, 0, [get]);
-    // The value is of no interest, and a sole replica leads whether it can read that key or not.
-    return error?.dataDamaged === undefined ? error : undefined;
-  };
+  const confirmations = new Confirmations(store);
   return {
     view,
     replicaView: (context) => replicaViewOf(store, context),
     confirm(context) {
       const seen = view(context);
-      if (seen.type === 'refused') return Promise.resolve(seen.error);
-      const confirmed = gathering.get(context.regionId) ?? confirmSoon(context, seen.value.startKey);
-      gathering.set(context.regionId, confirmed);
-      return confirmed;
+      return seen.type === 'refused' ? Promise.resolve(seen.error) : confirmations.next(context, seen.value.startKey);
     },
     refusalOfDamage(context, error) {
       const outcome = store.leaderView(headerOf(context, context.term));
@@ -118,6 +107,36 @@ export function createRaftRegionStorage(
       const { error } = await execute(context, term, [toRequest(nothing)]);
       return error === undefined || !isPassing(error);
     });
+  }
+}
+
+/** Confirms leaders by reads through raft. The requests that come together share one read for each region. */
+class Confirmations {
+  readonly #store: Required<RaftStoreHandle>;
+  /** By region, the confirmations that have not been asked for yet. A later request needs a later confirmation. */
+  readonly #gathering = new TransientMap<number, Promise<errorpb.Error | undefined>>();
+
+  constructor(store: Required<RaftStoreHandle>) {
+    this.#store = store;
+  }
+
+  /** `key` is any key of the region. */
+  next(context: kvrpcpb.Context, key: Uint8Array): Promise<errorpb.Error | undefined> {
+    const confirmed =
+      this.#gathering.get(context.regionId) ??
+      new Promise((resolve) => void soon.then(() => this.#read(context, key, resolve)));
+    this.#gathering.set(context.regionId, confirmed);
+    return confirmed;
+  }
+
+  #read(context: kvrpcpb.Context, key: Uint8Array, resolve: (error: errorpb.Error | undefined) => void): void {
+    this.#gathering.delete(context.regionId);
+    const get = raft_cmdpb.Request.create({ cmdType: CmdType.Get, get: { cf: 'default', key } });
+    const command = raft_cmdpb.RaftCmdRequest.create({ header: headerOf(context, 0), requests: [get] });
+    // The value is of no interest, and a sole replica leads whether it can read that key or not.
+    this.#store.submit(command, ({ response: { header } }) =>
+      resolve(header?.error?.dataDamaged ? undefined : header?.error),
+    );
   }
 }
 

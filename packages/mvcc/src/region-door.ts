@@ -4,8 +4,9 @@
 //
 // Once is enough for a call: each later view is for the same epoch, and so for the same range.
 import { errorpb, type kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, endsAfter } from '@flotilla/region';
+import { compareKeys } from '@flotilla/region';
 import { clusterKeyOf, compareAsClusterKey } from '@flotilla/txn-format';
+import { holdsKey } from '@flotilla/txn-format/internal';
 import type { RegionOutcome, RegionStorage, RegionView, ReplicaView } from './region-storage.ts';
 
 /** The users' keys that a request names. */
@@ -45,11 +46,6 @@ function withKeys<View extends RegionView>(view: RegionOutcome<View>, named: Nam
   return outside === undefined ? view : { type: 'refused', error: keyNotInRegion(view.value, outside) };
 }
 
-/** Whether a user's key lies in the region. */
-export function holdsKey({ endKey, startKey }: RegionView, key: Uint8Array): boolean {
-  return compareAsClusterKey(key, startKey) >= 0 && (endKey.length === 0 || compareAsClusterKey(key, endKey) < 0);
-}
-
 function firstKeyOutside(region: RegionView, { keys, ranges }: NamedKeys): Uint8Array | undefined {
   return keys?.find((key) => !holdsKey(region, key)) ?? ranges?.find((range) => liesOutside(region, range))?.startKey;
 }
@@ -57,8 +53,8 @@ function firstKeyOutside(region: RegionView, { keys, ranges }: NamedKeys): Uint8
 /** A range without any key lies outside no region. */
 function liesOutside(region: RegionView, { endKey, startKey }: kvrpcpb.ReadRange): boolean {
   if (endKey.length > 0 && compareKeys(startKey, endKey) >= 0) return false;
-  const isBehind = startKey.length > 0 && !endsAfter(region, clusterKeyOf(startKey));
-  const isBefore = endKey.length > 0 && compareKeys(clusterKeyOf(endKey), region.startKey) <= 0;
+  const isBehind = startKey.length > 0 && region.endKey.length > 0 && compareAsClusterKey(startKey, region.endKey) >= 0;
+  const isBefore = endKey.length > 0 && compareAsClusterKey(endKey, region.startKey) <= 0;
   return isBehind || isBefore;
 }
 

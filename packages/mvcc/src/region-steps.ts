@@ -240,8 +240,9 @@ export class RegionSteps {
       settled = endWrite(outcome);
       if (outcome.error !== undefined) return refuse(outcome.error);
       if (scope.changes.deleted.length > 0) this.hooks.onDeleted(context, scope.changes.deleted);
-      for (const { family, key, value } of changes)
-        if (family === 'lock' && value === undefined) this.waiters.wake(key);
+      if (scope.changes.unlocked.length > 0)
+        for (const { family, key, value } of changes)
+          if (family === 'lock' && value === undefined) this.waiters.wake(key);
       return response;
     } finally {
       releaseAfter(settled, held);

@@ -2,6 +2,7 @@ import type { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import type { IndexRows } from '@flotilla/txn-format';
+import { holdsKey } from '@flotilla/txn-format/internal';
 import type { ClusterFeatures } from './cluster-features.ts';
 import type { HeldKeys, Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
@@ -11,7 +12,6 @@ import type { LeaderMemory } from './memory/region-knowledge.ts';
 import { type Histories, KeyRecords } from './records/key-records.ts';
 import type { KnownKey } from './records/key-state.ts';
 import { RecordChanges } from './records/record-changes.ts';
-import { holdsKey } from './region-door.ts';
 import type { RegionView } from './region-storage.ts';
 import type { ShortcutHits } from './transaction-figures.ts';
 

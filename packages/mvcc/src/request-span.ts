@@ -1,7 +1,8 @@
 // Which keys of a request a split by load should keep together.
 import type { kvrpcpb } from '@flotilla/protocol';
 import { type KeySpan, type RequestMeter, sampledKeyBytes } from '@flotilla/raftstore';
-import { collectionPrefix, compareKeys, isEntryKey, splitEntryKey } from '@flotilla/region';
+import { collectionPrefix, compareKeys, isEntryKey } from '@flotilla/region';
+import { collectionOfEntry } from '@flotilla/region/internal';
 import { clusterKeyOf, queueCollectionPrefix } from '@flotilla/txn-format';
 
 /**
@@ -53,7 +54,7 @@ export function spanOfScan(_ranges: readonly kvrpcpb.ReadRange[], { startKey }: 
 /** The key that stands for a record of a queue or of an index; `undefined` for any other key. */
 function placeApart(key: Uint8Array): Uint8Array | undefined {
   if (!isEntryKey(key)) return undefined;
-  const name = splitEntryKey(key)?.name;
+  const name = collectionOfEntry(key);
   if (name === undefined) return key;
   return name.startsWith(queueCollectionPrefix) ? collectionPrefix(name) : undefined;
 }

@@ -16,6 +16,7 @@ import { distinctKeys, type RequestScope } from './request-scope.ts';
 import { spanOfGet, spanOfScan } from './request-span.ts';
 import { readFarBack, readKey, snapshotRefusal } from './steps/read.ts';
 import { scanRegion } from './steps/scan.ts';
+import type { TransactionCounts } from './transaction-figures.ts';
 
 /** The reads of one request in one region. */
 interface Reads {
@@ -38,6 +39,7 @@ interface Answers {
 }
 
 const none: readonly never[] = [];
+const noAnswers: Answers = { gets: none, scans: none };
 
 /**
  * Answers gets and scans. The reads of one request share their region's door, confirmation and view; a single read is a request with one.
@@ -49,8 +51,10 @@ export class SnapshotReads {
   readonly #steps: RegionSteps;
   readonly #writer: EntryWriter;
   readonly #confirmed: ConfirmedSnapshots;
+  readonly #counts: TransactionCounts;
 
-  constructor(steps: RegionSteps, writer: EntryWriter) {
+  constructor(steps: RegionSteps, writer: EntryWriter, counts: TransactionCounts) {
+    this.#counts = counts;
     this.#steps = steps;
     this.#writer = writer;
     this.#confirmed = new ConfirmedSnapshots(steps);
@@ -84,14 +88,14 @@ export class SnapshotReads {
     const scanCount = regions.reduce((sum, { scans }) => sum + scans.length, 0);
     const limits =
       scanCount > 1 ? { ...this.#steps.limits, bytesPerScan: Math.ceil(bytesPerScan / scanCount) } : this.#steps.limits;
-    const answers = await Promise.all(
-      regions.map((region, at) => {
-        const gets = region.gets.map((get) => complete(kvrpcpb.GetRequest, get));
-        const scans = region.scans.map((scan) => complete(kvrpcpb.ScanRequest, scan));
-        const reading = this.#read({ context: contextOf(region), gets, scans, limits, room });
-        return at === 0 ? reading : reading.catch(withoutDamage);
-      }),
-    );
+    const read = (region: (typeof regions)[number]): Promise<Answers> => {
+      const gets = region.gets.map((get) => complete(kvrpcpb.GetRequest, get));
+      const scans = region.scans.map((scan) => complete(kvrpcpb.ScanRequest, scan));
+      return this.#read({ context: contextOf(region), gets, scans, limits, room });
+    };
+    const first = read(request);
+    const further = request.further.map((region) => read(region).catch(withoutDamage));
+    const answers = further.length === 0 ? [await first] : await Promise.all([first, ...further]);
     const { regionError } = answers[0] as Answers;
     if (regionError !== undefined) return create({ regionError });
     return create({ regions: answers.map(({ gets, scans }) => ({ gets, scans })) });
@@ -116,11 +120,13 @@ export class SnapshotReads {
     const view = prepared instanceof Promise ? this.#view(context) : steps.withSafePoint(prepared);
     if (view.type === 'refused') return refusal(view.error);
     const wait = new CommitWait(steps, context);
-    if (scans.length === 0) return await this.#getAll(reads, view.value, wait);
-    const [got, ...pages] = await Promise.all([
-      this.#getAll(reads, view.value, wait),
-      ...scans.map((scan) => this.#scanPastCommits(scan, reads, view.value, wait)),
-    ]);
+    const getting = gets.length === 0 ? undefined : this.#getAll(reads, view.value, wait);
+    if (getting !== undefined && scans.length === 0) return await getting;
+    const scanning = scans.map((scan) => this.#scanView(scan, reads, view.value, wait));
+    const isAlone = getting === undefined && scans.length === 1;
+    const [got = noAnswers, ...pages] = isAlone
+      ? [undefined, await (scanning[0] as Promise<kvrpcpb.WholeScanResponse>)]
+      : await Promise.all([getting, ...scanning]);
     const regionError = got.regionError ?? pages.find((page) => page.regionError !== undefined)?.regionError;
     if (regionError !== undefined) return refusal(regionError);
     const firstLeftOut = pages.findIndex((page) => reads.room?.takesScan(page) === false);
@@ -156,7 +162,8 @@ export class SnapshotReads {
     const answers: kvrpcpb.GetResponse[] = [];
     const expired: Uint8Array[] = [];
     let scope = steps.scopeOf(view);
-    for (const request of gets) {
+    while (answers.length < gets.length) {
+      const request = gets[answers.length] as kvrpcpb.WholeGetRequest;
       let response = readKey(request, scope);
       if (
         response === undefined ||
@@ -175,6 +182,7 @@ export class SnapshotReads {
         response = kvrpcpb.GetResponse.create({ notFound: true });
       }
       if (room?.takesGet(request.key, response) === false) break;
+      this.#counts.failed(response.error);
       answers.push(response);
     }
     const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, distinctKeys(expired));
@@ -200,27 +208,29 @@ export class SnapshotReads {
     return steps.withSnapshot({ context }, create, (snapshot, safePoint) => readFarBack(request, snapshot, safePoint));
   }
 
-  /** Scans once more if only commits under way were in the way, and those have ended in time. */
+  /** Scans once more if only commits under way were in the way of a response, and those have ended in time. */
   async #scanPastCommits(
     request: kvrpcpb.WholeScanRequest,
+    response: kvrpcpb.WholeScanResponse,
     reads: Reads,
-    view: RegionView,
     wait: CommitWait,
   ): Promise<kvrpcpb.WholeScanResponse> {
-    const response = await this.#scanView(request, reads, view);
-    const errors = response.pairs.filter(({ error }) => error !== undefined).flatMap(({ error }) => error ?? []);
-    if (errors.length === 0 || !errors.every((error) => CommitWait.isWorthwhile(request, error))) return response;
+    const errors = response.pairs.flatMap(({ error }) => error ?? []);
+    if (!errors.every((error) => CommitWait.isWorthwhile(request, error))) return response;
     for (const { locked } of errors) if (!(await wait.outlast(request, locked as kvrpcpb.LockInfo))) return response;
     const later = this.#view(reads.context);
     if (later.type === 'refused') return kvrpcpb.ScanResponse.create({ regionError: later.error });
     return this.#scanView(request, reads, later.value);
   }
 
+  /** Without `wait`, the locks that the scan meets are left to the client. */
   async #scanView(
     request: kvrpcpb.WholeScanRequest,
-    { context, limits, seesExpired = false }: Reads,
+    reads: Reads,
     view: RegionView,
+    wait?: CommitWait,
   ): Promise<kvrpcpb.WholeScanResponse> {
+    const { context, limits, seesExpired = false } = reads;
     const steps = this.#steps;
     const { create } = kvrpcpb.ScanResponse;
     const { version } = request;
@@ -233,12 +243,12 @@ export class SnapshotReads {
     const isExpired = (key: Uint8Array, value: Uint8Array): boolean => {
       return !seesExpired && isEntryKey(key) && this.#hasExpired(value, request) && expired.push(key) > 0;
     };
-    const read = async (snapshot: RecordSnapshot, safePoint: bigint, now: LeaderMemory) => {
+    const read = (snapshot: RecordSnapshot, safePoint: bigint, now: LeaderMemory) => {
       const error = snapshotRefusal(version, safePoint);
-      if (error !== undefined) return create({ pairs: [kvrpcpb.KvPair.create({ error })] });
+      if (error !== undefined) return Promise.resolve(create({ pairs: [kvrpcpb.KvPair.create({ error })] }));
       const mayBeLocked = now === memory ? locks?.mayBeLocked : undefined;
       const help = { limits, tombstones: now.tombstones, recorder, isExpired, mayBeLocked, hasHistoryFamily };
-      return await scanRegion(snapshot, request, help);
+      return scanRegion(snapshot, request, help);
     };
     let snapshot: RecordSnapshot | undefined;
     let response: kvrpcpb.WholeScanResponse;
@@ -256,10 +266,12 @@ export class SnapshotReads {
     if (tombstones.takeLearned() && hasHistoryFamily) this.#saveTombstoneRuns(context);
     const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, expired);
     if (regionError !== undefined) return create({ regionError });
-    const { withCatalog = false, withEntries = false } = request;
-    if ((!withCatalog && !withEntries) || response.regionError !== undefined) return response;
-    const readEntry = readAsLeader(steps, context, version);
-    return { ...response, followed: followRows({ hits: steps.hits, limits }, request, response, readEntry) };
+    if ((request.withCatalog === true || request.withEntries === true) && response.regionError === undefined) {
+      const readEntry = readAsLeader(steps, context, version);
+      response = { ...response, followed: followRows({ hits: steps.hits, limits }, request, response, readEntry) };
+    }
+    const isBlocked = response.pairs.some(({ error }) => error !== undefined);
+    return isBlocked && wait !== undefined ? this.#scanPastCommits(request, response, reads, wait) : response;
   }
 
   #view(context: kvrpcpb.Context): RegionOutcome<RegionView> {
@@ -320,6 +332,6 @@ function refusal(regionError: errorpb.Error): Answers {
 
 /** Leaves a further region of a batch unanswered if it has met damage. The client then asks that region by itself, and is told. */
 function withoutDamage(error: unknown): Answers {
-  if (error instanceof DamageError) return { gets: none, scans: none };
+  if (error instanceof DamageError) return noAnswers;
   throw error;
 }

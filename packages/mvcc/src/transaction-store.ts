@@ -126,7 +126,7 @@ export class TransactionStore {
     this.time = this.#steps.schedulerTime;
     this.#claims = this.#steps.claims;
     const writer = new EntryWriter(this.#steps);
-    this.#reads = new SnapshotReads(this.#steps, writer);
+    this.#reads = new SnapshotReads(this.#steps, writer, this.#counts);
     this.#backgroundScans = new BackgroundScans(this.#reads, this.#steps);
     const schemas = new SchemaVersions(this.#steps, indexAgent);
     const sweepers = new StoreSweepers(this.#steps, writer);
@@ -182,20 +182,16 @@ export class TransactionStore {
     return error instanceof DamageError ? this.#steps.storage.refusalOfDamage?.(context, error) : undefined;
   }
 
-  async get(request: kvrpcpb.GetRequest): Promise<kvrpcpb.GetResponse> {
-    const response = await this.#reads.get(complete(kvrpcpb.GetRequest, request));
-    if (response.error !== undefined) this.#counts.failed(response.error);
-    return response;
+  get(request: kvrpcpb.GetRequest): Promise<kvrpcpb.GetResponse> {
+    return this.#reads.get(complete(kvrpcpb.GetRequest, request));
   }
 
   scan(request: kvrpcpb.ScanRequest): Promise<kvrpcpb.WholeScanResponse> {
     return this.#reads.scan(complete(kvrpcpb.ScanRequest, request));
   }
 
-  async batchRead(request: kvrpcpb.BatchReadRequest): Promise<kvrpcpb.BatchReadResponse> {
-    const response = await this.#reads.batch(request);
-    for (const { gets } of response.regions) for (const { error } of gets) this.#counts.failed(error);
-    return response;
+  batchRead(request: kvrpcpb.BatchReadRequest): Promise<kvrpcpb.BatchReadResponse> {
+    return this.#reads.batch(request);
   }
 
   async prewrite(given: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {
@@ -496,7 +492,9 @@ function hasOnlyConflicts({ errors }: kvrpcpb.PrewriteResponse): boolean {
 
 /** Turns the times to live of a prewrite's entries into expiries. */
 function withExpiries(request: kvrpcpb.WholePrewriteRequest, nowMs: number): kvrpcpb.WholePrewriteRequest {
-  if (!request.mutations.some(({ key }) => isEntryKey(key))) return request;
+  const hasTimeToLive = ({ key, value }: kvrpcpb.Mutation) =>
+    isEntryKey(key) && withFixedExpiry(value, nowMs) !== value;
+  if (!request.mutations.some(hasTimeToLive)) return request;
   const mutations = request.mutations.map((one) => {
     const value = isEntryKey(one.key) ? withFixedExpiry(one.value, nowMs) : one.value;
     return value === one.value ? one : { ...one, value };

@@ -55,7 +55,10 @@ function snapshotOf(records: Records): RecordSnapshot {
 
 async function* walk(snapshot: RecordSnapshot, isReverse = false) {
   const keys = new KeyWalk(snapshot, { ...transactionalRange(snapshot), isReverse, pagePairs: 1, version: 9n });
-  while (await keys.load()) for (let found = keys.take(); found !== undefined; found = keys.take()) yield found;
+  while (keys.needsLoad) {
+    await keys.load();
+    for (let found = keys.take(); found !== undefined; found = keys.take()) yield found;
+  }
 }
 
 test.each([false, true])('every key comes once, with its lock and newest version; reverse: %s', async (isReverse) => {

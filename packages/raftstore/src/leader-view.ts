@@ -62,7 +62,7 @@ export interface ViewedStore {
 }
 
 /** The calls of a view that need more than the peer. */
-type ViewCalls = Pick<
+export type ViewCalls = Pick<
   LeaderView,
   'announceApplied' | 'confirmAtOnce' | 'keysWrittenSince' | 'openSnapshot' | 'readLog'
 >;

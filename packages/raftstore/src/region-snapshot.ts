@@ -130,8 +130,7 @@ class EngineRegionSnapshot implements RegionSnapshot {
     const isWithin = end !== undefined && (endKey.length === 0 || Buffer.compare(end, endKey) < 0);
     const range = dataRange(family, start, isWithin ? end : endKey);
     const pairs = await this.#snapshot.scan({ start: range.start, end: range.end, limit, maxBytes, reverse });
-    let bytes = 0;
-    for (const { key, value } of pairs) bytes += key.length + value.length;
+    const bytes = pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
     this.#flow.noteRead(bytes, pairs.length);
     return pairs.map(({ key, value }) => ({ key: userKey(family, key), value }));
   }
@@ -141,11 +140,11 @@ class EngineRegionSnapshot implements RegionSnapshot {
   }
 
   /** Ends it, for a reason that later reads are told; reads under way are finished first. */
-  async end(reason: RegionSnapshotErrorCode): Promise<void> {
-    if (this.#ended !== undefined) return;
+  end(reason: RegionSnapshotErrorCode): Promise<void> {
+    if (this.#ended !== undefined) return Promise.resolve();
     this.#ended = reason;
     this.#onEnd();
-    await this.#snapshot.close();
+    return this.#snapshot.close();
   }
 
   #refuse(key: Uint8Array): void {

@@ -13,7 +13,7 @@ import { beginStoreCut, type StoreCut } from './cut/store-cut.ts';
 import { WriteGate } from './cut/write-gate.ts';
 import { drainLeaders } from './drain-leaders.ts';
 import { failPending } from './fail-pending.ts';
-import { type LeaderViewOutcome, viewAsLeader } from './leader-view.ts';
+import { type LeaderViewOutcome, type ViewCalls, viewAsLeader } from './leader-view.ts';
 import type { LoadedRegion } from './load-regions.ts';
 import { readLog } from './log-reader.ts';
 import type { SubscribeOutcome } from './machine/region-machines.ts';
@@ -53,6 +53,8 @@ export class RunningStore implements RaftStore {
   readonly #actors: Actor<never>[] = [];
   readonly #wiring: StoreWiring;
   readonly #writeGate: WriteGate;
+  /** A request looks at its region several times. */
+  readonly #viewCalls = new WeakMap<Peer, ViewCalls>();
   readonly #soleReads: SoleReplicaReads;
   readonly #reclaiming = new AbortController();
   #closing: Promise<void> | undefined;
@@ -178,14 +180,20 @@ export class RunningStore implements RaftStore {
     if (peer === undefined) {
       return { type: 'refused', error: this.#damageRefusal(header.regionId) ?? regionNotFound(header.regionId) };
     }
-    const { host, raftWorker } = this.#wiring;
-    return viewAsLeader(peer, header, host, {
+    return viewAsLeader(peer, header, this.#wiring.host, this.#viewCalls.get(peer) ?? this.#newViewCalls(peer));
+  }
+
+  #newViewCalls(peer: Peer): ViewCalls {
+    const { raftWorker } = this.#wiring;
+    const calls: ViewCalls = {
       confirmAtOnce: () => this.#soleReads.admits(peer),
       keysWrittenSince: this.#keysWrittenSince,
       readLog: (since, maxBytes) => readLog(raftWorker.peers, peer, since, maxBytes),
       openSnapshot: (startKey, endKey) => peer.context.regionSnapshots.open(peer.region, peer.flow, startKey, endKey),
       announceApplied: () => raftWorker.tell(peer.regionId, { type: 'commitAwaited' }),
-    });
+    };
+    this.#viewCalls.set(peer, calls);
+    return calls;
   }
 
   replicaView(header: raft_cmdpb.RaftRequestHeader): ReplicaViewOutcome {

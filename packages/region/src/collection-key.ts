@@ -59,9 +59,18 @@ export function collectionPrefix(name: string): Uint8Array {
 
 /** The collection of an entry, and the entry's key within it; `undefined` for any other key. */
 export function splitEntryKey(key: Uint8Array): { readonly name: string; readonly key: Uint8Array } | undefined {
-  const end = key[reservedStart.length] === entryLetter && isReservedKey(key) ? key.indexOf(nameEnd, nameStart) : -1;
-  if (end < 0) return undefined;
-  return { name: Buffer.from(key.subarray(nameStart, end)).toString(), key: key.subarray(end + 1) };
+  const name = collectionOfEntry(key);
+  return name === undefined ? undefined : { name, key: key.subarray(key.indexOf(nameEnd, nameStart) + 1) };
+}
+
+/** The collection of an entry; `undefined` for any other key. */
+export function collectionOfEntry(key: Uint8Array): string | undefined {
+  if (key[reservedStart.length] !== entryLetter || !isReservedKey(key)) return undefined;
+  let end = nameStart;
+  while (end < key.length && key[end] !== nameEnd) end += 1;
+  return end === key.length
+    ? undefined
+    : (key instanceof Buffer ? key : Buffer.from(key)).toString('utf8', nameStart, end);
 }
 
 /** The bytes of the collection's name in the key of an entry, a catalog or a row, or in the prefix of entries. */

@@ -1,1 +1,2 @@
+export { collectionOfEntry } from './collection-key.ts';
 export { intersectionOf } from './key-range.ts';

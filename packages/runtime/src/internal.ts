@@ -2,3 +2,4 @@ export { CloseWaits, type GiveUpReason } from './close-waits.ts';
 export { Closing, type ClosingStep, closeOptionCheck, defaultCloseMs, SingleClose } from './closing.ts';
 export type { AskConnection } from './links.ts';
 export { StandardLog } from './standard-log.ts';
+export { utf8TextFrom } from './utf8-text.ts';

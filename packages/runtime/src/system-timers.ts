@@ -52,11 +52,13 @@ export function createSystemTimers({ source = globalTimers, unref = false }: Sys
     },
     afterContinuations: (callback) => {
       // Node empties the queue of continuations before it runs a tick that one of them has added.
-      void Promise.resolve().then(() => realNextTick(callback));
+      void settled.then(() => realNextTick(callback));
     },
     sleep: (delayMs, signal) => sleepOn(after, delayMs, signal),
   };
 }
+
+const settled = Promise.resolve();
 
 function setKept(timer: LoopTimer, isKept: boolean): void {
   if (isKept) timer.ref();

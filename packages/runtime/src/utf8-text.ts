@@ -2,9 +2,17 @@ import { isUtf8 } from 'node:buffer';
 
 /** The text of bytes, with a leading byte order mark kept; `undefined` if they are no UTF-8. */
 export function utf8TextOf(bytes: Uint8Array): string | undefined {
-  const text = (Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)).toString();
+  return utf8TextFrom(bytes, 0);
+}
+
+/** As `utf8TextOf`, for the bytes from a position on. */
+export function utf8TextFrom(bytes: Uint8Array, from: number): string | undefined {
+  const text = (Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)).toString(
+    undefined,
+    from,
+  );
   // Each malformed sequence becomes a replacement character, so that most texts need no second pass.
-  return !text.includes('\ufffd') || isUtf8(bytes) ? text : undefined;
+  return !text.includes('\ufffd') || isUtf8(bytes.subarray(from)) ? text : undefined;
 }
 
 /** Up to this many characters a loop is faster than the two calls into Node that `Buffer.from` makes. */

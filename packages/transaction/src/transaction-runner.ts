@@ -359,13 +359,7 @@ export class TransactionRunner<Data> {
         noteUse();
         return new CallTime(this.deps, limits);
       },
-      guard: async (work) => {
-        try {
-          return await work();
-        } catch (error) {
-          throw toTransactionError(error);
-        }
-      },
+      guard: (work) => work().catch(rethrow),
     });
   }
 

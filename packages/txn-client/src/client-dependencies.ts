@@ -33,7 +33,11 @@ export interface PresumedStates {
 
 /** How a commit learns the states that its writes replace. */
 export interface CommitBasis {
-  readonly reader: { getPair(key: Uint8Array, time: CallTime): Promise<BytePair | undefined> };
+  readonly reader: {
+    getPair(key: Uint8Array, time: CallTime): Promise<BytePair | undefined>;
+    /** Where this is missing, `getPair` is called for each key. */
+    getPairs?(keys: readonly Uint8Array[], timeOfPart: () => CallTime): Promise<(BytePair | undefined)[]>;
+  };
   /** Takes what is presumed in the place of a read; `undefined` where everything has to be read. */
   readonly presumptions: PresumedStates | undefined;
   /** Whether the transaction may have found an entry that `foundEntry` lacks. */

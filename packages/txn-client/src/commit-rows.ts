@@ -1,11 +1,11 @@
 import type { CallTime } from './call-time.ts';
-import type { CommitBasis, IndexUpkeep, KeptSchemaVersions, OwnWrites } from './client-dependencies.ts';
+import type { IndexUpkeep, KeptSchemaVersions } from './client-dependencies.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** A commit learns of the indexes of one collection from each refusal. */
 const maxRefusals = 1_024;
 
-/** Adds the rows of indexes to a transaction's writes, and again after a store has told of indexes that the client did not know. */
+/** Whether a transaction's writes have the rows of their indexes. A store's refusal may tell of indexes that the client did not know. */
 export class CommitRows {
   /** Set once the rows are among the writes. */
   schemaVersions: KeptSchemaVersions | undefined;
@@ -21,13 +21,6 @@ export class CommitRows {
   /** Whether rows were added after a prewrite. The primary lock may then lack them in its list of keys. */
   get areLate(): boolean {
     return this.#refusals > 0;
-  }
-
-  /** Returns `undefined` if no written collection is known to have an index. */
-  add(writes: OwnWrites, basis: () => CommitBasis, time: CallTime): Promise<void> | undefined {
-    return this.#indexes.addRows(writes, basis, time)?.then((schemaVersions) => {
-      this.schemaVersions = schemaVersions;
-    });
   }
 
   /**

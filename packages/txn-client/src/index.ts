@@ -37,6 +37,7 @@ export { NearbyReplicas } from './nearby/nearby-replicas.ts';
 export { noteBasisOfWrite } from './nearby/seen-answers.ts';
 export { getNearby, goesNearby, NearbyReader } from './nearby-reader.ts';
 export { maxPresumedValueBytes, PresumptionError } from './presumptions.ts';
+export type { ByteRange } from './range-scan.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 export { RegionRequests } from './region-requests.ts';
 export { type Collection, Contention, FirstReads, Reservation, Retries, type WriteName } from './released.ts';
@@ -45,9 +46,9 @@ export { isRestoring } from './restore-mark.ts';
 export { type RetryPermit, RetryQueue } from './retry-queue.ts';
 export { SecondaryCommits } from './secondary-commits.ts';
 export { SnapshotHold } from './snapshot-hold.ts';
-export { type ByteRange, type FirstScan, SnapshotReader } from './snapshot-reader.ts';
+export { type FirstScan, SnapshotReader } from './snapshot-reader.ts';
 export { TimestampSource } from './timestamp-source.ts';
-export { type Beginning, ClientTransaction } from './transaction.ts';
+export { ClientTransaction } from './transaction.ts';
 export type { EntryAccess, PairReader, Transaction, TransactionBody } from './transaction-calls.ts';
 export {
   IndexMismatchError,
@@ -56,5 +57,6 @@ export {
   type TransactionErrorCode,
   toTransactionError,
 } from './transaction-error.ts';
+export type { Beginning } from './transaction-run.ts';
 export { collectVersions, type GarbageCollectionResult } from './version-collector.ts';
 export { type BufferedWrite, WriteBuffer } from './write-buffer.ts';

@@ -1,21 +1,25 @@
 import { compareKeys, isReservedKey, isReservedRange } from '@flotilla/region';
 import type { BytePair } from './byte-pair.ts';
-import type { ScanProgress } from './read-set.ts';
-import type { ByteRange } from './snapshot-reader.ts';
+import type { ByteRange } from './range-scan.ts';
+import type { ReadSet, ScanProgress } from './read-set.ts';
 import type { BufferedWrite, WriteBuffer } from './write-buffer.ts';
 
 /** Puts a reader's own writes in their places among the pages of a scan, and notes how far the caller has read. */
 export class MergedScan {
-  readonly progress: ScanProgress;
+  readonly #progress: ScanProgress;
+  /** Whether a read set looks at the progress. */
+  readonly #isFollowed: boolean;
   readonly #own: Iterator<BufferedWrite, undefined> | undefined;
   /** The next own write of the range. */
   #write: BufferedWrite | undefined;
   #left: number;
 
-  constructor(range: ByteRange, limit: number, writes: WriteBuffer | undefined) {
-    this.progress = { range, last: undefined, isWhole: false };
+  constructor(range: ByteRange, limit: number, writes: WriteBuffer | undefined, reads: ReadSet | undefined) {
+    this.#progress = { range, last: undefined, isWhole: false };
+    this.#isFollowed = reads !== undefined;
+    reads?.addScan(this.#progress);
     this.#left = limit;
-    this.#own = writes && visibleWrites(writes, range);
+    this.#own = writes?.size ? visibleWrites(writes, range) : undefined;
     this.#write = this.#own?.next().value;
   }
 
@@ -23,9 +27,16 @@ export class MergedScan {
     return this.#left <= 0;
   }
 
-  /** The pairs of the snapshot's next page, with the own writes up to the last of them. */
-  *merge(page: readonly BytePair[]): Generator<BytePair> {
-    const direction = this.progress.range.isReverse ? -1 : 1;
+  /** The pairs of the snapshot's next page, with the own writes up to the last of them. The last page is followed by all further own writes. */
+  merge(page: readonly BytePair[], isLast: boolean): Iterable<BytePair> {
+    if (this.#write !== undefined || this.#isFollowed) return this.#oneByOne(page, isLast);
+    const taken = page.length > this.#left ? page.slice(0, this.#left) : page;
+    this.#left -= taken.length;
+    return taken;
+  }
+
+  *#oneByOne(page: readonly BytePair[], isLast: boolean): Generator<BytePair> {
+    const direction = this.#progress.range.isReverse ? -1 : 1;
     for (const pair of page) {
       for (; this.#write !== undefined && compareKeys(this.#write.key, pair.key) * direction < 0; this.#nextWrite()) {
         if (this.#write.value !== undefined) yield this.#take(this.#write as BytePair);
@@ -34,20 +45,17 @@ export class MergedScan {
       if (this.#write === undefined || compareKeys(this.#write.key, pair.key) !== 0) yield this.#take(pair);
       if (this.isAtLimit) return;
     }
-  }
-
-  /** The own writes behind the snapshot's last page. */
-  *rest(): Generator<BytePair> {
+    if (!isLast) return;
     for (; this.#write !== undefined; this.#nextWrite()) {
       if (this.#write.value !== undefined) yield this.#take(this.#write as BytePair);
       if (this.isAtLimit) return;
     }
-    this.progress.isWhole = true;
+    this.#progress.isWhole = true;
   }
 
   #take(pair: BytePair): BytePair {
     this.#left -= 1;
-    this.progress.last = pair.key;
+    this.#progress.last = pair.key;
     return pair;
   }
 

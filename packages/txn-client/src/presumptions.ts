@@ -9,6 +9,7 @@ import { keyText } from '@flotilla/region';
 import type { BytePair } from './byte-pair.ts';
 import type { ClientDependencies, PresumedStates } from './client-dependencies.ts';
 import type { ReadFloor } from './nearby/read-floor.ts';
+import type { Pages } from './range-scan.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -82,7 +83,7 @@ export class PresumedReader extends SnapshotReader {
     });
   }
 
-  override async *scan(): AsyncGenerator<readonly BytePair[]> {
-    yield await Promise.reject<readonly BytePair[]>(new PresumptionError());
+  override pages(): Pages {
+    return { isDone: false, next: () => Promise.reject(new PresumptionError()) };
   }
 }

@@ -124,13 +124,12 @@ export class Prewriter {
     const { primary, start } = this.#plan;
     for (let open = groups; open.length > 0; ) {
       const blocked: Blocked[] = [];
-      const prewriteBatch = async (group: readonly RoutableMutation[]): Promise<void> => {
-        const rest = await this.#prewrite(group);
+      const note = (rest: Blocked | undefined): void => {
         if (rest !== undefined) blocked.push(rest);
         else if (groups.length > 1) this.time = this.time.renewed();
       };
-      if (open.length === 1) await prewriteBatch(open[0] as readonly RoutableMutation[]);
-      else await eachBatch(open, prewriteBatch, { choose: mostCertain, sizeOf });
+      if (open.length === 1) note(await this.#prewrite(open[0] as readonly RoutableMutation[]));
+      else await eachBatch(open, (group) => this.#prewrite(group).then(note), { choose: mostCertain, sizeOf });
       const [first] = blocked;
       for (const locks of first?.locks ?? [])
         await yieldTo(locks, { start, primary: first?.mayHaveLocks ? primary : undefined }, this.#deps, this.time);
@@ -260,8 +259,7 @@ export class Prewriter {
     const { claim, givesWay, mutations, primary, restsOn, start, ttlMs } = this.#plan;
     const hasSnapshot = restsOn !== 'noSnapshot';
     const { isAsync, mayCommitAtOnce } = this.#mode;
-    const sent: kvrpcpb.Mutation[] = [];
-    for (const { mutation } of items) sent.push(mutation);
+    const sent = items.map(({ mutation }) => mutation);
     assert(
       this.#minCommitTs === leaderTimestamp || (hasSnapshot && sent.every(({ presumed }) => presumed === undefined)),
       'a prewrite with presumptions, or without a snapshot, leaves its timestamp to the leader',

@@ -7,9 +7,9 @@ import type { ReadRange } from './claimed-keys.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import { refusalOf } from './prewriter.ts';
+import type { ByteRange } from './range-scan.ts';
 import { type PlacedKey, routable, without } from './region-requests.ts';
 import { eachBatch } from './side-by-side.ts';
-import type { ByteRange } from './snapshot-reader.ts';
 
 /** How far a scan has come. The scan keeps this up to date, since a caller may commit without ending the scan. */
 export interface ScanProgress {

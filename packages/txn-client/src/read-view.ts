@@ -4,10 +4,11 @@ import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
-import { FoundEntries } from './found-entries.ts';
 import { MergedScan } from './merged-scan.ts';
+import type { ByteRange } from './range-scan.ts';
+import type { PairAhead } from './read-memory.ts';
 import type { ReadSet } from './read-set.ts';
-import type { ByteRange, SnapshotReader } from './snapshot-reader.ts';
+import type { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 import { checkKeySize, type WriteBuffer } from './write-buffer.ts';
 
@@ -68,19 +69,24 @@ const firstPagePairs = 64;
 /** The most keys that one call reads at a time. */
 export const maxReadsUnderWay = 256;
 
+/** What a reader has of a key before it asks a store; `undefined` for a key that the reader has deleted. */
+type Known = PairAhead | undefined | 'unread';
+
+function isAtHand(known: Known): known is BytePair | undefined {
+  return known !== 'unread' && !(known instanceof Promise);
+}
+
 /** Reads a snapshot together with the reader's own writes. */
 export class ViewReader<Data> implements ReadView<Data> {
   #reader: SnapshotReader;
   readonly #codec: DataCodec<Data>;
   readonly #options: ViewOptions;
-  /** Only a reader with writes commits, and so keeps them. */
-  readonly #entries: FoundEntries | undefined;
 
   constructor(reader: SnapshotReader, codec: DataCodec<Data>, options: ViewOptions) {
     this.#reader = reader;
     this.#codec = codec;
     this.#options = options;
-    this.#entries = options.writes && new FoundEntries();
+    reader.memory.keepsFound = options.writes !== undefined;
   }
 
   async get(data: DataInput, options?: unknown): Promise<Data | undefined> {
@@ -119,17 +125,16 @@ export class ViewReader<Data> implements ReadView<Data> {
    */
   async *scanRuns(range: ByteRange, limit: number): AsyncGenerator<Iterable<BytePair>> {
     if (limit === 0) return;
-    const { guard, reads, time, writes } = this.#options;
-    if (this.#entries !== undefined) this.#entries.lacksSome = true;
-    const scan = new MergedScan(range, limit, writes);
-    reads?.addScan(scan.progress);
+    const { merged, pages } = this.#beginScan(range, limit);
+    do yield merged.merge(await this.#options.guard(() => pages.next()), pages.isDone);
+    while (!merged.isAtLimit && !pages.isDone);
+  }
+
+  #beginScan(range: ByteRange, limit: number) {
+    const { reads, time, writes } = this.#options;
+    const merged = new MergedScan(range, limit, writes, reads);
     const firstPairs = Number.isFinite(limit) ? limit + Math.min(limit, writes?.size ?? 0) : firstPagePairs;
-    const pages = this.#reader.scan(range, time, firstPairs);
-    while (!scan.isAtLimit) {
-      const page = await guard(() => pages.next());
-      yield page.done === true ? scan.rest() : scan.merge(page.value);
-      if (page.done === true) return;
-    }
+    return { merged, pages: this.#reader.pages(range, time, firstPairs) };
   }
 
   /** The first `limit` pairs of a range. The page with which a snapshot has begun costs no further step. */
@@ -141,12 +146,17 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   async #gather(range: ByteRange, limit: number): Promise<BytePair[]> {
     const page: BytePair[] = [];
-    for await (const run of this.scanRuns(range, limit)) for (const pair of run) page.push(pair);
+    if (limit === 0) return page;
+    const { merged, pages } = this.#beginScan(range, limit);
+    do {
+      for (const pair of merged.merge(await this.#options.guard(() => pages.next()), pages.isDone)) page.push(pair);
+    } while (!merged.isAtLimit && !pages.isDone);
     return page;
   }
 
   /** Reads a later snapshot from now on. All that was read, and the ranges of the scans under way, have to be the same in both. */
   moveTo(reader: SnapshotReader): void {
+    reader.memory.inherit(this.#reader.memory);
     this.#reader = reader;
   }
 
@@ -162,38 +172,41 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   /** An entry as the snapshot has it, if this reader has read the entry and still has it. */
   foundEntry(key: Uint8Array): BytePair | undefined {
-    return this.#entries?.get(key);
+    return this.#reader.memory.found(key);
   }
 
   /** Whether this reader has found entries that `foundEntry` lacks. */
   get hasFoundOthers(): boolean {
-    return this.#entries?.lacksSome === true;
+    return this.#reader.memory.hasFoundOthers;
   }
 
   /** Reads keys as they are stored. The reader's own writes count as they are at the call. */
-  async readPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
-    const { guard, reads, time, writes } = this.#options;
-    /** The positions of the keys that a store has to be asked for. */
-    const open: number[] = [];
-    const pairs = keys.map((key, at) => {
-      const own = writes?.get(key);
-      if (own !== undefined) return own.value && { key, value: own.value };
-      reads?.addKey(key);
-      const pair = this.#reader.takeFollowed(key);
-      if (pair === undefined) open.push(at);
-      else this.#entries?.add(pair);
-      return pair;
-    });
-    if (open.length === 0) return pairs;
-    const asked = open.map((at) => keys[at] as Uint8Array);
+  readPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
+    const known = keys.map((key) => this.#knownOf(key));
+    if (known.every(isAtHand)) return Promise.resolve(known);
+    const isAllUnread = known.every((one) => one === 'unread');
+    return this.#options.guard(() => (isAllUnread ? this.#fetch(keys) : this.#fetchRest(keys, known)));
+  }
+
+  #knownOf(key: Uint8Array): Known {
+    const { reads, writes } = this.#options;
+    const own = writes?.get(key);
+    if (own !== undefined) return own.value && { key, value: own.value };
+    reads?.addKey(key);
+    return this.#reader.memory.takeAhead(key) ?? 'unread';
+  }
+
+  #fetch(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
     // A given time holds for the whole list, and the default time for each part.
     let last: CallTime | undefined;
-    const found = await guard(() => this.#reader.getPairs(asked, () => (last = last?.renewed() ?? time())));
-    found.forEach((pair, at) => {
-      pairs[open[at] as number] = pair;
-      if (pair !== undefined) this.#entries?.add(pair);
-    });
-    return pairs;
+    return this.#reader.getPairs(keys, () => (last = last?.renewed() ?? this.#options.time()));
+  }
+
+  async #fetchRest(keys: readonly Uint8Array[], known: readonly Known[]): Promise<(BytePair | undefined)[]> {
+    const fetched = await this.#fetch(keys.filter((_, at) => known[at] === 'unread'));
+    let next = 0;
+    const pairs = known.map((one) => (one === 'unread' ? fetched[next++] : one));
+    return pairs.every(isAtHand) ? pairs : Promise.all(pairs);
   }
 
   #keyOf(data: DataInput): Uint8Array {

@@ -1,4 +1,5 @@
 import type { CallOptions } from '@flotilla/client';
+import { firstChoice } from '@flotilla/client/internal';
 import type { Admission, CachedRegion, RegionCaller, RegionDirectory, RegionResponse } from '@flotilla/client/routing';
 import { weightOf } from '@flotilla/client/routing';
 import { kvrpcpb, type MethodDefinition, type metapb } from '@flotilla/protocol';
@@ -171,10 +172,11 @@ export class RegionRequests {
     return this.#directory.cache.find(key)?.region;
   }
 
-  /** The region of a key of the cluster with its leader, if the client has both in its cache. */
+  /** The region of a key of the cluster with the peer that the client takes for its leader, if the region is cached. */
   knownLeaderOf(key: Uint8Array): { readonly region: metapb.Region; readonly leader: metapb.Peer } | undefined {
-    const { leader, region } = this.#directory.cache.find(key) ?? {};
-    return region && leader && { region, leader };
+    const known = this.#directory.cache.find(key);
+    const leader = known && firstChoice(known);
+    return known && leader && { region: known.region, leader };
   }
 
   /** The region of a key of the cluster, as far as the client knows. */

@@ -1,6 +1,5 @@
-import { kvrpcpb, type metapb } from '@flotilla/protocol';
-import { compareKeys, isReservedKey, isReservedRange, keyBefore, keyText, successorOf } from '@flotilla/region';
-import { nextTurn } from '@flotilla/runtime';
+import { kvrpcpb } from '@flotilla/protocol';
+import { compareKeys, isReservedKey, keyBefore } from '@flotilla/region';
 import {
   clusterKeyOf,
   leaderTimestamp,
@@ -13,50 +12,26 @@ import {
 import type { BytePair } from './byte-pair.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
-import { FollowedPairs } from './followed-pairs.ts';
-import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
+import { byTransaction, type Locks } from './lock-resolver.ts';
 import { asLockWait, awaitUnlock, lockTimeout } from './lock-wait.ts';
+import {
+  type ByteRange,
+  type PageSource,
+  type Pages,
+  RangeScan,
+  type ScanAnswer,
+  type ScanPage,
+} from './range-scan.ts';
+import { ReadMemory } from './read-memory.ts';
 import { requireFeature } from './required-feature.ts';
 import { TransactionError } from './transaction-error.ts';
 import { TurnReads } from './turn-reads.ts';
-
-/** Which keys a scan passes; an absent bound is open. */
-export interface ByteRange {
-  readonly start: Uint8Array;
-  /** Excluded. */
-  readonly end: Uint8Array | undefined;
-  readonly isReverse: boolean;
-  /** Leaves the values out. */
-  readonly keysOnly?: boolean | undefined;
-  /** For rows of an index: the caller will get their entries next, and the collection's catalog. */
-  readonly withEntries?: boolean | undefined;
-  readonly withCatalog?: boolean | undefined;
-  /** A key counts as present, without a value, if its lock is in the way for this long or cannot be asked about. */
-  readonly maxLockWaitMs?: number | undefined;
-}
 
 /** The scan with which a snapshot's caller will begin: its range, and the pairs that its first request asks for. */
 export interface FirstScan {
   readonly range: ByteRange;
   readonly pairs: number;
 }
-
-/** The rest of a scan, in keys of the cluster. */
-interface ScanPage {
-  readonly range: ByteRange;
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
-  readonly limit: number;
-  /** The transactions whose locks do not block the scan. */
-  readonly passed: Set<bigint>;
-}
-
-interface ScanAnswer {
-  readonly region: metapb.Region;
-  readonly response: kvrpcpb.WholeScanResponse;
-}
-
-const defaultScanAheadAfterPairs = 1_024;
 
 /**
  * Reads the cluster as it was at one timestamp, and passes the locks of transactions that do not concern it.
@@ -67,6 +42,7 @@ const defaultScanAheadAfterPairs = 1_024;
 export class SnapshotReader {
   /** The key of the first get. */
   firstKey: Uint8Array | undefined;
+  readonly memory: ReadMemory = new ReadMemory();
   readonly #deps: ClientDependencies;
   readonly #reads: TurnReads;
   readonly #version: bigint;
@@ -75,9 +51,6 @@ export class SnapshotReader {
   readonly #passLocks = new Set<bigint>();
   /** The first page of a scan, which has come with the timestamp. */
   #firstPage: { readonly page: ScanPage; readonly answer: ScanAnswer } | undefined;
-  #followed: FollowedPairs | undefined;
-  /** The keys to which the rows of an index lead and that are on their way, by their `keyText`. Each serves one read. */
-  #coming: Map<string, Promise<BytePair | undefined>> | undefined;
 
   /** A reader that `isOfPast` also sees the entries that have expired since its version, which was `leadMs` ahead of the clock. */
   constructor(version: bigint, deps: ClientDependencies, isOfPast?: true, leadMs = 0) {
@@ -140,49 +113,42 @@ export class SnapshotReader {
   }
 
   /** The pairs of keys, in their order. A long list is read in parts, each of which gets its time from `timeOfPart`. */
-  getPairs(keys: readonly Uint8Array[], timeOfPart: () => CallTime): Promise<(BytePair | undefined)[]> {
-    const coming = this.#coming;
-    if (!coming?.size) return this.#fetch(keys, timeOfPart);
-    const onTheWay = keys.map(keyText).map((name) => {
-      const reading = coming.get(name);
-      coming.delete(name);
-      return reading;
-    });
-    const rest = keys.filter((_, at) => onTheWay[at] === undefined);
-    return this.#fetch(rest, timeOfPart).then((pairs) => {
-      let next = 0;
-      return Promise.all(onTheWay.map((reading) => reading ?? pairs[next++]));
-    });
-  }
-
-  async #fetch(keys: readonly Uint8Array[], timeOfPart: () => CallTime): Promise<(BytePair | undefined)[]> {
-    const pairs: (BytePair | undefined)[] = [];
+  async getPairs(keys: readonly Uint8Array[], timeOfPart: () => CallTime): Promise<(BytePair | undefined)[]> {
+    const pairs = new Array<BytePair | undefined>(keys.length);
     this.firstKey ??= keys[0];
-    while (pairs.length < keys.length) {
-      const part = keys.slice(pairs.length, pairs.length + maxBatchGets);
+    for (let from = 0; from < keys.length; from += maxBatchGets) {
+      const part = keys.length <= maxBatchGets ? keys : keys.slice(from, from + maxBatchGets);
       const time = timeOfPart();
       const requiring = part.some(isReservedKey) && requireFeature(this.#deps.clusterVersion, 'collections', time);
       if (requiring) await requiring;
       try {
-        const waitMs = this.#storeWaitMs(time);
-        let answers = await this.#reads.getAll(
-          part.map((key) => this.#getRequest(key, noLocks, waitMs)),
-          time,
-        );
-        if (answers.some(({ error }) => error !== undefined))
-          answers = await Promise.all(
-            answers.map((answer, at) => this.#pastLocks(part[at] as Uint8Array, answer, time)),
-          );
-        answers.forEach((answer, at) => {
-          const { commitTs, notFound, startTs, value } = answer;
-          this.#keepFollowed(answer);
-          pairs.push(notFound ? undefined : { key: part[at] as Uint8Array, value, commitTs, startTs });
-        });
+        let answers = await this.#ask(part, time);
+        if (answers.some(hasError)) answers = await this.#allPastLocks(part, answers, time);
+        for (let at = 0; at < part.length; at += 1)
+          pairs[from + at] = this.#pairOf(part[at] as Uint8Array, answers[at] as kvrpcpb.GetResponse);
       } catch (cause) {
         throw time.explain(cause);
       }
     }
     return pairs;
+  }
+
+  #ask(keys: readonly Uint8Array[], time: CallTime): Promise<kvrpcpb.GetResponse[]> {
+    const waitMs = this.#storeWaitMs(time);
+    const requests = keys.map((key) => this.#getRequest(key, noLocks, waitMs));
+    return this.#reads.getAll(requests, time);
+  }
+
+  #pairOf(key: Uint8Array, answer: kvrpcpb.GetResponse): BytePair | undefined {
+    this.#keepFollowed(answer);
+    if (answer.notFound) return undefined;
+    const pair = { key, value: answer.value, commitTs: answer.commitTs, startTs: answer.startTs };
+    this.memory.addFound(pair);
+    return pair;
+  }
+
+  #allPastLocks(keys: readonly Uint8Array[], answers: readonly kvrpcpb.GetResponse[], time: CallTime) {
+    return Promise.all(answers.map((answer, at) => this.#pastLocks(keys[at] as Uint8Array, answer, time)));
   }
 
   /** Reads a key again until no lock is in its way. */
@@ -208,42 +174,26 @@ export class SnapshotReader {
     });
   }
 
-  /**
-   * Pairs of a range in order, in arrays as the regions answer. `firstPairs` is what the first request asks for. A long scan asks for
-   * its next page while the caller works on one.
-   */
+  /** The pages of a range. `firstPairs` is what the first request asks for. */
+  pages(range: ByteRange, timeOfPage: () => CallTime, firstPairs: number): Pages {
+    const first = firstPageOf(range, firstPairs, this.#deps);
+    const kept = this.#firstPage && asksFor(this.#firstPage.page, range, first.limit) ? this.#firstPage : undefined;
+    if (kept !== undefined) this.#firstPage = undefined;
+    this.memory.hasFoundOthers = true;
+    const source: PageSource = {
+      timeOfPage,
+      ask: (page, time, isRepeated) => this.#askForPage(page, time, isRepeated),
+      settle: (errors, time, passed) => this.settle(errors, time, passed),
+      onPage: (response) => this.#keepFollowed(response),
+    };
+    return new RangeScan(first, kept?.answer, source, this.#deps);
+  }
+
+  /** As `pages`, without the empty one. */
   async *scan(range: ByteRange, timeOfPage: () => CallTime, firstPairs: number): AsyncGenerator<readonly BytePair[]> {
-    const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
-    const requiring = isOfCollections && requireFeature(this.#deps.clusterVersion, 'collections', timeOfPage());
-    if (requiring) await requiring;
-    let { end, limit, passed, start } = firstPageOf(range, firstPairs, this.#deps);
-    const { scanAheadAfterPairs = defaultScanAheadAfterPairs, scanPagePairs } = this.#deps.config;
-    let taken = 0;
-    let ahead: Promise<ScanAnswer | undefined> | undefined;
-    if (this.#firstPage !== undefined && asksFor(this.#firstPage.page, range, limit)) {
-      ahead = Promise.resolve(this.#firstPage.answer);
-      this.#firstPage = undefined;
-    }
-    while (compareKeys(start, end) < 0) {
-      const time = timeOfPage();
-      const page = this.#scanRegion({ range, start, end, limit, passed }, time, ahead);
-      const { pairs, region, last } = await page.catch((cause: unknown) => Promise.reject(time.explain(cause)));
-      const bound = range.isReverse ? region.startKey : region.endKey;
-      if (last === undefined && bound.length === 0) start = end;
-      else if (range.isReverse) end = last === undefined ? bound : clusterKeyOf(last);
-      else start = last === undefined ? bound : clusterKeyOf(successorOf(last));
-      limit = Math.min(limit * 2, scanPagePairs);
-      ahead = undefined;
-      if (pairs.length === 0) continue;
-      if (taken >= scanAheadAfterPairs && compareKeys(start, end) < 0) {
-        // A failure is left to the request that is sent when the caller wants the page.
-        ahead = this.#askForPage({ range, start, end, limit, passed }, time).catch(() => undefined);
-        // The caller's loop will not let the event loop turn, and the request needs two turns to reach a socket or LevelDB.
-        await nextTurn(this.#deps.runtime.timers);
-        await nextTurn(this.#deps.runtime.timers);
-      }
-      yield pairs;
-      taken += pairs.length;
+    for (const pages = this.pages(range, timeOfPage, firstPairs); !pages.isDone; ) {
+      const pairs = await pages.next();
+      if (pairs.length > 0) yield pairs;
     }
   }
 
@@ -268,9 +218,10 @@ export class SnapshotReader {
     );
   }
 
-  /** The result of a get that need not be sent, because the key has come with the rows of an index. */
+  /** @deprecated Use `memory.takeAhead`. Kept for programs written against 0.6. */
   takeFollowed(key: Uint8Array): BytePair | undefined {
-    return this.#followed?.take(key);
+    const pair = this.memory.takeAhead(key);
+    return pair instanceof Promise ? undefined : pair;
   }
 
   /** The first `limit` pairs of a range, if they have come with the timestamp and are all that a `scan` for so many would give. */
@@ -300,9 +251,7 @@ export class SnapshotReader {
   }
 
   #keepFollowed({ followed }: Pick<kvrpcpb.ScanResponse, 'followed'>): void {
-    if (followed === undefined) return;
-    this.#followed ??= new FollowedPairs();
-    this.#followed.add(followed.pairs);
+    if (followed !== undefined) for (const pair of followed.pairs) this.memory.addAhead(pair.key, pair);
   }
 
   /** Asks at once for the catalog and the entries that other regions hold, which the caller would ask for one after the other. */
@@ -312,15 +261,13 @@ export class SnapshotReader {
     time: CallTime,
   ): void {
     if (withCatalog !== true || withEntries !== true || end === undefined) return;
-    if ((this.#followed?.size ?? 0) > pairs.length) return;
-    this.#coming = new Map();
+    if (this.memory.aheadCount > pairs.length) return;
     for (const key of targetsOfRows({ start, end }, pairs, true)) {
-      const name = keyText(key);
-      if (this.#followed?.has(name) === true || this.#coming.has(name)) continue;
-      const reading = this.#fetch([key], () => time).then(([pair]) => pair);
+      if (this.memory.isAhead(key)) continue;
+      const reading = this.getPair(key, time);
       // A failure is for the get that takes this one's place.
       reading.catch(() => {});
-      this.#coming.set(name, reading);
+      this.memory.addAhead(key, reading);
     }
   }
 
@@ -343,42 +290,6 @@ export class SnapshotReader {
     inBackground(() => resolver.resolve(locks, fate, new CallTime(this.#deps)));
   }
 
-  /** `last` is the last key that the store has passed, unless it has reached the end of the range or of its region. */
-  async #scanRegion(
-    page: ScanPage,
-    time: CallTime,
-    ahead: Promise<ScanAnswer | undefined> | undefined,
-  ): Promise<{
-    readonly pairs: readonly BytePair[];
-    readonly region: metapb.Region;
-    readonly last: Uint8Array | undefined;
-  }> {
-    const { limit, passed } = page;
-    const { maxLockWaitMs } = page.range;
-    const lockTime =
-      maxLockWaitMs === undefined ? time : time.waitingFor(Math.min(maxLockWaitMs, time.remainingMs / 2));
-    const isSettled = (errors: readonly kvrpcpb.KeyError[]): Promise<boolean> =>
-      this.settle(errors, lockTime, passed).then(
-        () => true,
-        (error: unknown) => {
-          const isLocked = isBadLock(error) || (error instanceof TransactionError && error.code === 'lockTimeout');
-          if (maxLockWaitMs === undefined || !isLocked) throw error;
-          return false;
-        },
-      );
-    let answer = (ahead && (await ahead)) ?? (await this.#askForPage(page, time));
-    for (; ; answer = await this.#askForPage(page, time, true)) {
-      const { region, response } = answer;
-      const errors = response.pairs.filter(({ error }) => error !== undefined).flatMap(({ error }) => error ?? []);
-      if (errors.length === 0 || !(await isSettled(errors))) {
-        const { isCut, pairs, resumeKey } = response;
-        this.#keepFollowed(response);
-        if (resumeKey.length > 0) return { pairs, region, last: resumeKey };
-        return { pairs, region, last: pairs.length < limit && !isCut ? undefined : pairs.at(-1)?.key };
-      }
-    }
-  }
-
   /**
    * How long a store may let a read wait for a commit under way. Most of the call's time is left for the questions about a lock that stays.
    * A read that has asked those does not wait in the store again.
@@ -388,11 +299,7 @@ export class SnapshotReader {
   }
 
   /** Asks the region in which the page begins. */
-  async #askForPage(
-    { end, limit, passed, range, start }: ScanPage,
-    time: CallTime,
-    isRepeated = false,
-  ): Promise<ScanAnswer> {
+  #askForPage({ end, limit, passed, range, start }: ScanPage, time: CallTime, isRepeated = false): Promise<ScanAnswer> {
     const { isReverse: reverse } = range;
     const request = kvrpcpb.ScanRequest.create({
       // Bounds of regions are keys of the cluster, and need not stand for a user's key. The store reads no further than its region.
@@ -410,10 +317,15 @@ export class SnapshotReader {
       pastLeadMs: this.#pastLeadMs,
       waitMs: isRepeated ? undefined : this.#storeWaitMs(time, range.maxLockWaitMs),
     });
-    for (let routed = reverse ? keyBefore(end) : start; ; ) {
+    return reverse ? this.#askLastRegion(end, request, time) : this.#reads.scan(start, request, time);
+  }
+
+  /** Asks the region that reaches `end`. The key by which that region is looked up may lie in an earlier one. */
+  async #askLastRegion(end: Uint8Array, request: kvrpcpb.ScanRequest, time: CallTime): Promise<ScanAnswer> {
+    for (let routed = keyBefore(end); ; ) {
       const answer = await this.#reads.scan(routed, request, time);
       routed = answer.region.endKey;
-      if (!reverse || routed.length === 0 || compareKeys(routed, end) >= 0) return answer;
+      if (routed.length === 0 || compareKeys(routed, end) >= 0) return answer;
     }
   }
 }
@@ -435,6 +347,10 @@ function asksFor(page: ScanPage, range: ByteRange, limit: number): boolean {
     end === undefined || range.end === undefined ? end === range.end : compareKeys(end, range.end) === 0;
   const isAlike = isReverse === range.isReverse && keysOnly === range.keysOnly;
   return isAlike && page.limit === limit && hasSameEnd && compareKeys(start, range.start) === 0;
+}
+
+function hasError({ error }: kvrpcpb.GetResponse): boolean {
+  return error !== undefined;
 }
 
 const noLocks: readonly bigint[] = [];

@@ -43,7 +43,10 @@ export class TimestampSource {
 
   /** The first of `count` timestamps in a row, in a request of their own. */
   async range(count: number): Promise<bigint> {
-    const answer = await this.#scheduler.allocateTimestamps(count);
+    return this.#firstOf(await this.#scheduler.allocateTimestamps(count), count);
+  }
+
+  #firstOf(answer: Awaited<ReturnType<TimestampCalls['allocateTimestamps']>>, count: number): bigint {
     const first = timestampIn(answer, count);
     if (first > this.#latest) {
       this.#latest = first;
@@ -72,25 +75,25 @@ export class TimestampSource {
 
   async #ask(): Promise<void> {
     const waiting = this.#waiting;
+    const count = waiting.length;
     this.#waiting = [];
-    // The other request may have taken them along.
-    if (waiting.length > 0) await this.#answer(waiting);
+    try {
+      // The other request may have taken them along.
+      if (count > 0) this.#answer(waiting, this.#firstOf(await this.#scheduler.allocateTimestamps(count), count));
+    } catch (error) {
+      for (const { reject } of waiting) reject(error);
+    }
     this.#requests -= 1;
     if (this.#waiting.length > 0) this.#askSoon();
   }
 
-  async #answer(waiting: readonly Waiting[]): Promise<void> {
+  #answer(waiting: readonly Waiting[], first: bigint): void {
     assert(waiting !== this.#waiting, 'no caller joins a request for timestamps that was sent before its call');
-    try {
-      const first = await this.range(waiting.length);
-      this.noteGiven(first, first + BigInt(waiting.length - 1));
-      let next = first;
-      for (const { resolve } of waiting) {
-        resolve(next);
-        next += 1n;
-      }
-    } catch (error) {
-      for (const { reject } of waiting) reject(error);
+    this.noteGiven(first, first + BigInt(waiting.length - 1));
+    let next = first;
+    for (const { resolve } of waiting) {
+      resolve(next);
+      next += 1n;
     }
   }
 

@@ -9,22 +9,25 @@ import { isKeyInRegion } from '@flotilla/region';
 import { afterContinuations } from '@flotilla/runtime';
 import { isUnimplemented } from '@flotilla/scheduler-client';
 import { clusterKeyOf, leaderTimestamp, maxBatchGets, maxBatchScans } from '@flotilla/txn-format';
+import { holdsKey } from '@flotilla/txn-format/internal';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
-import type { Routable } from './region-requests.ts';
+import type { RegionRequests, Routable } from './region-requests.ts';
 import { toTransactionError } from './transaction-error.ts';
 
 /** A read that waits for its answer. Its request has no context. */
-interface Pending<Type, Request, Response> extends Routable {
+interface Pending<Type, Request, Response> {
   readonly type: Type;
   readonly request: Request;
   readonly time: CallTime;
-  readonly resolve: (answer: RegionAnswer<Response>) => void;
+  /** The read's position in its caller's list. */
+  readonly at: number;
+  readonly resolve: (response: Response, region: metapb.Region, at: number) => void;
   readonly reject: (error: unknown) => void;
 }
 
 type Get = Pending<'get', kvrpcpb.GetRequest, kvrpcpb.GetResponse>;
-type Scan = Pending<'scan', kvrpcpb.ScanRequest, kvrpcpb.WholeScanResponse>;
+type Scan = Pending<'scan', kvrpcpb.ScanRequest, kvrpcpb.WholeScanResponse> & Routable;
 type Read = Get | Scan;
 
 /** The reads of a request in one region. */
@@ -59,13 +62,13 @@ export class TurnReads {
     return new Promise((resolveAll, reject) => {
       const responses = new Array<kvrpcpb.GetResponse>(requests.length);
       let open = requests.length;
+      const resolve: Get['resolve'] = (response, _region, at) => {
+        responses[at] = response;
+        open -= 1;
+        if (open === 0) resolveAll(responses);
+      };
       requests.forEach((request, at) => {
-        const resolve = ({ response }: RegionAnswer<kvrpcpb.GetResponse>): void => {
-          responses[at] = response;
-          open -= 1;
-          if (open === 0) resolveAll(responses);
-        };
-        this.#add({ type: 'get', clusterKey: clusterKeyOf(request.key), request, time, resolve, reject });
+        this.#add({ type: 'get', request, time, at, resolve, reject });
       });
     });
   }
@@ -76,7 +79,10 @@ export class TurnReads {
     request: kvrpcpb.ScanRequest,
     time: CallTime,
   ): Promise<RegionAnswer<kvrpcpb.WholeScanResponse>> {
-    return new Promise((resolve, reject) => this.#add({ type: 'scan', clusterKey, request, time, resolve, reject }));
+    return new Promise((resolveAnswer, reject) => {
+      const resolve: Scan['resolve'] = (response, region) => resolveAnswer({ region, response });
+      this.#add({ type: 'scan', clusterKey, request, time, at: 0, resolve, reject });
+    });
   }
 
   #add(read: Read): void {
@@ -96,16 +102,19 @@ export class TurnReads {
     }
     while (reads.length > 0) {
       const [{ time }] = reads as [Read];
-      this.#sendByStore(reads.filter((read) => endsWith(read.time, time)));
-      reads = reads.filter((read) => !endsWith(read.time, time));
+      const others = reads.filter((read) => !endsWith(read.time, time));
+      this.#sendByStore(others.length === 0 ? reads : reads.filter((read) => endsWith(read.time, time)));
+      reads = others;
     }
   }
 
   #sendByStore(reads: readonly Read[]): void {
     const byStore = new Map<number, Read[]>();
     const unplaced: Read[] = [];
+    let known: ReturnType<RegionRequests['knownLeaderOf']>;
     for (const read of reads) {
-      const storeId = this.#deps.requests.knownLeaderOf(read.clusterKey)?.leader.storeId;
+      if (known === undefined || !liesIn(read, known.region)) known = this.#deps.requests.knownLeaderOf(routeOf(read));
+      const storeId = known?.leader.storeId;
       if (storeId === undefined) unplaced.push(read);
       else if (byStore.get(storeId)?.push(read) === undefined) byStore.set(storeId, [read]);
     }
@@ -118,7 +127,8 @@ export class TurnReads {
     const [{ time }] = reads as [Read];
     let batches: readonly (readonly Read[])[];
     try {
-      batches = await this.#deps.requests.batchByRegion(reads, () => 0, time);
+      const routed = reads.map((read) => ({ ...read, clusterKey: routeOf(read) }));
+      batches = await this.#deps.requests.batchByRegion(routed, () => 0, time);
     } catch {
       // Each read meets the failure by itself, unless its region is known.
       batches = reads.map((read) => [read]);
@@ -128,18 +138,17 @@ export class TurnReads {
 
   /** Sends reads in as few requests as a store's limits allow. */
   #sendAll(reads: readonly Read[]): void {
-    let batch: Read[] = [];
+    let from = 0;
     let scans = 0;
-    for (const read of reads) {
-      if (read.type === 'scan' ? scans === maxBatchScans : batch.length - scans === maxBatchGets) {
-        void this.#send(batch);
-        batch = [];
+    reads.forEach(({ type }, at) => {
+      if (type === 'scan' ? scans === maxBatchScans : at - from - scans === maxBatchGets) {
+        void this.#send(reads.slice(from, at));
+        from = at;
         scans = 0;
       }
-      batch.push(read);
-      if (read.type === 'scan') scans += 1;
-    }
-    void this.#send(batch);
+      if (type === 'scan') scans += 1;
+    });
+    void this.#send(from === 0 ? reads : reads.slice(from));
   }
 
   /** Sends reads to the leader of the first one's region. Which others go along is looked at again for each attempt. */
@@ -161,7 +170,7 @@ export class TurnReads {
     const weight = weightOf(reads.reduce((keys, read) => keys + (read.type === 'get' ? 1 : read.request.limit / 8), 0));
     try {
       const { options } = first.time;
-      const asked = requests.byClusterKey(first.type, first.clusterKey, kvBatchRead, build, options, undefined, weight);
+      const asked = requests.byClusterKey(first.type, routeOf(first), kvBatchRead, build, options, undefined, weight);
       const { regions } = (await asked).response;
       for (const [at, { gets, region, scans }] of parts.entries()) {
         rest.push(...answer(gets, regions[at]?.gets, region), ...answer(scans, regions[at]?.scans, region));
@@ -184,8 +193,8 @@ export class TurnReads {
     const parts: Part[] = [{ context, region, gets: [], scans: [] }];
     const rest: Read[] = [];
     for (const read of reads) {
-      let part = parts.find((one) => isKeyInRegion(read.clusterKey, one.region));
-      const known = part === undefined ? this.#deps.requests.knownLeaderOf(read.clusterKey) : undefined;
+      let part = partWith(read, parts);
+      const known = part === undefined ? this.#deps.requests.knownLeaderOf(routeOf(read)) : undefined;
       if (known !== undefined && known.leader.storeId === context.peer?.storeId) {
         const { id: regionId, regionEpoch } = known.region;
         part = {
@@ -205,18 +214,35 @@ export class TurnReads {
 
   #sendAlone(read: Read): void {
     const { requests } = this.#deps;
-    const { clusterKey, time } = read;
+    const { time } = read;
+    const clusterKey = routeOf(read);
     if (read.type === 'get') {
       const build = (context: kvrpcpb.Context) => ({ ...read.request, context });
-      requests.byClusterKey('get', clusterKey, kvGet, build, time.options).then(read.resolve, read.reject);
+      requests
+        .byClusterKey('get', clusterKey, kvGet, build, time.options)
+        .then(({ region, response }) => read.resolve(response, region, read.at), read.reject);
       return;
     }
     const build = (context: kvrpcpb.Context) => ({ ...read.request, context });
     const weight = weightOfRange(read.request.limit);
     requests
       .byClusterKey('scan', clusterKey, kvScan, build, time.options, undefined, weight)
-      .then(read.resolve, read.reject);
+      .then(({ region, response }) => read.resolve(response, region, read.at), read.reject);
   }
+}
+
+/** The key of the cluster by which a read finds its region. Most gets go along with another, and never need that key. */
+function routeOf(read: Read): Uint8Array {
+  return read.type === 'get' ? clusterKeyOf(read.request.key) : read.clusterKey;
+}
+
+function liesIn(read: Read, region: metapb.Region): boolean {
+  return read.type === 'get' ? holdsKey(region, read.request.key) : isKeyInRegion(read.clusterKey, region);
+}
+
+function partWith(read: Read, parts: readonly Part[]): Part | undefined {
+  for (const part of parts) if (liesIn(read, part.region)) return part;
+  return undefined;
 }
 
 /** Gives reads their answers, and returns the reads that have none. */
@@ -225,7 +251,9 @@ function answer<One extends Read>(
   responses: readonly (kvrpcpb.GetResponse | kvrpcpb.ScanResponse)[] | undefined = [],
   region: metapb.Region,
 ): readonly One[] {
-  for (const [at, response] of responses.entries()) reads[at]?.resolve({ region, response } as never);
+  reads.forEach(({ at, resolve }, place) => {
+    if (place < responses.length) resolve(responses[place] as never, region, at);
+  });
   return reads.slice(responses.length);
 }
 

@@ -1,6 +1,6 @@
 import { keyText } from '@flotilla/region';
 import type { TransactionConfig } from './config.ts';
-import type { ByteRange } from './snapshot-reader.ts';
+import type { ByteRange } from './range-scan.ts';
 import { SortedNames } from './sorted-names.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -34,7 +34,7 @@ export class WriteBuffer {
 
   /** The last write of a key. */
   get(key: Uint8Array): BufferedWrite | undefined {
-    return this.#writes.get(keyText(key));
+    return this.#writes.size === 0 ? undefined : this.#writes.get(keyText(key));
   }
 
   /** The writes by the `keyText` of their keys. */

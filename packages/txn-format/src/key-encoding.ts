@@ -5,7 +5,7 @@
 //
 // E cuts a key into groups of eight bytes, pads the last one with zeros, and ends each with 255 less the padding. So byte order
 // stays, no key is the beginning of another, and the versions of a key lie together, newest first.
-import { successorOf, transactionalKeyLength, transactionalKeyPrefix } from '@flotilla/region';
+import { type KeyRange, successorOf, transactionalKeyLength, transactionalKeyPrefix } from '@flotilla/region';
 import { maxTimestamp, readTimestamp, writeTimestamp } from './timestamp.ts';
 
 const prefixByte = transactionalKeyPrefix.charCodeAt(0);
@@ -48,6 +48,11 @@ export function compareAsClusterKey(key: Uint8Array, other: Uint8Array): number 
     if (byte !== other[at]) return byte < (other[at] as number) ? -1 : 1;
   }
   return Math.sign(length - other.length);
+}
+
+/** Whether a user's key lies in a range of the cluster, such as a region. */
+export function holdsKey({ endKey, startKey }: KeyRange, key: Uint8Array): boolean {
+  return compareAsClusterKey(key, startKey) >= 0 && (endKey.length === 0 || compareAsClusterKey(key, endKey) < 0);
 }
 
 /** The key of the cluster under which a version of `clusterKey` lies. */

@@ -18,6 +18,8 @@ const bigintLimit = 256n ** 255n;
 const needsEncoding = /[^ -~]/;
 const halfSurrogate = /(\p{Surrogate})/u;
 const double = new DataView(new ArrayBuffer(8));
+const numberBytes = 9;
+const oneNumber = Buffer.alloc(numberBytes);
 
 /** Whether a tuple can hold a bigint, which may have up to 255 bytes. */
 export function fitsTuple(part: bigint): boolean {
@@ -32,7 +34,8 @@ export function tuplePartText(part: TuplePart): string {
     case 'boolean':
       return tagged(part ? tag.true : tag.false, '');
     case 'number':
-      return numberText(part);
+      writeNumber(oneNumber, 0, part);
+      return keyText(oneNumber);
     case 'bigint': {
       const hex = (part < 0n ? -part : part).toString(16);
       const magnitude = Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
@@ -44,11 +47,45 @@ export function tuplePartText(part: TuplePart): string {
   }
 }
 
+/** The bytes of a tuple in one piece with a prefix. No part is NaN, and each bigint fits. */
+export function tupleBehind(prefix: Uint8Array, parts: readonly TuplePart[]): Uint8Array {
+  const pieces = parts.every(isNumber) ? parts : parts.map(pieceOf);
+  let end = prefix.length;
+  for (const piece of pieces) end += typeof piece === 'number' ? numberBytes : piece.length;
+  const key = Buffer.allocUnsafe(end);
+  key.set(prefix);
+  end = prefix.length;
+  for (const piece of pieces) {
+    if (typeof piece === 'number') end = writeNumber(key, end, piece);
+    else for (let at = 0; at < piece.length; at += 1) key[end++] = piece.charCodeAt(at);
+  }
+  return key;
+}
+
+function isNumber(part: TuplePart): part is number {
+  return typeof part === 'number';
+}
+
+/** A number has a fixed length, and is written without a text in between. */
+function pieceOf(part: TuplePart): number | string {
+  return typeof part === 'number' ? part : tuplePartText(part);
+}
+
 /** The parts of a tuple; `undefined` for other bytes. */
 export function tuplePartsOf(key: Uint8Array): TuplePart[] | undefined {
+  return tuplePartsFrom(key, 0);
+}
+
+/** As `tuplePartsOf`, for the bytes from a position on. */
+export function tuplePartsFrom(key: Uint8Array, from: number): TuplePart[] | undefined {
   const bytes = Buffer.isBuffer(key) ? key : Buffer.from(key);
   const parts: TuplePart[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = from; at < bytes.length; ) {
+    if (bytes[at] === tag.number && at + numberBytes <= bytes.length) {
+      parts.push(readNumber(bytes, at + 1));
+      at += numberBytes;
+      continue;
+    }
     const found = decodePart(bytes, at + 1, bytes[at] as number);
     if (found === undefined || found.end > bytes.length) return undefined;
     parts.push(found.part);
@@ -64,21 +101,24 @@ export function flipped(bytes: Uint8Array): Buffer {
   return copy;
 }
 
-function numberText(part: number): string {
+/** Returns the position behind the number. */
+function writeNumber(bytes: Uint8Array, from: number, part: number): number {
   double.setFloat64(0, part === 0 ? 0 : part);
-  const high = double.getInt32(0) ^ (part < 0 ? -1 : 1 << 31);
-  const low = double.getInt32(4) ^ (part < 0 ? -1 : 0);
-  return String.fromCharCode(
-    tag.number,
-    high >>> 24,
-    (high >>> 16) & 0xff,
-    (high >>> 8) & 0xff,
-    high & 0xff,
-    low >>> 24,
-    (low >>> 16) & 0xff,
-    (low >>> 8) & 0xff,
-    low & 0xff,
-  );
+  bytes[from] = tag.number;
+  for (let at = 0; at < 8; at += 1) bytes[from + 1 + at] = double.getUint8(at) ^ flippedBits(part < 0, at);
+  return from + numberBytes;
+}
+
+/** Reads the eight bytes behind a number's tag. */
+function readNumber(bytes: Uint8Array, from: number): number {
+  const isBelowZero = (bytes[from] as number) < 0x80;
+  for (let at = 0; at < 8; at += 1) double.setUint8(at, (bytes[from + at] as number) ^ flippedBits(isBelowZero, at));
+  return double.getFloat64(0);
+}
+
+function flippedBits(isBelowZero: boolean, position: number): number {
+  if (isBelowZero) return 0xff;
+  return position === 0 ? 0x80 : 0;
 }
 
 function tagged(type: number, content: string): string {
@@ -109,12 +149,7 @@ export function decodePart(bytes: Buffer, from: number, type: number): { part: T
     const content = Buffer.from(bytes.toString('latin1', from, end).replaceAll('\0\xff', '\0'), 'latin1');
     return { part: type === tag.string ? content.toString() : content, end: end + 1 };
   }
-  if (type === tag.number && from + 8 <= bytes.length) {
-    const isBelowZero = (bytes[from] as number) < 0x80;
-    double.setInt32(0, bytes.readInt32BE(from) ^ (isBelowZero ? -1 : 1 << 31));
-    double.setInt32(4, bytes.readInt32BE(from + 4) ^ (isBelowZero ? -1 : 0));
-    return { part: double.getFloat64(0), end: from + 8 };
-  }
+  if (type === tag.number && from + 8 <= bytes.length) return { part: readNumber(bytes, from), end: from + 8 };
   if (type !== tag.negative && type !== tag.bigint) return undefined;
   const isNegative = type === tag.negative;
   const end = from + 1 + ((bytes[from] ?? 0) ^ (isNegative ? 0xff : 0));

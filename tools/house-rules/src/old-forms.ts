@@ -8,7 +8,7 @@ const suppliedForms: Readonly<Record<string, readonly string[]>> = {
   'packages/queue/src/queue-survey.ts': ['QueueCalls'],
   'packages/transaction/src/key-search.ts': ['WholeTransactionClient'],
   'packages/transaction/src/transaction-runner.ts': ['Queue'],
-  'packages/txn-client/src/transaction.ts': ['Reservation'],
+  'packages/txn-client/src/transaction-run.ts': ['Reservation'],
 };
 
 /** Old forms: the product takes nothing from a `released.ts`, neither directly nor through a package's index. */

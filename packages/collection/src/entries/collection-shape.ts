@@ -2,14 +2,16 @@ import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla
 import { copyToBuffer } from '@flotilla/runtime';
 import type { BytePair, ByteRange } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
-import { contentOf, expiryOf, maxCollectionNameLength, numberIn } from '@flotilla/txn-format';
+import { expiryOf, maxCollectionNameLength, numberIn } from '@flotilla/txn-format';
+import { contentStartOf } from '@flotilla/txn-format/internal';
 import { checkOptions, invalid, shown, shownOwnKey } from '../call-options.ts';
-import { decodeTuple, encodeTuple } from '../values/tuple-key.ts';
+import { decodeTupleFrom, encodeTupleBehind } from '../values/tuple-key.ts';
 import {
   bytesOfText,
   type ContentCodec,
   checkedBytes,
   contentCodecOf,
+  copyFrom,
   textOf,
   type ValueKind,
 } from '../values/value-codec.ts';
@@ -52,9 +54,9 @@ export const boundOptions = {
 } as const;
 
 const keyCodecs = {
-  text: { encode: bytesOfText, decode: (key: Uint8Array) => textOf(key, 'key') },
-  bytes: { encode: checkedBytes, decode: (key: Uint8Array) => Buffer.from(key) },
-  tuple: { encode: encodeTuple, decode: decodeTuple },
+  text: { encode: behindPrefix(bytesOfText), decode: (key: Uint8Array, from: number) => textOf(key, 'key', from) },
+  bytes: { encode: behindPrefix(checkedBytes), decode: copyFrom },
+  tuple: { encode: encodeTupleBehind, decode: decodeTupleFrom },
 } as const;
 
 type Content = string | Uint8Array;
@@ -121,11 +123,9 @@ export class CollectionShape<Value, Key> {
   }
 
   storedKey(key: Bound<Key>, field = 'key'): Uint8Array {
-    const bytes = this.#keys.encode(field, key);
-    if (bytes.length > maxKeyBytes) throw invalid(`${field}: ${bytes.length} bytes, the limit is ${maxKeyBytes}`);
-    const stored = Buffer.allocUnsafe(this.#prefix.length + bytes.length);
-    stored.set(this.#prefix);
-    stored.set(bytes, this.#prefix.length);
+    const stored = this.#keys.encode(this.#prefix, field, key);
+    const bytes = stored.length - this.#prefix.length;
+    if (bytes > maxKeyBytes) throw invalid(`${field}: ${bytes} bytes, the limit is ${maxKeyBytes}`);
     return stored;
   }
 
@@ -192,14 +192,14 @@ export class CollectionShape<Value, Key> {
     try {
       // A view of a short array that is no Buffer makes V8 move the array out of its heap, which costs more than this copy.
       const whole = Buffer.isBuffer(stored) ? stored : copyToBuffer(stored);
-      return this.#keys.decode(whole.subarray(this.#prefix.length)) as Key;
+      return this.#keys.decode(whole, this.#prefix.length) as Key;
     } catch (error) {
       throw this.#unreadable(stored, error);
     }
   }
 
   decode(storedKey: Uint8Array, stored: Uint8Array): Value {
-    return this.decodeContent(storedKey, contentOf(stored));
+    return this.decodeContent(storedKey, stored, contentStartOf(stored));
   }
 
   /** The value of a pair, which may have been decoded already. */
@@ -210,15 +210,15 @@ export class CollectionShape<Value, Key> {
   /** A stored value, if the collection reads it as its indexes do, so that one decoding serves both. Otherwise `undefined`. */
   decodeAsIndexed(stored: Uint8Array): unknown {
     try {
-      return this.#values.isAsIndexed && this.#values.decode(contentOf(stored));
+      return this.#values.isAsIndexed && this.#values.decode(stored, contentStartOf(stored));
     } catch {
       return undefined;
     }
   }
 
-  decodeContent(storedKey: Uint8Array, content: Uint8Array): Value {
+  decodeContent(storedKey: Uint8Array, content: Uint8Array, from = 0): Value {
     try {
-      return this.#values.decode(content) as Value;
+      return this.#values.decode(content, from) as Value;
     } catch (error) {
       throw this.#unreadable(storedKey, error);
     }
@@ -236,7 +236,7 @@ export class CollectionShape<Value, Key> {
     const bytes = Buffer.from(storedKey.subarray(this.#prefix.length));
     const named = (key: string): string => `key ${key} of collection ${shown(this.name)}`;
     try {
-      return named(shownOwnKey(this.#keys.decode(bytes)));
+      return named(shownOwnKey(this.#keys.decode(bytes, 0)));
     } catch {
       return named(shown(bytes));
     }
@@ -263,6 +263,16 @@ export class CollectionShape<Value, Key> {
     if (bytes > maxValueBytes) throw invalid(`value: ${bytes} bytes, the limit is ${maxValueBytes}`);
     return content;
   }
+}
+
+function behindPrefix(encode: (field: string, key: unknown) => Uint8Array): typeof encodeTupleBehind {
+  return (prefix, field, key) => {
+    const bytes = encode(field, key);
+    const stored = Buffer.allocUnsafe(prefix.length + bytes.length);
+    stored.set(prefix);
+    stored.set(bytes, prefix.length);
+    return stored;
+  };
 }
 
 function spanOfBeginning(start: Uint8Array): Span {

@@ -48,7 +48,7 @@ export async function backfillStep(
       return { before: value === undefined ? [] : [{ ...row, value }], after: [row] };
     });
     const source = { read: (keys: readonly Uint8Array[]) => tx.readPairs(keys), presumptions: tx.presumedRows };
-    return { type: 'rows', writes: await rowWrites(rows, changes, source), next, arrayFields };
+    return { type: 'rows', writes: await rowWrites([{ rows, changes }], source), next, arrayFields };
   } catch (error) {
     return { type: 'failure', failure: failureOf(rows.index, error) };
   }

@@ -1,6 +1,6 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { endsAfter, indexCatalogKey, indexRowsPrefix, keyText, prefixEnd, splitEntryKey } from '@flotilla/region';
-import { runBounded } from '@flotilla/runtime';
+import { endsAfter, indexCatalogKey, indexRowsPrefix, keyText, prefixEnd } from '@flotilla/region';
+import { collectionOfEntry } from '@flotilla/region/internal';
 import type {
   BufferedWrite,
   CallTime,
@@ -22,7 +22,7 @@ import {
 } from '@flotilla/txn-format';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { freshReader } from '../entries/timed-call.ts';
-import { type ReadPairs, rowWrites } from './row-writes.ts';
+import { type IndexChanges, type ReadPairs, rowWrites } from './row-writes.ts';
 import type { KnownIndex } from './unique-lookup.ts';
 
 /** The indexes of a collection as a client has last read them. */
@@ -35,6 +35,9 @@ interface Kept {
   /** How many more writes have to find their entries new before the client presumes that again. */
   newPutsNeeded: number;
 }
+
+/** For each index, the rows of an entry; `undefined` for an absent entry. */
+type EntryRows = RowChange['before'][] | undefined;
 
 const newPutsAfterOverwrite = 3;
 /** A leader is not asked for the rows of a value whose bytes, once for each index, are more than this. It might refuse the work. */
@@ -103,7 +106,7 @@ export class IndexKeeper implements IndexUpkeep {
     if (this.#kept.size === 0) return undefined;
     const byCollection = new Map<string, BufferedWrite[]>();
     for (const write of writes.byKey.values()) {
-      const name = splitEntryKey(write.key)?.name ?? '';
+      const name = collectionOfEntry(write.key) ?? '';
       if (this.#kept.has(name) && byCollection.get(name)?.push(write) === undefined) byCollection.set(name, [write]);
     }
     if (byCollection.size === 0) return undefined;
@@ -112,8 +115,12 @@ export class IndexKeeper implements IndexUpkeep {
     return Promise.all(planning).then((plans) => {
       const schemaVersions = new Map<string, bigint>();
       for (const { entries, schemaVersion, rows } of plans) {
-        for (const { key, value } of [...entries, ...rows]) writes.set(key, value);
-        for (const { key } of entries) schemaVersions.set(keyText(key), schemaVersion);
+        for (const entry of entries) {
+          const name = keyText(entry.key);
+          if (writes.byKey.get(name) !== entry) writes.set(entry.key, entry.value);
+          schemaVersions.set(name, schemaVersion);
+        }
+        for (const { key, value } of rows) writes.set(key, value);
       }
       return schemaVersions;
     });
@@ -127,7 +134,7 @@ export class IndexKeeper implements IndexUpkeep {
   }
 
   #keptFor(key: Uint8Array): Kept | undefined {
-    return this.#kept.size === 0 ? undefined : this.#kept.get(splitEntryKey(key)?.name ?? '');
+    return this.#kept.size === 0 ? undefined : this.#kept.get(collectionOfEntry(key) ?? '');
   }
 
   async #read(collection: string, time: CallTime): Promise<void> {
@@ -140,7 +147,20 @@ export class IndexKeeper implements IndexUpkeep {
     while (true) {
       const { schemaVersion = 0n, indexes = [] } = this.#kept.get(collection) ?? {};
       try {
-        return { schemaVersion, ...(await this.#withRows(indexes, own, basis, time)) };
+        const { former, unknown } = this.#knownRows(indexes, own, basis);
+        let entries = own;
+        if (unknown.length > 0 || own.some(hasTimeToLive)) {
+          const take = (at: number, pair: BytePair | undefined): void => {
+            former[at] = rowsIn(indexes, pair);
+          };
+          [entries] = await Promise.all([
+            this.#withExpiries(own, time),
+            this.#readFormer(own, unknown, take, basis, time),
+          ]);
+        }
+        const source = { read: readerOver(entries, basis, time), presumptions: basis.presumptions };
+        const rows = rowWrites(changesOf(indexes, entries, former), source);
+        return { schemaVersion, entries, rows: rows instanceof Promise ? await rows : rows };
       } catch (error) {
         if (!(error instanceof TransactionError && ['duplicate', 'invalidArgument'].includes(error.code))) throw error;
         // No store has seen this write, and so none has told that the index in its way is gone.
@@ -150,82 +170,94 @@ export class IndexKeeper implements IndexUpkeep {
     }
   }
 
-  async #withRows(indexes: readonly IndexRows[], own: readonly BufferedWrite[], basis: CommitBasis, time: CallTime) {
-    const [entries, formerRows] = await Promise.all([
-      this.#withExpiries(own, time),
-      this.#formerRows(indexes, own, basis, time),
-    ]);
-    const changes = indexes.map((): RowChange[] => []);
-    for (const [at, { key, value }] of entries.entries()) {
-      const entry = value && indexedEntry({ key, value });
-      for (const [place, rows] of indexes.entries()) {
-        changes[place]?.push({ before: formerRows[at]?.[place] ?? [], after: rows.rowsOf(entry) });
-      }
-    }
-    const { presumptions, reader } = basis;
-    const source = { read: readerOver(entries, reader, time), presumptions };
-    const rows = await Promise.all(indexes.map((index, place) => rowWrites(index, changes[place] ?? [], source)));
-    return { entries, rows: rows.flat() };
-  }
-
-  /** For each write and index, the rows of the entry that the write replaces. There are none for an absent entry. */
-  async #formerRows(
+  /** The rows of the entries that the writes replace, as far as those were found or can be presumed, and the positions of the other writes. */
+  #knownRows(
     indexes: readonly IndexRows[],
     own: readonly BufferedWrite[],
-    { foundEntry, mayHaveFound, presumptions, reader }: CommitBasis,
-    time: CallTime,
-  ): Promise<(RowChange['before'][] | undefined)[]> {
-    const [{ key: firstKey }] = own as readonly [BufferedWrite];
-    const rowsOf = (pair: BytePair | undefined) => {
-      const entry = pair && indexedEntry(pair);
-      return entry && indexes.map((rows) => rows.rowsOf(entry));
-    };
+    { foundEntry, mayHaveFound, presumptions }: CommitBasis,
+  ) {
     const unknown: number[] = [];
     let expectsNew: boolean | undefined;
-    const formerRows = own.map(({ key, value }, at) => {
+    const former = own.map(({ key, value }, at): EntryRows => {
       const presumed = presumptions?.get(key);
-      if (presumed !== undefined) return rowsOf(presumed.pair);
+      if (presumed !== undefined) return rowsIn(indexes, presumed.pair);
       const found = foundEntry?.(key);
-      if (found !== undefined) return rowsOf(found);
-      expectsNew ??= this.expectsNewEntry(firstKey);
+      if (found !== undefined) return rowsIn(indexes, found);
+      expectsNew ??= this.expectsNewEntry(key);
       const seemsNew = value !== undefined && expectsNew && mayHaveFound?.(key) !== true;
       if (presumptions !== undefined && seemsNew) presumptions.add(key, undefined);
       else unknown.push(at);
       return undefined;
     });
-    if (unknown.length === 0) return formerRows;
-    await runBounded(unknown, maxReadsUnderWay, async (at) => {
-      formerRows[at] = rowsOf(await reader.getPair((own[at] as BufferedWrite).key, time.renewed()));
-    });
-    const puts = unknown.filter((at) => own[at]?.value !== undefined);
-    if (puts.length > 0)
-      this.noteFormer(
-        firstKey,
-        puts.every((at) => formerRows[at] === undefined),
-      );
-    return formerRows;
+    return { former, unknown };
+  }
+
+  /** Reads the entries that the writes at some positions replace. That goes in parts, because the entries may be large. */
+  async #readFormer(
+    own: readonly BufferedWrite[],
+    positions: readonly number[],
+    take: (at: number, pair: BytePair | undefined) => void,
+    basis: CommitBasis,
+    time: CallTime,
+  ): Promise<void> {
+    let arePutsNew: boolean | undefined;
+    for (let from = 0; from < positions.length; from += maxReadsUnderWay) {
+      const part = positions.slice(from, from + maxReadsUnderWay);
+      const keys = part.map((at) => (own[at] as BufferedWrite).key);
+      const pairs = await readStored(basis, keys, time);
+      part.forEach((at, place) => {
+        take(at, pairs[place]);
+        if (own[at]?.value !== undefined) arePutsNew = arePutsNew !== false && pairs[place] === undefined;
+      });
+    }
+    if (arePutsNew !== undefined) this.noteFormer((own[0] as BufferedWrite).key, arePutsNew);
   }
 
   /** Turns times to live into expiries here, by a leader's clock, because an entry's rows have to know its expiry. */
   async #withExpiries(own: readonly BufferedWrite[], time: CallTime): Promise<readonly BufferedWrite[]> {
-    const mortal = own.find(({ value }) => value !== undefined && withFixedExpiry(value, 0) !== value);
+    const mortal = own.find(hasTimeToLive);
     if (mortal === undefined) return own;
     const nowMs = await this.leaderTimeMs(mortal.key, time);
     return own.map(({ key, value }) => ({ key, value: value && withFixedExpiry(value, nowMs) }));
   }
 }
 
+function rowsIn(indexes: readonly IndexRows[], pair: BytePair | undefined): EntryRows {
+  const entry = pair && indexedEntry(pair);
+  return entry && indexes.map((rows) => rows.rowsOf(entry));
+}
+
+function changesOf(
+  indexes: readonly IndexRows[],
+  entries: readonly BufferedWrite[],
+  former: readonly EntryRows[],
+): IndexChanges[] {
+  const present = entries.map(({ key, value }) => rowsIn(indexes, value && { key, value }));
+  return indexes.map((rows, place) => ({
+    rows,
+    changes: present.map((after, at) => ({ before: former[at]?.[place] ?? [], after: after?.[place] ?? [] })),
+  }));
+}
+
+function hasTimeToLive({ value }: BufferedWrite): boolean {
+  return value !== undefined && withFixedExpiry(value, 0) !== value;
+}
+
+function readStored({ reader }: CommitBasis, keys: readonly Uint8Array[], time: CallTime): ReturnType<ReadPairs> {
+  return reader.getPairs?.(keys, () => time.renewed()) ?? Promise.all(keys.map((key) => reader.getPair(key, time)));
+}
+
 /** Reads a snapshot together with a transaction's writes of entries. */
-function readerOver(entries: readonly BufferedWrite[], reader: CommitBasis['reader'], time: CallTime): ReadPairs {
+function readerOver(entries: readonly BufferedWrite[], basis: CommitBasis, time: CallTime): ReadPairs {
   let own: Map<string, BufferedWrite> | undefined;
   return async (keys) => {
     own ??= new Map(entries.map((write) => [keyText(write.key), write]));
-    const pairs = new Array<BytePair | undefined>(keys.length);
-    await runBounded(keys, maxReadsUnderWay, async (key, at) => {
-      const write = own?.get(keyText(key));
-      pairs[at] =
-        write === undefined ? await reader.getPair(key, time.renewed()) : write.value && { key, value: write.value };
-    });
-    return pairs;
+    const writes = keys.map((key) => own?.get(keyText(key)));
+    const unwritten = keys.filter((_, at) => writes[at] === undefined);
+    const stored = await readStored(basis, unwritten, time);
+    let next = 0;
+    return writes.map((write) =>
+      write === undefined ? stored[next++] : write.value && { key: write.key, value: write.value },
+    );
   };
 }

@@ -67,6 +67,15 @@ function namesOf(ofCall: object, ofSource: object): object {
   return names;
 }
 
+/** The indexes that transactions and snapshots have last found. They lie apart from the client's, since a snapshot may be old. */
+const knownByShape = new WeakMap<object, Map<string, KnownIndex>>();
+
+function knownThrough(shape: object): Map<string, KnownIndex> {
+  const known = knownByShape.get(shape) ?? new Map<string, KnownIndex>();
+  knownByShape.set(shape, known);
+  return known;
+}
+
 /**
  * The index of that name in a snapshot.
  *
@@ -329,13 +338,14 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
 
   /** The index in a snapshot. A catalog that the client has read before is not decoded again. */
   async #readyIndex(reader: PairReader): Promise<IndexRows> {
-    const { knownIndexes } = this.#source;
+    const { knownIndexes = knownThrough(this.#shape) } = this.#source;
     const [catalog] = await reader.readPairs([indexCatalogKey(this.#shape.name)]);
-    const known = knownIndexes?.get(this.#knownAs);
-    if (known !== undefined && catalog !== undefined && known.catalogCommit === catalog.commitTs) return known.rows;
-    knownIndexes?.delete(this.#knownAs);
+    const known = knownIndexes.get(this.#knownAs);
+    if (known !== undefined && catalog?.commitTs !== undefined && known.catalogCommit === catalog.commitTs)
+      return known.rows;
+    knownIndexes.delete(this.#knownAs);
     const rows = readyIndexIn(catalog, this.#shape.name, this.#name);
-    knownIndexes?.set(this.#knownAs, { rows, catalogCommit: catalog?.commitTs });
+    knownIndexes.set(this.#knownAs, { rows, catalogCommit: catalog?.commitTs });
     return rows;
   }
 

@@ -2,7 +2,14 @@
 // write that row, so one of them meets a write conflict. That goes for two writers of one unique value, and for a writer and a build.
 import { compareKeys, keyText } from '@flotilla/region';
 import { type BufferedWrite, type BytePair, maxPresumedValueBytes, type PresumedStates } from '@flotilla/txn-client';
-import { addChangedRows, type IndexRows, indexedEntry, type Row, type RowChange } from '@flotilla/txn-format';
+import {
+  addChangedRows,
+  type ChangedRows,
+  type IndexRows,
+  indexedEntry,
+  type Row,
+  type RowChange,
+} from '@flotilla/txn-format';
 import { shown } from '../call-options.ts';
 import { DuplicateError } from './duplicate-error.ts';
 import { checkRows } from './index-row.ts';
@@ -18,24 +25,45 @@ export interface RowSource {
   readonly presumptions?: Pick<PresumedStates, 'add'> | undefined;
 }
 
+/** The changes of different entries in one index. */
+export interface IndexChanges {
+  readonly rows: IndexRows;
+  readonly changes: readonly RowChange[];
+}
+
 /**
- * The writes of rows for changes of different entries.
+ * The writes of rows for changes in some indexes. Only a unique index may have to read.
  *
  * @throws {TransactionError} with code `duplicate`, or `invalidArgument` for an entry whose rows break a limit.
  */
-export async function rowWrites(
-  rows: IndexRows,
-  changes: readonly RowChange[],
+export function rowWrites(
+  indexes: readonly IndexChanges[],
+  source: RowSource,
+): BufferedWrite[] | Promise<BufferedWrite[]> {
+  const writes: BufferedWrite[] = [];
+  const unique: (IndexChanges & ChangedRows)[] = [];
+  for (const { changes, rows } of indexes) {
+    const changed: IndexChanges & ChangedRows = { changes, rows, removed: [], added: [] };
+    for (const change of changes) {
+      const addedBefore = changed.added.length;
+      addChangedRows(changed, rows, change);
+      if (changed.added.length > addedBefore) checkRows(rows, change.after);
+    }
+    if (rows.index.unique) unique.push(changed);
+    else {
+      for (const { key } of changed.removed) writes.push({ key, value: undefined });
+      for (const row of changed.added) writes.push(row);
+    }
+  }
+  if (unique.length === 0) return writes;
+  return Promise.all(unique.map((changed) => checkedWrites(changed, source))).then((lists) => writes.concat(...lists));
+}
+
+/** The writes for a unique index. */
+async function checkedWrites(
+  { added, changes, removed, rows }: IndexChanges & ChangedRows,
   source: RowSource,
 ): Promise<BufferedWrite[]> {
-  const removed: Row[] = [];
-  const added: Row[] = [];
-  for (const change of changes) {
-    const addedBefore = added.length;
-    addChangedRows({ removed, added }, rows, change);
-    if (added.length > addedBefore) checkRows(rows, change.after);
-  }
-  if (!rows.index.unique) return [...removed.map(({ key }) => ({ key, value: undefined })), ...added];
   const touched = added.concat(removed);
   const presumed = presumedRows(touched, changes, source);
   // New entries with different fields, as in a backfill, need no decision.

@@ -1,5 +1,6 @@
 import { types } from 'node:util';
-import { copyToBuffer, utf8TextOf } from '@flotilla/runtime';
+import { copyToBuffer } from '@flotilla/runtime';
+import { utf8TextFrom } from '@flotilla/runtime/internal';
 import { TransactionError, toBytes } from '@flotilla/txn-client';
 import { decodeStructured, isStructured } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
@@ -18,10 +19,10 @@ export interface ValueCodec<Value = unknown> {
 /** How a collection's values are given and returned. */
 export type ValueKind = 'json' | 'structured' | 'text' | 'bytes' | ValueSchema | ValueCodec;
 
-/** A codec whose `decode` gets a view, which it must not keep. */
+/** A codec whose `decode` gets the bytes that hold the content from a position on, and must not keep those bytes. */
 export interface ContentCodec {
   encode(value: unknown): string | Uint8Array;
-  decode(content: Uint8Array): unknown;
+  decode(bytes: Uint8Array, from: number): unknown;
   /** Whether a value that `decode` gives is the one in which indexes find their fields. */
   readonly isAsIndexed?: true;
 }
@@ -29,10 +30,10 @@ export interface ContentCodec {
 const json: ContentCodec = {
   isAsIndexed: true,
   encode: exactJson,
-  decode(content) {
-    if (isStructured(content))
+  decode(bytes, from) {
+    if (isStructured(bytes, from))
       throw invalid("the stored value is no JSON; open the collection with values: 'structured'");
-    const text = textOf(content, 'value');
+    const text = textOf(bytes, 'value', from);
     try {
       return JSON.parse(text);
     } catch {
@@ -47,10 +48,11 @@ const codecs: Readonly<Record<string, ContentCodec>> = {
   structured: {
     isAsIndexed: true,
     encode: encodeStructured,
-    decode: (content) => (isStructured(content) ? decodeStructured(content) : json.decode(content)),
+    decode: (bytes, from) =>
+      isStructured(bytes, from) ? decodeStructured(bytes.subarray(from)) : json.decode(bytes, from),
   },
-  text: { encode: (value) => bytesOfText('value', value), decode: (content) => textOf(content, 'value') },
-  bytes: { encode: (value) => checkedBytes('value', value), decode: copyToBuffer },
+  text: { encode: (value) => bytesOfText('value', value), decode: (bytes, from) => textOf(bytes, 'value', from) },
+  bytes: { encode: (value) => checkedBytes('value', value), decode: copyFrom },
 };
 
 /** @throws {TransactionError} with code `invalidArgument` for an unknown kind. */
@@ -60,7 +62,7 @@ export function contentCodecOf(kind: ValueKind): ContentCodec {
   if (isSchema(kind)) return json;
   const own = kind as ValueCodec | null;
   if (typeof own?.encode === 'function' && typeof own.decode === 'function') {
-    return { encode: (value) => encodeBy(own, value), decode: (content) => own.decode(copyToBuffer(content)) };
+    return { encode: (value) => encodeBy(own, value), decode: (bytes, from) => own.decode(copyFrom(bytes, from)) };
   }
   const kinds = "'json', 'structured', 'text', 'bytes', { encode, decode } or a Standard Schema";
   throw invalid(`values: must be ${kinds}, got ${shown(kind)}`);
@@ -79,12 +81,17 @@ export function checkedBytes(field: string, bytes: unknown): Uint8Array {
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for bytes that are no UTF-8. */
-export function textOf(bytes: Uint8Array, what: 'key' | 'value'): string {
-  const text = utf8TextOf(bytes);
+export function textOf(bytes: Uint8Array, what: 'key' | 'value', from = 0): string {
+  const text = utf8TextFrom(bytes, from);
   if (text !== undefined) return text;
   throw invalid(
     `the stored ${what} is no text; open the collection with ${what}s: 'bytes'${what === 'key' ? " or 'tuple'" : ''}`,
   );
+}
+
+/** A copy of the bytes from a position on. */
+export function copyFrom(bytes: Uint8Array, from: number): Buffer {
+  return copyToBuffer(bytes.subarray(from));
 }
 
 function encodeBy(codec: ValueCodec, value: unknown): Uint8Array {

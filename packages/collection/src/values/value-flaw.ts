@@ -21,6 +21,13 @@ interface Flaw {
   readonly what: string;
 }
 
+/** The objects around a part of a value, the innermost first. */
+interface Parent {
+  readonly value: object;
+  readonly depth: number;
+  readonly outer: Parent | undefined;
+}
+
 const maxShownSteps = 32;
 
 /**
@@ -34,7 +41,7 @@ export function encodeExactly<Content>(
   encode: (value: unknown) => Content,
 ): Content {
   try {
-    const flaw = flawOf(value, format, [], false);
+    const flaw = flawOf(value, format, undefined, false);
     if (flaw === undefined) return encode(value);
     const path = pathOf(flaw.steps.slice(0, maxShownSteps)) + (flaw.steps.length > maxShownSteps ? '…' : '');
     throw invalid(`value${path}: ${flaw.what} cannot be stored as ${format.name}${format.advice ?? ''}`);
@@ -92,28 +99,33 @@ export function pathOf(steps: readonly PropertyKey[]): string {
     .join('');
 }
 
-function flawOf(value: unknown, format: ValueFormat, parents: object[], isProperty: boolean): Flaw | undefined {
+function flawOf(
+  value: unknown,
+  format: ValueFormat,
+  parent: Parent | undefined,
+  isProperty: boolean,
+): Flaw | undefined {
   if (value === null) return undefined;
   const isObject = typeof value === 'object';
   const what = isObject ? format.flawOfObject(value) : format.flawOfPrimitive(value, isProperty);
   if (what !== undefined) return { steps: [], what };
   if (!isObject) return undefined;
-  if (parents.includes(value)) return { steps: [], what: 'a cycle' };
-  if (parents.length === format.maxDepth) return { steps: [], what: `nesting of more than ${format.maxDepth} levels` };
+  for (let outer = parent; outer !== undefined; outer = outer.outer)
+    if (outer.value === value) return { steps: [], what: 'a cycle' };
+  const depth = parent?.depth ?? 0;
+  if (depth === format.maxDepth) return { steps: [], what: `nesting of more than ${format.maxDepth} levels` };
   const stray = strayKeyOf(value);
   if (typeof stray === 'symbol') return { steps: [stray], what: 'a property whose key is a symbol' };
   if (stray !== undefined) return { steps: [stray], what: `a property of ${instanceText(value)}` };
-  parents.push(value);
-  const flaw = flawWithin(value, format, parents);
-  parents.pop();
-  return flaw;
+  return flawWithin(value, format, { value, depth: depth + 1, outer: parent });
 }
 
 /** The elements of a Map or a Set have the paths that they have in `[...value]`. */
-function flawWithin(value: object, format: ValueFormat, parents: object[]): Flaw | undefined {
+function flawWithin(value: object, format: ValueFormat, parent: Parent): Flaw | undefined {
   if (isPlainObject(value)) {
-    for (const name of Object.keys(value)) {
-      const flaw = flawOf(value[name], format, parents, true) ?? flawOf(name, format, parents, false);
+    for (const name in value) {
+      if (!Object.hasOwn(value, name)) continue;
+      const flaw = flawOf(value[name], format, parent, true) ?? flawOf(name, format, parent, false);
       if (flaw !== undefined) return { steps: [name, ...flaw.steps], what: flaw.what };
     }
     return undefined;
@@ -122,7 +134,7 @@ function flawWithin(value: object, format: ValueFormat, parents: object[]): Flaw
   const elements = Array.isArray(value) ? value : elementsOf(value);
   for (let at = 0; at < elements.length; at += 1) {
     if (elements[at] === undefined && !(at in elements)) return { steps: [at], what: 'a hole in an array' };
-    const flaw = flawOf(elements[at], format, parents, false);
+    const flaw = flawOf(elements[at], format, parent, false);
     if (flaw !== undefined) return { steps: [...(isMap ? [at >> 1, at & 1] : [at]), ...flaw.steps], what: flaw.what };
   }
   return undefined;

@@ -58,6 +58,7 @@ export class MaxReadTimestamp {
 
   /** As `beforeKey`, for a range; an empty end is the end of all keys. */
   beforeRange(start: Uint8Array, end: Uint8Array, version: bigint): Promise<unknown> | undefined {
+    if (this.#latches.size === 0) return undefined;
     const from = keyText(start);
     const to = keyText(end);
     const isInRange = (name: string): boolean => from <= name && (to === '' || name < to);

@@ -68,7 +68,13 @@ export class TombstoneRuns {
       for (const name of names) written.push(name);
       if (written.length > this.#limits.writesBesideScan) this.#recorders.delete(written);
     }
-    if (!this.isEmpty) for (const name of names) this.#remove(name, `${name}\0`);
+    const [first, last] = [this.#runs[0], this.#runs.at(-1)];
+    if (first === undefined || last === undefined) return;
+    for (const name of names) {
+      if (name < first.from || name >= last.to) continue;
+      const run = this.#runs[this.#firstEndingAfter(name)];
+      if (run !== undefined && run.from <= name) this.#remove(name, `${name}\0`);
+    }
   }
 
   /** Forgets all runs, also those that the scans under way would report. */

@@ -150,7 +150,7 @@ export class KeyRecords {
     // A commit is later than its start.
     const commit = mayBeCommitted && this.newest.commit > start ? this.#commitOf(start) : 0n;
     if (commit > 0n) return { type: 'committed', commit };
-    if (this.newest.rollback < start) return { type: 'unknown' };
+    if (this.newest.rollback < start) return unknownFate;
     const there = this.writeAt(start);
     const isRolledBack = there?.hidesRollback === true || there?.kind === 'rollback';
     return { type: isRolledBack ? 'rolledBack' : 'unknown' };
@@ -192,15 +192,12 @@ export class KeyRecords {
   }
 
   /** Commits what was never locked, or only pessimistically. */
-  commitAtOnce(
-    changes: RecordChanges,
-    { kind, start, value }: Pick<Lock, 'kind' | 'start' | 'value'>,
-    commit: bigint,
-  ): void {
+  commitAtOnce(changes: RecordChanges, content: Pick<Lock, 'kind' | 'start' | 'value'>, commit: bigint): void {
+    const { kind, start, value } = content;
     const isInline = value === undefined || value.length <= maxInlineValueBytes;
     if (!isInline) changes.put('default', versionKeyOf(this.clusterKey, start), value);
     if (kind === 'delete') this.#askForRoom(changes);
-    const committed = this.#noteCommit(changes, { kind, start, value }, commit);
+    const committed = this.#noteCommit(changes, content, commit);
     this.#commit(changes, committed, start, commit, isInline ? value : undefined);
   }
 
@@ -361,4 +358,5 @@ export class KeyRecords {
   }
 }
 
+const unknownFate: Fate = { type: 'unknown' };
 const noBytes = new Uint8Array(0);

@@ -85,7 +85,10 @@ interface OpenKey {
  * Passes the keys of a snapshot in order, each with its lock and one of its versions. A key of the page at hand costs no promise:
  *
  * ```ts
- * while (await walk.load()) for (let found = walk.take(); found !== undefined; found = walk.take()) use(found);
+ * while (walk.needsLoad) {
+ *   await walk.load();
+ *   for (let found = walk.take(); found !== undefined; found = walk.take()) use(found);
+ * }
  * ```
  *
  * Every locked key has a record in the write family, so that locks are looked up one by one. A cursor over the lock family would be slow:
@@ -127,24 +130,29 @@ export class KeyWalk {
     }
   }
 
-  /** Reads on when `take` has no key; returns false at the end. `wantedKeys` is about how many more keys the caller will take. */
-  async load(wantedKeys?: number): Promise<boolean> {
-    const { isReverse, version } = this.#options;
+  /** Whether the walk goes on although `take` has no key. */
+  get needsLoad(): boolean {
+    return this.#open?.state === 'far' || this.#writes.needsLoad;
+  }
+
+  /** Reads on. `wantedKeys` is about how many more keys the caller will take. */
+  load(wantedKeys?: number): Promise<void> | undefined {
     const open = this.#open;
-    if (open?.state === 'far') {
-      open.picked = await seekData(this.#snapshot, open.clusterKey, version);
-      open.state = 'whole';
-      return true;
-    }
-    if (!this.#writes.needsLoad) return false;
+    if (open?.state === 'far') return this.#seekVersion(open);
     if (open !== undefined && open.records >= longHistoryRecords) {
       const { clusterKey } = open;
       this.#writes.skip({ start: clusterKey, end: keyAfterVersions(clusterKey), pagePairs: 2 * longHistoryRecords });
-      open.state = open.picked === undefined || isReverse ? 'far' : 'whole';
+      open.state = open.picked === undefined || this.#options.isReverse ? 'far' : 'whole';
       this.#records = this.#keys = 0;
-    } else if (wantedKeys === undefined || this.#keys === 0) await this.#writes.load();
-    else await this.#writes.load(Math.ceil((wantedKeys * this.#records) / this.#keys) + 1);
-    return true;
+      return undefined;
+    }
+    if (wantedKeys === undefined || this.#keys === 0) return this.#writes.load();
+    return this.#writes.load(Math.ceil((wantedKeys * this.#records) / this.#keys) + 1);
+  }
+
+  async #seekVersion(open: OpenKey): Promise<void> {
+    open.picked = await seekData(this.#snapshot, open.clusterKey, this.#options.version);
+    open.state = 'whole';
   }
 
   #begin(record: KeyValue): void {

@@ -32,16 +32,18 @@ export class LiveWalk {
     this.#options = options;
     this.#hidesReserved = !isReservedRange(startKey, endKey);
     this.#run = new OpenRun(keyText(isReverse ? endKey : startKey), isReverse, recorder);
-    const { end, start } = isReverse
-      ? rangeWithin(snapshot, startKey, this.#endBeforeRun(endKey))
-      : rangeWithin(snapshot, this.#skip(keyText(startKey)) ?? startKey, endKey);
+    const from = isReverse ? startKey : (this.#skip(keyText(startKey)) ?? startKey);
+    const to = isReverse ? this.#endBeforeRun(endKey) : endKey;
+    const { end, start } = rangeWithin(snapshot, from, to);
+    // The keys that were deleted since a run was found follow it, until they are enough for a run of their own.
+    const deletedKeys = from === startKey && to === endKey ? 0 : (recorder?.minKeys ?? 0);
     const jump = (key: Uint8Array) => this.#jump(key);
     this.#keys = new KeyWalk(snapshot, {
       start,
       end,
       isReverse,
       pageBytes,
-      pagePairs,
+      pagePairs: pagePairs + deletedKeys,
       version,
       jump,
       mayBeLocked,
@@ -62,8 +64,12 @@ export class LiveWalk {
     return found;
   }
 
+  get needsLoad(): boolean {
+    return this.#keys.needsLoad;
+  }
+
   /** As `KeyWalk.load`. */
-  load(wantedKeys?: number): Promise<boolean> {
+  load(wantedKeys?: number): Promise<void> | undefined {
     return this.#keys.load(wantedKeys);
   }
 

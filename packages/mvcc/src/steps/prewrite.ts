@@ -29,6 +29,7 @@ export interface PrewriteFacts {
 
 /** How a key's mutation is to be carried out, once no key has an error. */
 interface Step {
+  readonly type: 'step';
   readonly records: KeyRecords;
   readonly mutation: kvrpcpb.WholeMutation;
   /** The transaction's pessimistic lock, which the new one takes the place of. */
@@ -46,7 +47,7 @@ interface Unchanged {
 type Finding =
   | { readonly type: 'error'; readonly error: kvrpcpb.KeyError }
   | { readonly type: 'unchanged'; readonly unchanged: Unchanged }
-  | { readonly type: 'step'; readonly step: Step };
+  | Step;
 
 const { Op } = kvrpcpb;
 
@@ -64,7 +65,7 @@ export function prewrite(
     const finding = examine(mutation, request, scope, facts);
     if (finding.type === 'error') errors.push(finding.error);
     else if (finding.type === 'unchanged') unchanged.push(finding.unchanged);
-    else steps.push(finding.step);
+    else steps.push(finding);
     if (errors.length === maxKeyErrors) break;
   }
   if (errors.length > 0) return ordinary(kvrpcpb.PrewriteResponse.create({ errors }));
@@ -166,7 +167,7 @@ function examine(
   const seenUpTo = request.hasNoSnapshot === true ? laterOf(start, request.minCommitTs - 1n) : start;
   if (mutation.pessimistic) {
     if (lock?.start !== start) return failure(retryableError('the pessimistic lock is lost'));
-    if (lock.kind === 'pessimistic') return { type: 'step', step: { records, mutation, held: lock } };
+    if (lock.kind === 'pessimistic') return { type: 'step', records, mutation, held: lock };
   }
   if (lock !== undefined && lock.start !== start) {
     // Such a lock ends in a conflict unless it is rolled back, and a wait for it would keep others from the keys that the transaction has locked.
@@ -187,7 +188,7 @@ function examine(
   if (mutation.presumed !== undefined && !isAsPresumed(records, mutation.presumed, facts.nowMs)) {
     return failure({ ...conflictError(key, primaryLock, start, commit), isNotAsPresumed: true });
   }
-  return { type: 'step', step: { records, mutation, held: undefined } };
+  return { type: 'step', records, mutation, held: undefined };
 }
 
 function failure(error: kvrpcpb.KeyError): Finding {

@@ -30,43 +30,20 @@ export async function scanRegion(
   request: kvrpcpb.WholeScanRequest,
   help: ScanHelp,
 ): Promise<kvrpcpb.WholeScanResponse> {
-  const { endKey, limit, reverse: isReverse, startKey, version } = request;
-  if (limit === 0) return kvrpcpb.ScanResponse.create();
-  const { tombstones, limits, hasHistoryFamily, mayBeLocked, recorder } = help;
-  const { firstPageRecords, pageBytes, walkedVersions } = limits;
-  const pagePairs = Math.min(firstPageRecords, hasHistoryFamily ? limit + 1 : limit * 3 + 2);
-  const deletedAt = version;
-  const walk = new LiveWalk(snapshot, {
-    startKey,
-    endKey,
-    isReverse,
-    pagePairs,
-    pageBytes,
-    version,
-    deletedAt,
-    tombstones,
-    recorder,
-    walkedVersions,
-    mayBeLocked,
-  });
-  const response = await gatherPairs(snapshot, walk, request, help);
-  walk.end();
-  return response;
-}
-
-async function gatherPairs(
-  snapshot: RecordSnapshot,
-  walk: LiveWalk,
-  request: kvrpcpb.WholeScanRequest,
-  { isExpired, limits }: ScanHelp,
-): Promise<kvrpcpb.WholeScanResponse> {
-  const { create } = kvrpcpb.ScanResponse;
   const { keysOnly, limit, mayStop } = request;
+  if (limit === 0) return kvrpcpb.ScanResponse.create();
+  const { isExpired, limits } = help;
+  const walk = walkOf(snapshot, request, help);
   const pairs: kvrpcpb.KvPair[] = [];
+  const end = (fields: Partial<kvrpcpb.ScanResponse>): kvrpcpb.WholeScanResponse => {
+    walk.end();
+    return kvrpcpb.ScanResponse.create(fields);
+  };
   let bytes = 0;
   let passed = 0;
-  // As many deleted keys are expected as were passed so far.
-  while (await walk.load(limit - pairs.length + (passed - pairs.length))) {
+  while (walk.needsLoad) {
+    // As many deleted keys are expected as were passed so far.
+    await walk.load(limit - pairs.length + (passed - pairs.length));
     for (let found = walk.take(); found !== undefined; found = walk.take()) {
       const reading = readWalked(snapshot, found, request);
       const pair = reading instanceof Promise ? await reading : reading;
@@ -74,14 +51,34 @@ async function gatherPairs(
         if (keysOnly) (pair as { value: Uint8Array }).value = noBytes;
         pairs.push(pair);
         bytes += bytesOfPair(pair);
-        if (pairs.length >= limit) return create({ pairs });
-        if (bytes >= limits.bytesPerScan) return create({ pairs, isCut: true });
+        if (pairs.length >= limit) return end({ pairs });
+        if (bytes >= limits.bytesPerScan) return end({ pairs, isCut: true });
       }
       passed += 1;
-      if (mayStop && passed >= limits.keysPerScan) return create({ pairs, resumeKey: found.key });
+      if (mayStop && passed >= limits.keysPerScan) return end({ pairs, resumeKey: found.key });
     }
   }
-  return create({ pairs });
+  return end({ pairs });
+}
+
+function walkOf(
+  snapshot: RecordSnapshot,
+  { endKey, limit, reverse, startKey, version }: kvrpcpb.WholeScanRequest,
+  { hasHistoryFamily, limits, mayBeLocked, recorder, tombstones }: ScanHelp,
+): LiveWalk {
+  return new LiveWalk(snapshot, {
+    startKey,
+    endKey,
+    isReverse: reverse,
+    pagePairs: Math.min(limits.firstPageRecords, hasHistoryFamily ? limit + 1 : limit * 3 + 2),
+    pageBytes: limits.pageBytes,
+    version,
+    deletedAt: version,
+    tombstones,
+    recorder,
+    walkedVersions: limits.walkedVersions,
+    mayBeLocked,
+  });
 }
 
 const noBytes = new Uint8Array(0);
@@ -121,7 +118,8 @@ export async function findChange(
     tombstones,
     deletedAt: startVersion,
   });
-  while (await walk.load()) {
+  while (walk.needsLoad) {
+    await walk.load();
     for (let found = walk.take(); found !== undefined; found = walk.take()) {
       const error = changeOf(found, startVersion, reader);
       if (error !== undefined) return error;

@@ -2,8 +2,8 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { maxTimestamp } from '@flotilla/txn-format';
+import { holdsKey } from '@flotilla/txn-format/internal';
 import type { NameRange } from '../commits/earliest-changes.ts';
-import { holdsKey } from '../region-door.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionOutcome, RegionView } from '../region-storage.ts';
 import { scanLocks } from '../steps/scan-locks.ts';

@@ -1,7 +1,6 @@
 import { dataKey, isStoredFamily, type StoredFamily, type WriteBatch } from '@flotilla/engine';
 import { type errorpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
-import { unreachable } from '@flotilla/runtime';
 import { invalidRequest, keyNotInRegion } from '../region-error.ts';
 
 /** One operation of a command, in a form that a switch can exhaust. */
@@ -24,7 +23,8 @@ interface Call<IsRead extends boolean> {
 /** An operation that changes nothing. */
 export type ReadOperation = Exclude<Operation, { type: 'put' | 'delete' } | { isRead: false }>;
 
-type WriteOperation = Extract<Operation, { type: 'put' | 'delete' }>;
+/** What gets, puts and deletes have in common. */
+type Payload = { readonly cf: string; readonly key: Uint8Array };
 
 /**
  * The operation that a request stands for; an empty column family is `default`. `undefined` when its payload is missing or
@@ -40,8 +40,8 @@ export function operationOf(request: raft_cmdpb.Request): Operation | undefined 
   }
   const payload = payloadOf(request);
   if (payload === undefined) return undefined;
-  const family = payload.cf === '' ? 'default' : payload.cf;
-  if (family !== 'default' && !isStoredFamily(family)) return undefined;
+  const family = familyOf(payload);
+  if (family === undefined) return undefined;
   const { key } = payload;
   if (request.cmdType === CmdType.Put && request.put !== undefined) {
     return { type: 'put', family, key, value: request.put.value };
@@ -50,7 +50,12 @@ export function operationOf(request: raft_cmdpb.Request): Operation | undefined 
   return request.cmdType === CmdType.Get ? { type: 'get', family, key } : undefined;
 }
 
-function payloadOf(request: raft_cmdpb.Request): { readonly cf: string; readonly key: Uint8Array } | undefined {
+function familyOf({ cf }: Payload): StoredFamily | undefined {
+  if (cf === '' || cf === 'default') return 'default';
+  return isStoredFamily(cf) ? cf : undefined;
+}
+
+function payloadOf(request: raft_cmdpb.Request): Payload | undefined {
   const { CmdType } = raft_cmdpb;
   if (request.cmdType === CmdType.Put) return request.put;
   return request.cmdType === CmdType.Delete ? request.delete : request.get;
@@ -66,29 +71,28 @@ export function applyWrites(
   batch: WriteBatch,
 ): raft_cmdpb.Response[] | errorpb.Error {
   const { requests } = request;
-  const operations: WriteOperation[] = [];
   for (let position = 0; position < requests.length; position += 1) {
-    const operation = operationOf(requests[position] as raft_cmdpb.Request);
-    if (operation?.type !== 'put' && operation?.type !== 'delete') {
+    const one = requests[position] as raft_cmdpb.Request;
+    const isWrite = one.cmdType === raft_cmdpb.CmdType.Put || one.cmdType === raft_cmdpb.CmdType.Delete;
+    const payload = isWrite ? payloadOf(one) : undefined;
+    if (payload === undefined || familyOf(payload) === undefined) {
       return invalidRequest(`requests[${position}]`, 'a logged command holds puts and deletes only');
     }
-    if (!isKeyInRegion(operation.key, region)) return keyNotInRegion(operation.key, region);
-    operations.push(operation);
+    if (!isKeyInRegion(payload.key, region)) return keyNotInRegion(payload.key, region);
   }
-  return operations.map((operation) => applyWrite(operation, batch));
+  return requests.map((one) => applyWrite(one, batch));
 }
 
-function applyWrite(operation: WriteOperation, batch: WriteBatch): raft_cmdpb.Response {
-  switch (operation.type) {
-    case 'put':
-      batch.put(dataKey(operation.family, operation.key), operation.value);
-      return putResponse;
-    case 'delete':
-      batch.delete(dataKey(operation.family, operation.key));
-      return deleteResponse;
-    default:
-      return unreachable(operation, 'operation');
+/** Takes a request that `applyWrites` has checked. */
+function applyWrite(request: raft_cmdpb.Request, batch: WriteBatch): raft_cmdpb.Response {
+  const payload = payloadOf(request) as Payload;
+  const key = dataKey(familyOf(payload) as StoredFamily, payload.key);
+  if (request.cmdType === raft_cmdpb.CmdType.Delete) {
+    batch.delete(key);
+    return deleteResponse;
   }
+  batch.put(key, (request.put as raft_cmdpb.PutRequest).value);
+  return putResponse;
 }
 
 const putResponse = raft_cmdpb.Response.create({

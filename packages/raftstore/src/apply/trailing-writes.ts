@@ -50,12 +50,14 @@ export class TrailingWrites {
     const { byteLength, count } = batch;
     if (this.#underWay.size === 0) slowWrites.begin();
     this.#bytes += byteLength;
-    const written: Promise<void> = kvEngine
-      .write(batch, { sync, due: isAwaited ? undefined : this.#dueSoon() })
-      .finally(() => this.#ended(written, byteLength, count));
+    const written = kvEngine.write(batch, { sync, due: isAwaited ? undefined : this.#dueSoon() });
+    const end = (): void => this.#ended(written, byteLength, count);
     this.#underWay.add(written);
     this.#last = written;
-    written.catch(onFailure);
+    written.then(end, (error: unknown) => {
+      end();
+      onFailure(error);
+    });
     return written;
   }
 

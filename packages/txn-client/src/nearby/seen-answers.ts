@@ -25,7 +25,7 @@ const notes = new Map<string, Note<never, never>>([
   noteOf(TinyKv.kvPrewrite, (floor, _request, { errors }) => noteConflicts(floor, errors)),
   noteOf(Transactions.kvValidateReads, (floor, _request, { error }) => noteConflicts(floor, error ? [error] : [])),
   noteOf(TinyKv.kvGet, (floor, { key, version }, { commitTs = 0n, error, followed }) => {
-    for (const pair of followed?.pairs ?? []) floor.noteEntry(pair.key, pair.commitTs ?? 0n);
+    if (followed !== undefined) for (const pair of followed.pairs) floor.noteEntry(pair.key, pair.commitTs ?? 0n);
     if (commitTs > 0n) floor.noteEntry(key, commitTs);
     else if (error === undefined) noteSnapshot(floor, version);
   }),
@@ -35,9 +35,10 @@ const notes = new Map<string, Note<never, never>>([
   noteOf(Transactions.kvBatchRead, (floor, request, { regions }) => {
     for (const [at, reads] of [request, ...request.further].entries()) {
       const { gets = [], scans = [] } = regions[at] ?? {};
-      for (const [place, get] of gets.entries()) noteAnswer(floor, TinyKv.kvGet, reads.gets[place] as never, get);
-      for (const [place, scan] of scans.entries())
-        noteAnswer(floor, TinyKv.kvScan, reads.scans[place] as never, scan as never);
+      for (let place = 0; place < gets.length; place += 1)
+        noteAnswer(floor, TinyKv.kvGet, reads.gets[place] as never, gets[place] as never);
+      for (let place = 0; place < scans.length; place += 1)
+        noteAnswer(floor, TinyKv.kvScan, reads.scans[place] as never, scans[place] as never);
     }
   }),
   noteOf(Transactions.kvPessimisticLock, (floor, { forUpdateTs }, { errors, newestCommitTs = 0n }) => {

@@ -24,6 +24,9 @@ export function addChangedRows(
     for (const row of after) added.push(row);
     return;
   }
+  // Most writes change no field of an index.
+  if (!addsKeptRows && before.length === after.length && before.every((row, at) => isSame(row, after[at] as Row)))
+    return;
   const former = new Map(before.map((row) => [identityOf(row), row]));
   for (const row of after) {
     const kept = former.get(identityOf(row));
@@ -32,6 +35,10 @@ export function addChangedRows(
   }
   // An entry from before the index may have a row that is too long to exist. The build fails on it, unless it has changed by then.
   for (const row of former.values()) if (rows.fits(row)) removed.push(row);
+}
+
+function isSame(row: Row, other: Row): boolean {
+  return identityOf(row) === identityOf(other) && compareKeys(row.value, other.value) === 0;
 }
 
 /** Differs between rows with different fields. */

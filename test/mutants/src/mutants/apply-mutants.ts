@@ -104,9 +104,8 @@ export const applyMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'raftstore/apply/command',
-        find: 'batch.put(dataKey(operation.family, operation.key), operation.value);',
-        replace:
-          'if (operation.value.length === 0)\n                batch.delete(dataKey(operation.family, operation.key));\n            else\n                batch.put(dataKey(operation.family, operation.key), operation.value);',
+        find: 'batch.put(key, request.put.value);',
+        replace: 'if (request.put.value.length === 0) batch.delete(key); else batch.put(key, request.put.value);',
       },
     ],
   },
@@ -135,7 +134,7 @@ export const applyMutants: readonly Mutant[] = [
       },
       {
         module: 'raftstore/apply/command',
-        find: 'if (!isKeyInRegion(operation.key, region))',
+        find: 'if (!isKeyInRegion(payload.key, region))',
         replace: 'if (false)',
       },
     ],

@@ -72,7 +72,7 @@ export const claimMutants: readonly Mutant[] = [
   mutant(
     'snapshot-behind-lock',
     'a transaction locks a newer value, and goes on reading its former snapshot',
-    'txn-client/transaction',
+    'txn-client/transaction-reads',
     'this.#caughtUpTo = now;',
     '',
   ),

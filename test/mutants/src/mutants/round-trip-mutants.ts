@@ -38,7 +38,7 @@ export const roundTripMutants: readonly Mutant[] = [
         module: 'txn-client/turn-reads',
         find: 'return reads.slice(responses.length);',
         replace:
-          "return reads.slice(responses.length).filter((read) => read.type !== 'get' || read.resolve({ region, response: { notFound: true } }));",
+          "return reads.slice(responses.length).filter((read) => read.type !== 'get' || read.resolve({ notFound: true }, region, read.at));",
       },
     ],
   },

@@ -62,7 +62,13 @@ export const shortcutMutants: readonly Mutant[] = [
     id: 'written-key-stays-dead',
     description: 'scans go on jumping over a deleted key after it has got a value again',
     profile: 'collections',
-    edits: [{ module: 'mvcc/memory/tombstone-runs', find: 'if (!this.isEmpty)', replace: 'if (false)' }],
+    edits: [
+      {
+        module: 'mvcc/memory/tombstone-runs',
+        find: 'if (run !== undefined && run.from <= name)',
+        replace: 'if (false)',
+      },
+    ],
   },
   {
     id: 'survey-takes-live-keys-for-dead',

@@ -1,0 +1,213 @@
+import type { CloseOptions } from '@flotilla/runtime';
+import { Closing } from '@flotilla/runtime/internal';
+import type { CallTime } from './call-time.ts';
+import { CommitRows } from './commit-rows.ts';
+import { Committer } from './committer.ts';
+import { lostTo } from './contention-errors.ts';
+import type { Fence } from './fences.ts';
+import { PresumptionError } from './presumptions.ts';
+import { ReadSet } from './read-set.ts';
+import { requireFeature } from './required-feature.ts';
+import { SnapshotReader } from './snapshot-reader.ts';
+import { TransactionError } from './transaction-error.ts';
+import type { TransactionReads } from './transaction-reads.ts';
+import type { TransactionRun } from './transaction-run.ts';
+
+/**
+ * Ends a transaction: completes its writes and hands them to a `Committer`, or rolls its locks back.
+ *
+ * Invariant: a transaction that is committed, or may be, is never rolled back.
+ */
+export class TransactionEnd {
+  usesCollections = false;
+  readonly fences: Fence[] = [];
+  readonly #run: TransactionRun;
+  readonly #reads: TransactionReads<unknown>;
+  readonly #rows: CommitRows;
+  #lastSteps: Set<() => Promise<void>> | undefined;
+
+  constructor(run: TransactionRun, reads: TransactionReads<unknown>) {
+    this.#run = run;
+    this.#reads = reads;
+    this.#rows = new CommitRows(run.deps.indexes);
+  }
+
+  /** Adds work that reads and writes just before the commit. */
+  addLastStep(step: () => Promise<void>): void {
+    this.#lastSteps ??= new Set();
+    this.#lastSteps.add(step);
+  }
+
+  /** `isWriting` tells whether a layer above has work under way that will end with a write. */
+  async commit(isWriting: () => boolean): Promise<void> {
+    const run = this.#run;
+    const { deps, locks, open } = run;
+    if (this.#mayHaveOpenCalls) {
+      const failure = await open.finish(deps.runtime.timers, isWriting);
+      if (failure !== undefined) run.fail(failure);
+    } else if (open.locking !== undefined) {
+      // The prewrite has to know every key that is locked.
+      await open.locking.catch(() => {});
+    }
+    run.use();
+    const time = run.time();
+    if (this.usesCollections || this.#rows.areMissing || this.fences.length > 0) {
+      await this.#completeWrites(time);
+      // No wait may lie between this check and the change of the state, or a rollback could get in between.
+      run.checkActive();
+    }
+    if (run.writes.size === 0 && !locks.hasKeysForUpdate) return this.#committed(locks.start);
+    const committer = this.#beginCommit(time);
+    try {
+      await committer.run(time);
+    } catch (cause) {
+      const facts = { isPresuming: this.#reads.isPresuming, isRepeatable: run.begin.isRepeatable };
+      const error = await this.#rows.failureOf(cause, facts, time);
+      if (error === undefined || error.code === 'lockTimeout') run.enter({ type: 'active' });
+      else this.#failed(error, committer);
+      if (error === undefined) return this.commit(isWriting);
+      throw error;
+    }
+    this.#committed(committer.committedAt);
+  }
+
+  async rollBack(options: CloseOptions | undefined): Promise<void> {
+    const { begin, deps, locks, state } = this.#run;
+    if (state.type === 'committed' || state.type === 'committing')
+      throw new TransactionError(
+        'transactionEnded',
+        `the transaction is ${state.type === 'committed' ? '' : 'being '}committed`,
+      );
+    if (state.type === 'active') this.#run.enter({ type: 'rolledBack' });
+    const { closeWaits, inBackground, runtime } = deps;
+    // The call that runs a closure limits the wait by itself.
+    const isLimited = begin.call === undefined && locks.primary !== undefined && closeWaits !== undefined;
+    const undoing = locks.rollBack(false).then(
+      () => (isLimited ? closeWaits.noteAnswer() : undefined),
+      (error: unknown) => runtime.logger.debug('locks of a transaction are left to their ttl', { error }),
+    );
+    if (!isLimited) return undoing;
+    inBackground(() => undoing);
+    closeWaits.follow(undoing);
+    await closeWaits.waitOrWarn(undoing, Closing.of(runtime, options), 'the rollback of a transaction');
+  }
+
+  /** Whether the program may have forgotten to await a call. */
+  get #mayHaveOpenCalls(): boolean {
+    const { begin, open, state } = this.#run;
+    const mayReadOn =
+      begin.isOfProgram === true && (this.#reads.usedView ?? open.locking ?? open.writing) !== undefined;
+    return state.type === 'active' && (mayReadOn || (begin.call === undefined && open.hasReads));
+  }
+
+  /** Adds the fences and the rows of indexes. Ends the transaction if a value is refused, the cluster has older nodes, or a fence is higher. */
+  async #completeWrites(time: CallTime): Promise<void> {
+    const run = this.#run;
+    const { deps, locks, open, writes } = run;
+    const rows = this.#rows;
+    try {
+      for (const step of this.#lastSteps ?? []) {
+        await step();
+        this.#lastSteps?.delete(step);
+      }
+      if (open.writing !== undefined) await open.writing;
+      const requiring = requireFeature(deps.clusterVersion, 'collections', time);
+      if (requiring) await requiring;
+      // A key that is not written has no mutation that could carry its presumption, and a fence is read in a snapshot.
+      const isUnchecked = this.#reads.presumptions?.areAmong(writes.byKey) === false;
+      if (isUnchecked || (!run.hasSnapshot && this.fences.length > 0)) throw new PresumptionError();
+      for (const fence of locks.isOpen ? this.fences : []) await this.#raise(fence, time);
+      run.checkActive();
+      const adding = (locks.isOpen || rows.areMissing) && deps.indexes.addRows(writes, () => this.#reads.basis(), time);
+      if (adding) {
+        // No call is taken meanwhile, since a further write would have no rows.
+        run.enter({ type: 'committing' });
+        try {
+          rows.schemaVersions = await adding;
+        } finally {
+          run.enter({ type: 'active' });
+        }
+      }
+      rows.areMissing = false;
+    } catch (cause) {
+      const error = time.explain(cause);
+      if (error.code === 'lockTimeout') throw error;
+      // As after any commit that has failed, others need not wait for the locks of the earlier try.
+      if (rows.areMissing && run.state.type === 'active') deps.inBackground(() => locks.rollBack(false));
+      throw run.fail(error);
+    }
+  }
+
+  async #raise(fence: Fence, time: CallTime): Promise<void> {
+    const { deps, locks, writes } = this.#run;
+    // Without writes nothing is checked at the commit, so the fence is read as it is now.
+    const version = writes.size === 0 ? await time.timestamp(deps.timestamps) : locks.start;
+    const raised = fence.raise(await new SnapshotReader(version, deps).get(fence.key, time));
+    if (raised !== undefined) writes.set(fence.key, raised);
+    // The holder's transactions only read the fence, so that they do not conflict with each other.
+    else this.#reads.checked = (this.#reads.checked ?? new ReadSet()).addKey(fence.key);
+  }
+
+  /** Fixes the writes. From here on the transaction takes no call. */
+  #beginCommit(time: CallTime): Committer {
+    const run = this.#run;
+    const { begin, deps, locks } = run;
+    if (time.remainingMs === 0) throw time.explain(time.late('the time was over before its commit could begin'));
+    const givesWay = begin.isRepeatable || !run.hasSnapshot;
+    const earlierLocks = locks.earlier;
+    // The leaders would say the same, but only after the transaction had locked keys in other regions.
+    const taken = givesWay && earlierLocks === 'none' ? this.#firstClaimedKey() : undefined;
+    if (taken !== undefined) throw run.fail(lostTo(taken));
+    run.enter({ type: 'committing' });
+    const { mutations, primary } = locks.beginPrewrite(this.#rows.schemaVersions, this.#reads.presumptions);
+    // A transaction without writes needs no validation: it is serialized at its snapshot.
+    const checked = run.writes.size > 0 ? this.#reads.checked : undefined;
+    const validate =
+      checked === undefined && !this.#rows.areLate
+        ? undefined
+        : async (commit: bigint, step: CallTime) => checked?.validateFor(this.#reads.validator(commit), deps, step);
+    const plan = {
+      start: locks.start,
+      primary,
+      mutations,
+      restsOn: this.#reads.restsOn,
+      givesWay,
+      hasTimeToGiveWay: () => run.hasTimeToGiveWay,
+      earlierLocks,
+      claim: begin.claim,
+      keepAlive: () => locks.keepAlive(),
+      ttlMs: () => locks.ttlMs(),
+    };
+    return new Committer(plan, deps, validate);
+  }
+
+  /** The first written key that another transaction of this client has to itself. */
+  #firstClaimedKey(): Uint8Array | undefined {
+    const { begin, deps, writes } = this.#run;
+    const line = deps.resolver.claims;
+    if (line.size === 0 || begin.claim?.hasOvertaken || !this.#run.hasTimeToGiveWay) return undefined;
+    const isOther = ({ owner }: { readonly owner: number }): boolean => owner !== begin.claim?.id;
+    for (const [name, { key }] of writes.byKey) if (line.holdersOf(name).some(isOther)) return key;
+    return undefined;
+  }
+
+  #committed(commit: bigint): void {
+    const { deps, locks, writes } = this.#run;
+    locks.stopRenewal();
+    if (writes.size > 0) {
+      const { floor } = deps.nearby.session;
+      this.#reads.presumptions?.noteHeld(floor);
+      floor.noteWrite(writes.byKey.values(), commit);
+    }
+    this.#run.enter({ type: 'committed', start: locks.start, commit });
+  }
+
+  #failed(error: TransactionError, { leftByConflict, lockedKeys }: Committer): void {
+    const { deps, locks } = this.#run;
+    locks.stopRenewal();
+    this.#run.enter({ type: 'failed', error });
+    // Others need not wait for the rollback by hand. What may be committed is left alone.
+    if (error.code === 'outcomeUnknown' || leftByConflict === 'nothing') locks.abandon();
+    else deps.inBackground(() => locks.rollBack(leftByConflict === 'locks', lockedKeys));
+  }
+}

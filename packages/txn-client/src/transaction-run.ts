@@ -1,0 +1,133 @@
+import type { AdmittedCall } from '@flotilla/client/routing';
+import type { BeginOptions } from './begin-options.ts';
+import { CallTime } from './call-time.ts';
+import type { Claim } from './claim.ts';
+import { reserveMs } from './claim-wait.ts';
+import type { ClientDependencies, Reader } from './client-dependencies.ts';
+import { HeldLocks } from './held-locks.ts';
+import { OpenCalls } from './open-calls.ts';
+import type { Reservation } from './released.ts';
+import { TransactionError } from './transaction-error.ts';
+import { assertTransition, hasEnded, type TransactionState } from './transaction-state.ts';
+import { WriteBuffer } from './write-buffer.ts';
+
+/** How a transaction begins. */
+export interface Beginning {
+  readonly start: bigint;
+  /** The monotonic time at which the start timestamp was asked for. */
+  readonly startMs: number;
+  /** Whether `start` only names the transaction, and may be older than its call. See `presumptions.ts`. */
+  readonly hasNoSnapshot?: boolean | undefined;
+  readonly attempt: number;
+  /** The time of the one call that runs the whole transaction; `undefined` for a transaction that is ended by hand. */
+  readonly call: CallTime | undefined;
+  /** Whether the transaction is run again after a conflict. */
+  readonly isRepeatable: boolean;
+  /** The time within which a further run has to begin. */
+  readonly timeOfRuns?: CallTime | undefined;
+  /** Whether the closure is the program's, and so may have forgotten an await. */
+  readonly isOfProgram?: boolean | undefined;
+  /** Whether the upkeep of indexes may presume what it would have to read. A further run has to follow a conflict then. */
+  readonly mayPresume?: boolean | undefined;
+  /** The claim under which the transaction runs again. */
+  readonly claim?: Claim | undefined;
+  /** @deprecated Ignored. */
+  readonly reservation?: Reservation | undefined;
+  /** @deprecated Ignored. */
+  readonly admitted?: AdmittedCall | undefined;
+}
+
+/** What the parts of a transaction share: its state, its time, and the writes and locks that it has so far. */
+export class TransactionRun {
+  readonly begin: Beginning;
+  readonly options: BeginOptions;
+  readonly deps: ClientDependencies;
+  readonly writes: WriteBuffer;
+  readonly locks: HeldLocks;
+  readonly open: OpenCalls = new OpenCalls();
+  /** How many calls the transaction has had. */
+  calls = 0;
+  readonly #owner: Reader;
+  #state: TransactionState = { type: 'active' };
+
+  constructor(owner: Reader, begin: Beginning, options: BeginOptions, deps: ClientDependencies) {
+    this.#owner = owner;
+    this.begin = begin;
+    this.options = options;
+    this.deps = deps;
+    this.writes = new WriteBuffer(deps.config);
+    this.locks = new HeldLocks(begin.start, begin.startMs, this.writes, deps);
+  }
+
+  get state(): TransactionState {
+    return this.#state;
+  }
+
+  get hasSnapshot(): boolean {
+    return this.begin.hasNoSnapshot !== true;
+  }
+
+  /** Whether the call could wait in line and run once more. Only a given time has to include that run. */
+  get hasTimeToGiveWay(): boolean {
+    const { startMs, timeOfRuns: time } = this.begin;
+    if (time === undefined) return true;
+    return time.remainingMs > reserveMs(time) + (time.isGiven ? this.deps.runtime.clock.monotonicMs() - startMs : 0);
+  }
+
+  /** The time of a call that begins now. A time that was given to the closure holds for all its calls together. */
+  time(waitMs?: number): CallTime {
+    const { call } = this.begin;
+    if (call?.isGiven !== true) return new CallTime(this.deps, this.options, waitMs);
+    return waitMs === undefined ? call : call.waitingFor(waitMs);
+  }
+
+  /** Counts a call, and checks as `checkActive` does. */
+  use(): void {
+    this.calls += 1;
+    this.checkActive();
+  }
+
+  /** Counts a call, and checks as `checkOpen` does. */
+  useToWrite(): void {
+    this.calls += 1;
+    this.checkOpen();
+  }
+
+  /** @throws {TransactionError} when the transaction has ended, with its error if it has failed. */
+  checkActive(): void {
+    const { claim } = this.begin;
+    if (claim?.failure !== undefined) this.fail(claim.failure);
+    if (this.#state.type === 'failed') throw this.#state.error;
+    if (this.#state.type === 'active') {
+      if (this.deps.isClosed()) throw new TransactionError('closed', 'the client is closed');
+      return;
+    }
+    const what = this.#state.type === 'committing' ? 'is being committed' : 'has ended';
+    throw new TransactionError('transactionEnded', `the transaction ${what}; was an await forgotten?`);
+  }
+
+  /** @throws {TransactionError} as `checkActive` does, and once a commit was tried. */
+  checkOpen(): void {
+    this.checkActive();
+    if (this.locks.isOpen) return;
+    const text = 'a commit was tried, so that the writes are fixed: commit again, or roll back and begin anew';
+    throw new TransactionError('invalidArgument', text);
+  }
+
+  /** Ends the transaction. Its locks stay until it is rolled back: the caller decides when others may go on. */
+  fail(error: TransactionError): TransactionError {
+    if (this.#state.type === 'active') this.enter({ type: 'failed', error });
+    return error;
+  }
+
+  /** Takes in the failure of a read or a lock. After a conflict, or without its snapshot, the transaction cannot go on. */
+  failIfFinal(error: TransactionError): TransactionError {
+    return error.isLostRace || error.code === 'snapshotExpired' ? this.fail(error) : error;
+  }
+
+  enter(state: TransactionState): void {
+    assertTransition(this.#state, state);
+    this.#state = state;
+    if (hasEnded(state)) this.deps.onEnd(this.#owner);
+  }
+}

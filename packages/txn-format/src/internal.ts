@@ -1,0 +1,3 @@
+export { contentStartOf } from './entry-value.ts';
+export { holdsKey } from './key-encoding.ts';
+export { tupleBehind, tuplePartsFrom } from './tuple-part.ts';
