@@ -61,6 +61,7 @@ export const storageNodeSchema = z.object({
   logGcMaxEntries: wholeNumber(1, 100_000_000),
   regionMaxBytes: wholeNumber(1_024, 1_000_000_000_000),
   regionSplitBytes: wholeNumber(1_024, 1_000_000_000_000),
+  grownRegionBytes: wholeNumber(0, 1_000_000_000_000).optional(),
   splitCheckIntervalMs: wholeNumber(10, 3_600_000),
   snapshotGcIntervalMs: wholeNumber(10, 3_600_000),
   regionHeartbeatIntervalMs: wholeNumber(10, 600_000),
@@ -108,6 +109,7 @@ export const storageNodeSchema = z.object({
  * - `tickIntervalMs`, `electionTicks`, `heartbeatTicks`, `logGc…`, `region…Bytes`, `splitCheckIntervalMs`,
  *   `snapshotGcIntervalMs`, `hibernateAfterMs`, `…HeartbeatIntervalMs`, `diskStallMs`, `scrubBytesPerSecond`, `consistencyCheck…`: as in the
  *   raftstore's configuration.
+ * - `grownRegionBytes`: the size up to which a region grows that can move nowhere; 4 GiB, or 0 if `region…Bytes` are not the defaults.
  * - `shutdownTimeoutMs`: how long a shutdown may spend on handing leadership to other stores.
  */
 export type StorageNodeConfig = Omit<ResolvedNodeConfig, Defaulted> & Partial<Pick<ResolvedNodeConfig, Defaulted>>;
@@ -211,6 +213,10 @@ function contradictions(config: StorageNodeConfig): OptionViolation[] {
   }
   if (config.regionSplitBytes > config.regionMaxBytes) {
     refuse('regionSplitBytes', `must not exceed regionMaxBytes, which is ${config.regionMaxBytes}`);
+  }
+  const { grownRegionBytes = 0 } = config;
+  if (grownRegionBytes > 0 && grownRegionBytes < 2 * config.regionMaxBytes) {
+    refuse('grownRegionBytes', `must be 0, or at least twice regionMaxBytes, which is ${config.regionMaxBytes}`);
   }
   if (retentionOf(config) === undefined) {
     const isByRevision = config.etcdAutoCompactionMode === 'revision';

@@ -8,6 +8,7 @@ import { type flotillapb, metapb } from '@flotilla/protocol';
 import { type FirstData, openRaftStore, type RaftStore, type RaftStoreConfig } from '@flotilla/raftstore';
 import { type Runtime, retry, retryPolicies } from '@flotilla/runtime';
 import { isSchedulerError, type SchedulerClient, versionFieldsOf } from '@flotilla/scheduler-client';
+import { defaultGrownRegionBytes } from '@flotilla/scheduler-client/internal';
 import type { AccessList } from '@flotilla/security';
 import {
   type CallObserver,
@@ -319,6 +320,8 @@ function followUsers({ access, cleanup, config, runtime, scheduler }: StoreParts
 
 function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> {
   const { maxRequestBytes, maxValueBytes } = defaultServerConfig;
+  const { regionMaxBytes, regionSplitBytes } = defaultStorageNodeConfig;
+  const hasOwnSizes = config.regionMaxBytes !== regionMaxBytes || config.regionSplitBytes !== regionSplitBytes;
   return {
     tickIntervalMs: config.tickIntervalMs,
     electionTicks: config.electionTicks,
@@ -328,6 +331,7 @@ function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> 
     logGcMaxEntries: config.logGcMaxEntries,
     regionMaxBytes: config.regionMaxBytes,
     regionSplitBytes: config.regionSplitBytes,
+    grownRegionBytes: config.grownRegionBytes ?? (hasOwnSizes ? 0 : defaultGrownRegionBytes),
     splitCheckIntervalMs: config.splitCheckIntervalMs,
     ...snapshotCollection(config.snapshotGcIntervalMs ?? defaultStorageNodeConfig.snapshotGcIntervalMs),
     regionHeartbeatIntervalMs: config.regionHeartbeatIntervalMs,

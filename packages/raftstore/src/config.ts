@@ -38,8 +38,13 @@ export interface RaftStoreConfig {
    * reads its region only when that may have reached `regionMaxBytes`, or has lost half of its keys.
    */
   readonly measuresLazily?: boolean;
-  /** The size, in bytes of keys and values, at which a region is split. */
+  /** The size, in bytes of keys and values, at which a region is split, unless the region may grow. */
   readonly regionMaxBytes: number;
+  /**
+   * While the scheduler says that a region can move nowhere, the region grows until it takes this many bytes in the database's tables.
+   * With 0 on any store, no region of the cluster grows.
+   */
+  readonly grownRegionBytes?: number;
   /** The target size, in bytes, of the regions that a split makes. */
   readonly regionSplitBytes: number;
   /** The most keys at which a region is split in one go. */
@@ -191,6 +196,7 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   measuresLazily: false,
   regionMaxBytes: 144 * mib,
   regionSplitBytes: 96 * mib,
+  grownRegionBytes: 0,
   maxSplitKeys: 10,
   regionHeartbeatIntervalMs: 10_000,
   hibernateAfterMs: 0,
@@ -289,6 +295,7 @@ const mayBeZero: ReadonlySet<string> = new Set<keyof RaftStoreConfig>([
   'soleReadsPerBurst',
   'urgentEntryBytes',
   'loadScale',
+  'grownRegionBytes',
 ]);
 
 function fieldViolation(name: string, value: unknown): string | undefined {
@@ -321,6 +328,12 @@ function violationsOf(config: RaftStoreConfig): string[] {
   if (config.regionSplitBytes > config.regionMaxBytes) {
     violations.push(
       `regionSplitBytes (${config.regionSplitBytes}) must not exceed regionMaxBytes (${config.regionMaxBytes})`,
+    );
+  }
+  const { grownRegionBytes = 0 } = config;
+  if (grownRegionBytes > 0 && grownRegionBytes < 2 * config.regionMaxBytes) {
+    violations.push(
+      `grownRegionBytes (${grownRegionBytes}) must be 0, or at least twice regionMaxBytes (${config.regionMaxBytes})`,
     );
   }
   if (config.maxKeyBytes + config.maxValueBytes > config.maxEntryBytes) {

@@ -7,6 +7,7 @@ import type { LoadedRegion } from './load-regions.ts';
 import { Peer } from './peer/peer.ts';
 import type { PeerContext } from './peer/peer-context.ts';
 import { PeerStorage } from './peer/peer-storage.ts';
+import { mayGenerateSnapshot } from './peer/snapshot-admission.ts';
 import type { SnapshotInstall } from './peer/snapshot-install.ts';
 import { SnapshotSource } from './peer/snapshot-source.ts';
 import { RaftStoreError } from './store-error.ts';
@@ -88,7 +89,7 @@ function createPeer(
   const { config, logStore, runtime } = context;
   const snapshotSource: SnapshotSource = new SnapshotSource(
     region.id,
-    (task) => !context.disk.isFull && context.scheduleRegionTask(task),
+    (task) => mayGenerateSnapshot(peer) && context.scheduleRegionTask(task),
     () => peer.isDamaged || context.consistency.isDisputed(peer.region),
   );
   const logger = context.logger.child({ regionId: region.id, peerId: meta.id });

@@ -11,6 +11,7 @@ import type { PeerMessage, RaftWorkerMessage } from './raft-worker/message.ts';
 import type { RaftWorker } from './raft-worker/raft-worker.ts';
 import { RegionSnapshots } from './region-snapshot.ts';
 import { ignoreReply } from './reply.ts';
+import { CopySlots } from './snapshot/copy-slots.ts';
 import { addPart, type PartHost } from './split/new-regions.ts';
 import type { PendingVotes } from './split/pending-votes.ts';
 import type { TaskWorkers } from './task-workers.ts';
@@ -70,6 +71,7 @@ export function createPeerHost(services: StoreServices, options: PeerHostOptions
     regionSnapshots: new RegionSnapshots(kvEngine, runtime, config),
     regions: new RegionTree(),
     claimedRegions: new Map(),
+    copySlots: new CopySlots(60 * config.electionTicks * config.tickIntervalMs),
     callJoiners: new Set(),
     applyQueue: { bytes: 0 },
 

@@ -234,7 +234,8 @@ export class RunningStore implements RaftStore {
   }
 
   async checkConsistency(regionId: number): Promise<ConsistencyOutcome> {
-    const { response } = await this.execute(computeHashCommand(regionId));
+    const peer = this.#wiring.raftWorker.peers.get(regionId);
+    const { response } = await this.execute(computeHashCommand(regionId, peer));
     const error = response.header?.error;
     if (error !== undefined) return { type: 'refused', error };
     await this.#wiring.consistency.whenComputed(regionId);

@@ -21,6 +21,7 @@ import { LoadReporter } from './load/load-reporter.ts';
 import { RegionMachines } from './machine/region-machines.ts';
 import { StoreMetrics, type StoreMetricsSnapshot } from './metrics.ts';
 import { mayCompare } from './peer/consistency-check.ts';
+import { isOrder } from './peer/scheduler-order.ts';
 import { createPeerHost, type PeerHost } from './peer-host.ts';
 import type { OpenRaftStoreOptions } from './raft-store.ts';
 import { LogWriter } from './raft-worker/log-writer.ts';
@@ -151,7 +152,10 @@ export class StoreWiring {
       runtime,
       logger,
       onDismissed: (cause) => options.onFailure('the scheduler knows this store no more', cause),
-      onOrder: (order) => this.host.router.send(order.regionId, { type: 'order', order }),
+      onAnswer: (order) => {
+        const peer = this.raftWorker.peers.get(order.regionId);
+        if (peer !== undefined && isOrder(peer, order)) this.host.router.send(order.regionId, { type: 'order', order });
+      },
       onSplit: (request, reply) => this.route(request.header?.regionId ?? 0, { type: 'raftCommand', request, reply }),
       onNoMember: ({ regionId, peerId, starts }, epoch) =>
         this.raftWorker.tell(regionId, { type: 'noMember', peerId, epoch, starts }),
@@ -524,6 +528,8 @@ export class StoreWiring {
       diskId: room?.diskId,
       load: this.#load?.take(this.raftWorker.peers.values()),
       canMerge: true,
+      regionMaxBytes: config.regionMaxBytes,
+      grownRegionBytes: config.grownRegionBytes,
       storeId: this.#storeId,
       regionCount: this.raftWorker.peers.size,
       sendingSnapCount: this.snapshots.sending,

@@ -46,6 +46,7 @@ const splitCheckTask: Required<SplitCheckTask> = {
   endKey,
   mode: 'middle',
   isEstimate: false,
+  growth: { maxBytes: 9, largeAtBytes: 4 },
   maxBytes: 3,
   splitBytes: 2,
   maxSplitKeys: 1,

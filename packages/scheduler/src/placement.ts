@@ -1,6 +1,7 @@
 import { metapb, type schedulerpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
+import { wantedSizeOf } from '@flotilla/scheduler-client/internal';
 import { RegionScatterer } from './balance/scatterer.ts';
 import { isForLeadersOf } from './balance/scheduler-definition.ts';
 import { Coordinator } from './coordinator/coordinator.ts';
@@ -20,6 +21,8 @@ import { isDown, may, type StandingContext } from './view/store-standing.ts';
 
 /** How long splits are remembered at least. */
 const leastKeptMs = 3_600_000;
+/** After a start, regions that may grow wait only this share of `splitMergeIntervalSec`: a program need not run for an hour. */
+const startShare = 1 / 60;
 
 /** Cluster figures that replace the measured ones in a replayed case or a simulation. */
 export interface StatedCluster {
@@ -116,7 +119,8 @@ export class Placement {
       heat: stated?.heat?.(this.heat) ?? this.heat,
       load: loadSettingsOf(settings).balanceByLoad && this.#knowsLoad(all) ? this.load : undefined,
       namespaceOf: (region) => this.#namespaceOf(region),
-      isSplitRecent: (regionId) => this.#isSplitRecent(regionId, settings),
+      isSplitRecent: (regionId) => this.#isSplitRecent(regionId, settings, all),
+      wantedSizeOf: (region) => wantedSizeOf(region, all, settings.maxReplicas),
       isSplitForLoad: (regionId) => this.#splitForLoad.has(regionId),
       isHeld,
     };
@@ -244,11 +248,16 @@ export class Placement {
     return range?.namespace ?? globalNamespace;
   }
 
-  #isSplitRecent(regionId: number, settings: PlacementSettings): boolean {
+  #isSplitRecent(regionId: number, settings: PlacementSettings, stores: readonly StoreView[]): boolean {
     if (loadSettingsOf(settings).balanceByLoad && this.#splitForLoad.has(regionId)) return false;
     const nowMs = this.#options.runtime.clock.monotonicMs();
     const sinceMs = nowMs - (this.#splitAtMs.get(regionId) ?? this.#startedAtMs);
-    return sinceMs < settings.splitMergeIntervalSec * 1000;
+    if (sinceMs >= settings.splitMergeIntervalSec * 1000) return false;
+    if (this.#splitAtMs.has(regionId) || sinceMs < settings.splitMergeIntervalSec * 1000 * startShare) return true;
+    // An empty region may have been split ahead of its data, just before the start.
+    const known = this.regions.getById(regionId);
+    if (known === undefined || known.approximateSize < bytesPerMiB) return true;
+    return !wantedSizeOf(known.region, stores, settings.maxReplicas).mayGrow;
   }
 }
 

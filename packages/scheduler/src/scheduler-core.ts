@@ -15,6 +15,7 @@ import {
   type StepRequest,
   splitAnswer,
 } from '@flotilla/scheduler-client';
+import { wantedSizeOf } from '@flotilla/scheduler-client/internal';
 import { type Observable, Subject } from 'rxjs';
 import { type Ancestry, decodeAncestry, joinAncestries, noAncestry } from './ancestry.ts';
 import type { SchedulerDefinition } from './balance/scheduler-definition.ts';
@@ -683,6 +684,7 @@ export class SchedulerCore {
       regionId: region.id,
       regionEpoch: region.regionEpoch,
       targetPeer: leader,
+      mayGrow: wantedSizeOf(region, this.#stores.all(), this.#kept.settings.maxReplicas).mayGrow || undefined,
       ...step,
     });
   }

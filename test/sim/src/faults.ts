@@ -49,6 +49,7 @@ const frequent: ReadonlySet<Disturbance> = new Set(['ambushes', 'members', 'tran
 
 async function repeat(kind: Disturbance, fault: Fault, context: FaultContext): Promise<void> {
   const { cluster, plan, isOver } = context;
+  if (kind === 'splits' && (plan.config.grownRegionBytes ?? 0) === 0) return;
   const random = cluster.world.random.fork(`fault ${kind}`);
   const gapMs = plan.gapMs * (0.5 + random.fraction() * 1.5) * (frequent.has(kind) ? 0.3 : 1);
   while (!isOver()) {
@@ -95,6 +96,13 @@ const faults: Partial<Record<Disturbance, Fault>> = {
       for (const other of cluster.nodes)
         if (cluster.network.isCut(storeId, other.storeId)) store?.suspect(other.storeId);
     }
+  },
+
+  /** For the size of regions, fewer wanted replicas are the same as a store that joins. */
+  splits({ cluster, trace }, random) {
+    const mayGrow = random.fraction() < 0.7;
+    trace.note(mayGrow ? 'regions may grow' : 'regions are to be small');
+    cluster.scheduler.maxReplicas = mayGrow ? cluster.nodes.length : 0;
   },
 
   crashes,

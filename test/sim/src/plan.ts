@@ -207,7 +207,8 @@ function drawConfig(random: Random, active: ReadonlySet<Disturbance>, timeScale:
 }
 
 /** A plan in one line, for people. */
-export function describePlan({ stores, clients, busyMs, timeScale, active }: SimulationPlan): string {
+export function describePlan({ stores, clients, busyMs, timeScale, active, config }: SimulationPlan): string {
   const length = `${Math.round(busyMs / 1_000)} s with ticks of ${timeScale * 100} ms`;
-  return `${stores} stores, ${clients} clients, ${length}: ${[...active].join(', ') || 'no faults'}`;
+  const growth = (config.grownRegionBytes ?? 0) > 0 ? ', growing regions' : '';
+  return `${stores} stores, ${clients} clients${growth}, ${length}: ${[...active].join(', ') || 'no faults'}`;
 }

@@ -5,6 +5,7 @@ import { simulateBalancing } from './balancing/balancing-simulation.ts';
 import { drawCollectionsPlan, simulateCollections } from './collections/collection-simulation.ts';
 import { simulateEverything } from './everything/everything-simulation.ts';
 import { describeSimulatedPlan, drawSimulatedPlan } from './everything/simulated-plan.ts';
+import { withGrowth } from './growing-regions.ts';
 import { drawHealingPlan, simulateHealing } from './healing/healing-simulation.ts';
 import { drawHostilePlan, simulateHostile } from './hostile/hostile-simulation.ts';
 import { firstActionOf, simulateLife } from './life/life-simulation.ts';
@@ -94,7 +95,9 @@ export function describeSeed(seed: number, profile: string): string {
   if (profile === applicationProfile) return describePlan(drawApplicationPlan(seed));
   if (profile === hostileProfile) return describePlan(drawHostilePlan(seed));
   if (profile === queuesProfile) return describePlan(drawQueuesPlan(seed));
-  const plan = describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
+  const plan = describePlan(
+    profile === balancingProfile ? drawBalancingPlan(seed) : withGrowth(drawPlan(seed, profile)),
+  );
   return addsTurnover(seed, profile) ? `${plan}; then in another cluster ${describeTurnover(seed)}` : plan;
 }
 
@@ -118,7 +121,7 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
     return simulate(drawPlan(seed, profile), { keepsHistory, extension: overtakenCommit });
   if (profile === membersProfile) return simulateMembers(seed);
   if (profile === schedulingProfile) return simulateScheduling(seed);
-  const outcome = await simulate(drawPlan(seed, profile), { keepsHistory });
+  const outcome = await simulate(withGrowth(drawPlan(seed, profile)), { keepsHistory });
   if (outcome.failure !== undefined || !addsTurnover(seed, profile)) return outcome;
   return { ...outcome, failure: (await simulateTurnover(seed)).failure };
 }

@@ -282,7 +282,7 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     this.#touched.add(applier);
     this.#mustSync = true;
     await this.#flush();
-    consistency.compute(applier.region, applier.peerId, applier.state.appliedIndex, step.isBackground);
+    consistency.compute(applier.region, applier.peerId, applier.state.appliedIndex, step.isBackground, step.isLarge);
   }
 
   /**

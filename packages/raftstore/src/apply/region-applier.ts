@@ -22,7 +22,7 @@ type Call = Extract<Operation, { type: 'call' }>;
 
 /** A step of a consistency check that each replica takes at this entry. */
 export type ConsistencyStep =
-  | { readonly type: 'computeHash'; readonly isBackground: boolean }
+  | { readonly type: 'computeHash'; readonly isBackground: boolean; readonly isLarge: boolean }
   | { readonly type: 'verifyHash'; readonly index: number; readonly hash: Uint8Array };
 
 /** The outcome of applying one entry. */
@@ -200,7 +200,7 @@ export class RegionApplier {
     if (admin.cmdType === AdminCmdType.CompactLog && admin.compactLog !== undefined) {
       return this.#compactLog(entry, admin.compactLog);
     }
-    if (admin.cmdType === AdminCmdType.ComputeHash) return computeHash(entry, admin.computeHash?.isBackground === true);
+    if (admin.cmdType === AdminCmdType.ComputeHash) return computeHash(entry, admin);
     if (admin.cmdType === AdminCmdType.VerifyHash && admin.verifyHash !== undefined) {
       return verifyHash(entry, admin.verifyHash);
     }
@@ -320,10 +320,11 @@ export function epochOfRequest(request: raft_cmdpb.RaftCmdRequest): metapb.Regio
   return epochOf(request.header ?? {});
 }
 
-function computeHash({ index, term }: Entry, isBackground: boolean): AppliedEntry {
+function computeHash({ index, term }: Entry, admin: raft_cmdpb.AdminRequest): AppliedEntry {
+  const { isBackground = false, isLarge = false } = admin.computeHash ?? {};
   const { ComputeHash: cmdType } = AdminCmdType;
   const adminResponse = raft_cmdpb.AdminResponse.create({ cmdType, computeHash: { index } });
-  return { result: succeeded(term, { adminResponse }), check: { type: 'computeHash', isBackground } };
+  return { result: succeeded(term, { adminResponse }), check: { type: 'computeHash', isBackground, isLarge } };
 }
 
 function verifyHash({ term }: Entry, { index, hash }: raft_cmdpb.VerifyHashRequest): AppliedEntry {

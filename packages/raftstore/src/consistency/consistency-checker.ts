@@ -53,7 +53,7 @@ export class ConsistencyChecker {
   }
 
   /** Begins to hash the region as the database holds it now: with every entry up to `index` applied and none after it. */
-  compute(region: metapb.Region, peerId: number, index: number, isBackground: boolean): void {
+  compute(region: metapb.Region, peerId: number, index: number, isBackground: boolean, isLarge = false): void {
     const peer = findPeer(region, peerId);
     if (peer === undefined || this.#isClosed) return;
     this.#end(this.#newest.get(region.id));
@@ -61,7 +61,7 @@ export class ConsistencyChecker {
     this.#newest.set(region.id, comparison);
     this.#open.add(comparison);
     this.#schedule.begun(region.id);
-    comparison.computed = this.#hash(comparison, isBackground);
+    comparison.computed = this.#hash(comparison, isBackground, isLarge);
   }
 
   /** Takes the hash that the leader has put into the log. Leaders of earlier versions tell theirs in no other way. */
@@ -149,10 +149,10 @@ export class ConsistencyChecker {
     await this.#hasher.close();
   }
 
-  async #hash(comparison: Comparison, isBackground: boolean): Promise<void> {
+  async #hash(comparison: Comparison, isBackground: boolean, isLarge: boolean): Promise<void> {
     const { config, runtime } = this.#options;
     const beganAtMs = runtime.clock.monotonicMs();
-    const hash = await this.#hasher.hash(comparison.region, isBackground);
+    const hash = await this.#hasher.hash(comparison.region, isBackground, isLarge);
     comparison.isComputing = false;
     if (hash === undefined || !this.#open.has(comparison)) {
       this.#open.delete(comparison);

@@ -1,5 +1,6 @@
-import type { EngineSnapshot, KeyValue } from '@flotilla/engine';
+import type { KeyValue } from '@flotilla/engine';
 import type { Runtime } from '@flotilla/runtime';
+import type { HashedData } from './single-pass.ts';
 
 const mib = 1024 * 1024;
 /** A pair counts as at least this many bytes: reading a small one takes as long as reading one of this size. */
@@ -42,7 +43,7 @@ export class HashPace {
   }
 
   /** Resolves when pairs that were read from the snapshot are paid for, or when keeping the snapshot has become too expensive. */
-  async pay(pairs: readonly KeyValue[], snapshot: EngineSnapshot, signal: AbortSignal): Promise<void> {
+  async pay(pairs: readonly KeyValue[], snapshot: HashedData, signal: AbortSignal): Promise<void> {
     const { clock, timers } = this.#runtime;
     const bytes = pairs.reduce((sum, { key, value }) => sum + Math.max(leastPairBytes, key.length + value.length), 0);
     const dueMs = Math.max(this.#paidAtMs, clock.monotonicMs() - pauseMs) + (bytes * 1_000) / this.#bytesPerSecond;
@@ -58,6 +59,6 @@ export class HashPace {
 }
 
 /** @throws {HashOvertakenError} if the engine keeps too much for the snapshot. */
-export function checkKeptBytes({ keptBytes = 0 }: EngineSnapshot): void {
+export function checkKeptBytes({ keptBytes = 0 }: HashedData): void {
   if (keptBytes > maxKeptBytes) throw new HashOvertakenError('the region is written faster than it can be hashed');
 }

@@ -14,7 +14,7 @@ export const hashBytes = 32;
  * LevelDB reads), and equal hashes then prove equal data. `afterRead` is awaited between reads, and may pause the hash or end it.
  */
 export async function hashRegion(
-  reader: EngineReader,
+  reader: Pick<EngineReader, 'iterate'>,
   region: metapb.Region,
   signal: AbortSignal,
   afterRead?: (pairs: readonly KeyValue[]) => Promise<void>,

@@ -1,10 +1,11 @@
-import { DamageError, dataRanges, type Engine, type EngineSnapshot } from '@flotilla/engine';
+import { DamageError, dataRanges, type Engine } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
 import type { Logger, Runtime } from '@flotilla/runtime';
 import { defaultConsistencyRates, type RaftStoreConfig } from '../config.ts';
 import type { StoreMetrics } from '../metrics.ts';
 import { checkKeptBytes, HashOvertakenError, HashPace } from './hash-pace.ts';
 import { hashRegion } from './region-hash.ts';
+import { beginSinglePass, type HashedData } from './single-pass.ts';
 
 /** What hashing needs of a store. */
 export interface RegionHasherOptions {
@@ -18,6 +19,7 @@ export interface RegionHasherOptions {
 interface Job {
   readonly region: metapb.Region;
   readonly isBackground: boolean;
+  readonly isLarge: boolean;
   readonly controller: AbortController;
 }
 
@@ -47,13 +49,13 @@ export class RegionHasher {
   }
 
   /** Hashes the region as the database holds it at this call. Resolves with `undefined` if that fails or is given up. */
-  hash(region: metapb.Region, isBackground: boolean): Promise<Uint8Array | undefined> {
+  hash(region: metapb.Region, isBackground: boolean, isLarge: boolean): Promise<Uint8Array | undefined> {
     this.cancel(region.id);
     if (!this.#makeRoom(isBackground)) {
       this.#skip(region, isBackground, 'the store hashes too much already');
       return Promise.resolve(undefined);
     }
-    const job = { region, isBackground, controller: new AbortController() };
+    const job = { region, isBackground, isLarge, controller: new AbortController() };
     this.#jobs.set(region.id, job);
     const running = this.#run(job).finally(() => this.#running.delete(running));
     this.#running.add(running);
@@ -85,9 +87,10 @@ export class RegionHasher {
   async #run(job: Job): Promise<Uint8Array | undefined> {
     const { kvEngine, logger, metrics } = this.#options;
     const { region } = job;
-    let snapshot: EngineSnapshot | undefined;
+    let snapshot: HashedData | undefined;
     try {
-      snapshot = kvEngine.snapshot(dataRanges(region.startKey, region.endKey));
+      const ranges = dataRanges(region.startKey, region.endKey);
+      snapshot = job.isLarge ? beginSinglePass(kvEngine, ranges) : kvEngine.snapshot(ranges);
       const hash = await this.#read(job, snapshot);
       metrics.consistencyChecks += 1;
       return hash;
@@ -100,7 +103,7 @@ export class RegionHasher {
     }
   }
 
-  async #read({ controller, isBackground, region }: Job, snapshot: EngineSnapshot): Promise<Uint8Array> {
+  async #read({ controller, isBackground, region }: Job, snapshot: HashedData): Promise<Uint8Array> {
     const { signal } = controller;
     const hash = await hashRegion(snapshot, region, signal, async (pairs) => {
       if (isBackground) await this.#pace.pay(pairs, snapshot, signal);

@@ -14,7 +14,8 @@ export interface KeptLog {
 /** The entries that are kept beyond `logGcMaxEntries` for a member that catches up. They bound the memory of the log's index. */
 const maxCatchUpEntries = 500_000;
 
-type Limits = Pick<
+/** The settings that bound a log. */
+export type Limits = Pick<
   RaftStoreConfig,
   'logGcThreshold' | 'logGcMaxEntries' | 'logGcMaxBytes' | 'maxPeerDownMs' | 'regionMaxBytes'
 >;

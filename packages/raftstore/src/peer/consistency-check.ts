@@ -9,8 +9,13 @@ import type { Replica } from './replica.ts';
 const { AdminCmdType } = raft_cmdpb;
 
 /** A command that makes every replica of a region hash its data: at full speed, or in the background at its store's rate. */
-export function computeHashCommand(regionId: number, isBackground = false): raft_cmdpb.RaftCmdRequest {
-  return adminCommand({ regionId }, { cmdType: AdminCmdType.ComputeHash, computeHash: { isBackground } });
+export function computeHashCommand(
+  regionId: number,
+  leader: Replica | undefined,
+  isBackground = false,
+): raft_cmdpb.RaftCmdRequest {
+  const isLarge = leader?.sizeEstimate.mayHaveGrown || undefined;
+  return adminCommand({ regionId }, { cmdType: AdminCmdType.ComputeHash, computeHash: { isBackground, isLarge } });
 }
 
 /** Whether a replica has data and others to compare them with, and nothing under way that the comparison would disturb. */
@@ -26,7 +31,7 @@ export function beginComparison(peer: Replica): void {
   const { appliedIndex: index, context, leader, meta, region } = peer;
   if (peer.isLeader) {
     if (peer.idleness.isAsleep) wake(peer);
-    handleCommand(peer, computeHashCommand(peer.regionId, true), ignoreReply);
+    handleCommand(peer, computeHashCommand(peer.regionId, peer, true), ignoreReply);
   } else if (leader !== undefined) {
     context.send(hashMessage(region, meta, leader, { type: raft_serverpb.HashMessageType.Wanted, index }));
   }

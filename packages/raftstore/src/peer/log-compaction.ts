@@ -4,8 +4,11 @@ import { isBetterOffWithSnapshot } from '../disk/full-disk.ts';
 import { ignoreReply } from '../reply.ts';
 import { followCatchingUp } from './catching-up.ts';
 import { handleCommand } from './command-proposer.ts';
-import { compactionIndexOf, isLogTooLong } from './compaction-index.ts';
+import { compactionIndexOf, isLogTooLong, type Limits } from './compaction-index.ts';
 import type { Replica } from './replica.ts';
+
+/** Bounds the disk that the log of a grown region takes, and the memory of its index. */
+const maxLogFactor = 8;
 
 /**
  * Compacts the log now if that is worth a command, and returns whether it does. A hibernating region has no ticks to do
@@ -27,6 +30,7 @@ export function proposeCompaction(peer: Replica): void {
 export function compactionCommandOf(peer: Replica, bytes: number): raft_cmdpb.RaftCmdRequest | undefined {
   const { meta, node, storage } = peer;
   const { config } = peer.context;
+  const limits = limitsOf(peer);
   const { progress } = node.status();
   const members = progress.map(({ id, match, inactiveTicks }) => ({
     match,
@@ -34,7 +38,7 @@ export function compactionCommandOf(peer: Replica, bytes: number): raft_cmdpb.Ra
       id === meta.id
         ? 0
         : isBetterOffWithSnapshot(peer, id)
-          ? config.maxPeerDownMs
+          ? limits.maxPeerDownMs
           : inactiveTicks * config.tickIntervalMs,
   }));
   const { appliedIndex } = peer;
@@ -45,7 +49,7 @@ export function compactionCommandOf(peer: Replica, bytes: number): raft_cmdpb.Ra
   }
   const catchUpIndex = followCatchingUp(peer, progress);
   const log = { firstIndex: storage.firstIndex(), appliedIndex, bytes, members, catchUpIndex };
-  const compactIndex = compactionIndexOf(log, config);
+  const compactIndex = compactionIndexOf(log, limits);
   if (compactIndex === undefined) return undefined;
   const compactTerm = storage.term(compactIndex);
   if (typeof compactTerm !== 'number') return undefined;
@@ -54,12 +58,30 @@ export function compactionCommandOf(peer: Replica, bytes: number): raft_cmdpb.Ra
   return adminCommand(target, { cmdType, compactLog: { compactIndex, compactTerm } });
 }
 
+/**
+ * A grown region keeps as much log for an absent follower as its parts would together, and for longer: the follower would otherwise need
+ * all of the data anew. A new leader takes its region for grown until it has measured it.
+ */
+function limitsOf({ context: { config, disk }, region, sizeEstimate }: Replica): Limits {
+  if (sizeEstimate.growth === undefined || region.peers.length === 1 || disk.isFull) return config;
+  const grownFactor = sizeEstimate.size === undefined ? maxLogFactor : sizeEstimate.grownFactor;
+  if (grownFactor === undefined) return config;
+  const factor = Math.min(maxLogFactor, (grownFactor * config.regionMaxBytes) / config.regionSplitBytes);
+  return {
+    logGcThreshold: config.logGcThreshold,
+    regionMaxBytes: config.regionMaxBytes,
+    logGcMaxEntries: factor * config.logGcMaxEntries,
+    logGcMaxBytes: factor * config.logGcMaxBytes,
+    maxPeerDownMs: factor * config.maxPeerDownMs,
+  };
+}
+
 /** Schedules a compaction check for the next tick if the log is too long: more than the limit may be written in one interval. */
 export function compactSoonIfTooLong(peer: Replica): void {
   if (!peer.isLeader) return;
   const { storage } = peer;
   const keptEntries = peer.appliedIndex - storage.firstIndex();
-  if (isLogTooLong(keptEntries, storage.logBytes, peer.context.config)) peer.timetable.logGc.hurry();
+  if (isLogTooLong(keptEntries, storage.logBytes, limitsOf(peer))) peer.timetable.logGc.hurry();
 }
 
 /** Schedules the deletion of the entries that an applied compaction has dropped; retried while the worker's queue is full. */

@@ -19,6 +19,7 @@ import type { RegionSnapshots } from '../region-snapshot.ts';
 import type { RegionTask } from '../region-worker/message.ts';
 import type { Reply } from '../reply.ts';
 import type { SchedulerMessage } from '../scheduler-worker/message.ts';
+import type { CopySlots } from '../snapshot/copy-slots.ts';
 import type { SnapshotManager } from '../snapshot/snapshot-manager.ts';
 import type { RegionSize } from '../split/region-size.ts';
 import type { SplitCheckTask } from '../split-check-worker/message.ts';
@@ -72,6 +73,7 @@ export interface PeerContext extends StoreServices {
   readonly regions: RegionTree<{ readonly region: metapb.Region }>;
   /** Ranges that a snapshot under way will claim, by region id: nothing else may claim them meanwhile. */
   readonly claimedRegions: Map<number, metapb.Region>;
+  readonly copySlots: CopySlots;
   /** Other stores whose last raft message said that they apply entries with several calls of a machine. */
   readonly callJoiners: Set<number>;
   /** Bytes of entries that the apply worker has not applied. */

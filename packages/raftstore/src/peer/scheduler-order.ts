@@ -1,7 +1,8 @@
 import { type errorpb, raft_cmdpb, type schedulerpb } from '@flotilla/protocol';
-import { epochOf, isSameEpoch } from '@flotilla/region';
+import { epochOf, findPeer, isSameEpoch } from '@flotilla/region';
 import { adminCommand } from '../admin-command.ts';
 import type { Reply } from '../reply.ts';
+import { awaitsCut } from '../split/cut-before-copy.ts';
 import { prepareSplit } from '../split/split-preparation.ts';
 import { handleCommand } from './command-proposer.ts';
 import type { Replica } from './replica.ts';
@@ -11,8 +12,9 @@ import type { Replica } from './replica.ts';
  * that refuses an order says so in its next heartbeat.
  */
 
-/** Whether an answer of the scheduler asks for anything. */
-export function isOrder(response: schedulerpb.RegionHeartbeatResponse): boolean {
+/** Whether an answer of the scheduler asks the peer for anything new. */
+export function isOrder(peer: Replica, response: schedulerpb.RegionHeartbeatResponse): boolean {
+  if (isCurrent(peer, response) && peer.sizeEstimate.growth?.isNews(response.mayGrow === true)) return true;
   return response.splitRegion !== undefined || adminRequestOf(response) !== undefined;
 }
 
@@ -23,9 +25,17 @@ export function followOrder(peer: Replica, order: schedulerpb.RegionHeartbeatRes
     const error = response.header?.error;
     if (error !== undefined) noteRefusal(peer, order, error);
   };
+  if (isCurrent(peer, order)) peer.sizeEstimate.allowGrowth(order.mayGrow === true);
+  // The scheduler then places each part by itself, within its limits.
+  if (addsMember(peer, order) && awaitsCut(peer)) return;
   const admin = adminRequestOf(order);
   if (admin !== undefined) handleCommand(peer, adminCommand({ regionId, regionEpoch, peer: targetPeer }, admin), reply);
   else if (splitRegion !== undefined) prepareSplit(peer, regionEpoch, splitRegion.keys, reply);
+}
+
+function addsMember(peer: Replica, order: schedulerpb.RegionHeartbeatResponse): boolean {
+  const member = order.changePeer?.peer;
+  return member !== undefined && isCurrent(peer, order) && findPeer(peer.region, member.id) === undefined;
 }
 
 function noteRefusal(peer: Replica, order: schedulerpb.RegionHeartbeatResponse, error: errorpb.Error): void {

@@ -209,7 +209,8 @@ function finish(peer: AppliedReplica, install: SnapshotInstall): void {
     { regionId },
   );
   deleteGivenUp(peer, before, region);
-  if (isInitialized(before) && epochOf(before).version !== epochOf(region).version) peer.sizeEstimate.forget();
+  const hasOtherRange = isInitialized(before) && epochOf(before).version !== epochOf(region).version;
+  if (hasOtherRange || peer.sizeEstimate.growth !== undefined) peer.sizeEstimate.forget();
   context.snapshots.endApply({ regionId });
   context.metrics.snapshotsApplied += 1;
   context.feeds.snapshots.add({ type: 'applied', regionId, index });

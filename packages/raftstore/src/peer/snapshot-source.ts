@@ -41,6 +41,10 @@ export class SnapshotSource {
     return this.#snapshot?.metadata.index ?? 0;
   }
 
+  get term(): number {
+    return this.#snapshot?.metadata.term ?? 0;
+  }
+
   get isGenerating(): boolean {
     return this.#isGenerating;
   }

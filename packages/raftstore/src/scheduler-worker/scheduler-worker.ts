@@ -3,7 +3,6 @@ import type { metapb, raft_cmdpb, raft_serverpb, schedulerpb } from '@flotilla/p
 import { Deadline, type Logger, type Runtime, unreachable } from '@flotilla/runtime';
 import { type SchedulerClient, SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
 import type { Subscription } from 'rxjs';
-import { isOrder } from '../peer/scheduler-order.ts';
 import type { Reply } from '../reply.ts';
 import { SplitAsker } from '../split/split-asker.ts';
 import type { StoreLineage } from '../store-lineage.ts';
@@ -24,8 +23,8 @@ export interface SchedulerWorkerOptions {
   readonly logger: Logger;
   /** Called when the store was removed, or runs elsewhere: this process must stop acting as that store. */
   readonly onDismissed: (cause: SchedulerError) => void;
-  /** Gives an order to this store's peer of its region. The order may be lost: the scheduler repeats it. */
-  readonly onOrder: (order: schedulerpb.RegionHeartbeatResponse) => void;
+  /** Takes the answer to a region's heartbeat. An order in the answer may be lost: the scheduler repeats it. */
+  readonly onAnswer: (answer: schedulerpb.RegionHeartbeatResponse) => void;
   /** Gives a split to the peer that asked for its ids, with whoever waits for its outcome. */
   readonly onSplit: (request: raft_cmdpb.RaftCmdRequest, reply: Reply) => void;
   /** Called for a peer of this store that is a member no more as of `epoch`. */
@@ -58,9 +57,7 @@ export class SchedulerWorker implements ActorHandler<SchedulerMessage> {
     this.#splits = new SplitAsker(options);
     this.#members = new MemberCheck(options);
     this.#senders = new SenderCheck(options);
-    this.#subscription = options.client.regionHeartbeatResponses.subscribe((response) => {
-      if (isOrder(response)) options.onOrder(response);
-    });
+    this.#subscription = options.client.regionHeartbeatResponses.subscribe(options.onAnswer);
   }
 
   handleBatch(messages: readonly SchedulerMessage[]): void {

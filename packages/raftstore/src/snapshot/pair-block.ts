@@ -5,7 +5,7 @@ import type { metapb } from '@flotilla/protocol';
 export const pairHeaderBytes = 8;
 
 /** Pairs asked for at once; LevelDB ends a batch at 1 MiB, so that about so much is in memory. */
-const pairsPerRead = 512;
+export const pairsPerRead = 512;
 
 /** Pairs in one block, each as key length (u32), value length (u32), key, value; numbers big-endian. */
 export function packPairs(pairs: readonly KeyValue[]): Buffer {
@@ -24,7 +24,7 @@ export function packPairs(pairs: readonly KeyValue[]): Buffer {
 
 /** A region's pairs of one column family in key order, keys without the family's prefix. */
 export async function* regionPairs(
-  reader: EngineReader,
+  reader: Pick<EngineReader, 'iterate'>,
   family: StoredFamily,
   region: metapb.Region,
 ): AsyncIterable<readonly KeyValue[]> {

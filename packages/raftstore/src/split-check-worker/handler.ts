@@ -1,10 +1,14 @@
 import type { TaskHandler } from '@flotilla/actor';
-import { dataRanges, type Engine, type EngineReader } from '@flotilla/engine';
-import type { SplitCheckResult, SplitCheckTask } from './message.ts';
+import type { Engine, EngineReader } from '@flotilla/engine';
+import type { GrowthCheck, SplitCheckResult, SplitCheckTask } from './message.ts';
 import { readPairs } from './region-pairs.ts';
 import { SplitKeyFinder } from './split-key-finder.ts';
+import { storedBytesOf, storedMiddleOf } from './stored-size.ts';
 
-type Finding = Pick<Extract<SplitCheckResult, { type: 'checked' }>, 'bytes' | 'keys' | 'splitKeys'>;
+type Finding = Pick<
+  Extract<SplitCheckResult, { type: 'checked' }>,
+  'bytes' | 'keys' | 'splitKeys' | 'isRough' | 'largeAtBytes'
+>;
 
 /** What a small record takes in a compressed table. */
 const storedBytesPerKey = 64;
@@ -22,7 +26,7 @@ export class SplitCheckHandler implements TaskHandler<SplitCheckTask, SplitCheck
 
   async handle(task: SplitCheckTask, emit: (result: SplitCheckResult) => void): Promise<void> {
     const { regionId, epoch, mode } = task;
-    const size = await (task.isEstimate === true ? this.#estimate(task) : this.#measure(task));
+    const size = await this.#find(task);
     emit({ type: 'checked', regionId, epoch, mode, ...size });
   }
 
@@ -30,11 +34,38 @@ export class SplitCheckHandler implements TaskHandler<SplitCheckTask, SplitCheck
     await this.#closeEngine?.();
   }
 
-  async #estimate({ endKey, startKey }: SplitCheckTask): Promise<Finding> {
-    // A size of 0 would tell the scheduler that the region has not been measured.
-    let bytes = 1;
-    for (const range of dataRanges(startKey, endKey)) bytes += await this.#engine.approximateSize(range);
-    return { bytes, keys: Math.floor(bytes / storedBytesPerKey), splitKeys: [] };
+  async #find(task: SplitCheckTask): Promise<Finding> {
+    if (task.growth !== undefined) return this.#measureGrowing(task, task.growth);
+    return task.isEstimate === true ? estimateOf(await storedBytesOf(this.#engine, task)) : this.#measure(task);
+  }
+
+  /** A region that was found large is not read again until its tables have shrunk by half. */
+  async #measureGrowing(task: SplitCheckTask, growth: GrowthCheck): Promise<Finding> {
+    const stored = await storedBytesOf(this.#engine, task);
+    if (stored >= growth.maxBytes)
+      return { ...estimateOf(stored), isRough: true, splitKeys: await this.#halve(task, stored) };
+    if (task.isEstimate === true) return { ...estimateOf(stored), isRough: true };
+    const staysLarge = growth.largeAtBytes !== undefined && 2 * stored > growth.largeAtBytes;
+    const small = staysLarge || stored >= task.maxBytes ? undefined : await this.#measureIfSmall(task);
+    const largeAtBytes = Math.max(stored, staysLarge ? growth.largeAtBytes : 0);
+    return small ?? { ...estimateOf(Math.max(stored, task.maxBytes)), isRough: true, largeAtBytes };
+  }
+
+  async #measureIfSmall(task: SplitCheckTask): Promise<Finding | undefined> {
+    let [bytes, keys] = [0, 0];
+    for await (const run of readPairs(this.#engine, task)) {
+      bytes += run.bytes;
+      keys += run.keys;
+      if (bytes >= task.maxBytes) return undefined;
+    }
+    return { bytes, keys, splitKeys: [] };
+  }
+
+  async #halve(task: SplitCheckTask, storedBytes: number): Promise<readonly Uint8Array[]> {
+    const middle = await storedMiddleOf(this.#engine, task, storedBytes);
+    return middle === undefined
+      ? (await this.#measure({ ...task, mode: 'middle' })).splitKeys
+      : [Uint8Array.from(middle)];
   }
 
   async #measure(task: SplitCheckTask): Promise<Finding> {
@@ -48,6 +79,12 @@ export class SplitCheckHandler implements TaskHandler<SplitCheckTask, SplitCheck
     // A copy of its own: what the engine hands out may be a view of a larger buffer, which would cross the thread whole.
     return { bytes: finder.bytes, keys: finder.keys, splitKeys: found.map((key) => Uint8Array.from(key)) };
   }
+}
+
+function estimateOf(storedBytes: number): Finding {
+  // A size of 0 would tell the scheduler that the region has not been measured.
+  const bytes = 1 + storedBytes;
+  return { bytes, keys: Math.floor(bytes / storedBytesPerKey), splitKeys: [] };
 }
 
 /** The first key with at least half of the bytes before it; none when a single key has the region for itself. */

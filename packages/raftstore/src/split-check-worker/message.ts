@@ -11,12 +11,22 @@ export interface SplitCheckTask {
   readonly mode: 'size' | 'middle';
   /** Takes the size from the database's tables, without reading the region. The tables are compressed, and lack the latest writes. */
   readonly isEstimate?: boolean | undefined;
+  /** Set for a region that may grow. No more than the task's `maxBytes` of it are read, and it is only ever halved. */
+  readonly growth?: GrowthCheck | undefined;
   /** Bytes of keys and values from which on a region is too large. */
   readonly maxBytes: number;
   /** Bytes that a part should have. */
   readonly splitBytes: number;
   /** The most keys to name. */
   readonly maxSplitKeys: number;
+}
+
+/** The sizes, in the database's tables, by which a region that may grow is judged. */
+export interface GrowthCheck {
+  /** From here on the region is halved. */
+  readonly maxBytes: number;
+  /** From the last result, if that had it. */
+  readonly largeAtBytes: number | undefined;
 }
 
 /** The result of a split check. */
@@ -29,6 +39,9 @@ export type SplitCheckResult =
       /** Keys and values, with the records of transactions; of a region with more keys than were asked for, what was read. */
       readonly bytes: number;
       readonly keys: number;
+      /** As in `RegionSize`. */
+      readonly isRough?: boolean | undefined;
+      readonly largeAtBytes?: number | undefined;
       /** User keys in order; empty when the region is to stay whole, or cannot be parted. */
       readonly splitKeys: readonly Uint8Array[];
     }

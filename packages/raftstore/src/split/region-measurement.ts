@@ -4,10 +4,20 @@ import { failed, serverIsBusy } from '../region-error.ts';
 import type { Reply } from '../reply.ts';
 import type { SplitCheckTask } from '../split-check-worker/message.ts';
 
-/** Schedules a measurement of the region; returns whether the split-check worker accepted it. */
-export function measure(peer: Replica): boolean {
-  const task = { ...taskOf(peer, 'size'), isEstimate: peer.sizeEstimate.needsEstimate };
-  if (!peer.context.scheduleSplitCheck(task)) return false;
+/** A grown region is cut in one go, into as many parts as the scheduler gives ids for. */
+const maxCutKeys = 256;
+
+/** The data of a state machine stay in one region, however large. */
+export function isNeverSplit({ context, region }: Replica): boolean {
+  return context.machines.kinds.ofRegion(region) !== undefined;
+}
+
+/**
+ * Schedules a measurement of the region; returns whether the split-check worker accepted it. A `cut` looks for parts of
+ * `regionSplitBytes` also in a region that may grow.
+ */
+export function measure(peer: Replica, purpose: 'size' | 'cut' = 'size'): boolean {
+  if (!peer.context.scheduleSplitCheck({ ...taskOf(peer, 'size'), ...wayOf(peer, purpose) })) return false;
   peer.sizeEstimate.begin();
   return true;
 }
@@ -20,6 +30,14 @@ export function findMiddle(peer: Replica, reply: Reply): void {
   }
   if (peer.context.scheduleSplitCheck(taskOf(peer, 'middle'))) peer.sizeEstimate.middleReply = reply;
   else reply(failed(serverIsBusy('the queue of split checks is full'), peer.term));
+}
+
+function wayOf(peer: Replica, purpose: 'size' | 'cut'): Partial<SplitCheckTask> {
+  const { growth, needsEstimate, size } = peer.sizeEstimate;
+  const { grownRegionBytes = 0, measuresLazily } = peer.context.config;
+  if (growth === undefined || isNeverSplit(peer)) return { isEstimate: needsEstimate };
+  if (purpose === 'cut' || !growth.isAllowed) return { maxSplitKeys: maxCutKeys };
+  return { isEstimate: measuresLazily, growth: { maxBytes: grownRegionBytes, largeAtBytes: size?.largeAtBytes } };
 }
 
 function taskOf(peer: Replica, mode: SplitCheckTask['mode']): SplitCheckTask {

@@ -2,12 +2,15 @@ import type { Replica } from '../peer/replica.ts';
 import { failed, invalidRequest, regionNotFound, serverIsBusy } from '../region-error.ts';
 import { ignoreReply, type Reply } from '../reply.ts';
 import type { SplitCheckResult } from '../split-check-worker/message.ts';
-import { measure } from './region-measurement.ts';
+import { noteMeasurement } from './cut-before-copy.ts';
+import { isNeverSplit, measure } from './region-measurement.ts';
 import { prepareSplit } from './split-preparation.ts';
 
 /** Decides at each tick whether the leader has its region measured. A region that turns out to be too large is split. */
 export function considerSplit(peer: Replica): void {
   const { context, sizeEstimate } = peer;
+  // What the scheduler has told a former leader is out of date by its next term.
+  if (!peer.isLeader) sizeEstimate.growth?.allow(true);
   if (!sizeEstimate.check.pass()) return;
   // Stays due while the worker is busy with other regions, so that none is passed over at every interval.
   const isWorthIt =
@@ -15,20 +18,18 @@ export function considerSplit(peer: Replica): void {
     sizeEstimate.isWorthMeasuring(context.config.regionSplitBytes) &&
     !sizeEstimate.canWait(context.config, isNeverSplit(peer));
   if (isWorthIt && !(context.isSplitCheckIdle() && measure(peer))) return;
+  sizeEstimate.noteTime(context.config.splitCheckIntervalMs);
   sizeEstimate.nextInterval();
-}
-
-/** The data of a state machine stay in one region, however large. */
-function isNeverSplit({ context, region }: Replica): boolean {
-  return context.machines.kinds.ofRegion(region) !== undefined;
 }
 
 /**
  * Has a region measured that fell asleep before it could be, as after a start with many regions. The worker's queue bounds
- * how many wait; another visit comes.
+ * how many wait; another visit comes. A rough size is renewed too.
  */
 export function measureIfUnknown(peer: Replica): void {
-  if (peer.sizeEstimate.size === undefined && !peer.sizeEstimate.isUnderWay) measure(peer);
+  const { sizeEstimate } = peer;
+  sizeEstimate.noteTime(peer.context.config.idleRegionHeartbeatIntervalMs);
+  if ((sizeEstimate.size === undefined || sizeEstimate.isOutdated) && !sizeEstimate.isUnderWay) measure(peer);
 }
 
 /** Takes in what the worker found, and splits the region if it is too large or is to be halved. */
@@ -37,6 +38,7 @@ export function followSplitCheck(peer: Replica, result: SplitCheckResult): void 
   // Whoever asked an earlier peer of this region has been answered.
   if (isMiddle && peer.sizeEstimate.middleReply === undefined) return;
   const reply = isMiddle ? takeMiddleReply(peer) : ignoreReply;
+  if (!isMiddle) noteMeasurement(peer, result);
   if (result.type === 'failed') {
     if (!isMiddle) peer.sizeEstimate.fail();
     peer.logger.warn('a region could not be measured', { code: result.code, reason: result.message });
@@ -45,11 +47,10 @@ export function followSplitCheck(peer: Replica, result: SplitCheckResult): void 
   }
   const splitKeys = isNeverSplit(peer) ? [] : result.splitKeys;
   if (!isMiddle) {
+    const { bytes, isRough, keys, largeAtBytes } = result;
+    const size = { bytes, keys, isRough, largeAtBytes };
     const isOfThisRange = result.epoch.version === peer.region.regionEpoch?.version;
-    peer.sizeEstimate.finish(
-      isOfThisRange ? { bytes: result.bytes, keys: result.keys } : undefined,
-      splitKeys.length > 0,
-    );
+    peer.sizeEstimate.finish(isOfThisRange ? size : undefined, splitKeys.length > 0);
   }
   if (splitKeys.length > 0) prepareSplit(peer, result.epoch, splitKeys, reply);
   else if (isMiddle) {

@@ -280,3 +280,13 @@ describe('the schedule', () => {
     expect(store.compared).toEqual([1]);
   });
 });
+
+it('hashes a grown region as of its entry, however much is overwritten meanwhile', async () => {
+  const store = createStore();
+  await store.fill(40, kib * kib);
+  const before = await store.hash(regionOf());
+  store.checker.compute(regionOf(), 1, index + 1, true, true);
+  await store.fill(40, 1);
+  await store.world.runUntil(() => store.checker.newest(1)?.state !== Computing, 60_000);
+  expect(store.checker.newest(1)).toMatchObject({ index: index + 1, hash: before });
+});

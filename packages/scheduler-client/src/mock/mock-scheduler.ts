@@ -11,6 +11,7 @@ import { followLineage, registeredLineage } from '../store-lineage.ts';
 import { mergeStore, refuseTombstone } from '../store-record.ts';
 import { checkTimestampCount } from '../timestamp-count.ts';
 import { withConfirmedVersion, withLaterVersions } from '../version/recorded-version.ts';
+import { wantedSizeOf } from '../wanted-size.ts';
 import { type MockRegion, MockRegionTable } from './mock-region-table.ts';
 import { MockSchedulerClient } from './mock-scheduler-client.ts';
 import { OperatorQueue } from './operator-queue.ts';
@@ -34,6 +35,8 @@ export class MockScheduler {
   staleHeartbeats = 0;
   /** Up to when versions may have been collected, in milliseconds. */
   gcSafePoint = 0;
+  /** Regions may grow while there are no more stores than this. */
+  maxReplicas = 3;
 
   readonly #runtime: Runtime;
   readonly #regions = new MockRegionTable();
@@ -354,11 +357,13 @@ export class MockScheduler {
 
   #answer(report: RegionReport): schedulerpb.RegionHeartbeatResponse {
     const { region, leader } = report;
+    const stores = [...this.#stores.values()].map((store) => ({ store, stats: this.#stats.get(store.id) }));
     return schedulerpb.RegionHeartbeatResponse.create({
       header: { clusterId: this.clusterId, error: undefined },
       regionId: region.id,
       regionEpoch: region.regionEpoch,
       targetPeer: leader,
+      mayGrow: wantedSizeOf(region, stores, this.maxReplicas).mayGrow || undefined,
       ...this.#operators.advance(report),
     });
   }

@@ -1,4 +1,4 @@
-import { planBusyMerge } from '../checker/merge-checker.ts';
+import { mayGrow, planBusyMerge, sizeObjection } from '../checker/merge-checker.ts';
 import type { Notes } from '../checker/notes.ts';
 import type { OperatorPlan } from '../operator/operator-plan.ts';
 import type { ClusterView, LoadView } from '../view/cluster-view.ts';
@@ -6,7 +6,7 @@ import type { RegionView } from '../view/region-view.ts';
 
 /**
  * Merges two regions again whose split by load does not pay, because too many commits cross it. That happens when the load has changed
- * since the split, as from an import to an application's transactions.
+ * since the split, as from an import to an application's transactions. Where regions may grow, every boundary has to pay in this way.
  */
 export function undoSplit(view: ClusterView, load: LoadView, notes: Notes): OperatorPlan | undefined {
   const { mergeScheduleLimit, oneWayMerge } = view.settings;
@@ -28,10 +28,17 @@ export function undoSplit(view: ClusterView, load: LoadView, notes: Notes): Oper
   return undefined;
 }
 
-/** The longest row of regions around `region` that were all split for their load, in the order of keys. */
+/** Whether nothing but its load keeps a region apart from its neighbours. */
+function isApartForLoad(one: RegionView, view: ClusterView): boolean {
+  const { id } = one.region;
+  if (view.isSplitForLoad?.(id) === true) return true;
+  if (one.neverMerges === true || !mayGrow(one, view)) return false;
+  return !view.isSplitRecent(id) && sizeObjection(one, view) === undefined;
+}
+
+/** The longest row of regions around `region` that are all apart for their load, in the order of keys. */
 function partsAround(region: RegionView | undefined, view: ClusterView): RegionView[] {
-  const isPart = (one: RegionView | undefined): one is RegionView =>
-    one !== undefined && view.isSplitForLoad?.(one.region.id) === true;
+  const isPart = (one: RegionView | undefined): one is RegionView => one !== undefined && isApartForLoad(one, view);
   if (!isPart(region)) return [];
   const parts: RegionView[] = [];
   for (let one: RegionView | undefined = region; isPart(one); one = view.regions.neighbours(one)[0]) parts.unshift(one);

@@ -1,6 +1,7 @@
 import { metapb } from '@flotilla/protocol';
 import { epochOf, isJoint } from '@flotilla/region';
 import { isHealthy, type Move, type OperatorPlan, planMoves, planOf } from '../operator/operator-plan.ts';
+import { defaultPlacementSettings } from '../settings/placement-settings.ts';
 import type { ClusterView } from '../view/cluster-view.ts';
 import { sizeInMiB } from '../view/region-size.ts';
 import type { RegionView } from '../view/region-view.ts';
@@ -10,7 +11,7 @@ import type { Notes } from './notes.ts';
 const { Up } = metapb.StoreState;
 const { Voter } = metapb.PeerRole;
 
-/** Merges a small region into a neighbour, whose stores its replicas move to first. */
+/** Merges a small region into a neighbour, whose stores its replicas move to first. A region that may grow counts as small. */
 export function checkMerge(region: RegionView, view: ClusterView, notes: Notes): OperatorPlan | undefined {
   const objection = sizeObjection(region, view) ?? mergeObjection(region, view);
   if (objection !== undefined) {
@@ -19,7 +20,7 @@ export function checkMerge(region: RegionView, view: ClusterView, notes: Notes):
   }
   const target = targetOf(region, view, notes);
   if (target === undefined) return undefined;
-  if (sizeInMiB(target) > view.settings.maxMergeTargetMiB) {
+  if (sizeInMiB(target) > limitOf('maxMergeTargetMiB', target, view)) {
     notes(() => `region ${target.region.id}, which it would merge into, is too large`);
     return undefined;
   }
@@ -38,16 +39,41 @@ export function planBusyMerge(
     stateObjection(region, view) ??
     stateObjection(target, view) ??
     placeObjection(region, target, view) ??
-    (sizeInMiB(target) > view.settings.maxMergeTargetMiB ? 'is too large' : undefined);
+    sumObjection(region, target, view) ??
+    (sizeInMiB(target) > limitOf('maxMergeTargetMiB', target, view) ? 'is too large' : undefined);
   if (objection === undefined) return planMerge(region, target, reason, view, notes);
   notes(() => `regions ${region.region.id} and ${target.region.id} do not merge now, as one ${objection}`);
   return undefined;
 }
 
-function sizeObjection(region: RegionView, { settings }: ClusterView): string | undefined {
+/** Whether a region can move nowhere, so that its boundaries serve only to spread a load. */
+export function mayGrow({ region }: RegionView, view: ClusterView): boolean {
+  return view.wantedSizeOf?.(region).mayGrow === true;
+}
+
+/** The defaults of these limits are for regions that can move. A limit that an operator has changed holds for all. */
+function limitOf(
+  name: 'maxMergeRegionSizeMiB' | 'maxMergeRegionKeys' | 'maxMergeTargetMiB',
+  region: RegionView,
+  view: ClusterView,
+): number {
+  const limit = view.settings[name];
+  return limit === defaultPlacementSettings[name] && mayGrow(region, view) ? Infinity : limit;
+}
+
+/** A merge must not make a region that is then cut for its size. */
+function sumObjection(region: RegionView, target: RegionView, view: ClusterView): string | undefined {
+  const mergedBytes = view.wantedSizeOf?.(target.region).mergedBytes ?? Infinity;
+  if (mergedBytes === Infinity) return undefined;
+  if (region.approximateSize === 0 || target.approximateSize === 0) return 'has not been measured yet';
+  return region.approximateSize + target.approximateSize < mergedBytes ? undefined : 'would become too large';
+}
+
+/** Why a region is not one of those that merge for their size, if it is not. */
+export function sizeObjection(region: RegionView, view: ClusterView): string | undefined {
   if (region.approximateSize === 0) return 'has not been measured yet';
-  if (sizeInMiB(region) > settings.maxMergeRegionSizeMiB) return 'is large enough';
-  return region.approximateKeys > settings.maxMergeRegionKeys ? 'has keys enough' : undefined;
+  if (sizeInMiB(region) > limitOf('maxMergeRegionSizeMiB', region, view)) return 'is large enough';
+  return region.approximateKeys > limitOf('maxMergeRegionKeys', region, view) ? 'has keys enough' : undefined;
 }
 
 /** The reason why a region neither merges for its size nor takes in such a neighbour, if there is one. */
@@ -55,8 +81,15 @@ function mergeObjection(region: RegionView, view: ClusterView): string | undefin
   const { id } = region.region;
   const objection = stateObjection(region, view);
   if (objection !== undefined) return objection;
+  if (mayGrow(region, view) && !spreadsLoad(region, view)) return undefined;
   if (view.heat.isHot(id)) return 'is hot';
   return view.load?.isWarm(id) === true ? 'has had load in the last minutes' : undefined;
+}
+
+/** Whether a region's boundaries may serve to spread a load. While such a region is busy, `undoSplit` judges whether they pay. */
+function spreadsLoad({ region }: RegionView, view: ClusterView): boolean {
+  if (region.peers.length === 1) return false;
+  return view.isSplitForLoad?.(region.id) === true || view.load?.isLastingOrPaused !== false;
 }
 
 /** The reason why a region can be neither the source nor the target of any merge, if there is one. */
@@ -68,7 +101,7 @@ function stateObjection(region: RegionView, view: ClusterView): string | undefin
   if (region.leader === undefined) return 'has no known leader';
   if (!isHealthy(region)) return 'has a replica that lags or is down';
   if (isJoint(region.region) || peers.some(({ role }) => role !== Voter)) return 'has a member that is no full voter';
-  if (peers.length !== view.settings.maxReplicas) return `has ${peers.length} replicas`;
+  if (peers.length !== view.settings.maxReplicas && !mayGrow(region, view)) return `has ${peers.length} replicas`;
   const unable = peers.find(({ storeId }) => view.stores.get(storeId)?.canMerge === false);
   return unable === undefined ? undefined : `has a replica on store ${unable.storeId}, which cannot merge regions yet`;
 }
@@ -77,7 +110,10 @@ function targetOf(region: RegionView, view: ClusterView, notes: Notes): RegionVi
   const [previous, next] = view.regions.neighbours(region);
   const fits = (neighbour: RegionView | undefined): neighbour is RegionView => {
     if (neighbour === undefined) return false;
-    const objection = mergeObjection(neighbour, view) ?? placeObjection(region, neighbour, view);
+    const objection =
+      mergeObjection(neighbour, view) ??
+      placeObjection(region, neighbour, view) ??
+      sumObjection(region, neighbour, view);
     if (objection !== undefined) notes(() => `its neighbour, region ${neighbour.region.id}, ${objection}`);
     return objection === undefined;
   };

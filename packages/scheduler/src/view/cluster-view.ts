@@ -1,6 +1,7 @@
 import type { metapb } from '@flotilla/protocol';
 import type { Random } from '@flotilla/runtime';
 import type { OperatorStep } from '@flotilla/scheduler-client';
+import type { WantedSize } from '@flotilla/scheduler-client/internal';
 import type { PlacementSettings } from '../settings/placement-settings.ts';
 import type { LoadCut } from './load-cut.ts';
 import type { RegionTable } from './region-table.ts';
@@ -135,6 +136,8 @@ export interface ClusterView {
   isSplitRecent(regionId: number): boolean;
   /** Whether the region's last split was made for its load, by this leader of the scheduler. */
   isSplitForLoad?(regionId: number): boolean;
+  /** How large a region should be. In a view without this, no region grows. */
+  wantedSizeOf?(region: metapb.Region): WantedSize;
   /** Whether a person's order for the region stands: replicas are then neither added nor removed for their number. */
   isHeld(regionId: number): boolean;
 }

@@ -11,6 +11,7 @@ import {
 import type { Runtime } from '@flotilla/runtime';
 import { LocalSchedulerClient } from '@flotilla/scheduler';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { defaultGrownRegionBytes } from '@flotilla/scheduler-client/internal';
 import { createLocalStore, type LocalStoreCalls } from '../store/local-store.ts';
 import { damageAdvice, nameDamage } from './damaged-directory.ts';
 import { openLocalDirectory } from './local-directory.ts';
@@ -90,13 +91,14 @@ async function openParts(
   if (shortRuns !== undefined) onOpen(shortRuns);
   const schedulerClient = new LocalSchedulerClient(core, runtime.timers);
   closing.push(() => schedulerClient.close());
+  const hasOwnSizes = (storeConfig.regionMaxBytes ?? storeConfig.regionSplitBytes) !== undefined;
   const store = await openRaftStore({
     runtime,
     ...storage,
     transport: alone,
     schedulerClient,
     storeAddress: noAddress,
-    config: { ...measuring, ...storeConfig },
+    config: { ...measuring, grownRegionBytes: hasOwnSizes ? 0 : defaultGrownRegionBytes, ...storeConfig },
     taskWorkers: 'inline',
     machines,
   });

@@ -37,15 +37,17 @@ export interface BalancingPlan extends SimulationPlan {
   readonly hasCrowd: boolean;
 }
 
-/** Draws a plan whose regions split at about ten keys and merge at three. */
+/** Draws a plan whose regions split at about ten keys and merge at three. In some plans they grow to forty keys while there are three stores. */
 export function drawBalancingPlan(seed: number): BalancingPlan {
   const random = createSeededRandom(seed).fork('balancing plan');
   const isDiskSlow = random.fraction() < 0.5;
   const hasCrowd = seed % 3 === 2;
+  const stores = random.integer(3, 6);
+  const grows = stores === replicas && seed % 2 === 0;
   return {
     seed,
     hasCrowd,
-    stores: random.integer(3, 6),
+    stores,
     clients: 2,
     txnClients: 0,
     timeScale,
@@ -54,7 +56,11 @@ export function drawBalancingPlan(seed: number): BalancingPlan {
     active: new Set(faultKinds.filter((kind) => kind === 'crashes' || random.fraction() < 0.4)),
     gapMs: random.integer(180_000, 540_000),
     // The crowd's two reads a second then count as a fifth of a core.
-    config: { ...drawStoreConfig(random), loadScale: hasCrowd ? 1_500 : 1 },
+    config: {
+      ...drawStoreConfig(random),
+      loadScale: hasCrowd ? 1_500 : 1,
+      grownRegionBytes: grows ? 40 * 2 * keyBytes : 0,
+    },
     syncMs: isDiskSlow ? { min: 1, max: random.integer(100, 2_000) } : { min: 0.1, max: 4 },
     schedulerConfig: {
       idBatchSize: 50,
@@ -65,7 +71,7 @@ export function drawBalancingPlan(seed: number): BalancingPlan {
       leaderOperatorTimeoutMs: 120_000,
     },
     settings: {
-      maxMergeRegionKeys: 3,
+      ...(grows ? {} : { maxMergeRegionKeys: 3 }),
       splitMergeIntervalSec: random.integer(30, 180),
       tolerantSizeRatio: 1,
       loadWindowSec: 120,

@@ -1,4 +1,5 @@
 import { createSeededRandom } from '@flotilla/runtime';
+import { drawsGrowth, withGrowth } from '../growing-regions.ts';
 import { oneOf } from '../hostile/draws.ts';
 import { indexModelsOf, plainIndexes } from '../index-models.ts';
 import { type Disturbance, describePlan, drawPlan, profiles, type SimulationPlan } from '../plan.ts';
@@ -45,6 +46,7 @@ export function drawSimulatedPlan(seed: number): SimulatedPlan {
   const possible = [...all.filter((kind) => !settings.includes(kind)), ...faultyExtras, 'dying client' as const];
   const faults = workload.hasFaults ? someOf(random, possible, oneOf(random, [1, 2, 4])) : [];
   const active = new Set<string>([...faults, ...some(settings, 0.15)]);
+  if (workload.hasFaults && drawsGrowth(seed)) active.add('splits').add('shortLogs');
   // The bound of nearby reads needs one right clock in each process.
   if (workload.clocks !== 'true' || active.has('clockJumps')) active.delete('clockDrift');
   const extras = new Set([
@@ -85,7 +87,7 @@ export function drawSimulatedPlan(seed: number): SimulatedPlan {
     gapMs: random.integer(500, 1_500),
     config: { ...plan.config, regionHeartbeatIntervalMs: 300 },
   };
-  return { workload, cluster, extras };
+  return { workload, cluster: withGrowth(cluster), extras };
 }
 
 /** Release 0.4 has neither archives nor indexes with options, and its reads with `maxStaleMs` need the scheduler. */

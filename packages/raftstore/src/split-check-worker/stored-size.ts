@@ -1,0 +1,37 @@
+import { dataRanges, type Engine } from '@flotilla/engine';
+import { compareKeys, type KeyRange } from '@flotilla/region';
+import { readPairs } from './region-pairs.ts';
+
+/** Keys that differ only beyond so many bytes are not told apart. */
+const maxPrefixBytes = 256;
+
+/** What a range takes in the database's tables, by their indexes. The tables are compressed, and lack the latest writes. */
+export async function storedBytesOf(engine: Engine, { endKey, startKey }: KeyRange): Promise<number> {
+  let bytes = 0;
+  for (const range of dataRanges(startKey, endKey)) bytes += await engine.approximateSize(range);
+  return bytes;
+}
+
+/** A key near the middle of a range that takes `bytes` in the tables, found byte by byte from their indexes; `undefined` if they show none. */
+export async function storedMiddleOf(engine: Engine, range: KeyRange, bytes: number): Promise<Uint8Array | undefined> {
+  const shareBefore = async (endKey: Uint8Array): Promise<number> => {
+    if (compareKeys(endKey, range.startKey) <= 0) return 0;
+    if (range.endKey.length > 0 && compareKeys(endKey, range.endKey) >= 0) return 1;
+    return (await storedBytesOf(engine, { startKey: range.startKey, endKey })) / bytes;
+  };
+  let prefix = new Uint8Array(0);
+  while ((await shareBefore(prefix)) < 0.4) {
+    if (prefix.length === maxPrefixBytes) return undefined;
+    let byte = 0;
+    for (let bit = 128; bit > 0; bit >>= 1) {
+      if ((await shareBefore(Uint8Array.of(...prefix, byte | bit))) <= 0.5) byte |= bit;
+    }
+    prefix = Uint8Array.of(...prefix, byte);
+  }
+  // The prefix itself may lie among the versions of one key.
+  for await (const run of readPairs(engine, { startKey: prefix, endKey: range.endKey })) {
+    const bound = run.inOrder()[0]?.bound;
+    return bound !== undefined && (await shareBefore(bound)) > 0 ? bound : undefined;
+  }
+  return undefined;
+}
