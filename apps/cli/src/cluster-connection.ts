@@ -75,7 +75,12 @@ export interface ClusterConnection extends DataAccess {
   /** The scheduler's administration client, connected on first use. */
   operators(signal?: AbortSignal): Promise<ClusterOperators>;
   /** Asks one store for the hash of its replica of a region. */
-  regionHash(storeId: number, request: flotillapb.RegionHashRequest, signal?: AbortSignal): Promise<RegionHashReport>;
+  regionHash(
+    storeId: number,
+    request: flotillapb.RegionHashRequest,
+    signal?: AbortSignal,
+    timeoutMs?: number,
+  ): Promise<RegionHashReport>;
   /** The cluster as a backup reads it. */
   backupSource(signal: AbortSignal): Promise<BackupSource>;
   /** The raw records that underlie keys, transactions and coordination. Connected on first use. */

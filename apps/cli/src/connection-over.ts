@@ -56,7 +56,8 @@ export function connectionOver(
       transactions ??= createTransactionClient({ ...reach, config: { timeoutMs } });
       return transactions;
     },
-    regionHash: (storeId, request, signal) => bulkClient().regionHash(storeId, request, { signal }),
+    regionHash: (storeId, request, signal, timeoutMs) =>
+      bulkClient().regionHash(storeId, request, { signal, timeoutMs }),
     backupSource: async (connecting) => ({
       schedulerClient,
       operators: connectOperators && (await operators(connecting)),

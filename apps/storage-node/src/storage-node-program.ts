@@ -19,9 +19,5 @@ After the word etcd, or with --listen-client-urls, the options are etcd's: see f
 Exit codes: 0 stopped · 64 invalid options · 65 damaged data · 70 internal error · 72 port in use ·
 73 data directory cannot be written · 75 data directory in use · 76 data of another cluster ·
 77 outdated data directory or removed store · 78 data of another version · 130 forced to stop`,
-  resolve(given) {
-    // An operator's size is kept also if it equals the default.
-    const hasOwnSizes = (given['regionMaxBytes'] ?? given['regionSplitBytes']) !== undefined;
-    return resolveStorageNodeConfig(hasOwnSizes ? { grownRegionBytes: 0, ...given } : given);
-  },
+  resolve: resolveStorageNodeConfig,
 };

@@ -49,3 +49,9 @@ test.each([
   expect(lines[0]).toMatch(message);
   expect(lines[1]).toBe('--log-level is "loud": expected one of trace, debug, info, warn, error, fatal');
 });
+
+test('refuses a size of grown regions that leaves no room to grow', () => {
+  expect(linesOf({ flags: { grownRegionBytes: '1000' }, environment: {}, file: undefined })).toEqual([
+    expect.stringContaining('must be 0, or at least twice regionMaxBytes'),
+  ]);
+});

@@ -2,9 +2,9 @@ import { defaultRaftStoreConfig } from '@flotilla/raftstore';
 import { createSeededRandom } from '@flotilla/runtime';
 import type { SimulationPlan } from './plan.ts';
 
-/** Whether the regions of a seed grow while they cannot move. The draw has its own stream, so the other seeds keep their histories. */
+/** Whether the regions of a seed grow while they cannot move. */
 export function drawsGrowth(seed: number): boolean {
-  return createSeededRandom(seed).fork('growing regions').fraction() < 0.25;
+  return seed % 5 === 4;
 }
 
 /** Lets the regions of some plans that split for size grow to a few times that size. */

@@ -32,7 +32,7 @@ export const regionHash: Command<RegionHashArguments> = (context, { region, all 
     const results: RegionHashes[] = [];
     await runBounded(listed, concurrency, async (info, position) => {
       const id = idOf(info);
-      const hashes = await compareReplicas(context, connection, id).catch((error: unknown) => {
+      const hashes = await compareReplicas(context, connection, id, info.approximateSize).catch((error: unknown) => {
         if (!(error instanceof SchedulerError) || error.code !== 'regionNotFound') throw error;
         return notCompared(id, info.region?.peers ?? [], 'the region was merged into another meanwhile');
       });

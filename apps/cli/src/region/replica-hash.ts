@@ -23,6 +23,10 @@ export interface RegionHashes {
 
 const { Computed, Matched, Mismatched, Failed } = flotillapb.RegionHashState;
 
+/** The timeout counts once for so much of a region. The size of a grown region is that of its compressed tables. */
+const bytesPerTimeout = 32 * 2 ** 20;
+const maxScaledMs = 3_600_000;
+
 /**
  * Asks every replica of a region for its hash at one log index, and compares the hashes. Retries until the timeout if the leader
  * moves, the region changes, or another check overtakes this one.
@@ -31,14 +35,17 @@ export async function compareReplicas(
   context: CommandContext,
   connection: ClusterConnection,
   regionId: number,
+  regionBytes: number,
 ): Promise<RegionHashes> {
   const { runtime, options, interrupt } = context;
-  const untilMs = runtime.clock.monotonicMs() + options.timeoutMs;
+  const scaledMs = Math.min(maxScaledMs, options.timeoutMs * Math.ceil(regionBytes / bytesPerTimeout));
+  const timeoutMs = Math.max(options.timeoutMs, scaledMs);
+  const untilMs = runtime.clock.monotonicMs() + timeoutMs;
   const operators = await connection.operators(interrupt);
   return poll(runtime, { policy: retryPolicies.change, signal: interrupt }, async () => {
     const { region, leader } = await operators.getRegion(regionId, interrupt);
     const peers = region?.peers ?? [];
-    const begun = await beginCheck(connection, regionId, peers, leader, interrupt);
+    const begun = await beginCheck(connection, regionId, peers, leader, interrupt, timeoutMs);
     const isLate = runtime.clock.monotonicMs() >= untilMs;
     if (begun.type === 'computed') {
       const hasChanged = async (): Promise<boolean> => {
@@ -66,12 +73,13 @@ async function beginCheck(
   peers: readonly metapb.Peer[],
   leader: metapb.Peer | undefined,
   signal: AbortSignal,
+  timeoutMs: number,
 ): Promise<Begun> {
   const storeIds = [...(leader === undefined ? [] : [leader.storeId]), ...peers.map((peer) => peer.storeId)];
   // The first store is the leader as far as the scheduler knows. The others would only say that they do not lead.
   let reason: string | undefined;
   for (const storeId of new Set(storeIds)) {
-    const report = await connection.regionHash(storeId, { regionId, compute: true }, signal);
+    const report = await connection.regionHash(storeId, { regionId, compute: true }, signal, timeoutMs);
     if (report.type === 'silent') {
       reason ??= `store ${storeId} does not answer: ${report.reason}`;
       continue;

@@ -1,6 +1,6 @@
 import { errorpb, flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
 import { SchedulerError } from '@flotilla/scheduler-client';
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { CommandBench } from '../run-command.ts';
 
 const { OrderType } = flotillapb;
@@ -202,6 +202,14 @@ describe('compares replicas', () => {
     expect(asked).toEqual(['1!', '1', '2', '3', '3', '3']);
     expect(bench.terminal.output).toMatch(/│ 2 +│ 50 +│ stores 1 2 3 +│ 0707070707070707 +│ equal +│/);
     expect(bench.terminal.output).toContain('1 of 1 regions have equal replicas');
+  });
+
+  test('with more time for a grown region', async () => {
+    operators().regions = [infoOf(2, '', '', { approximateSize: 2 ** 30 })];
+    bench.cluster.onHash = (storeId) => answer(hashAt(storeId, 50, 7));
+    const asked = vi.spyOn(bench.cluster, 'regionHash');
+    expect(await bench.run('region', 'hash', '2')).toBe(0);
+    expect(asked).toHaveBeenCalledWith(1, { regionId: 2, compute: true }, expect.anything(), 320_000);
   });
 
   test('of all regions, and tells those that differ', async () => {
