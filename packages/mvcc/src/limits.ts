@@ -92,8 +92,8 @@ export const defaultTransactionLimits = {
   collectedRecordsPerWrite: 512,
   /** The records that a garbage collection passes in one snapshot, which keeps in memory all that is changed meanwhile. */
   recordsPerStretch: 4_096,
-  /** The `KnownGarbage` of all regions of a store; 0 turns that off. */
-  garbageBytes: 32 * mib,
+  /** The `KnownGarbage` of all regions of a store, at about 17 to 38 bytes a version; 0 turns that off. */
+  garbageBytes: 64 * mib,
   /** A block of a `GarbageList` before it is compressed. A collection rests after each block. */
   garbageBlockBytes: 24 * 1024,
 };

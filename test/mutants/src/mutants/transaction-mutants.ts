@@ -89,6 +89,13 @@ export const transactionMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'garbage-due-too-early',
+    description:
+      'a replaced version is listed as garbage from its own commit on, and not from the one that replaces it',
+    profile: 'everything',
+    edits: [{ module: 'mvcc/records/key-versions', find: 'due: commit, at,', replace: 'due: at, at,' }],
+  },
+  {
     id: 'conversion-drops-version',
     description: "a conversion takes a key's newest version out of the write family, and leaves it out of the head",
     profile,

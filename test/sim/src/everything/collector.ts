@@ -31,8 +31,8 @@ export class Collector {
     const timer = this.#cluster.clock.timers.after(patienceMs, () => patience.abort());
     await this.#auditor.catchUp(patience.signal);
     // Half of the collections are spread, and some of those are still at work when the next one comes.
-    const spreadMs = Math.max(0, random.integer(-1_500, 1_500));
-    await this.client.collect(random.integer(0, 500), patience.signal, spreadMs).catch(() => {});
+    const spreadMs = Math.max(0, random.integer(-400, 400));
+    await this.client.collect(random.integer(0, 200), patience.signal, spreadMs).catch(() => {});
     timer.cancel();
   }
 }

@@ -112,7 +112,8 @@ class EverythingUsers implements SimulationExtension {
       workload.play(isOver, plan.meanPauseMs),
       disturbClocks(workloadPlan.clocks, stage, cluster.world.random.fork('clocks'), stage.timers, isOver),
       repeat('reshaping', 400, () => regions.reshape()),
-      repeat('garbage collection', 500, (random) => collector.collect(random)),
+      // A leader's first collection makes its list of garbage, and only the later ones use that.
+      repeat('garbage collection', 100, (random) => collector.collect(random)),
       // A new client knows no index, no route and no watermark.
       repeat('new clients', plan.busyMs / 5, async () => {
         const name = `new client ${stage.clients.length}`;
