@@ -178,6 +178,25 @@ test.each(['before', 'after'])(
   },
 );
 
+test.each([false, true])(
+  'a deleted key stays deleted wherever its collection ends; upgraded: %s',
+  async (isUpgraded) => {
+    const left = new Set<number>();
+    for (const writes of numbers(7)) {
+      const engine = new MemoryEngine();
+      const { collect, faults, scan, write } = createLeader(engine, { collectedRecordsPerWrite: 1 }, isUpgraded);
+      for (const start of [10n, 20n, 30n]) await write(start, Put, [1]);
+      await write(40n, Del, [1]);
+      let written = 0;
+      faults.next = () => (written++ < writes ? undefined : 'lost');
+      await collect(45n);
+      expect(await scan(50n)).toEqual([]);
+      left.add((await recordsOf(engine)).reduce((sum, records) => sum + records));
+    }
+    expect([...left]).toEqual(isUpgraded ? [4, 3, 2, 0] : [5, 4, 3, 0]);
+  },
+);
+
 test('a look for locks stops among many expiry marks, and tells where to go on', async () => {
   const engine = new MemoryEngine();
   const batch = engine.batch();

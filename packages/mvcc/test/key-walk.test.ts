@@ -1,7 +1,6 @@
 import { createSeededRandom } from '@flotilla/runtime';
 import { clusterKeyOf, versionKeyOf } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
-import { deleteCollectable, findCollectable } from '../src/records/collectable-versions.ts';
 import { KeyWalk, transactionalRange } from '../src/records/key-walk.ts';
 import { encodeLock } from '../src/records/lock-record.ts';
 import { encodeNewest, encodeWrite, type WriteKind } from '../src/records/write-record.ts';
@@ -81,16 +80,4 @@ test.each([false, true])('every key comes once, with its lock and newest version
     }
     expect(found, `seed ${seed}`).toEqual(isReverse ? keys.toReversed() : keys);
   }
-});
-
-test('a deleted key stays deleted wherever its garbage collection is interrupted', async () => {
-  let records = [version('a', 1), version('a', 2), version('a', 3, 'delete')];
-  const pass = { safePoint: 5n, passesHeads: true, converts: false, onLeft() {}, onFormerLayout() {} };
-  const found = await findCollectable(snapshotOf(records), pass).next();
-  const seen = [];
-  for (const { key } of deleteCollectable(found.value)) {
-    records = records.filter((one) => Buffer.compare(one.key, key) !== 0);
-    seen.push((await walk(snapshotOf(records)).next()).value?.picked?.write.kind);
-  }
-  expect(seen).toEqual(['delete', 'delete', undefined]);
 });
