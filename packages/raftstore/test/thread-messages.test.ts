@@ -36,7 +36,17 @@ const regionResults: Samples<RegionTaskResult> = {
   failed: { type: 'failed', regionId, task: 'apply', index: 9, code, message },
 };
 const splitCheckResults: Samples<SplitCheckResult> = {
-  checked: { type: 'checked', regionId, epoch, mode: 'size', bytes: 9, keys: 2, splitKeys: [new Uint8Array([3])] },
+  checked: {
+    type: 'checked',
+    regionId,
+    epoch,
+    mode: 'size',
+    bytes: 9,
+    keys: 2,
+    isRough: true,
+    largeAtBytes: 4,
+    splitKeys: [new Uint8Array([3])],
+  },
   failed: { type: 'failed', regionId, mode: 'middle', code, message },
 };
 const splitCheckTask: Required<SplitCheckTask> = {

@@ -238,6 +238,7 @@ export class ChaosRun {
 
 /** Sizes of regions such that they split all the time, and that there are some dozens of them in the end. */
 function regionSizes(minutes: number): string[] {
+  // Parts merge only if they stay below the limit together.
   const bytes = Math.round(Math.max(leastRegionBytes, minutes * regionBytesPerMinute));
-  return ['--region-max-bytes', String(bytes), '--region-split-bytes', String(Math.round(bytes / 2))];
+  return ['--region-max-bytes', String(bytes), '--region-split-bytes', String(Math.round(bytes / 4))];
 }

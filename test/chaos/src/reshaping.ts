@@ -17,7 +17,7 @@ const [success, running, addScheduler] = [0, 4, 1] as const;
 const replicas = 3;
 
 /**
- * Every region is small enough to merge, and what a merge makes is soon split again. One merge and one move at a time leave the
+ * The parts of a split are small enough to merge, and are split again as they grow. One merge and one move at a time leave the
  * other regions to the faults. No store counts as busy, since a region that has had load does not merge for five minutes.
  */
 const restless = {

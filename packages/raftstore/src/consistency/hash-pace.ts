@@ -48,8 +48,10 @@ export class HashPace {
     const bytes = pairs.reduce((sum, { key, value }) => sum + Math.max(leastPairBytes, key.length + value.length), 0);
     const dueMs = Math.max(this.#paidAtMs, clock.monotonicMs() - pauseMs) + (bytes * 1_000) / this.#bytesPerSecond;
     this.#paidAtMs = dueMs;
-    while (dueMs - clock.monotonicMs() > burstMs && (snapshot.keptBytes ?? 0) < hurryAtKeptBytes) {
-      await timers.sleep(Math.min(pauseMs, dueMs - clock.monotonicMs()), signal);
+    while ((snapshot.keptBytes ?? 0) < hurryAtKeptBytes) {
+      const leftMs = dueMs - clock.monotonicMs();
+      if (leftMs <= burstMs) return;
+      await timers.sleep(Math.min(pauseMs, leftMs), signal);
     }
   }
 
