@@ -38,6 +38,8 @@ export interface LoadResult {
 
 /** One round of one system in the orders suite. */
 export interface TerminalsPlan {
+  /** The most transactions that all terminals together begin in a second; no limit unless given. */
+  readonly rate?: number;
   readonly terminals: number;
   readonly seconds: number;
   /** Decides the requests, which are the same for all systems. */

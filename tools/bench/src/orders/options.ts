@@ -22,6 +22,8 @@ export interface OrdersOptions {
   readonly rounds: number;
   readonly seconds: number;
   readonly warmUpSeconds: number;
+  /** For how long all systems work side by side at `ageingRate`, before they are warmed up. */
+  readonly ageSeconds: number;
   /** Whether each system does all its rounds in a row, and each round is printed. */
   readonly isSustained: boolean;
   readonly size: OrdersSize;
@@ -30,6 +32,9 @@ export interface OrdersOptions {
   readonly peers: string | undefined;
   readonly postgresDirectory: string | undefined;
 }
+
+/** The transactions a second with which a system ages. All systems keep this rate together, and so end with the same data. */
+export const ageingRate = 20;
 
 const systemNames = Object.keys(systemTitles) as OrdersSystemName[];
 
@@ -40,6 +45,7 @@ export const ordersUsage = `options of the orders suite:
   --rounds N         rounds for each number of terminals (default: 3)
   --seconds N        the length of a round for one system (default: 10)
   --warm-up N        seconds of work for each system before the first round (default: 15)
+  --age N            seconds in which all systems first do ${ageingRate} transactions a second, side by side (default: none)
   --sustained        each system does its rounds in a row, and each is printed (other defaults: 16 terminals, 20 rounds of 60 s)
   --warehouses N     warehouses, of ten districts each (default: 4)
   --customers N      customers of a district (default: 300)
@@ -52,7 +58,7 @@ export const ordersUsage = `options of the orders suite:
 export function parseOrdersOptions(args: readonly string[]): OrdersOptions {
   try {
     const text = { type: 'string' } as const;
-    const ofLoad = { terminals: text, rounds: text, seconds: text, 'warm-up': text };
+    const ofLoad = { terminals: text, rounds: text, seconds: text, 'warm-up': text, age: text };
     const ofData = { warehouses: text, customers: text, items: text, 'region-mb': text };
     const ofSystems = { systems: text, peers: text, postgres: text };
     const options = { ...ofLoad, ...ofData, ...ofSystems, sustained: { type: 'boolean' } } as const;
@@ -67,6 +73,7 @@ export function parseOrdersOptions(args: readonly string[]): OrdersOptions {
       systems: systemsOf(values.systems),
       terminals: [...new Set(counts.map((count) => wholeNumber('terminals', count)))],
       warmUpSeconds: wholeNumber('warm-up', values['warm-up'] ?? 15),
+      ageSeconds: values.age === undefined ? 0 : wholeNumber('age', values.age),
       isSustained: sustained,
       size,
       regionBytes: regionMb === undefined ? undefined : 1e6 * wholeNumber('region-mb', regionMb),

@@ -1,7 +1,7 @@
 import { cpus } from 'node:os';
 import { upTo } from '@flotilla/orders';
 import { runInWorkshop } from '../cluster/workshop-run.ts';
-import { type OrdersOptions, parseOrdersOptions, systemTitles } from './options.ts';
+import { ageingRate, type OrdersOptions, parseOrdersOptions, systemTitles } from './options.ts';
 import { findPostgres, versionOfPostgres } from './postgres-servers.ts';
 import { describeRound, reportRounds } from './report.ts';
 import { type OrdersSystem, type Round, startSystems } from './systems.ts';
@@ -23,6 +23,7 @@ export async function runOrdersSuite(print: Print, args: readonly string[]): Pro
     const systems = await startSystems(options, postgres, parts);
     try {
       print(`${cpus().length} cores (${cpus()[0]?.model}), Node ${process.versions.node}, ${rival}\n`);
+      if (options.ageSeconds > 0) await age(systems, options, parts.note);
       const rounds: Round[] = [];
       const groups = options.isSustained ? systems.map((system) => [system]) : [systems];
       for (const group of groups)
@@ -37,6 +38,16 @@ export async function runOrdersSuite(print: Print, args: readonly string[]): Pro
       await Promise.all(systems.map((system) => system.stop()));
     }
   });
+}
+
+/** Gives every warehouse a history, so that old versions are being collected when the rounds begin. */
+async function age(systems: readonly OrdersSystem[], { ageSeconds, size }: OrdersOptions, note: Print): Promise<void> {
+  for (let left = ageSeconds; left > 0; left -= 60) {
+    note(`ageing for another ${left} s`);
+    // The rounds have the seeds from 1 on.
+    const plan = { terminals: size.warehouses, seconds: Math.min(left, 60), seed: 1_000_000 + left, rate: ageingRate };
+    await Promise.all(systems.map((system) => system.measure(plan)));
+  }
 }
 
 /** Warms the systems up, and then measures each of them once in every round. */

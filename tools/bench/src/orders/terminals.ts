@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { drawRequest, type OrderEntry, type OrdersLedger, type OrdersSize, serveRequest } from '@flotilla/orders';
 import { createSeededRandom } from '@flotilla/runtime';
 import type { TerminalsPlan, TerminalsResult } from '../cluster/message.ts';
@@ -8,14 +9,16 @@ export async function runTerminals(
   application: OrderEntry,
   size: OrdersSize,
   ledger: OrdersLedger,
-  { seconds, seed, terminals }: TerminalsPlan,
+  { rate, seconds, seed, terminals }: TerminalsPlan,
 ): Promise<TerminalsResult> {
   const [beganMs, runsBefore] = [performance.now(), application.runs];
   const times = new Samples();
   const failures: string[] = [];
+  let begun = 0;
   const work = async (terminal: number): Promise<void> => {
     const random = createSeededRandom(seed).fork(`terminal ${terminal}`);
     while (performance.now() < beganMs + 1_000 * seconds) {
+      if (rate !== undefined) await sleep(Math.max(0, beganMs + (1_000 * begun++) / rate - performance.now()));
       const request = drawRequest(random, terminal, size);
       const askedMs = performance.now();
       const error = await serveRequest(application, request, ledger);
