@@ -13,9 +13,9 @@ interface Entry<Task> {
  * A task worker over hosts that may fail: the queue lives here and outlasts them.
  *
  * One task at a time is with the host, so a deadline and a retry concern one task only; the time a task takes to a
- * thread and back (about 30 µs) is small against what deserves a thread. A task whose attempt failed stays at the head
+ * thread and back (about 30 µs) is small against what deserves a thread. A task whose attempt failed stays at the front
  * of the queue, so that tasks complete in the order they were scheduled. When a host fails before it is ready, the task
- * at the head is charged with the attempt, so that a handler that cannot be created fails its tasks instead of keeping
+ * at the front is charged with the attempt, so that a handler that cannot be created fails its tasks instead of keeping
  * them.
  *
  * Invariant: only events of the current host count; `#epoch` identifies that host.
@@ -25,7 +25,7 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
   readonly #runsOn: 'thread' | 'inline';
   readonly #startHost: StartTaskHost<Task, Result>;
   readonly #queue = new Ring<Entry<Task>>();
-  /** The task at the head: with the host when `#isRunning`, else waiting for its next attempt. */
+  /** The task at the front: with the host when `#isRunning`, else waiting for its next attempt. */
   #current: Entry<Task> | undefined;
   #results: Result[] = [];
   #host: TaskHost<Task> | undefined;

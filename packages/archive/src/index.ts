@@ -2,7 +2,6 @@ export { type ArchiveAccess, ArchiveFiles, accessArchive } from './archive-files
 export { type ArchiveLimits, defaultArchiveLimits } from './archive-limits.ts';
 export type { KnownArchive } from './archive-record.ts';
 export { BackupError, type BackupErrorCode } from './backup-error.ts';
-export { type DatabasePlace, type Opening, type PlaceContent, prepareOpening } from './claim/opening.ts';
 export { ArchiveKey } from './format/archive-key.ts';
 export {
   type BackupStream,
@@ -12,6 +11,7 @@ export {
   restorePatience,
   type SourceOptions,
 } from './open-source.ts';
+export { type DatabasePlace, type Opening, type PlaceContent, prepareOpening } from './ownership/opening.ts';
 export { ArchiveCatalog } from './read/archive-catalog.ts';
 export { type ArchiveListing, listArchive, type RestorableSpan, verifyArchive } from './read/archive-listing.ts';
 export { type ArchiveQuery, openArchiveAt } from './read/archive-source.ts';

@@ -6,7 +6,7 @@ import { MemoryTarget } from '../src/target/memory-target.ts';
 import { BackupShelf } from '../src/write/backup-shelf.ts';
 import { removeLeftovers } from '../src/write/retention.ts';
 
-const head = 7;
+const tip = 7;
 const partWithBase = (base: number) => partFileOf(fullBackupName(base, '0123456789abcdef'), 0);
 
 function withParts(...bases: number[]) {
@@ -16,20 +16,20 @@ function withParts(...bases: number[]) {
   const files = new ArchiveFiles({ target }, runtime, new AbortController().signal);
   return {
     names: () => [...target.files.keys()],
-    remove: (confirm: () => Promise<void>) => removeLeftovers(files, new BackupShelf(files), head, confirm),
+    remove: (confirm: () => Promise<void>) => removeLeftovers(files, new BackupShelf(files), tip, confirm),
   };
 }
 
 describe('the parts of a backup without a manifest', () => {
   it('are removed, unless another database has begun that backup after the last file of this writer', async () => {
-    const { names, remove } = withParts(head - 1, head, head + 1);
+    const { names, remove } = withParts(tip - 1, tip, tip + 1);
     await remove(async () => {});
-    expect(names()).toEqual([partWithBase(head + 1)]);
+    expect(names()).toEqual([partWithBase(tip + 1)]);
   });
 
   it('stay if the writer turns out to be deposed', async () => {
-    const { names, remove } = withParts(head);
+    const { names, remove } = withParts(tip);
     await expect(remove(() => Promise.reject(new Error('deposed')))).rejects.toThrow('deposed');
-    expect(names()).toEqual([partWithBase(head)]);
+    expect(names()).toEqual([partWithBase(tip)]);
   });
 });

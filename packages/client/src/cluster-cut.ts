@@ -134,14 +134,14 @@ class CutTaker {
 
 /** The leader of each region. When stores disagree, the later region version, or the later term, wins. */
 function ledRegions(parts: readonly Part[]): RegionTree<LedRegion> {
-  const claims = parts.flatMap((part) =>
+  const candidates = parts.flatMap((part) =>
     part.regions.flatMap(({ approximateSize: bytes, region, term }) =>
       region === undefined ? [] : [{ region, part, bytes, term, version: epochOf(region).version }],
     ),
   );
-  claims.sort((left, right) => left.version - right.version || left.term - right.term);
+  candidates.sort((left, right) => left.version - right.version || left.term - right.term);
   const tree = new RegionTree<LedRegion>();
-  for (const { bytes, part, region } of claims) tree.replace({ region, part, bytes });
+  for (const { bytes, part, region } of candidates) tree.replace({ region, part, bytes });
   return tree;
 }
 

@@ -1,4 +1,4 @@
-// Applies the rules of `claim/opening.ts` of the archive to a real directory.
+// Applies the rules of `ownership/opening.ts` of the archive to a real directory.
 import { existsSync } from 'node:fs';
 import { rmdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';

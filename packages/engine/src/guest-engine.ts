@@ -89,7 +89,7 @@ export class GuestEngine extends ViewEngine {
   }
 
   override async write(batch: WriteBatch, { sync }: WriteOptions): Promise<void> {
-    const operations = packOperations(OperationBatch.claim(batch));
+    const operations = packOperations(OperationBatch.consume(batch));
     await this.#link.ask((id) => ({ type: 'write', id, operations, sync }));
   }
 

@@ -101,13 +101,13 @@ export class LevelEngine extends ViewEngine {
   }
 
   override async write(batch: WriteBatch, options: WriteOptions): Promise<void> {
-    const claimed = OperationBatch.claim(batch);
+    const consumed = OperationBatch.consume(batch);
     this.#checkOpen();
     this.#queue.checkFailure();
-    this.#pending.add(claimed);
-    this.#cache?.forget(claimed);
-    const written = this.#queue.write(claimed, options);
-    await (this.flow?.follow(claimed, written, options.isBulk === true) ?? written);
+    this.#pending.add(consumed);
+    this.#cache?.forget(consumed);
+    const written = this.#queue.write(consumed, options);
+    await (this.flow?.follow(consumed, written, options.isBulk === true) ?? written);
   }
 
   override async close(): Promise<void> {

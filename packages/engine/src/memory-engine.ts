@@ -59,11 +59,11 @@ export class MemoryEngine extends TreeReader<Uint8Array> implements Engine {
   }
 
   async write(batch: WriteBatch, options: WriteOptions): Promise<void> {
-    const claimed = OperationBatch.claim(batch);
+    const consumed = OperationBatch.consume(batch);
     this.#checkWritable();
     const operation = this.diskWork.begin();
     try {
-      if (claimed.count > 0) this.disk.write(claimed);
+      if (consumed.count > 0) this.disk.write(consumed);
       if (options.sync) await this.disk.sync();
     } catch (error) {
       this.#hasFailed = true;

@@ -17,7 +17,7 @@ import {
 } from './integrity/open-checked-level.ts';
 import { LevelEngine } from './level-engine.ts';
 import { openReclaimFiles } from './reclaim/reclaim-files.ts';
-import { claimHost, hostOf, releaseHost } from './shared-databases.ts';
+import { acquireHost, hostOf, releaseHost } from './shared-databases.ts';
 import { spillFolder } from './value-spill.ts';
 
 /** The databases that this thread has open. */
@@ -115,7 +115,7 @@ export async function openDatabase(path: string, options: CheckedLevelOptions): 
 
 async function open(path: string, options: CheckedLevelOptions): Promise<OpenDatabase> {
   for (;;) {
-    if (claimHost(path)) return openAsHost(path, options);
+    if (acquireHost(path)) return openAsHost(path, options);
     const host = hostOf(path);
     if (host === threadId) {
       throw new EngineError('engineLocked', 'another copy of this package has the database open in this thread', path);

@@ -29,7 +29,7 @@ function sharedTable(): SharedArrayBuffer {
 }
 
 /** Makes this thread the host of a database; `false` when there is one. */
-export function claimHost(path: string): boolean {
+export function acquireHost(path: string): boolean {
   return Atomics.compareExchange(hosts, placeOf(path), 0, threadId + 1) === 0;
 }
 
@@ -39,7 +39,7 @@ export function hostOf(path: string): number | undefined {
   return host === 0 ? undefined : host - 1;
 }
 
-/** Ends what `claimHost` began. */
+/** Ends what `acquireHost` began. */
 export function releaseHost(path: string): void {
   Atomics.compareExchange(hosts, placeOf(path), threadId + 1, 0);
 }

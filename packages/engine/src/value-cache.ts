@@ -3,7 +3,7 @@ import type { Integrity } from './integrity/integrity.ts';
 import type { OperationBatch } from './write-batch.ts';
 
 /** An entry is the key's length (2), the value's length (2), the key and the value. */
-const headBytes = 4;
+const headerBytes = 4;
 /** For a longer entry, the call into LevelDB costs little beside the bytes. */
 const maxEntryBytes = 4096;
 const bytesPerSlot = 64;
@@ -43,12 +43,12 @@ export class ValueCache {
     if (slot < 0 || this.#integrity.damage.length > 0) return undefined;
     const position = this.#slots[slot] as number;
     this.hits += 1;
-    return this.#ring.copy(position + headBytes + key.length, this.#lengthAt(this.#ring.offsetOf(position) + 2));
+    return this.#ring.copy(position + headerBytes + key.length, this.#lengthAt(this.#ring.offsetOf(position) + 2));
   }
 
   /** Keeps a copy of a value. No write to the key may be under way. */
   set(key: Uint8Array, value: Uint8Array): void {
-    const bytes = headBytes + key.length + value.length;
+    const bytes = headerBytes + key.length + value.length;
     if (bytes > Math.min(maxEntryBytes, this.#maxBytes) || this.#find(key) >= 0) return;
     if (this.#ring.bytes.length < this.#maxBytes && !this.#ring.fitsBeforeEnd(bytes)) this.#grow();
     const position = this.#ring.reserve(bytes);
@@ -58,8 +58,8 @@ export class ValueCache {
     ring[at + 1] = key.length;
     ring[at + 2] = value.length >>> 8;
     ring[at + 3] = value.length;
-    ring.set(key, at + headBytes);
-    ring.set(value, at + headBytes + key.length);
+    ring.set(key, at + headerBytes);
+    ring.set(value, at + headerBytes + key.length);
     const slots = this.#slots;
     const first = this.#slotOf(key);
     const older = (slots[first] as number) <= (slots[first ^ 1] as number) ? first : first ^ 1;
@@ -101,7 +101,7 @@ export class ValueCache {
     const at = this.#ring.offsetOf(position);
     if (this.#lengthAt(at) !== key.length) return false;
     let index = key.length - 1;
-    while (index >= 0 && ring[at + headBytes + index] === key[index]) index -= 1;
+    while (index >= 0 && ring[at + headerBytes + index] === key[index]) index -= 1;
     return index < 0;
   }
 

@@ -9,7 +9,7 @@ import { type ByteLevel, openLevel } from './open-level.ts';
 
 /** The folder, inside a database's, with the spills of its views. Nothing in it outlives the process that wrote it. */
 export const spillFolder = 'kept';
-const headBytes = 5;
+const headerBytes = 5;
 const sliceBytes = 1024 * 1024;
 
 /**
@@ -53,14 +53,14 @@ export class ValueSpill {
     const records = await iterator.nextv(4_096).finally(() => iterator.close());
     return records.map(([key, bytes]) => {
       const record = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-      if (record.length < headBytes || record.readUInt32BE() !== crc32(record.subarray(4), crc32(key))) {
+      if (record.length < headerBytes || record.readUInt32BE() !== crc32(record.subarray(4), crc32(key))) {
         throw new EngineError(
           'engineIo',
           'a value that was kept for a snapshot has changed on the disk',
           this.#level.location,
         );
       }
-      return [key, record[4] === 0 ? undefined : record.subarray(headBytes)];
+      return [key, record[4] === 0 ? undefined : record.subarray(headerBytes)];
     });
   }
 

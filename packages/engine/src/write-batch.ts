@@ -75,7 +75,7 @@ export class OperationBatch implements WriteBatch {
   }
 
   /** Marks the batch as used; a second time is a bug of the caller. */
-  static claim(batch: WriteBatch): OperationBatch {
+  static consume(batch: WriteBatch): OperationBatch {
     assert(batch instanceof OperationBatch, 'a batch made by another engine');
     assert(!batch.#isUsed, 'a write batch is used once');
     batch.#isUsed = true;

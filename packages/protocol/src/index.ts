@@ -18,6 +18,7 @@ export * as schedulerpb from './generated/schedulerpb.ts';
 export * as tinykvpb from './generated/tinykvpb.ts';
 export * as v3electionpb from './generated/v3electionpb.ts';
 export * as v3lockpb from './generated/v3lockpb.ts';
+export { tickAt, tickInStretch, tickOf, ticksIn, timeOfTick } from './released.ts';
 export {
   durationOf,
   firstTimestampOf,
@@ -27,12 +28,7 @@ export {
   leadOf,
   msBetween,
   physicalOf,
-  tickAt,
-  tickInStretch,
-  tickOf,
-  ticksIn,
   timeOf,
-  timeOfTick,
   timestampAfter,
   timestampIn,
   timestampOf,

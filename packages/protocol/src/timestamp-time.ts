@@ -1,10 +1,11 @@
 // The only module that reads the milliseconds of a timestamp. A house rule keeps it so.
 //
-// Timestamps order, and clocks tell the time. A timestamp is a *tick* and a count within that tick. Ticks follow the clock of the scheduler's
-// leader, one for each millisecond, but never go back. So they have a *lead* over the clock after a restore, and after the clock was set back.
+// Timestamps order, and clocks tell the time. A timestamp has a *physical part*, in milliseconds, and a count within that millisecond.
+// Physical parts follow the clock of the scheduler's leader, but never go back. So they have a *lead* over the clock
+// after a restore, and after the clock was set back.
 //
 // - A duration, such as the life of a lock, lies between two timestamps and needs no clock.
-// - A tick is what safe points and leases store. It is compared with other ticks, and is never shown as a time or compared with a clock.
+// - A physical part is what safe points and leases store. It is compared with others, and is never shown as a time or compared with a clock.
 // - A time is a Unix time in milliseconds. Each way between a time and a timestamp takes the lead.
 //
 // The scheduler tells the present lead with each timestamp, and keeps the earlier ones as a history of stretches.
@@ -12,18 +13,18 @@ import type { LeadStretch } from './generated/schedulerpb.ts';
 
 const logicalBits = 18n;
 
-/** While ticks are far ahead, the clock gains one of so many milliseconds on them. */
+/** While physical parts are far ahead, the clock gains one of so many milliseconds on them. */
 const msPerGain = 10;
 
-/** The leads that a database's timestamps have had, the oldest first. Before the first stretch, ticks were times. */
+/** The leads that a database's timestamps have had, the oldest first. Before the first stretch, physical parts were times. */
 export type LeadHistory = readonly LeadStretch[];
 
-/** A timestamp of a tick and a count within that tick. */
+/** A timestamp of a physical part and a count within that millisecond. */
 export function timestampOf(physical: number, logical: number): bigint {
   return (BigInt(physical) << logicalBits) | BigInt(logical);
 }
 
-/** The tick of a timestamp. It equals the timestamp's Unix time only while timestamps have no lead over the clock. */
+/** The physical part of a timestamp. It equals the timestamp's Unix time only while timestamps have no lead over the clock. */
 export function physicalOf(timestamp: bigint): number {
   return Number(timestamp >> logicalBits);
 }
@@ -43,19 +44,19 @@ export function timestampAfter(timestamp: bigint, ms: number): bigint {
   return timestamp + (BigInt(ms) << logicalBits);
 }
 
-/** A timestamp without its count, as safe points and leases are stored. A tick is no time. */
-export function tickOf(timestamp: bigint): number {
+/** A timestamp without its count, as safe points and leases are stored. A physical part is no time. */
+export function physicalPartOf(timestamp: bigint): number {
   return physicalOf(timestamp);
 }
 
-/** The first timestamp of a tick. */
-export function firstTimestampOf(tick: number): bigint {
-  return timestampOf(tick, 0);
+/** The first timestamp of a physical part. */
+export function firstTimestampOf(physicalMs: number): bigint {
+  return timestampOf(physicalMs, 0);
 }
 
-/** The last timestamp of a tick. */
-export function lastTimestampOf(tick: number): bigint {
-  return timestampOf(tick + 1, 0) - 1n;
+/** The last timestamp of a physical part. */
+export function lastTimestampOf(physicalMs: number): bigint {
+  return timestampOf(physicalMs + 1, 0) - 1n;
 }
 
 /** How far a timestamp was ahead of a clock that showed `timeMs` when the timestamp was given out. */
@@ -73,48 +74,53 @@ export function lastTimestampAt(timeMs: number, leadMs: number): bigint {
   return lastTimestampOf(timeMs + leadMs);
 }
 
-/** The ticks that pass in a duration that begins with this lead. */
-export function ticksIn(durationMs: number, leadMs: number): number {
+/** How far the physical part advances in a duration that begins with this lead. */
+export function physicalMsIn(durationMs: number, leadMs: number): number {
   return durationMs - Math.min(leadMs, Math.floor(durationMs / msPerGain));
 }
 
-/** How long so many ticks take if they begin with this lead. */
-export function durationOf(ticks: number, leadMs: number): number {
-  return ticks + Math.min(leadMs, Math.floor(ticks / (msPerGain - 1)));
+/** How long the physical part takes to advance by `physicalMs`, if it begins with this lead. */
+export function durationOf(physicalMs: number, leadMs: number): number {
+  return physicalMs + Math.min(leadMs, Math.floor(physicalMs / (msPerGain - 1)));
 }
 
-/** The tick that a stretch has at a time, unless another stretch has begun by then. */
-export function tickInStretch({ standsStill, tick, timeMs: fromMs }: LeadStretch, timeMs: number): number {
-  return standsStill ? Math.max(tick, timeMs) : tick + ticksIn(timeMs - fromMs, tick - fromMs);
+/** The physical part that a stretch has at a time, unless another stretch has begun by then. */
+export function physicalInStretch(
+  { standsStill, tick: physicalMs, timeMs: fromMs }: LeadStretch,
+  timeMs: number,
+): number {
+  return standsStill ? Math.max(physicalMs, timeMs) : physicalMs + physicalMsIn(timeMs - fromMs, physicalMs - fromMs);
 }
 
-/** The times for which no tick is known, because the clock was wrong. */
+/** The times for which no physical part is known, because the clock was wrong. */
 export interface UnknownTimes {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
 /**
- * The last tick that had been reached at a time. Of a time that the clock has shown twice, the later moment counts. A time that stands
+ * The last physical part that had been reached at a time. Of a time that the clock has shown twice, the later moment counts. A time that stands
  * for a duration before the present, `isAgo`, does not count the steps by which the clock was set back.
  */
-export function tickAt(history: LeadHistory, timeMs: number, isAgo = false): number | UnknownTimes {
+export function physicalAt(history: LeadHistory, timeMs: number, isAgo = false): number | UnknownTimes {
   let shownMs = timeMs;
-  let lastTick = Number.POSITIVE_INFINITY;
+  let lastPhysicalMs = Number.POSITIVE_INFINITY;
   for (const stretch of history.toReversed()) {
     const { previousTick, setBackMs, timeMs: toMs, unknownFromMs: fromMs } = stretch;
-    if (shownMs >= toMs) return Math.min(tickInStretch(stretch, shownMs), lastTick);
+    if (shownMs >= toMs) return Math.min(physicalInStretch(stretch, shownMs), lastPhysicalMs);
     if (fromMs > 0 && shownMs >= fromMs) return { fromMs, toMs };
     if (isAgo && fromMs === 0) shownMs += setBackMs;
-    lastTick = previousTick;
+    lastPhysicalMs = previousTick;
   }
-  return Math.min(shownMs, lastTick);
+  return Math.min(shownMs, lastPhysicalMs);
 }
 
-/** What the clock showed when a tick was reached. */
-export function timeOfTick(history: LeadHistory, tick: number): number {
-  const stretch = history.findLast(({ previousTick }) => previousTick < tick);
-  if (stretch === undefined) return tick;
-  if (tick <= stretch.tick) return stretch.timeMs;
-  return stretch.standsStill ? tick : stretch.timeMs + durationOf(tick - stretch.tick, stretch.tick - stretch.timeMs);
+/** What the clock showed when a physical part was reached. */
+export function timeOfPhysical(history: LeadHistory, physicalMs: number): number {
+  const stretch = history.findLast(({ previousTick }) => previousTick < physicalMs);
+  if (stretch === undefined) return physicalMs;
+  if (physicalMs <= stretch.tick) return stretch.timeMs;
+  return stretch.standsStill
+    ? physicalMs
+    : stretch.timeMs + durationOf(physicalMs - stretch.tick, stretch.tick - stretch.timeMs);
 }

@@ -1,9 +1,9 @@
 import { invalid, shown } from '@flotilla/collection';
 import { TransactionError } from '@flotilla/txn-client';
-import { ticksIn } from '@flotilla/txn-format';
+import { physicalMsIn } from '@flotilla/txn-format/internal';
 import type { CheckedJob } from './checked-job.ts';
 import { type FoundHeld, findJobs } from './job-finder.ts';
-import { jobsToChange, removeJob, removeJobs, rewriteClaim } from './job-removal.ts';
+import { jobsToChange, removeJob, removeJobs, rewritePickup } from './job-removal.ts';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
 import { isPosition, newState, positionOf, prefixOf, type Wait } from './queue-records.ts';
@@ -95,24 +95,24 @@ async function takenOf(edit: QueueEdit, ids: readonly string[]): Promise<Set<str
 }
 
 /**
- * The new job takes the place of the old one in the lease, so that it runs after the old one has ended, and whoever ends the claim finds it.
+ * The new job takes the place of the old one in the lease, so that it runs after the old one has ended, and whoever ends the pickup finds it.
  * So it leaves `winners`. A worker of 0.4 would take the new job for done. Such a worker loses the old job instead, and the new one waits for the end of the lease.
  */
 async function replaceHeld(edit: QueueEdit, found: FoundHeld, winners: Map<string, ReadyAddition>): Promise<void> {
   const { endMs, id, lease } = found;
-  const { claim, place, sinceMs } = found.job;
+  const { claim: pickup, place, sinceMs } = found.job;
   const winner = winners.get(id) as ReadyAddition;
   const { content, job, wait } = winner;
   if (lease.begun === undefined) {
-    await rewriteClaim(edit, found, undefined);
+    await rewritePickup(edit, found, undefined);
     const untilMs = Math.max(wait.untilMs, edit.timeAt(endMs));
     winners.set(id, { ...winner, wait: { ...wait, untilMs, delayMs: untilMs - edit.timeMs } });
     return;
   }
   const state = newState(content, job.keepIdMs, edit.leadMs || undefined);
-  const againAtMs = edit.nowMs + ticksIn(wait.delayMs, edit.leadMs);
-  await rewriteClaim(edit, found, {
-    claim,
+  const againAtMs = edit.nowMs + physicalMsIn(wait.delayMs, edit.leadMs);
+  await rewritePickup(edit, found, {
+    claim: pickup,
     place,
     state,
     sinceMs,

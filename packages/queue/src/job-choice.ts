@@ -26,7 +26,7 @@ export interface ChoicePlan {
   /** A guess, by which the round asks for no more records than it needs. */
   readonly jobsPerRecord: number;
   readonly random: Random;
-  readonly nextClaim: () => number;
+  readonly nextPickup: () => number;
 }
 
 /** What a round has left in `due/`. */
@@ -106,8 +106,15 @@ export async function takeJobs(
     const staysBundled = isBundle(record) && !isSplit;
     for (const [offset, { place, state }] of jobs.entries()) {
       const isSuspect = record === poison || failsWithWorker(state, plan) || undefined;
-      const claim = plan.nextClaim();
-      chosen.push({ claim, place, state, isSuspect, offset: staysBundled ? offset : undefined, sinceMs: edit.timeMs });
+      const pickup = plan.nextPickup();
+      chosen.push({
+        claim: pickup,
+        place,
+        state,
+        isSuspect,
+        offset: staysBundled ? offset : undefined,
+        sinceMs: edit.timeMs,
+      });
     }
     taken.add(record);
     if (isSplit) break;

@@ -20,12 +20,12 @@ export async function removeJobs(edit: QueueEdit, ids: readonly string[]): Promi
     if (found.kind === 'done') continue;
     if (found.kind !== 'held') removeJob(edit, found);
     else if (found.endMs <= edit.nowMs) {
-      await rewriteClaim(edit, found, undefined);
+      await rewritePickup(edit, found, undefined);
       edit.records.delete(prefixOf.id + found.id);
     } else if (found.job.againAtMs !== undefined) {
-      // The claim keeps the id, so that no job of that id runs beside the attempt.
-      const { claim, place, sinceMs } = found.job;
-      await rewriteClaim(edit, found, { claim, place, sinceMs, state: { bytes: 0 }, isRemoved: true });
+      // The pickup keeps the id, so that no job of that id runs beside the attempt.
+      const { claim: pickup, place, sinceMs } = found.job;
+      await rewritePickup(edit, found, { claim: pickup, place, sinceMs, state: { bytes: 0 }, isRemoved: true });
     } else continue;
     removed += 1;
   }
@@ -40,17 +40,17 @@ export function removeJob(edit: QueueEdit, found: FoundDue | FoundFailed): void 
   edit.records.delete(prefixOf.id + found.id);
 }
 
-/** Deletes the value of a held job, and puts `next` in the job's place in its lease. Without `next` the worker loses the claim. */
-export async function rewriteClaim(edit: QueueEdit, found: FoundHeld, next: HeldJob | undefined): Promise<void> {
+/** Deletes the value of a held job, and puts `next` in the job's place in its lease. Without `next` the worker loses the pickup. */
+export async function rewritePickup(edit: QueueEdit, found: FoundHeld, next: HeldJob | undefined): Promise<void> {
   const { id, key } = found;
-  const { claim } = found.job;
+  const { claim: pickup } = found.job;
   const mainKey = mainKeyOf(key);
   // The transaction may have rewritten the records since it found the job.
   const leases = await readLeases(edit, [...new Set([key, mainKey])]);
   const lease = leases.get(key) as Lease;
-  const opened = await endBundles(edit, lease.jobs, (job) => (job.claim === claim ? 'returns' : 'goesOn'));
+  const opened = await endBundles(edit, lease.jobs, (job) => (job.claim === pickup ? 'returns' : 'goesOn'));
   edit.values.delete(prefixOf.job + id);
-  writeLease(edit, key, { ...lease, jobs: opened.flatMap((job) => (job.claim === claim ? (next ?? []) : job)) });
+  writeLease(edit, key, { ...lease, jobs: opened.flatMap((job) => (job.claim === pickup ? (next ?? []) : job)) });
   if (key === mainKey) return;
   const main = leases.get(mainKey);
   // Without a main record the worker reads its pages anyway. The write makes a round conflict that is under way.

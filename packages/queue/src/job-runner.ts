@@ -30,21 +30,21 @@ const done: Outcome = { type: 'done' };
 const givenBack: Outcome = { type: 'givenBack' };
 
 /**
- * The jobs that a worker holds, by their claims.
+ * The jobs that a worker holds, by their pickups.
  *
- * Invariants: each held claim is in exactly one of `#waiting`, `#running` and `outcomes`. Claims begin in ascending order, and only while
- * the lease is trusted. No job waits while a slot is free. At most one claim without an outcome is of a poison job.
+ * Invariants: each held pickup is in exactly one of `#waiting`, `#running` and `outcomes`. Pickups begin in ascending order, and only while
+ * the lease is trusted. No job waits while a slot is free. At most one pickup without an outcome is of a poison job.
  */
 export class JobRunner<Value> {
   readonly #held = new Map<number, HeldJob>();
   readonly #outcomes = new Map<number, Outcome>();
   #waiting: { readonly job: TakenJob; readonly untilMs: number }[] = [];
   readonly #running = new Map<number, JobAttempt<Value>>();
-  /** The attempts that take up slots, also those whose claims were lost. */
+  /** The attempts that take up slots, also those whose pickups were lost. */
   readonly #slots = new Set<JobAttempt<Value>>();
-  /** The held claims of jobs that an earlier worker has lost. */
+  /** The held pickups of jobs that an earlier worker has lost. */
   readonly #onceLost = new Set<number>();
-  #poisonClaim = -1;
+  #poisonPickup = -1;
   #lastBegun = -1;
   readonly #deps: RunnerDependencies<Value>;
   readonly #context = new HandlerContext();
@@ -60,12 +60,12 @@ export class JobRunner<Value> {
     return this.#held;
   }
 
-  /** The claims that have ended and are not yet recorded. */
+  /** The pickups that have ended and are not yet recorded. */
   get outcomes(): ReadonlyMap<number, Outcome> {
     return this.#outcomes;
   }
 
-  get firstWaitingClaim(): number | undefined {
+  get firstWaitingPickup(): number | undefined {
     return this.#waiting[0]?.job.held.claim;
   }
 
@@ -74,7 +74,7 @@ export class JobRunner<Value> {
   }
 
   get runsPoisonJob(): boolean {
-    return this.#running.has(this.#poisonClaim);
+    return this.#running.has(this.#poisonPickup);
   }
 
   /** Whether the next round has jobs to put back that have not run. */
@@ -146,31 +146,31 @@ export class JobRunner<Value> {
     }
   }
 
-  /** Forgets claims whose outcomes are recorded. */
-  forget(claims: Iterable<number>): void {
-    for (const claim of claims) {
-      this.#outcomes.delete(claim);
-      this.#held.delete(claim);
-      this.#onceLost.delete(claim);
+  /** Forgets pickups whose outcomes are recorded. */
+  forget(pickups: Iterable<number>): void {
+    for (const pickup of pickups) {
+      this.#outcomes.delete(pickup);
+      this.#held.delete(pickup);
+      this.#onceLost.delete(pickup);
     }
   }
 
-  /** Forgets claims that the stored lease no longer has. */
-  lose(claims: ReadonlySet<number>, reason: Error): void {
-    const attempts = [...claims].flatMap((claim) => this.#running.get(claim) ?? []);
-    this.#waiting = this.#waiting.filter(({ job }) => !claims.has(job.held.claim));
-    for (const claim of claims) this.#running.delete(claim);
-    this.forget(claims);
+  /** Forgets pickups that the stored lease no longer has. */
+  lose(pickups: ReadonlySet<number>, reason: Error): void {
+    const attempts = [...pickups].flatMap((pickup) => this.#running.get(pickup) ?? []);
+    this.#waiting = this.#waiting.filter(({ job }) => !pickups.has(job.held.claim));
+    for (const pickup of pickups) this.#running.delete(pickup);
+    this.forget(pickups);
     for (const attempt of attempts) attempt.abort(reason);
   }
 
   #hold(jobs: readonly TakenJob[], untilMs: number): void {
     for (const job of jobs) {
-      const { claim, isSuspect, state } = job.held;
-      assert(!(isSuspect && this.runsPoisonJob), 'a worker runs one poison job at a time', { claim });
-      if (isSuspect) this.#poisonClaim = claim;
-      if (state.isLost) this.#onceLost.add(claim);
-      this.#held.set(claim, job.held);
+      const { claim: pickup, isSuspect, state } = job.held;
+      assert(!(isSuspect && this.runsPoisonJob), 'a worker runs one poison job at a time', { claim: pickup });
+      if (isSuspect) this.#poisonPickup = pickup;
+      if (state.isLost) this.#onceLost.add(pickup);
+      this.#held.set(pickup, job.held);
       this.#waiting.push({ job, untilMs });
     }
     const known = this.#waiting.length + this.#running.size + this.#outcomes.size;
@@ -191,12 +191,15 @@ export class JobRunner<Value> {
 
   #begin({ content, held }: TakenJob): void {
     const { clock, decode, handler, settings } = this.#deps;
-    const { claim, place } = held;
-    assert(claim > this.#lastBegun, 'claims begin once, and in ascending order', { claim, last: this.#lastBegun });
-    this.#lastBegun = claim;
+    const { claim: pickup, place } = held;
+    assert(pickup > this.#lastBegun, 'claims begin once, and in ascending order', {
+      claim: pickup,
+      last: this.#lastBegun,
+    });
+    this.#lastBegun = pickup;
     const attempt = new JobAttempt(held, clock.localMs(), this.#refresh);
     const scope = this.#context.newScope();
-    this.#running.set(claim, attempt);
+    this.#running.set(pickup, attempt);
     this.#slots.add(attempt);
     if (settings.timeoutMs !== undefined) {
       attempt.timer = clock.at(attempt.startMs + settings.timeoutMs, () =>
@@ -271,11 +274,11 @@ export class JobRunner<Value> {
   /** Frees the attempt's slot. Only the first end of an attempt counts. */
   #end(attempt: JobAttempt<Value>, outcome: Outcome): void {
     if (!this.#slots.delete(attempt)) return;
-    const { claim } = attempt.held;
+    const { claim: pickup } = attempt.held;
     attempt.hasEnded = true;
     attempt.timer?.cancel();
     this.#context.leave();
-    if (this.#running.delete(claim)) this.#outcomes.set(claim, outcome);
+    if (this.#running.delete(pickup)) this.#outcomes.set(pickup, outcome);
     this.#prefetcher.noteJob(this.#deps.clock.localMs() - attempt.startMs);
     this.#fillSlots();
     this.#deps.onChange();

@@ -1,7 +1,7 @@
 // A worker's lease is one main record and any number of pages, each of them a `Lease`:
 //
 //   lease/WORKER          the jobs that the worker has taken lately; each round that changes anything writes it
-//   lease/~WORKER/CLAIM   a page of jobs that run for long; a round writes it only when one of them ends
+//   lease/~WORKER/PICKUP   a page of jobs that run for long; a round writes it only when one of them ends
 //
 // So what a job costs does not grow with the jobs beside it. The main record exists while a page does, and its time is that of all pages.
 // Workers of 0.4 take each page for a lease of its own. For them a page has a time too, which is never before that of the main record.

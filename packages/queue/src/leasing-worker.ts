@@ -25,7 +25,7 @@ import { blocksFor, soleShard } from './worker-shards.ts';
 /**
  * A worker. It plays a round whenever it has outcomes to record, a lease to renew, or free slots while there may be jobs.
  *
- * Invariants: one round is under way at a time. After a round that is known to have committed, the runner holds exactly the claims of the
+ * Invariants: one round is under way at a time. After a round that is known to have committed, the runner holds exactly the pickups of the
  * stored lease. The worker stops trusting its lease before any other worker may end it. Every outcome is recorded, or its loss is reported.
  */
 export class LeasingWorker<Value> implements ClientWorker {
@@ -48,12 +48,12 @@ export class LeasingWorker<Value> implements ClientWorker {
   #trustedUntilMs = Number.NEGATIVE_INFINITY;
   #mustRenew = false;
   /**
-   * Set while a round may have committed without the worker's knowledge, or may yet, and has the claims whose outcomes it would have
+   * Set while a round may have committed without the worker's knowledge, or may yet, and has the pickups whose outcomes it would have
    * recorded. Writing the lease settles that.
    */
   #unknownOutcomes: Set<number> | undefined;
   #mayFindJobs = true;
-  #claims = 0;
+  #pickups = 0;
   #shards = soleShard;
   #shardsUntilMs = Number.NEGATIVE_INFINITY;
   #scanLimit = limits.maxScanLimit;
@@ -262,7 +262,7 @@ export class LeasingWorker<Value> implements ClientWorker {
     const { from, looksAtLeases, mayFindPoisonJob } = this.#poller.beginRound(offer !== undefined);
     const slots = mayTake ? runner.freeSlots : 0;
     const prefetch = mayTake ? runner.wantedPrefetch : 0;
-    assert(slots === 0 || runner.firstWaitingClaim === undefined, 'no job waits while a slot is free', { slots });
+    assert(slots === 0 || runner.firstWaitingPickup === undefined, 'no job waits while a slot is free', { slots });
     return {
       attempts,
       concurrency,
@@ -271,7 +271,7 @@ export class LeasingWorker<Value> implements ClientWorker {
       lease: this.#lease,
       held: runner.held,
       outcomes: new Map(runner.outcomes),
-      begun: runner.firstWaitingClaim ?? this.#claims,
+      begun: runner.firstWaitingPickup ?? this.#pickups,
       renews: this.#renews,
       isUncertain: this.#unknownOutcomes !== undefined,
       looksAtLeases,
@@ -288,7 +288,7 @@ export class LeasingWorker<Value> implements ClientWorker {
       scanLimit: this.#scanLimit,
       jobsPerRecord: this.#jobsPerRecord,
       random: this.#store.runtime.random,
-      nextClaim: () => this.#claims++,
+      nextPickup: () => this.#pickups++,
     };
   }
 
@@ -298,9 +298,9 @@ export class LeasingWorker<Value> implements ClientWorker {
     const { found, isRenewed, records, taken } = result;
     this.#jobsPerRecord = result.backlog?.jobsPerRecord ?? this.#jobsPerRecord;
     this.#shards = result.shards ?? this.#shards;
-    const expected = this.#lease.remember(records, isRenewed ? this.#claims : undefined);
+    const expected = this.#lease.remember(records, isRenewed ? this.#pickups : undefined);
     // After a round of unknown outcome, an outcome that is missing from the lease may have been recorded.
-    const lost = expected.filter((claim) => !found.has(claim) && this.#unknownOutcomes?.has(claim) !== true);
+    const lost = expected.filter((pickup) => !found.has(pickup) && this.#unknownOutcomes?.has(pickup) !== true);
     this.#unknownOutcomes = undefined;
     this.#reportFailures(plan, new Set([...result.replaced, ...lost]));
     runner.forget(plan.outcomes.keys());
@@ -316,11 +316,11 @@ export class LeasingWorker<Value> implements ClientWorker {
     for (const job of result.poisoned) this.#reports.poisoned(job);
   }
 
-  /** Reports the jobs that a round has failed for good. The jobs of the claims `runAgain` were replaced or lost. */
+  /** Reports the jobs that a round has failed for good. The jobs of the pickups `runAgain` were replaced or lost. */
   #reportFailures({ outcomes }: RoundPlan, runAgain: ReadonlySet<number>): void {
-    for (const [claim, outcome] of outcomes) {
-      if (outcome.type !== 'threw' || outcome.retryInMs !== undefined || runAgain.has(claim)) continue;
-      const job = this.#runner.held.get(claim);
+    for (const [pickup, outcome] of outcomes) {
+      if (outcome.type !== 'threw' || outcome.retryInMs !== undefined || runAgain.has(pickup)) continue;
+      const job = this.#runner.held.get(pickup);
       if (job !== undefined) this.#reports.jobFailed(idAt(job.place), outcome.error);
     }
   }
@@ -339,10 +339,10 @@ export class LeasingWorker<Value> implements ClientWorker {
     ];
   }
 
-  #lose(claims: readonly number[]): void {
-    const text = `the worker has lost ${jobsText(claims.length)}, because it was silent for over ${this.#settings.leaseMs} ms (leaseMs)`;
+  #lose(pickups: readonly number[]): void {
+    const text = `the worker has lost ${jobsText(pickups.length)}, because it was silent for over ${this.#settings.leaseMs} ms (leaseMs)`;
     const error = new TransactionError('conflict', text);
-    this.#runner.lose(new Set(claims), error);
+    this.#runner.lose(new Set(pickups), error);
     this.#reports.loss(error);
   }
 

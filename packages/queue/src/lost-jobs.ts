@@ -81,10 +81,10 @@ function returnJob(edit: QueueEdit, job: HeldJob, lease: Lease, sharedAttempts: 
   return [];
 }
 
-function charged({ claim, state }: HeldJob, { begun, slotted = begun }: Lease): JobState {
+function charged({ claim: pickup, state }: HeldJob, { begun, slotted = begun }: Lease): JobState {
   const { attempts = 0, unproven = 0 } = state;
-  if (begun !== undefined && claim < begun) return { ...state, attempts: attempts + 1 };
-  const isPrefetched = slotted !== undefined && claim >= slotted;
-  if (isPrefetched || (claim !== begun && unproven > 0)) return state;
+  if (begun !== undefined && pickup < begun) return { ...state, attempts: attempts + 1 };
+  const isPrefetched = slotted !== undefined && pickup >= slotted;
+  if (isPrefetched || (pickup !== begun && unproven > 0)) return state;
   return { ...state, attempts: attempts + 1, unproven: unproven + 1 };
 }

@@ -13,7 +13,7 @@ export interface LeaseContent {
   /** The jobs that go on, for each record that the round has read. */
   readonly kept: ReadonlyMap<string, readonly HeldJob[]>;
   readonly chosen: readonly HeldJob[];
-  /** The first claim whose handler has not been called. */
+  /** The first pickup whose handler has not been called. */
   readonly begun: number;
   /** How many of the chosen jobs have a slot. */
   readonly slots: number;
@@ -27,9 +27,9 @@ export interface LeaseContent {
 export class OwnLease {
   #mainKey: string | undefined;
   readonly #records = new Map<string, Lease>();
-  readonly #keyOfClaim = new Map<number, string>();
-  /** The next claim after each of the last writes. */
-  readonly #claimsAtWrites: number[] = [];
+  readonly #keyOfPickup = new Map<number, string>();
+  /** The next pickup after each of the last writes. */
+  readonly #pickupsAtWrites: number[] = [];
 
   /** The key of the main record. The worker is named after the start of its first round. */
   mainKey(edit: QueueEdit): string {
@@ -38,7 +38,7 @@ export class OwnLease {
   }
 
   /**
-   * Gives the main record, the pages with claims that end, and the pages whose time would end before the main record's. `all` are the
+   * Gives the main record, the pages with pickups that end, and the pages whose time would end before the main record's. `all` are the
    * records of all workers if the round has read them, and lose this worker's.
    */
   async read(
@@ -50,7 +50,7 @@ export class OwnLease {
   ): Promise<LeaseRecords> {
     const mainKey = this.mainKey(edit);
     const keys = new Set([mainKey]);
-    for (const claim of ending) keys.add(this.#keyOfClaim.get(claim) ?? mainKey);
+    for (const pickup of ending) keys.add(this.#keyOfPickup.get(pickup) ?? mainKey);
     for (const [key, { untilMs }] of this.#records) if (untilMs < edit.nowMs + leaseMs) keys.add(key);
     const main = (all ?? (await readLeases(edit, [mainKey]))).get(mainKey);
     const records = new Map([...keys].map((key) => [key, this.#records.get(key)]));
@@ -73,7 +73,7 @@ export class OwnLease {
     };
     const records = new Map<string, Lease | undefined>();
     for (const [key, jobs] of kept) if (key !== mainKey) records.set(key, jobs.length === 0 ? undefined : pageOf(jobs));
-    const oldBelow = Math.min(begun, this.#claimsAtWrites.at(-limits.roundsBeforePage) ?? 0);
+    const oldBelow = Math.min(begun, this.#pickupsAtWrites.at(-limits.roundsBeforePage) ?? 0);
     const { pages, young } = divide(kept.get(mainKey) ?? [], oldBelow);
     for (const jobs of pages) records.set(pagePrefixOf(mainKey) + jobs[0]?.claim, pageOf(jobs));
     const jobs = [...goOn(young), ...chosen.map(listed)];
@@ -94,28 +94,28 @@ export class OwnLease {
     return records;
   }
 
-  /** Takes in what a round has committed, and returns the claims that were in its records before. */
-  remember(records: LeaseRecords, nextClaim: number | undefined): number[] {
-    const before = [...records.keys()].flatMap((key) => claimsOf(this.#records.get(key)));
-    for (const claim of before) this.#keyOfClaim.delete(claim);
+  /** Takes in what a round has committed, and returns the pickups that were in its records before. */
+  remember(records: LeaseRecords, nextPickup: number | undefined): number[] {
+    const before = [...records.keys()].flatMap((key) => pickupsOf(this.#records.get(key)));
+    for (const pickup of before) this.#keyOfPickup.delete(pickup);
     for (const [key, lease] of records) {
       if (lease === undefined) this.#records.delete(key);
       else this.#records.set(key, lease);
-      for (const claim of claimsOf(lease)) this.#keyOfClaim.set(claim, key);
+      for (const pickup of pickupsOf(lease)) this.#keyOfPickup.set(pickup, key);
     }
-    if (nextClaim !== undefined && this.#claimsAtWrites.push(nextClaim) > limits.roundsBeforePage)
-      this.#claimsAtWrites.shift();
+    if (nextPickup !== undefined && this.#pickupsAtWrites.push(nextPickup) > limits.roundsBeforePage)
+      this.#pickupsAtWrites.shift();
     return before;
   }
 
-  /** The number of claims in all records. */
+  /** The number of pickups in all records. */
   get size(): number {
-    return this.#keyOfClaim.size;
+    return this.#keyOfPickup.size;
   }
 }
 
-function claimsOf(lease: Lease | undefined): number[] {
-  return lease?.jobs.map(({ claim }) => claim) ?? [];
+function pickupsOf(lease: Lease | undefined): number[] {
+  return lease?.jobs.map((job) => job.claim) ?? [];
 }
 
 /** Moves the old jobs of the main record to pages, as far as they fill them. The jobs of a bundle stay together. */

@@ -1,12 +1,13 @@
 import { parseVersion } from '@flotilla/collection';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { tickOf, timestampAfter } from '@flotilla/txn-format';
+import { timestampAfter } from '@flotilla/txn-format';
+import { physicalPartOf } from '@flotilla/txn-format/internal';
 import { limits } from './queue-limits.ts';
 
 /**
  * The queue's only reader of time. It knows three times, and the wall clock of its process is none of them.
  *
- * The database's time is the tick of a timestamp. Places, leases and rates are stored in it, and only a transaction's start decides that one
+ * The database's time is the physical part of a timestamp. Places, leases and rates are stored in it, and only a transaction's start decides that one
  * has come. The queue relies on the timestamp oracle that this time does not leap ahead of true time at a restart or an election.
  *
  * Calendar time is the clock of the scheduler: the database's time less its lead. Dates, schedules and all that users are shown are in it.
@@ -22,12 +23,12 @@ export class QueueClock {
 
   /** The database's time at a timestamp. */
   static msOf(timestamp: bigint): number {
-    return tickOf(timestamp);
+    return physicalPartOf(timestamp);
   }
 
   /** The database's time at which an entry with this version was written. */
   static msOfVersion(version: string): number {
-    return tickOf(parseVersion('version', version).commit);
+    return physicalPartOf(parseVersion('version', version).commit);
   }
 
   /** The timestamp that is so much later than another. */

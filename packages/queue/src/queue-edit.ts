@@ -1,6 +1,7 @@
 import type { Collection, CollectionShape, TransactionCollection } from '@flotilla/collection';
 import type { DatabaseTransaction } from '@flotilla/collection/internal';
-import { durationOf, ticksIn, timeOf } from '@flotilla/txn-format';
+import { durationOf, timeOf } from '@flotilla/txn-format';
+import { physicalMsIn } from '@flotilla/txn-format/internal';
 import { type DueJob, type DueRecord, isBundle, isSoundBundle, isSoundDue, jobsIn, runsOf } from './job-bundles.ts';
 import type { JobError } from './queue-calls.ts';
 import { QueueClock } from './queue-clock.ts';
@@ -156,10 +157,10 @@ export class QueueEdit {
     const { deferrals, delayMs, isDate, untilMs } = wait;
     const leftMs = untilMs - this.timeMs;
     // A lead may also come from a clock that is behind. Once that is set right, a date's place must not lie far behind the date.
-    const mostTicks = Math.max(leftMs - this.leadMs, limits.firstDeferralMs * 2 ** (deferrals ?? 0));
-    const ticks = Math.min(ticksIn(leftMs, this.leadMs), isDate ? mostTicks : leftMs);
-    const position = positionOf(QueueClock.timestampAfter(this.start, ticks), number);
-    const leadMs = this.leadMs + ticks - leftMs || undefined;
+    const mostPhysicalMs = Math.max(leftMs - this.leadMs, limits.firstDeferralMs * 2 ** (deferrals ?? 0));
+    const physicalMs = Math.min(physicalMsIn(leftMs, this.leadMs), isDate ? mostPhysicalMs : leftMs);
+    const position = positionOf(QueueClock.timestampAfter(this.start, physicalMs), number);
+    const leadMs = this.leadMs + physicalMs - leftMs || undefined;
     this.#putNamed(position, id, { ...state, leadMs }, { delayMs, error, isDate, deferrals });
   }
 

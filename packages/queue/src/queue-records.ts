@@ -66,7 +66,10 @@ export interface Wait {
 
 /** A job under a lease. */
 export interface HeldJob {
-  /** Tells this claim from the worker's other claims, also from those of the same job. Jobs begin in the order of their claims. */
+  /**
+   * The number of the pickup, under the name that stored leases have for it. A worker counts each time that it takes a job, also the same
+   * job again. Jobs begin in the order of their pickups.
+   */
   readonly claim: number;
   readonly place: string;
   readonly state: JobState;
@@ -78,12 +81,12 @@ export interface HeldJob {
   readonly rounds?: number | undefined;
   /** The calendar time at which the worker took the job. It is stored only where it differs from that of the job before. */
   readonly sinceMs?: number | undefined;
-  /** The job was replaced under this claim. `state` is the new job's, which is due at this time however the claim ends. */
+  /** The job was replaced under this pickup. `state` is the new job's, which is due at this time however the pickup ends. */
   readonly againAtMs?: number | undefined;
   /** The same in calendar time, for a new job with a delay or a date. */
   readonly again?: Wait | undefined;
   /**
-   * The job was replaced under this claim, and the new job was removed. Nothing is left however the claim ends. `state` has no value, so
+   * The job was replaced under this pickup, and the new job was removed. Nothing is left however the pickup ends. `state` has no value, so
    * that an earlier worker, which would try the job again, fails it instead.
    */
   readonly isRemoved?: true | undefined;
@@ -93,9 +96,9 @@ export interface HeldJob {
 export interface Lease {
   readonly untilMs: number;
   readonly jobs: readonly HeldJob[];
-  /** The handler has been called for the claims below this one. Workers of 0.4 do not write it. */
+  /** The handler has been called for the pickups below this one. Workers of 0.4 do not write it. */
   readonly begun?: number | undefined;
-  /** The claims below this one have a slot, and the others are prefetched. It is `begun` unless given. */
+  /** The pickups below this one have a slot, and the others are prefetched. It is `begun` unless given. */
   readonly slotted?: number | undefined;
   /** Tells the worker, in its main record, that another client has rewritten one of its pages. */
   readonly hasEditedPage?: true | undefined;

@@ -14,7 +14,7 @@ import { firstPlaceAt, type HeldJob, idAt, prefixOf, survived, type Whereabouts 
 import { RateWindow } from './rate-window.ts';
 import { readShards, type Shards, soleShard } from './worker-shards.ts';
 
-/** How a claim has ended. Without `retryInMs` a job that has thrown has failed for good. */
+/** How a pickup has ended. Without `retryInMs` a job that has thrown has failed for good. */
 export type Outcome =
   | { readonly type: 'done' }
   | { readonly type: 'givenBack' }
@@ -26,10 +26,10 @@ export interface RoundPlan extends ChoicePlan {
   readonly lease: OwnLease;
   readonly leaseMs: number;
   readonly rate: Rate | undefined;
-  /** The claims that the worker knows of. Those without an outcome go on. */
+  /** The pickups that the worker knows of. Those without an outcome go on. */
   readonly held: ReadonlyMap<number, unknown>;
   readonly outcomes: ReadonlyMap<number, Outcome>;
-  /** The first claim whose handler has not been called. */
+  /** The first pickup whose handler has not been called. */
   readonly begun: number;
   /** Whether the lease is written even if its jobs stay the same. */
   readonly renews: boolean;
@@ -55,9 +55,9 @@ export interface RoundResult extends LeaseLook {
   /** The round's "now". */
   readonly start: bigint;
   readonly records: LeaseRecords;
-  /** The claims that those records had before the round. */
+  /** The pickups that those records had before the round. */
   readonly found: ReadonlySet<number>;
-  /** The ended claims whose jobs were replaced meanwhile, and so run again whatever their outcome. */
+  /** The ended pickups whose jobs were replaced meanwhile, and so run again whatever their outcome. */
   readonly replaced: ReadonlySet<number>;
   readonly taken: readonly TakenJob[];
   readonly isRenewed: boolean;
@@ -82,7 +82,7 @@ export async function playRound(edit: QueueEdit, wish: RoundPlan): Promise<Round
     candidatesOf(edit, plan),
     plan.blocks > 1 ? readShards(edit, mainKey) : undefined,
   ]);
-  const { found, hasChanged, kept, replaced } = await settleClaims(edit, own, plan);
+  const { found, hasChanged, kept, replaced } = await settlePickups(edit, own, plan);
   const look = await returnLostJobs(edit, others, plan.attempts);
   const choice = candidates && (await takeJobs(edit, candidates, shards ?? soleShard, plan));
   const chosen = choice?.chosen ?? [];
@@ -122,10 +122,10 @@ async function readRoundLeases(edit: QueueEdit, plan: RoundPlan) {
 }
 
 /** Records the outcomes, and puts back the jobs of which the worker does not know. */
-async function settleClaims(edit: QueueEdit, records: LeaseRecords, plan: RoundPlan) {
-  const fateOf = ({ claim }: HeldJob): Fate => {
-    const outcome = plan.outcomes.get(claim);
-    if (outcome === undefined && plan.held.has(claim)) return 'goesOn';
+async function settlePickups(edit: QueueEdit, records: LeaseRecords, plan: RoundPlan) {
+  const fateOf = ({ claim: pickup }: HeldJob): Fate => {
+    const outcome = plan.outcomes.get(pickup);
+    if (outcome === undefined && plan.held.has(pickup)) return 'goesOn';
     return outcome?.type === 'done' ? 'done' : 'returns';
   };
   const found = new Set<number>();
@@ -141,7 +141,7 @@ async function settleClaims(edit: QueueEdit, records: LeaseRecords, plan: RoundP
   }
   // A postponed job keeps its last error.
   const postponed = ended.filter(
-    ({ claim, state }) => state.attempts && plan.outcomes.get(claim)?.type === 'postponed',
+    ({ claim: pickup, state }) => state.attempts && plan.outcomes.get(pickup)?.type === 'postponed',
   );
   const whereabouts = await edit.readMany<Whereabouts>(postponed.map(({ place }) => prefixOf.id + idAt(place)));
   const replaced = new Set<number>();

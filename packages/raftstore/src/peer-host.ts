@@ -70,7 +70,7 @@ export function createPeerHost(services: StoreServices, options: PeerHostOptions
     leaseNowMs: createElapsedClock(runtime.clock),
     regionSnapshots: new RegionSnapshots(kvEngine, runtime, config),
     regions: new RegionTree(),
-    claimedRegions: new Map(),
+    reservedRegions: new Map(),
     copySlots: new CopySlots(60 * config.electionTicks * config.tickIntervalMs),
     callJoiners: new Set(),
     applyQueue: { bytes: 0 },
@@ -151,7 +151,7 @@ function send(
 
 function cleanUpAfter(host: PeerHost, { isMerged, region, regionId }: Peer): void {
   host.consistency.forget(regionId);
-  host.claimedRegions.delete(regionId);
+  host.reservedRegions.delete(regionId);
   // The data of a region that was merged belong to its neighbour.
   if (!isInitialized(region) || isMerged) return;
   host.consistency.dropData(region);

@@ -241,7 +241,7 @@ export class StoreWiring {
       snapshotsSending: this.snapshots.sending,
       snapshotsReceiving: this.snapshots.receiving,
       snapshotsApplying: this.snapshots.applying,
-      claimedRanges: this.host.claimedRegions.size,
+      claimedRanges: this.host.reservedRegions.size,
       hibernatingPeers: this.raftWorker.sleepers,
       peerTicks: this.raftWorker.peerTicks,
       peers: peers.length,

@@ -17,13 +17,13 @@ interface Event {
 export class EventQueue {
   readonly #timers = new TinyQueue<Event>([], (a, b) => a.atMs - b.atMs || a.sequence - b.sequence);
   #deferred: (() => void)[] = [];
-  #deferredHead = 0;
+  #deferredFront = 0;
   #nextSequence = 0;
   #oneShotCount = 0;
 
   /** Whether a deferred task, or a timer that is not periodic, is still to run. */
   get isBusy(): boolean {
-    return this.#deferred.length > this.#deferredHead || this.#oneShotCount > 0;
+    return this.#deferred.length > this.#deferredFront || this.#oneShotCount > 0;
   }
 
   /** Arms a timer; returns a function that cancels it. A periodic one does not count for `isBusy`. */
@@ -44,12 +44,12 @@ export class EventQueue {
 
   /** Takes the oldest deferred task. */
   takeDeferred(): (() => void) | undefined {
-    const task = this.#deferred[this.#deferredHead];
+    const task = this.#deferred[this.#deferredFront];
     if (task === undefined) return undefined;
-    this.#deferredHead += 1;
-    if (this.#deferredHead === this.#deferred.length) {
+    this.#deferredFront += 1;
+    if (this.#deferredFront === this.#deferred.length) {
       this.#deferred = [];
-      this.#deferredHead = 0;
+      this.#deferredFront = 0;
     }
     return task;
   }

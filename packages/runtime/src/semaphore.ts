@@ -1,6 +1,6 @@
 import { assert } from './assert.ts';
 
-/** A claim to a share of a semaphore's capacity. */
+/** A right to a share of a semaphore's capacity. */
 export interface Permit {
   /** Resolves when the permit is granted, or released before that. `undefined` if the permit was granted at once. */
   readonly wait: Promise<void> | undefined;
@@ -8,26 +8,26 @@ export interface Permit {
   release(): void;
 }
 
-interface Claim {
+interface PermitRequest {
   readonly weight: number;
   state: 'waiting' | 'granted' | 'released';
   endWait: (() => void) | undefined;
 }
 
-/** The claims on one key. Invariant: the first of `waiting` does not fit beside `heldWeight`. */
-interface Claims {
+/** The requests for one key. Invariant: the first of `waiting` does not fit beside `heldWeight`. */
+interface KeyRequests {
   heldWeight: number;
   /** In the order of arrival. */
-  readonly waiting: Set<Claim>;
+  readonly waiting: Set<PermitRequest>;
 }
 
 /**
  * A weighted semaphore for each key, all of one capacity. With a capacity of 1 it is a keyed mutex, and without a type of keys a single semaphore.
  * Permits are granted in the order in which they were asked for. A permit that is heavier than the capacity is granted when no other is held.
- * A key without claims takes no memory.
+ * A key without requests takes no memory.
  */
 export class Semaphore<Key = void> {
-  readonly #claims = new Map<Key, Claims>();
+  readonly #requests = new Map<Key, KeyRequests>();
   #capacity: number;
 
   constructor(capacity: number) {
@@ -41,25 +41,25 @@ export class Semaphore<Key = void> {
   /** A lower capacity takes no permit back. */
   set capacity(capacity: number) {
     this.#capacity = capacity;
-    for (const claims of this.#claims.values()) this.#grant(claims);
+    for (const requests of this.#requests.values()) this.#grant(requests);
   }
 
   /** Whether a permit of the key is held or waited for. */
   isTaken(key: Key): boolean {
-    return this.#claims.has(key);
+    return this.#requests.has(key);
   }
 
   acquire(key: Key, weight = 1): Permit {
     assert(Number.isSafeInteger(weight) && weight > 0, 'the weight of a permit is a positive whole number', { weight });
-    const claims = this.#claims.get(key) ?? { heldWeight: 0, waiting: new Set() };
-    this.#claims.set(key, claims);
-    const claim: Claim = { weight, state: 'waiting', endWait: undefined };
-    claims.waiting.add(claim);
-    this.#grant(claims);
-    const release = (): void => this.#release(key, claims, claim);
-    if (claim.state === 'granted') return { wait: undefined, release };
+    const requests = this.#requests.get(key) ?? { heldWeight: 0, waiting: new Set() };
+    this.#requests.set(key, requests);
+    const request: PermitRequest = { weight, state: 'waiting', endWait: undefined };
+    requests.waiting.add(request);
+    this.#grant(requests);
+    const release = (): void => this.#release(key, requests, request);
+    if (request.state === 'granted') return { wait: undefined, release };
     const wait = new Promise<void>((resolve) => {
-      claim.endWait = resolve;
+      request.endWait = resolve;
     });
     return { wait, release };
   }
@@ -75,23 +75,23 @@ export class Semaphore<Key = void> {
     }
   }
 
-  #grant(claims: Claims): void {
-    for (const claim of claims.waiting) {
-      if (claims.heldWeight > 0 && claims.heldWeight + claim.weight > this.#capacity) return;
-      claims.waiting.delete(claim);
-      claims.heldWeight += claim.weight;
-      claim.state = 'granted';
-      claim.endWait?.();
+  #grant(requests: KeyRequests): void {
+    for (const request of requests.waiting) {
+      if (requests.heldWeight > 0 && requests.heldWeight + request.weight > this.#capacity) return;
+      requests.waiting.delete(request);
+      requests.heldWeight += request.weight;
+      request.state = 'granted';
+      request.endWait?.();
     }
   }
 
-  #release(key: Key, claims: Claims, claim: Claim): void {
-    if (claim.state === 'released') return;
-    if (claim.state === 'granted') claims.heldWeight -= claim.weight;
-    claims.waiting.delete(claim);
-    claim.state = 'released';
-    claim.endWait?.();
-    this.#grant(claims);
-    if (claims.heldWeight === 0) this.#claims.delete(key);
+  #release(key: Key, requests: KeyRequests, request: PermitRequest): void {
+    if (request.state === 'released') return;
+    if (request.state === 'granted') requests.heldWeight -= request.weight;
+    requests.waiting.delete(request);
+    request.state = 'released';
+    request.endWait?.();
+    this.#grant(requests);
+    if (requests.heldWeight === 0) this.#requests.delete(key);
   }
 }

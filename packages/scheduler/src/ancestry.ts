@@ -30,7 +30,7 @@ const clockMarginMs = 60_000;
 const leapMarginMs = 10_000;
 
 /**
- * A tick that no timestamp of a lost cluster can plausibly have reached by `nowMs`. The cluster's timestamps stood at the tick `timestampMs` when a
+ * A physical part that no timestamp of a lost cluster can plausibly have reached by `nowMs`. The cluster's timestamps stood at `timestampMs` when a
  * clock showed `atMs`; they were ahead of that clock if it had once been wrong, or if the cluster was itself restored.
  *
  * The margins never add up: the new lead is at most both margins together, or else the lead that the lost cluster had.

@@ -40,7 +40,7 @@ export const layoutKeys = {
   timestampMark: letter('t'),
   reservationStart: letter('u'),
   leads: letter('h'),
-  aloneTicks: letter('x'),
+  aloneSpan: letter('x'),
   gcSafePoint: letter('g'),
   cluster: letter('c'),
   store: (storeId: number): Uint8Array => Buffer.concat([letter('s'), encodeNumber(storeId)]),

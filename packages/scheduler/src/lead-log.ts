@@ -1,11 +1,12 @@
-import { type LeadHistory, type schedulerpb, tickInStretch, timeOfTick } from '@flotilla/protocol';
+import type { LeadHistory, schedulerpb } from '@flotilla/protocol';
+import { physicalInStretch, timeOfPhysical } from '@flotilla/protocol/internal';
 import { decodeJson, encodeJson } from './data-layout.ts';
 
 /** A wall clock that differs by more than this from what the monotonic clock lets expect has been set. */
 const leastStepMs = 1_000;
 /** Within this, the two clocks count as running together. */
 const steadyMs = 10;
-/** Full milliseconds put ticks this far ahead for a moment, which is not worth a stretch. */
+/** Full milliseconds put physical parts this far ahead for a moment, which is not worth a stretch. */
 const leastLeadMs = 2;
 const maxStretches = 128;
 const maxSkips = 16;
@@ -42,12 +43,12 @@ function decodeLeads(bytes: Uint8Array | undefined): StoredLeads | undefined {
 }
 
 /**
- * Keeps the history by which a time of the past finds its timestamp. While ticks follow the clock, the history does not grow.
+ * Keeps the history by which a time of the past finds its timestamp. While physical parts follow the clock, the history does not grow.
  *
  * A clock that is set back into times which it had skipped was wrong since the skip, so the commits since then have no known times. The
  * same holds for a clock that is set forward again before it has reached the time from which it was set back.
  *
- * Invariant: the last stretch gives the tick of the last reading, to within `leastLeadMs`.
+ * Invariant: the last stretch gives the physical part of the last reading, to within `leastLeadMs`.
  */
 export class LeadLog {
   #stretches: LeadHistory;
@@ -59,13 +60,13 @@ export class LeadLog {
   /** When this oracle began the last stretch. */
   #began: Clocks | undefined;
 
-  /** `reachedTick` is a tick that the former oracle had reached. @throws {SchedulerDataError} */
-  constructor(bytes: Uint8Array | undefined, reachedTick: number) {
+  /** `reachedPhysicalMs` is a physical part that the former oracle had reached. @throws {SchedulerDataError} */
+  constructor(bytes: Uint8Array | undefined, reachedPhysicalMs: number) {
     // Without a record, nothing is known of the clocks before.
-    const stored = decodeLeads(bytes) ?? { stretches: [], skips: [{ fromMs: dawnMs, toMs: reachedTick }] };
+    const stored = decodeLeads(bytes) ?? { stretches: [], skips: [{ fromMs: dawnMs, toMs: reachedPhysicalMs }] };
     this.#stretches = stored.stretches;
     this.#skips = stored.skips;
-    this.#formerMs = timeOfTick(stored.stretches, reachedTick);
+    this.#formerMs = timeOfPhysical(stored.stretches, reachedPhysicalMs);
   }
 
   get history(): LeadHistory {
@@ -90,17 +91,17 @@ export class LeadLog {
     this.#isChanged = true;
   }
 
-  /** The tick to which the last stretch leads; `undefined` unless it moves, and both clocks have run together since it began. */
-  steadyTickAt(wallMs: number, monotonicMs: number): number | undefined {
+  /** The physical part to which the last stretch leads; `undefined` unless it moves, and both clocks have run together since it began. */
+  steadyPhysicalAt(wallMs: number, monotonicMs: number): number | undefined {
     const stretch = this.#stretches.at(-1);
     if (this.#began === undefined || stretch === undefined || stretch.standsStill) return undefined;
     const isSteady = Math.abs(wallMs - expectedMs(this.#began, monotonicMs)) <= steadyMs;
-    return isSteady ? tickInStretch(stretch, wallMs) : undefined;
+    return isSteady ? physicalInStretch(stretch, wallMs) : undefined;
   }
 
   /** Begins a stretch if the last one does not lead to this reading. */
   note(reading: OracleReading): void {
-    const { monotonicMs, previousTick, standsStill, tick, wallMs } = reading;
+    const { monotonicMs, previousTick, standsStill, tick: physicalMs, wallMs } = reading;
     const isFirst = this.#last === undefined;
     const fromMs = this.#last === undefined ? this.#formerMs : Math.round(expectedMs(this.#last, monotonicMs));
     this.#last = reading;
@@ -112,18 +113,18 @@ export class LeadLog {
       setBackMs = fromMs - wallMs;
       unknownFromMs = this.#takeStepBack(wallMs);
     }
-    if (setBackMs === 0 && unknownFromMs === 0 && this.#leadsTo(tick, wallMs)) return;
-    const stretch = { timeMs: wallMs, tick, previousTick, standsStill, setBackMs, unknownFromMs };
+    if (setBackMs === 0 && unknownFromMs === 0 && this.#leadsTo(physicalMs, wallMs)) return;
+    const stretch = { timeMs: wallMs, tick: physicalMs, previousTick, standsStill, setBackMs, unknownFromMs };
     this.#stretches = withinLimit([...this.#stretches, stretch]);
     this.#began = reading;
     this.#isChanged = true;
   }
 
-  #leadsTo(tick: number, wallMs: number): boolean {
+  #leadsTo(physicalMs: number, wallMs: number): boolean {
     const stretch = this.#stretches.at(-1);
     if (stretch !== undefined && wallMs < stretch.timeMs) return false;
-    const foreseen = stretch === undefined ? wallMs : tickInStretch(stretch, wallMs);
-    return tick === foreseen || (foreseen === wallMs && tick - wallMs <= leastLeadMs);
+    const foreseen = stretch === undefined ? wallMs : physicalInStretch(stretch, wallMs);
+    return physicalMs === foreseen || (foreseen === wallMs && physicalMs - wallMs <= leastLeadMs);
   }
 
   /** Returns the time from which on the clock has been behind, or 0. At a start, a step cannot be told from a pause. */

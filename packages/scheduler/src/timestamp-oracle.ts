@@ -1,7 +1,8 @@
-import { type LeadHistory, type schedulerpb, ticksIn } from '@flotilla/protocol';
+import type { LeadHistory, schedulerpb } from '@flotilla/protocol';
+import { physicalMsIn } from '@flotilla/protocol/internal';
 import type { Clock, Logger, TimerHandle, Timers } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
-import { continuedSpan, decodeSpan, encodeSpan, type TickSpan } from './alone-ticks.ts';
+import { continuedSpan, decodeSpan, encodeSpan, type PhysicalSpan } from './alone-span.ts';
 import { decodeNumber, encodeNumber, layoutKeys } from './data-layout.ts';
 import type { DurableWriter } from './durable-writer.ts';
 import { LeadLog } from './lead-log.ts';
@@ -14,7 +15,7 @@ export const timestampsPerMs = 2 ** 18;
 const worthTellingMs = 1000;
 
 /** The speed of timestamps that are far ahead of the wall clock. */
-const speedWhileAhead = ticksIn(1_000, Number.POSITIVE_INFINITY) / 1_000;
+const speedWhileAhead = physicalMsIn(1_000, Number.POSITIVE_INFINITY) / 1_000;
 
 /** A user's requests for more timestamps than this are paced. Smaller ones cannot come fast enough to use up a millisecond. */
 const maxUnpacedCount = 1_024;
@@ -40,11 +41,11 @@ interface World {
 interface Reservation {
   readonly startMs: number;
   readonly mark: number;
-  readonly aloneTicks: TickSpan;
+  readonly aloneSpan: PhysicalSpan;
 }
 
 /**
- * Gives out timestamps that only rise, also across restarts and whatever the wall clock does. Their physical part, the tick, is the oracle's time,
+ * Gives out timestamps that only rise, also across restarts and whatever the wall clock does. Their physical part is the oracle's time,
  * by which leases, locks and old versions end. That time follows the wall clock while the clock runs forward, and stands still while the
  * clock is behind by at most the window. Further ahead it goes on by the monotonic clock. Requests wait when a millisecond is used up.
  * Each answer tells its lead over the wall clock, and `leadHistory` the earlier leads.
@@ -68,10 +69,10 @@ export class TimestampOracle {
   readonly #leads: LeadLog;
   readonly #former: Reservation;
   /** Set while this oracle serves only its own process. */
-  #aloneTicks: TickSpan | undefined;
+  #aloneSpan: PhysicalSpan | undefined;
   #timeMs: number;
-  /** No timestamp of a former oracle or a former cluster has a later tick. */
-  #inheritedTick: number;
+  /** No timestamp of a former oracle or a former cluster has a later physical part. */
+  #inheritedPhysicalMs: number;
   /** The physical part of the last timestamp, and how many timestamps with it were given out. */
   #last = { physical: -1, count: 0 };
   #mark: number;
@@ -104,7 +105,7 @@ export class TimestampOracle {
     this.#windowMs = windowMs;
     this.#timeMs = former.mark;
     this.#mark = former.mark;
-    this.#inheritedTick = Math.max(0, former.mark - 1);
+    this.#inheritedPhysicalMs = Math.max(0, former.mark - 1);
     this.#leads = leads;
     this.#former = former;
     // The former oracle's time had reached both. The window bounds the wait behind release 0.4, which does not record the start.
@@ -129,8 +130,8 @@ export class TimestampOracle {
     const mark = await read(layoutKeys.timestampMark, 'the timestamp mark');
     const startMs = await read(layoutKeys.reservationStart, 'the start of the reserved timestamps');
     const leads = new LeadLog(await reader.get(layoutKeys.leads), Math.max(startMs, mark - windowMs));
-    const aloneTicks = decodeSpan(await reader.get(layoutKeys.aloneTicks));
-    return new TimestampOracle(writer, world, windowMs, { startMs, mark, aloneTicks }, leads);
+    const aloneSpan = decodeSpan(await reader.get(layoutKeys.aloneSpan));
+    return new TimestampOracle(writer, world, windowMs, { startMs, mark, aloneSpan }, leads);
   }
 
   /** The leads that timestamps have had over the clock, up to the last one that was given out. */
@@ -139,13 +140,13 @@ export class TimestampOracle {
   }
 
   /**
-   * Says that all timestamps of this oracle go to its own process, which has the database alone. Returns the ticks that earlier such
+   * Says that all timestamps of this oracle go to its own process, which has the database alone. Returns the physical parts that earlier such
    * processes have got.
    */
-  serveAlone(): TickSpan {
-    const { aloneTicks, mark } = this.#former;
-    this.#aloneTicks = continuedSpan(aloneTicks, mark);
-    return aloneTicks;
+  serveAlone(): PhysicalSpan {
+    const { aloneSpan, mark } = this.#former;
+    this.#aloneSpan = continuedSpan(aloneSpan, mark);
+    return aloneSpan;
   }
 
   /** Takes over the history of the database whose data this one has. The next reservation stores it. */
@@ -198,7 +199,7 @@ export class TimestampOracle {
   /** Makes all further timestamps later than `physicalMs`, durably. @throws as `allocate` does. */
   async raise(physicalMs: number): Promise<void> {
     if (physicalMs >= this.#timeMs) {
-      this.#inheritedTick = physicalMs;
+      this.#inheritedPhysicalMs = physicalMs;
       this.#timeMs = physicalMs + 1;
       this.#beginMs = this.#clock.monotonicMs();
       this.#countedMs = this.#beginMs;
@@ -256,7 +257,7 @@ export class TimestampOracle {
       wallMs,
       monotonicMs: nowMs,
       tick: this.#timeMs,
-      previousTick: Math.max(this.#inheritedTick, this.#last.physical),
+      previousTick: Math.max(this.#inheritedPhysicalMs, this.#last.physical),
       standsStill: this.#timeMs - wallMs <= this.#windowMs,
     });
   }
@@ -265,8 +266,8 @@ export class TimestampOracle {
   #ownTime(wallMs: number, nowMs: number): number {
     const passedMs = Math.floor((nowMs - this.#countedMs) * speedWhileAhead);
     const isFarAhead = this.#timeMs - (wallMs - (nowMs - this.#countedMs)) > this.#windowMs;
-    // A steady wall clock gives the tick, so that a time of the past later finds exactly that tick.
-    const knownMs = isFarAhead ? this.#leads.steadyTickAt(wallMs, nowMs) : 0;
+    // A steady wall clock gives the physical part, so that a time of the past later finds exactly that value.
+    const knownMs = isFarAhead ? this.#leads.steadyPhysicalAt(wallMs, nowMs) : 0;
     this.#countedMs = knownMs === undefined ? this.#countedMs + passedMs / speedWhileAhead : nowMs;
     return knownMs ?? this.#timeMs + passedMs;
   }
@@ -303,7 +304,7 @@ export class TimestampOracle {
       .write((batch) => {
         batch.put(layoutKeys.timestampMark, encodeNumber(mark));
         batch.put(layoutKeys.reservationStart, encodeNumber(this.#timeMs));
-        if (this.#aloneTicks) batch.put(layoutKeys.aloneTicks, encodeSpan({ ...this.#aloneTicks, until: mark }));
+        if (this.#aloneSpan) batch.put(layoutKeys.aloneSpan, encodeSpan({ ...this.#aloneSpan, until: mark }));
         const leads = this.#leads.takeChanged();
         if (leads !== undefined) batch.put(layoutKeys.leads, leads);
       })

@@ -1,5 +1,5 @@
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
-import { tickAt, timeOfTick } from '@flotilla/protocol';
+import { physicalAt, timeOfPhysical } from '@flotilla/protocol/internal';
 import { SimulatedWorld } from '@flotilla/runtime';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -7,7 +7,7 @@ import { noAncestry, timestampAfterLoss } from '../src/ancestry.ts';
 import { SchedulerCore } from '../src/scheduler-core.ts';
 import { answer } from './fixtures.ts';
 
-/** A scheduler whose clock may be set, and the true times of the ticks that it has given. */
+/** A scheduler whose clock may be set, and the true times of the physical parts that it has given. */
 async function start() {
   const world = new SimulatedWorld(1);
   const runtime = world.createRuntime('scheduler');
@@ -21,10 +21,10 @@ async function start() {
     history: () => core.timestamps.leadHistory,
     leap: (byMs: number) => answer(world, core.inherit(trueClock.wallMs() + byMs, noAncestry)),
     async read() {
-      const { leadMs = 0, physical: tick } = await answer(world, core.timestamps.allocate());
+      const { leadMs = 0, physical: physicalMs } = await answer(world, core.timestamps.allocate());
       const timeMs = trueClock.wallMs();
       await world.advance(2);
-      return { leadMs, tick, timeMs };
+      return { leadMs, physicalMs, timeMs };
     },
     async crash() {
       disk.crash();
@@ -33,7 +33,7 @@ async function start() {
   };
 }
 
-test('each time finds its tick, across leaps, crashes and the end of the lead', async () => {
+test('each time finds its physical part, across leaps, crashes and the end of the lead', async () => {
   const step = fc.record({
     what: fc.constantFrom('read', 'read', 'read', 'leap', 'crash'),
     ms: fc.oneof(fc.nat(20), fc.nat(1_000), fc.nat(30_000)),
@@ -47,10 +47,11 @@ test('each time finds its tick, across leaps, crashes and the end of the lead', 
       if (what === 'crash') await scheduler.crash();
       readings.push(await scheduler.read());
     }
-    for (const { leadMs, tick, timeMs } of readings) {
-      expect(tick - leadMs).toBe(timeMs);
-      expect(tick - Number(tickAt(scheduler.history(), timeMs))).toBeOneOf(leadMs <= 2 ? [0, leadMs] : [0]);
-      if (leadMs > 500) expect(Math.abs(timeOfTick(scheduler.history(), tick) - timeMs)).toBeLessThanOrEqual(1);
+    for (const { leadMs, physicalMs, timeMs } of readings) {
+      expect(physicalMs - leadMs).toBe(timeMs);
+      expect(physicalMs - Number(physicalAt(scheduler.history(), timeMs))).toBeOneOf(leadMs <= 2 ? [0, leadMs] : [0]);
+      if (leadMs > 500)
+        expect(Math.abs(timeOfPhysical(scheduler.history(), physicalMs) - timeMs)).toBeLessThanOrEqual(1);
     }
   });
   await fc.assert(play, { numRuns: 20, seed: 1 });
@@ -70,7 +71,7 @@ test.each([
   { errorMs: 600_000, restarts: false },
   { errorMs: 600_000, restarts: true },
   { errorMs: -600_000, restarts: false },
-])('no tick is given for the time in which the clock was wrong: %o', async ({ errorMs, restarts }) => {
+])('no physical part is given for the time in which the clock was wrong: %o', async ({ errorMs, restarts }) => {
   const scheduler = await start();
   const setClock = async (byMs: number) => {
     await scheduler.world.advance(3_000);
@@ -81,9 +82,9 @@ test.each([
   const before = await scheduler.read();
   const wrong = await setClock(errorMs);
   const after = await setClock(-errorMs);
-  expect(tickAt(scheduler.history(), wrong.timeMs)).toMatchObject({ toMs: after.timeMs });
-  expect(tickAt(scheduler.history(), after.timeMs)).toBe(after.tick);
-  if (errorMs > 0) expect(tickAt(scheduler.history(), before.timeMs - 1)).toBe(before.tick - 1);
+  expect(physicalAt(scheduler.history(), wrong.timeMs)).toMatchObject({ toMs: after.timeMs });
+  expect(physicalAt(scheduler.history(), after.timeMs)).toBe(after.physicalMs);
+  if (errorMs > 0) expect(physicalAt(scheduler.history(), before.timeMs - 1)).toBe(before.physicalMs - 1);
 });
 
 test('a duration does not count the step of a clock that had long been ahead', async () => {
@@ -95,7 +96,7 @@ test('a duration does not count the step of a clock that had long been ahead', a
   await scheduler.read();
   scheduler.clock.jumpWall(-30_000);
   await scheduler.read();
-  expect(tickAt(scheduler.history(), before.timeMs - 30_000, true)).toBe(before.tick);
+  expect(physicalAt(scheduler.history(), before.timeMs - 30_000, true)).toBe(before.physicalMs);
 });
 
 test('the history is bounded, and says which times it has forgotten', async () => {
@@ -107,7 +108,7 @@ test('the history is bounded, and says which times it has forgotten', async () =
     await scheduler.read();
   }
   expect(scheduler.history()).toHaveLength(128);
-  expect(tickAt(scheduler.history(), first.timeMs)).toMatchObject({ fromMs: 1 });
+  expect(physicalAt(scheduler.history(), first.timeMs)).toMatchObject({ fromMs: 1 });
 });
 
 test.each([

@@ -3,13 +3,11 @@ import {
   type LeadHistory,
   lastTimestampOf,
   leadOf,
-  tickAt,
-  tickOf,
   timeOf,
-  timeOfTick,
   timestampAfter,
   type UnknownTimes,
 } from '@flotilla/protocol';
+import { physicalAt, physicalPartOf, timeOfPhysical } from '@flotilla/protocol/internal';
 import { formatTime, parseDuration, parseTime } from '@flotilla/runtime';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { type CallTime, type ClientDependencies, SnapshotReader, TransactionError } from '@flotilla/txn-client';
@@ -43,7 +41,7 @@ export async function readerAt(
   const now = await time.timestamp(deps.timestamps);
   if (namedMs === undefined && agoMs === 0) return new SnapshotReader(now, deps);
   // After the timestamp, so that the history reaches up to it.
-  const [history = [], safePointTick] = await time.waitFor('the scheduler', () =>
+  const [history = [], safePointPhysicalMs] = await time.waitFor('the scheduler', () =>
     Promise.all([
       scheduler.getLeadHistory?.(),
       namedMs === undefined ? 0 : timestampCallsOf(scheduler).getGcSafePoint(),
@@ -51,8 +49,8 @@ export async function readerAt(
   );
   const nowMs = timeOf(now, history.length === 0 ? 0 : deps.timestamps.leadAt(now));
   if (namedMs === undefined) {
-    const tick = knownTickAt(history, Math.max(0, nowMs - Math.round(agoMs)), true);
-    return new SnapshotReader(timestampAfter(now, Math.min(0, tick - tickOf(now))), deps);
+    const physicalMs = knownPhysicalAt(history, Math.max(0, nowMs - Math.round(agoMs)), true);
+    return new SnapshotReader(timestampAfter(now, Math.min(0, physicalMs - physicalPartOf(now))), deps);
   }
   const textAgoMs = typeof at === 'string' ? parseDuration(at) : undefined;
   const atMs = textAgoMs === undefined ? namedMs : Math.max(0, Math.floor(nowMs - textAgoMs));
@@ -60,19 +58,19 @@ export async function readerAt(
     const message = `${formatTime(atMs)} lies in the future: the database's time is ${formatTime(nowMs)}`;
     throw new TransactionError('invalidArgument', message);
   }
-  const tick = knownTickAt(history, atMs, textAgoMs !== undefined);
-  if (tick < safePointTick) {
-    const earliest = formatTime(timeOfTick(history, safePointTick));
+  const physicalMs = knownPhysicalAt(history, atMs, textAgoMs !== undefined);
+  if (physicalMs < safePointPhysicalMs) {
+    const earliest = formatTime(timeOfPhysical(history, safePointPhysicalMs));
     const message = `the versions of ${formatTime(atMs)} are no longer kept: the earliest time that can be read is ${earliest}`;
     throw new TransactionError('snapshotExpired', message);
   }
-  const version = earlierOf(now, lastTimestampOf(tick));
+  const version = earlierOf(now, lastTimestampOf(physicalMs));
   return new SnapshotReader(version, deps, true, leadOf({ timestamp: version, timeMs: atMs }));
 }
 
 /** @throws {TransactionError} with code `snapshotExpired` for a time at which the database's clock was wrong. */
-function knownTickAt(history: LeadHistory, atMs: number, isAgo: boolean): number {
-  const found = tickAt(history, atMs, isAgo);
+function knownPhysicalAt(history: LeadHistory, atMs: number, isAgo: boolean): number {
+  const found = physicalAt(history, atMs, isAgo);
   if (typeof found === 'number') return found;
   throw new TransactionError('snapshotExpired', unknownTimeText(atMs, found));
 }

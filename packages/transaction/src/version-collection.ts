@@ -1,4 +1,4 @@
-import { timeOfTick } from '@flotilla/protocol';
+import { timeOfPhysical } from '@flotilla/protocol/internal';
 import { type Runtime, repeat } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { TransactionClient } from './transaction-client.ts';
@@ -42,7 +42,7 @@ export function repeatVersionCollection(options: VersionCollectionOptions): () =
   const isOverdue = async (): Promise<boolean> => {
     if (options.isUnfinished === true) return true;
     const safePoint = (await schedulerClient.getGcSafePoint?.(signal)) ?? 0;
-    const safePointMs = timeOfTick((await schedulerClient.getLeadHistory?.(signal)) ?? [], safePoint);
+    const safePointMs = timeOfPhysical((await schedulerClient.getLeadHistory?.(signal)) ?? [], safePoint);
     // A safe point in the future was set by a clock that was ahead.
     return Math.abs(clock.wallMs() - safePointMs) > 1.5 * lifetimeMs;
   };

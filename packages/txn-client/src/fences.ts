@@ -7,7 +7,7 @@ export type FenceHolder = { readonly fencingToken: bigint } & (
   | { readonly election: string }
 );
 
-/** The claim of a transaction to act for the holder of something. A key says who holds it, and the commit checks that the key is unchanged. */
+/** The right of a transaction to act for the holder of something. A key says who holds it, and the commit checks that the key is unchanged. */
 export interface Fence {
   readonly key: Uint8Array;
   /**

@@ -8,7 +8,7 @@ import {
   successorOf,
 } from '@flotilla/region';
 import { type TimerHandle, TransientMap } from '@flotilla/runtime';
-import { tickOf } from '@flotilla/txn-format';
+import { physicalPartOf } from '@flotilla/txn-format/internal';
 import type { ClientDependencies, Reader } from './client-dependencies.ts';
 
 /**
@@ -108,8 +108,8 @@ export class SnapshotHold {
     }
     if (this.#live.size === 0) this.#stop();
     if (oldest === undefined && !this.#isHeld) return;
-    const now = tickOf(await timestamps.next());
-    if (oldest !== undefined && now - tickOf(oldest) < config.holdAfterMs) return;
+    const now = physicalPartOf(await timestamps.next());
+    if (oldest !== undefined && now - physicalPartOf(oldest) < config.holdAfterMs) return;
     this.#isHeld = oldest !== undefined;
     const value = Buffer.alloc(16);
     value.writeBigUInt64BE(oldest ?? 0n);

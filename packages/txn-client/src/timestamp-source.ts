@@ -58,8 +58,8 @@ export class TimestampSource {
   /** How far a timestamp of about now is ahead of the scheduler's clock, by the latest answer. It is 0 with a scheduler up to release 0.5. */
   leadAt(timestamp: bigint): number {
     if (this.#leadMs === 0) return 0;
-    const ticks = msBetween(this.#latest, timestamp);
-    return this.#leadMs - (durationOf(ticks, this.#leadMs) - ticks);
+    const physicalMs = msBetween(this.#latest, timestamp);
+    return this.#leadMs - (durationOf(physicalMs, this.#leadMs) - physicalMs);
   }
 
   /** Whether a timestamp has only just come, so that whoever was given it has waited for nothing since. */

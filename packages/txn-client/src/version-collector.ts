@@ -4,11 +4,11 @@ import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-clie
 import {
   clusterKeyOf,
   firstTimestampOf,
-  tickOf,
   transactionKeyEnd,
   transactionKeyStart,
   userKeyOf,
 } from '@flotilla/txn-format';
+import { physicalPartOf } from '@flotilla/txn-format/internal';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
@@ -44,13 +44,13 @@ export async function collectVersions(
   const { clock } = deps.runtime;
   const endMs = clock.monotonicMs() + Math.min(spreadMs, maxSpreadMs);
   const now = await new CallTime(deps, { signal }).timestamp(deps.timestamps);
-  const nowMs = tickOf(now);
+  const nowMs = physicalPartOf(now);
   let safeMs = Math.max(0, nowMs - lifetimeMs);
   for (const hold of await readHolds(deps)) {
     // A client renews its hold for a minute at a time. One that claims to last for hours would never go.
     if (hold.untilMs < nowMs || hold.untilMs > nowMs + maxHeldMs) await removeHold(hold, deps);
     // What began at the safe point itself could still read, but no longer write.
-    else safeMs = Math.min(safeMs, Math.max(tickOf(hold.oldest) - 1, nowMs - maxHeldMs));
+    else safeMs = Math.min(safeMs, Math.max(physicalPartOf(hold.oldest) - 1, nowMs - maxHeldMs));
   }
   const safePoint = firstTimestampOf(await timestampCallsOf(schedulerClient).updateGcSafePoint(safeMs, signal));
   // A deletion would be collected before the puts that it hides are there, and a lock undone before its primary key is.
@@ -115,7 +115,7 @@ async function staysAlive(
   time: CallTime,
 ): Promise<boolean> {
   const [{ lockVersion, primaryLock }] = locks;
-  const isOverdue = tickOf(lockVersion) < nowMs - maxHeldMs;
+  const isOverdue = physicalPartOf(lockVersion) < nowMs - maxHeldMs;
   try {
     const fate = isOverdue
       ? await resolver.finish(lockVersion, primaryLock, time)

@@ -7,17 +7,17 @@
 const lasting = 0;
 const untilTime = 1;
 const forTime = 2;
-const longHeadBytes = 9;
+const longHeaderBytes = 9;
 const jsonNumber = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
 
 /** A value as a client sends it, with its time to live if it has one. */
 export function entryValue(content: Uint8Array | string, ttlMs: number | undefined): Uint8Array {
-  return withHead(content, ttlMs === undefined ? lasting : forTime, ttlMs ?? 0);
+  return withHeader(content, ttlMs === undefined ? lasting : forTime, ttlMs ?? 0);
 }
 
 /** A value as it is stored, with its expiry if it has one. */
 export function storedValue(content: Uint8Array | string, expiresAtMs: number | undefined): Uint8Array {
-  return withHead(content, expiresAtMs === undefined ? lasting : untilTime, expiresAtMs ?? 0);
+  return withHeader(content, expiresAtMs === undefined ? lasting : untilTime, expiresAtMs ?? 0);
 }
 
 /** A value with other content, and the same expiry or time to live. */
@@ -33,7 +33,7 @@ export function contentOf(value: Uint8Array): Uint8Array {
 
 /** Where the user's part of a value begins. */
 export function contentStartOf(value: Uint8Array): number {
-  return value[0] === lasting ? 1 : longHeadBytes;
+  return value[0] === lasting ? 1 : longHeaderBytes;
 }
 
 /** The stored value whose content is the part of a key behind its prefix. The inverse of `prefixedContent`. */
@@ -73,17 +73,17 @@ export function withFixedExpiry(value: Uint8Array, nowMs: number): Uint8Array {
 }
 
 function timeOf(value: Uint8Array, form: number): number | undefined {
-  if (value[0] !== form || value.length < longHeadBytes) return undefined;
+  if (value[0] !== form || value.length < longHeaderBytes) return undefined;
   const ms = new DataView(value.buffer, value.byteOffset).getFloat64(1);
   return Number.isFinite(ms) ? ms : undefined;
 }
 
-function withHead(content: Uint8Array | string, form: number, ms: number): Uint8Array {
-  const headBytes = form === lasting ? 1 : longHeadBytes;
-  const bytes = Buffer.allocUnsafe(headBytes + Buffer.byteLength(content));
+function withHeader(content: Uint8Array | string, form: number, ms: number): Uint8Array {
+  const headerBytes = form === lasting ? 1 : longHeaderBytes;
+  const bytes = Buffer.allocUnsafe(headerBytes + Buffer.byteLength(content));
   bytes[0] = form;
   if (form !== lasting) bytes.writeDoubleBE(ms, 1);
-  if (typeof content === 'string') bytes.write(content, headBytes);
-  else bytes.set(content, headBytes);
+  if (typeof content === 'string') bytes.write(content, headerBytes);
+  else bytes.set(content, headerBytes);
   return bytes;
 }

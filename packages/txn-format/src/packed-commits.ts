@@ -13,12 +13,12 @@ export interface KeyCommit {
   readonly start: bigint;
 }
 
-const headBytes = 25;
+const headerBytes = 25;
 
 /** The bytes of commits. */
 export function packCommits(commits: readonly KeyCommit[]): Uint8Array {
   let length = 0;
-  for (const { key, value } of commits) length += headBytes + key.length + (value?.length ?? 0);
+  for (const { key, value } of commits) length += headerBytes + key.length + (value?.length ?? 0);
   const bytes = Buffer.allocUnsafe(length);
   let at = 0;
   for (const { commit, key, start, value } of commits) {
@@ -27,8 +27,8 @@ export function packCommits(commits: readonly KeyCommit[]): Uint8Array {
     writeTimestamp(bytes, at + 9, start);
     bytes.writeUInt32BE(key.length, at + 17);
     bytes.writeUInt32BE(value?.length ?? 0, at + 21);
-    bytes.set(key, at + headBytes);
-    at += headBytes + key.length;
+    bytes.set(key, at + headerBytes);
+    at += headerBytes + key.length;
     if (value === undefined) continue;
     bytes.set(value, at);
     at += value.length;
@@ -41,11 +41,11 @@ export function unpackCommits(packed: Uint8Array): KeyCommit[] {
   const bytes = Buffer.from(packed.buffer, packed.byteOffset, packed.length);
   const commits: KeyCommit[] = [];
   for (let at = 0; at < bytes.length; ) {
-    const valueAt = at + headBytes + bytes.readUInt32BE(at + 17);
+    const valueAt = at + headerBytes + bytes.readUInt32BE(at + 17);
     const end = valueAt + bytes.readUInt32BE(at + 21);
     if (end > bytes.length) throw new RangeError('the bytes end within a commit');
     commits.push({
-      key: bytes.subarray(at + headBytes, valueAt),
+      key: bytes.subarray(at + headerBytes, valueAt),
       value: bytes[at] === 0 ? undefined : bytes.subarray(valueAt, end),
       commit: readTimestamp(bytes, at + 1),
       start: readTimestamp(bytes, at + 9),

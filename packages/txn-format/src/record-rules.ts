@@ -1,4 +1,4 @@
-// The words of the rules for JSON records that a user can write and a node reads. Such a record is input, as a request is.
+// Checks for the fields of JSON records that a user can write and a node reads. Such a record is input, as a request is.
 
 /** Gives the value that a piece of parsed JSON stands for. @throws {Error} if the piece breaks the rule. */
 export type RecordRule<Value> = (json: unknown) => Value;

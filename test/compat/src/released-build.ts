@@ -90,24 +90,24 @@ function shippedPackages(root: string): Package[] {
 
 /** Test files run side by side. The first process that needs a release builds it, and the others wait while that process lives. */
 async function buildOnce(root: string, commit: string): Promise<void> {
-  const claim = `${root}.pid`;
+  const pidFile = `${root}.pid`;
   await mkdir(dirname(root), { recursive: true });
   while (!existsSync(root)) {
     try {
-      await writeFile(claim, String(process.pid), { flag: 'wx' });
+      await writeFile(pidFile, String(process.pid), { flag: 'wx' });
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
       await sleep(200);
-      if (await isAbandoned(claim)) await rm(claim, { force: true });
+      if (await isAbandoned(pidFile)) await rm(pidFile, { force: true });
       continue;
     }
-    await buildInto(root, commit).finally(() => rm(claim, { force: true }));
+    await buildInto(root, commit).finally(() => rm(pidFile, { force: true }));
   }
 }
 
-async function isAbandoned(claim: string): Promise<boolean> {
+async function isAbandoned(pidFile: string): Promise<boolean> {
   try {
-    const pid = Number(await readFile(claim, 'utf8'));
+    const pid = Number(await readFile(pidFile, 'utf8'));
     return pid === 0 || !process.kill(pid, 0);
   } catch (error) {
     return (error as NodeJS.ErrnoException).code !== 'ENOENT';

@@ -14,7 +14,7 @@ const exceptions: Readonly<Record<string, string>> = {
   'packages/discovery/src/node/startup.ts': 'a peer that is heard of ends the pause',
   'packages/discovery/src/peer/outbox.ts': 'shares its pauses with deliveries that are due by a timer',
   'packages/archive/src/archive-handover.ts': 'probes at an even rate until a deadline, which also ends a probe',
-  'packages/archive/src/claim/opening.ts': 'most of its steps follow each other without a pause',
+  'packages/archive/src/ownership/opening.ts': 'most of its steps follow each other without a pause',
   'packages/collection/src/indexes/index-management.ts': 'pauses only while another client does the next step',
   'packages/collection/src/migration/migration.ts': 'pauses only while another client does the next step',
   'apps/cli/src/coordination/process-tree.ts': 'counts its pauses, and has no clock',

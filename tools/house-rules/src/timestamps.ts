@@ -6,8 +6,11 @@ const forbidden: readonly (readonly [RegExp, string])[] = [
   [/\bphysicalOf\b|\.physical\b|[{,] physical(?:,| \}|: \w+ \} =)/, "reads a timestamp's milliseconds"],
   [/\btimestampOf\(/, 'makes a timestamp of milliseconds'],
   [/(?:<<|>>) *18n\b|\b2n? \*\* 18n\b/, 'shifts a timestamp'],
-  [/(?:new Date|formatTime)\((?:tickOf\(|\w*[tT]ick\))/, 'shows a tick as a time'],
-  [/\btickOf\(.*\bwallMs\b|\bwallMs\b.*\btickOf\(|TimestampOf\(.*\bwallMs\b/, 'compares a tick with a clock'],
+  [/(?:new Date|formatTime)\((?:physicalPartOf\(|\w*(?:[pP]hysicalMs|[tT]ick)\))/, 'shows a physical part as a time'],
+  [
+    /\bphysicalPartOf\(.*\bwallMs\b|\bwallMs\b.*\bphysicalPartOf\(|TimestampOf\(.*\bwallMs\b/,
+    'compares a physical part with a clock',
+  ],
 ];
 
 /** Beside the module itself: what gives timestamps out, and the suite that checks it. */

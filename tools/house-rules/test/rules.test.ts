@@ -260,9 +260,10 @@ describe('timestamps', () => {
     'const { physical: ms } = answer;',
     'const version = timestampOf(atMs, 0);',
     'const ms = Number(version >> 18n);',
-    'const since = new Date(tickOf(version));',
-    'const text = formatTime(safePointTick);',
-    'const ageMs = clock.wallMs() - tickOf(version);',
+    'const since = new Date(physicalPartOf(version));',
+    'const text = formatTime(safePointPhysicalMs);',
+    'const text = formatTime(previousTick);',
+    'const ageMs = clock.wallMs() - physicalPartOf(version);',
     'const version = firstTimestampOf(clock.wallMs());',
   ])('refuses %s', (line) => {
     expect(check('timestamps', [source(`\n${line}\n`)])).toMatchObject([{ line: 2 }]);

@@ -1,7 +1,7 @@
 import { createCoordinationMachine } from '@flotilla/coordination/machine';
 import { dataRange, dataRanges, userKey } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
-import { tickOf } from '@flotilla/protocol';
+import { physicalPartOf } from '@flotilla/protocol/internal';
 import { gapsBetween, type ReplayedRegion, type ReplayOptions, replayLogs } from '@flotilla/raftstore';
 import type { SchedulerDataSummary } from '@flotilla/scheduler';
 import { lineageNumbersPerMs } from '@flotilla/scheduler-client';
@@ -82,7 +82,7 @@ export async function timeAfterCommits(
 const maxUnknownLeadMs = 365 * 24 * 3_600_000;
 
 /**
- * The tick of the latest commit in the copy; 0 if there is none. Earlier versions stored any timestamp that a client made up, so a
+ * The physical part of the latest commit in the copy; 0 if there is none. Earlier versions stored any timestamp that a client made up, so a
  * record that lies absurdly far beyond the cluster's time does not count.
  */
 export async function latestCommitMs(
@@ -100,7 +100,7 @@ export async function latestCommitMs(
       const records = dataRange(family, new Uint8Array(0), new Uint8Array(0));
       for await (const pairs of readPairs(kv, records, context.interrupt, onProgress)) {
         for (const { key, value } of pairs) {
-          const atMs = tickOf(versionIn(family, userKey(family, key), value) ?? 0n);
+          const atMs = physicalPartOf(versionIn(family, userKey(family, key), value) ?? 0n);
           if (atMs <= limitMs) latestMs = Math.max(latestMs, atMs);
         }
       }

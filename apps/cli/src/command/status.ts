@@ -106,13 +106,13 @@ export function overviewOf(
   }
   const regionOverviews = regions.map(({ region, leader }) => {
     const peerReports = region.peers.map((peer) => statusOf.get(`${peer.storeId}/${region.id}`));
-    const claim = leaderOf(peerReports) ?? leader;
+    const reportedLeader = leaderOf(peerReports) ?? leader;
     return {
       region,
-      leader: claim,
+      leader: reportedLeader,
       peers: region.peers.map((peer, position) => ({
         peer,
-        isLeader: claim?.id === peer.id,
+        isLeader: reportedLeader?.id === peer.id,
         report: peerReports[position],
       })),
     };

@@ -8,8 +8,18 @@ type Metrics = flotillapb.StoreMetrics;
 
 /** How the stores do their work, one line each; nothing when none of them tells. */
 export function renderStoreLoad(stores: readonly StoreOverview[], terminal: Terminal): string {
-  const head = ['store', 'writes', 'p50/p99 ms', 'sync ms', 'apply ms', 'reads', 'p50/p99 ms', 'waiting', 'problems'];
-  const table = new TextTable(terminal, head);
+  const headings = [
+    'store',
+    'writes',
+    'p50/p99 ms',
+    'sync ms',
+    'apply ms',
+    'reads',
+    'p50/p99 ms',
+    'waiting',
+    'problems',
+  ];
+  const table = new TextTable(terminal, headings);
   for (const { report } of stores) {
     if (report.type !== 'answered' || report.status.metrics === undefined) continue;
     table.push(...loadRow(report.store.id, report.status.metrics));

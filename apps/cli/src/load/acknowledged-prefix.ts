@@ -27,7 +27,7 @@ const keptTickets = 1024;
 export class AcknowledgedPrefix {
   #state: PrefixState;
   #open: LineTicket[] = [];
-  #head = 0;
+  #front = 0;
 
   constructor(start: PrefixState) {
     this.#state = start;
@@ -40,7 +40,7 @@ export class AcknowledgedPrefix {
 
   /** Lines begun behind the first one that is not settled, that one included. */
   get ahead(): number {
-    return this.#open.length - this.#head;
+    return this.#open.length - this.#front;
   }
 
   /** Begins the record that ends in `line` and at `endOffset`. */
@@ -54,18 +54,18 @@ export class AcknowledgedPrefix {
     assert(ticket.fate === undefined, 'a line was settled twice', { line: ticket.line });
     ticket.fate = fate;
     let { line, offset, records, skipped } = this.#state;
-    for (let next = this.#open[this.#head]; next?.fate !== undefined; next = this.#open[this.#head]) {
+    for (let next = this.#open[this.#front]; next?.fate !== undefined; next = this.#open[this.#front]) {
       line = next.line;
       offset = next.endOffset;
       if (next.fate === 'written') records += 1;
       if (next.fate === 'skipped') skipped += 1;
-      this.#head += 1;
+      this.#front += 1;
     }
     this.#state = { line, offset, records, skipped };
     // Dropping settled tickets now and then keeps the array as short as what is open, at a constant cost each.
-    if (this.#head > keptTickets && this.#head * 2 > this.#open.length) {
-      this.#open = this.#open.slice(this.#head);
-      this.#head = 0;
+    if (this.#front > keptTickets && this.#front * 2 > this.#open.length) {
+      this.#open = this.#open.slice(this.#front);
+      this.#front = 0;
     }
   }
 }

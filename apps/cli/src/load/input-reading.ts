@@ -54,17 +54,17 @@ export async function inputReading(
       exitCode.usage,
     );
   }
-  const format = options.format ?? detectFormat(text.name, text.head);
+  const format = options.format ?? detectFormat(text.name, text.sample);
   const preview = new InputPreview(text, interrupt);
-  const head = text.head.toString();
+  const sample = text.sample.toString();
   if (format === 'csv' || format === 'tsv') {
     const layout = format === 'csv' ? options : tabbed(options);
-    if (isAsked || !hasPairColumns(head, layout)) return tableDocuments(preview, layout, note);
+    if (isAsked || !hasPairColumns(sample, layout)) return tableDocuments(preview, layout, note);
   } else if (hasColumnOptions) {
     throw new CommandError('--types and --decimal-comma are for tables; JSON has its own types', exitCode.usage);
   } else if (isAsked || !(await hasJsonPairs(preview, options))) {
     // A file of one line is detected as an object of pairs.
-    const isLine = membersOf(head.trimStart().split(/[\r\n]/, 1)[0] ?? '') !== undefined;
+    const isLine = membersOf(sample.trimStart().split(/[\r\n]/, 1)[0] ?? '') !== undefined;
     const source = recordSource(
       preview.input,
       { ...options, format: isLine ? 'ndjson' : format, documents: true },
@@ -92,8 +92,8 @@ async function hasJsonPairs(preview: InputPreview, options: ReadingOptions): Pro
 }
 
 async function tableDocuments(preview: InputPreview, options: ReadingOptions, note: Note): Promise<InputReading> {
-  const { head, name } = preview.input;
-  const table = tableShape(head.toString(), name, { ...options, documents: true });
+  const { sample, name } = preview.input;
+  const table = tableShape(sample.toString(), name, { ...options, documents: true });
   const columns = new DocumentColumns(name, table, options);
   if (columns.needsSurvey) {
     const survey = (row: readonly string[]) => {

@@ -23,8 +23,8 @@ const newline = 0x0a;
 const carriageReturn = 0x0d;
 
 /** The byte that ends lines, told from the first bytes of an input: a carriage return where there are no newlines. */
-export function lineEndOf(head: Uint8Array): number {
-  return !head.includes(newline) && head.includes(carriageReturn) ? carriageReturn : newline;
+export function lineEndOf(sample: Uint8Array): number {
+  return !sample.includes(newline) && sample.includes(carriageReturn) ? carriageReturn : newline;
 }
 
 /**

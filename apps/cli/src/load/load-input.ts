@@ -14,14 +14,14 @@ export interface LoadInput {
   /** Size when the load began; `undefined` when it is not known. */
   readonly totalBytes: number | undefined;
   /** The first bytes, enough to tell encoding and format; all of them where the input is shorter. */
-  head(): Promise<Uint8Array>;
+  sample(): Promise<Uint8Array>;
   /** Bytes from `offset` on, which is 0 for what can be read only once. */
   read(offset: number): AsyncIterable<Uint8Array>;
   close(): Promise<void>;
 }
 
 const readBytes = 256 * 1024;
-const headBytes = 64 * 1024;
+const sampleBytes = 64 * 1024;
 
 /** Something that can be read only once, such as standard input. */
 export function streamInput(name: string, stream: AsyncIterable<Uint8Array>, close = async () => {}): LoadInput {
@@ -31,7 +31,7 @@ export function streamInput(name: string, stream: AsyncIterable<Uint8Array>, clo
     name,
     isResumable: false,
     totalBytes: undefined,
-    head: async () => {
+    sample: async () => {
       // The first line is enough to go on with, so that records written by hand do not wait for many others.
       while (!isEnough(seen)) {
         const next = await chunks.next();
@@ -100,8 +100,8 @@ function regularInput(path: string, file: number, size: number): LoadInput {
     name: path,
     isResumable: true,
     totalBytes: size,
-    head: async () => {
-      const { buffer, bytesRead } = await read(file, Buffer.alloc(headBytes), 0, headBytes, 0);
+    sample: async () => {
+      const { buffer, bytesRead } = await read(file, Buffer.alloc(sampleBytes), 0, sampleBytes, 0);
       return buffer.subarray(0, bytesRead);
     },
     read: (offset) => readFrom(file, offset),
@@ -121,5 +121,5 @@ async function* readFrom(file: number, offset: number): AsyncGenerator<Uint8Arra
 /** Whether the pieces hold a line with something in it, or are long enough anyway. */
 function isEnough(pieces: readonly Uint8Array[]): boolean {
   const bytes = Buffer.concat(pieces);
-  return bytes.length >= headBytes || /\S[^\r\n]*[\r\n]/.test(bytes.toString('latin1'));
+  return bytes.length >= sampleBytes || /\S[^\r\n]*[\r\n]/.test(bytes.toString('latin1'));
 }

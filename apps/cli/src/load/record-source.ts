@@ -33,7 +33,7 @@ export type RecordSource = (start: InputPosition, limits: RecordLimits) => Async
  * @throws {CommandError} that says what was seen and which option decides, when the input leaves it open.
  */
 export function recordSource(input: TextInput, options: SourceOptions, note: (text: string) => void): RecordSource {
-  const format = options.format ?? detectFormat(input.name, input.head);
+  const format = options.format ?? detectFormat(input.name, input.sample);
   if (format === 'json') {
     return (start, limits) => after(start, readJsonDocument(input.read(0), options, maxRecordBytes(limits)), limits);
   }
@@ -88,24 +88,24 @@ function tableOf(
   options: SourceOptions,
   note: (text: string) => void,
 ): TableShape | undefined {
-  const head = input.head.toString('utf8');
-  if (format === 'csv') return tableShape(head, input.name, options);
+  const sample = input.sample.toString('utf8');
+  if (format === 'csv') return tableShape(sample, input.name, options);
   const { key, value, header, separator, quotes } = options;
   const layout = tabbed(options);
   if (key !== undefined || value !== undefined || header === true || separator !== undefined) {
-    return tableShape(head, input.name, layout);
+    return tableShape(sample, input.name, layout);
   }
-  const lines = head.replace(/^\ufeff/, '').split(/\r\n|\r|\n/);
+  const lines = sample.replace(/^\ufeff/, '').split(/\r\n|\r|\n/);
   const rows = lines.filter((line) => line.trim() !== '').map((line) => line.split('\t'));
   const at = header === false ? -1 : rows.slice(0, rowsLookedAt).findIndex(isHeading);
   const names = rows[at];
   if (names !== undefined) {
     const above = rows.slice(0, at);
     const isPlain = names.length === 2 && !names.some((name) => name.startsWith('"'));
-    if (!isPlain || !mayBeScanned(rows)) return tableShape(head, input.name, layout);
+    if (!isPlain || !mayBeScanned(rows)) return tableShape(sample, input.name, layout);
     if (at === 0) {
       note(`the first line of ${input.name} names the columns; if it is a record, load the file with --no-header`);
-      return tableShape(head, input.name, layout);
+      return tableShape(sample, input.name, layout);
     }
     // A title with an empty cell beside it reads like a key with an empty value.
     if (above.every(isTitle)) {
@@ -116,7 +116,7 @@ function tableOf(
     }
   }
   const isQuoted = quotes === 'remove' || (quotes === undefined && hasTableQuotes(lines));
-  return isQuoted ? tableShape(head, input.name, { ...layout, header: false }) : undefined;
+  return isQuoted ? tableShape(sample, input.name, { ...layout, header: false }) : undefined;
 }
 
 function isHeading(cells: readonly string[]): boolean {
@@ -154,7 +154,7 @@ async function* readRecordLines(
   limits: RecordLimits,
 ): AsyncGenerator<InputRecord> {
   const most = maxRecordBytes(limits);
-  for await (const line of readLines(input.read(start.offset), start, most, lineEndOf(input.head))) {
+  for await (const line of readLines(input.read(start.offset), start, most, lineEndOf(input.sample))) {
     const { number, endOffset, bytes } = line;
     const content =
       bytes === undefined

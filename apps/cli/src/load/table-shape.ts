@@ -40,7 +40,7 @@ const separators = [',', ';', '\t', '|'];
 export const rowsLookedAt = 10;
 
 /** One row of the first lines, with the line that it ends in. */
-interface HeadRow {
+interface SampleRow {
   readonly cells: readonly string[];
   readonly line: number;
 }
@@ -51,12 +51,12 @@ interface HeadRow {
  * @throws {CommandError} that says what was seen and which option decides, when they leave it open.
  */
 export function tableShape(
-  head: string,
+  sample: string,
   name: string,
   options: TableOptions & Pick<TableShape, 'keepsQuotes'>,
 ): TableShape {
   const { keepsQuotes = false } = options;
-  const { candidates, found } = possibleShapes(head, options);
+  const { candidates, found } = possibleShapes(sample, options);
   const [shape, other] = found;
   if (shape !== undefined && other === undefined) return { ...shape, keepsQuotes };
   if (shape !== undefined) {
@@ -68,13 +68,13 @@ export function tableShape(
 }
 
 /** Whether the table has the columns for keys and for values. */
-export function hasPairColumns(head: string, options: TableOptions): boolean {
-  return possibleShapes(head, options).found.length > 0;
+export function hasPairColumns(sample: string, options: TableOptions): boolean {
+  return possibleShapes(sample, options).found.length > 0;
 }
 
-function possibleShapes(head: string, options: TableOptions & Pick<TableShape, 'keepsQuotes'>) {
+function possibleShapes(sample: string, options: TableOptions & Pick<TableShape, 'keepsQuotes'>) {
   const { keepsQuotes = false } = options;
-  const text = head.replace(/^\ufeff/, '');
+  const text = sample.replace(/^\ufeff/, '');
   const told = /^"?sep=(.)"?\r?\n/i.exec(text)?.[1];
   const chosen = options.separator ?? told;
   const candidates = (chosen === undefined ? separators : [chosen]).map((separator) => ({
@@ -90,7 +90,7 @@ function possibleShapes(head: string, options: TableOptions & Pick<TableShape, '
   return { candidates, found: isOneColumn ? found.slice(0, 1) : found };
 }
 
-function firstRows(text: string, separator: string, keepsQuotes: boolean): readonly HeadRow[] {
+function firstRows(text: string, separator: string, keepsQuotes: boolean): readonly SampleRow[] {
   // The last line may be cut off.
   const whole =
     text.length < 1_000 ? text : text.slice(0, Math.max(text.lastIndexOf('\n'), text.lastIndexOf('\r')) + 1);
@@ -111,7 +111,7 @@ function firstRows(text: string, separator: string, keepsQuotes: boolean): reado
 }
 
 /** The shape by a heading with the wanted names, above which nothing stands but titles. */
-function namedShape(rows: readonly HeadRow[], separator: string, options: TableOptions): TableShape | undefined {
+function namedShape(rows: readonly SampleRow[], separator: string, options: TableOptions): TableShape | undefined {
   const { key: keyName = 'key', value: valueName = 'value', documents = false } = options;
   for (const { cells, line } of rows) {
     const names = cells.map(plainName);
@@ -144,7 +144,7 @@ function fieldColumn(cells: readonly string[], field: string): number {
 }
 
 /** The shape of a table that begins with its first record. */
-function bareShape(rows: readonly HeadRow[], separator: string, options: TableOptions): TableShape | undefined {
+function bareShape(rows: readonly SampleRow[], separator: string, options: TableOptions): TableShape | undefined {
   const [first] = rows;
   const key = Number(options.key ?? 1) - 1;
   const value = Number(options.value ?? 2) - 1;
@@ -158,7 +158,7 @@ function bareShape(rows: readonly HeadRow[], separator: string, options: TableOp
 
 function refusal(
   name: string,
-  candidates: readonly { readonly separator: string; readonly rows: readonly HeadRow[] }[],
+  candidates: readonly { readonly separator: string; readonly rows: readonly SampleRow[] }[],
   { key, value, header, documents }: TableOptions,
 ): CommandError {
   const widest = candidates.reduce((best, next) => (widthOf(next.rows) > widthOf(best.rows) ? next : best));
@@ -184,7 +184,7 @@ function refusal(
   });
 }
 
-function widthOf(rows: readonly HeadRow[]): number {
+function widthOf(rows: readonly SampleRow[]): number {
   return Math.max(0, ...rows.map(({ cells }) => cells.length));
 }
 

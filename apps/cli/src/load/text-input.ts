@@ -9,7 +9,7 @@ export interface TextInput {
   /** Size in UTF-8; `undefined` when it is not known. */
   readonly totalBytes: number | undefined;
   /** The first bytes, which may end in the middle of a line. */
-  readonly head: Buffer;
+  readonly sample: Buffer;
   /** Bytes from `offset` on. */
   read(offset: number): AsyncIterable<Uint8Array>;
 }
@@ -20,17 +20,17 @@ export interface TextInput {
  * @throws {CommandError} when the input looks like another encoding than it says, or `charset` is unknown.
  */
 export async function openText(input: LoadInput, charset: string | undefined): Promise<TextInput> {
-  const head = Buffer.from(await input.head());
-  if (charset === undefined) refuseContainer(head, input.name);
-  const encoding = charset === undefined ? encodingOf(head, input.name) : knownEncoding(charset);
+  const sample = Buffer.from(await input.sample());
+  if (charset === undefined) refuseContainer(sample, input.name);
+  const encoding = charset === undefined ? encodingOf(sample, input.name) : knownEncoding(charset);
   const { name, isResumable, totalBytes } = input;
-  if (encoding === 'utf-8') return { name, isResumable, totalBytes, head, read: (offset) => input.read(offset) };
-  const decodedHead = Buffer.from(new TextDecoder(encoding, { ignoreBOM: true }).decode(head, { stream: true }));
+  if (encoding === 'utf-8') return { name, isResumable, totalBytes, sample, read: (offset) => input.read(offset) };
+  const decodedSample = Buffer.from(new TextDecoder(encoding, { ignoreBOM: true }).decode(sample, { stream: true }));
   return {
     name,
     isResumable,
     totalBytes: undefined,
-    head: decodedHead,
+    sample: decodedSample,
     read: (offset) => skipBytes(decode(input.read(0), encoding, name), offset),
   };
 }
@@ -44,15 +44,15 @@ const containers = [
   ['d0cf11e0', 'an Office document, such as a workbook (.xls)', 'save the sheet as CSV'],
 ] as const;
 
-function refuseContainer(head: Buffer, name: string): void {
+function refuseContainer(sample: Buffer, name: string): void {
   for (const [magic, kind, hint] of containers) {
-    if (head.toString('hex', 0, 4).startsWith(magic)) throw new CommandError(`${name} is ${kind}`, badData, { hint });
+    if (sample.toString('hex', 0, 4).startsWith(magic)) throw new CommandError(`${name} is ${kind}`, badData, { hint });
   }
 }
 
 /** The encoding that the first bytes tell. Source: the byte order marks of Unicode. */
-function encodingOf(head: Buffer, name: string): 'utf-8' | 'utf-16le' | 'utf-16be' {
-  const mark = head.subarray(0, 4).toString('hex');
+function encodingOf(sample: Buffer, name: string): 'utf-8' | 'utf-16le' | 'utf-16be' {
+  const mark = sample.subarray(0, 4).toString('hex');
   if (mark === 'fffe0000' || mark === '0000feff') {
     throw new CommandError(`${name} is saved as UTF-32; save it as UTF-8`, badData);
   }
@@ -60,9 +60,9 @@ function encodingOf(head: Buffer, name: string): 'utf-8' | 'utf-16le' | 'utf-16b
   if (mark.startsWith('feff')) return 'utf-16be';
   // In UTF-16 every other byte of a Latin text is 0.
   const zeros = [0, 0];
-  for (const [position, byte] of head.entries()) if (byte === 0) zeros[position % 2]! += 1;
+  for (const [position, byte] of sample.entries()) if (byte === 0) zeros[position % 2]! += 1;
   const [even = 0, odd = 0] = zeros;
-  if (Math.max(even, odd) * 4 > head.length && Math.min(even, odd) * 20 < Math.max(even, odd)) {
+  if (Math.max(even, odd) * 4 > sample.length && Math.min(even, odd) * 20 < Math.max(even, odd)) {
     const likely = odd > even ? 'utf-16le' : 'utf-16be';
     throw new CommandError(`${name} has no byte order mark and looks like ${likely.toUpperCase()}`, badData, {
       hint: `--charset ${likely} reads it as that, --charset utf-8 takes its zero bytes as they are`,

@@ -1,6 +1,7 @@
 import { machineRange } from '@flotilla/coordination/machine';
 import { nodeFormats, writeDirectoryMarker } from '@flotilla/engine';
-import { type flotillapb, timeOfTick } from '@flotilla/protocol';
+import type { flotillapb } from '@flotilla/protocol';
+import { timeOfPhysical } from '@flotilla/protocol/internal';
 import { compareKeys, isKeyInRegion } from '@flotilla/region';
 import { isDialable } from '@flotilla/runtime';
 import { joinAncestries, noAncestry, timestampAfterLoss } from '@flotilla/scheduler';
@@ -141,9 +142,9 @@ async function carryOut(
   const lastMs = Math.max(scheduler?.timestampMarkMs ?? 0, await latestCommitMs(context, first, scheduler));
   const files = await Promise.all(stores.map(({ directory }) => readMembersFile(directory)));
   const leadMs = Math.max(...files.map(({ timestampLeadMs }) => timestampLeadMs));
-  // A lineage may be a minute old, which would count as a lead. The scheduler knows the time of its own last tick.
+  // A lineage may be a minute old, which would count as a lead. The scheduler knows the time of its own last physical part.
   const history = lastMs === scheduler?.timestampMarkMs ? scheduler.leadHistory : undefined;
-  const lastAtMs = history === undefined ? atMs : Math.max(atMs, timeOfTick(history, lastMs));
+  const lastAtMs = history === undefined ? atMs : Math.max(atMs, timeOfPhysical(history, lastMs));
   const timestampMs = Math.max(
     timestampAfterLoss({ timestampMs: lastMs, atMs: lastAtMs }, nowMs),
     timestampAfterLoss({ timestampMs: atMs + leadMs, atMs }, nowMs),

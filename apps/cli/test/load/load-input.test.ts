@@ -19,7 +19,7 @@ test.skipIf(!hasPipes)('a named pipe is opened once: what was looked at is read 
   execFileSync('mkfifo', [pipe]);
   const writer = spawn('sh', ['-c', `(echo one; sleep 0.3; echo two) > "${pipe}"`]);
   const input = await fileInput(pipe, new AbortController().signal);
-  expect(String(Buffer.from(await input.head()))).toBe('one\n');
+  expect(String(Buffer.from(await input.sample()))).toBe('one\n');
   const chunks: Uint8Array[] = [];
   for await (const chunk of input.read(0)) chunks.push(chunk);
   expect(Buffer.concat(chunks).toString()).toBe('one\ntwo\n');

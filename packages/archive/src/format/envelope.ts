@@ -29,9 +29,9 @@ export interface FileIdentity {
 const firstLine = Buffer.from('FLOTILLA ARCHIVE\n');
 const formatAt = firstLine.length;
 const isEncryptedAt = formatAt + 2;
-const plainHeadBytes = isEncryptedAt + 1;
-const saltAt = plainHeadBytes + 8;
-const encryptedHeadBytes = saltAt + 24;
+const plainHeaderBytes = isEncryptedAt + 1;
+const saltAt = plainHeaderBytes + 8;
+const encryptedHeaderBytes = saltAt + 24;
 const tagBytes = 16;
 const checksumBytes = 4;
 /** Each file has a key of its own, so the nonce need not vary. */
@@ -47,24 +47,24 @@ export async function seal(
   format: number,
   { inlineBytes, key, name }: FileIdentity,
 ): Promise<Buffer> {
-  const head = Buffer.alloc(key === undefined ? plainHeadBytes : encryptedHeadBytes);
-  firstLine.copy(head);
-  head.writeUInt16BE(format, formatAt);
+  const header = Buffer.alloc(key === undefined ? plainHeaderBytes : encryptedHeaderBytes);
+  firstLine.copy(header);
+  header.writeUInt16BE(format, formatAt);
   const compressed = await compress(content, inlineBytes);
-  if (key === undefined) return withChecksum(name, [head, compressed]);
-  head[isEncryptedAt] = 1;
-  key.fingerprint.copy(head, plainHeadBytes);
-  randomFillSync(head, saltAt);
-  const cipher = createCipheriv('aes-256-gcm', key.derive(head.subarray(saltAt)), nonce);
-  cipher.setAAD(Buffer.concat([head, Buffer.from(name)]));
-  return withChecksum(name, [head, cipher.update(compressed), cipher.final(), cipher.getAuthTag()]);
+  if (key === undefined) return withChecksum(name, [header, compressed]);
+  header[isEncryptedAt] = 1;
+  key.fingerprint.copy(header, plainHeaderBytes);
+  randomFillSync(header, saltAt);
+  const cipher = createCipheriv('aes-256-gcm', key.derive(header.subarray(saltAt)), nonce);
+  cipher.setAAD(Buffer.concat([header, Buffer.from(name)]));
+  return withChecksum(name, [header, cipher.update(compressed), cipher.final(), cipher.getAuthTag()]);
 }
 
 /** The content of a file. @throws {BackupError} `backupDamaged` or `wrongKey`. */
 export async function unseal(stored: Uint8Array, file: FileIdentity): Promise<Buffer> {
   const bytes = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
   const end = bytes.length - checksumBytes;
-  if (end < plainHeadBytes) throw damagedFile(file, 'it was cut off');
+  if (end < plainHeaderBytes) throw damagedFile(file, 'it was cut off');
   if (crc32(bytes.subarray(0, end), crc32(file.name)) !== bytes.readUInt32BE(end)) {
     throw damagedFile(file, 'its checksum is wrong');
   }
@@ -77,7 +77,7 @@ export async function unseal(stored: Uint8Array, file: FileIdentity): Promise<Bu
   if (refusal !== undefined) throw new BackupError('wrongKey', refusal);
   try {
     const { inlineBytes, key, name } = file;
-    const compressed = key ? decrypt(bytes.subarray(0, end), key, name) : bytes.subarray(plainHeadBytes, end);
+    const compressed = key ? decrypt(bytes.subarray(0, end), key, name) : bytes.subarray(plainHeaderBytes, end);
     return await decompress(compressed, inlineBytes);
   } catch {
     throw damagedFile(file, 'its content was changed');
@@ -102,17 +102,17 @@ function pathOf({ name, url }: Omit<FileIdentity, 'key'>): string {
 function keyRefusal(bytes: Buffer, { key, url }: FileIdentity): string | undefined {
   if (bytes[isEncryptedAt] === 0) return key && `the archive ${url} is not encrypted, but a key file was given`;
   if (key === undefined) return `the archive ${url} is encrypted; give its key file`;
-  const isSame = key.adopts(bytes.subarray(plainHeadBytes, saltAt));
+  const isSame = key.adopts(bytes.subarray(plainHeaderBytes, saltAt));
   return isSame ? undefined : `the archive ${url} is encrypted with another key than that of the key file`;
 }
 
 function decrypt(bytes: Buffer, key: ArchiveKey, name: string): Buffer {
-  const head = bytes.subarray(0, encryptedHeadBytes);
+  const header = bytes.subarray(0, encryptedHeaderBytes);
   const options = { authTagLength: tagBytes };
-  const decipher = createDecipheriv('aes-256-gcm', key.derive(head.subarray(saltAt)), nonce, options);
-  decipher.setAAD(Buffer.concat([head, Buffer.from(name)]));
+  const decipher = createDecipheriv('aes-256-gcm', key.derive(header.subarray(saltAt)), nonce, options);
+  decipher.setAAD(Buffer.concat([header, Buffer.from(name)]));
   decipher.setAuthTag(bytes.subarray(-tagBytes));
-  const content = decipher.update(bytes.subarray(encryptedHeadBytes, -tagBytes));
+  const content = decipher.update(bytes.subarray(encryptedHeaderBytes, -tagBytes));
   decipher.final();
   return content;
 }

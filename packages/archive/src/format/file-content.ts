@@ -151,10 +151,10 @@ export function decodeChangeFile(content: Buffer): ChangeFile {
 }
 
 function frame(kind: (typeof kinds)[number], payload: Uint8Array): Uint8Array[] {
-  const head = Buffer.allocUnsafe(frameBytes);
-  head[0] = kinds.indexOf(kind);
-  head.writeUInt32BE(payload.length, 1);
-  return [head, payload];
+  const frameHeader = Buffer.allocUnsafe(frameBytes);
+  frameHeader[0] = kinds.indexOf(kind);
+  frameHeader.writeUInt32BE(payload.length, 1);
+  return [frameHeader, payload];
 }
 
 function payloadOf(block: Block): Uint8Array {

@@ -37,7 +37,7 @@ export class ArchiveCatalog {
   manifests: Manifest[] = [];
   /** The full backups that have a manifest. */
   names: readonly string[] = [];
-  /** The last file of changes that can be read. */
+  /** The tip: the last file of changes that can be read. */
   head: ChangeFileHeader | undefined;
   /** The numbers of the files of changes from `#listedFrom` on. */
   #sequences: number[] = [];

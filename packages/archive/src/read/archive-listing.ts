@@ -55,8 +55,8 @@ export async function listArchive(catalog: ArchiveCatalog): Promise<ArchiveListi
       else spans.push({ fromMs: manifest.from.timeMs, toMs, follows });
     }
   }
-  const { head } = catalog;
-  const isPending = head !== undefined && head.chain !== covered?.chain && head.fullBackup === undefined;
+  const { head: tip } = catalog;
+  const isPending = tip !== undefined && tip.chain !== covered?.chain && tip.fullBackup === undefined;
   return {
     spans,
     fullBackups: whole.map(({ bytes, from, rawDigest }) => ({
@@ -64,7 +64,7 @@ export async function listArchive(catalog: ArchiveCatalog): Promise<ArchiveListi
       bytes,
       hasRawKeys: rawDigest !== '',
     })),
-    pendingMs: isPending ? head.mark.timeMs : undefined,
+    pendingMs: isPending ? tip.mark.timeMs : undefined,
     problems: [...[...catalog.damage.values()].map(({ message }) => message).sort(), ...problems],
   };
 }

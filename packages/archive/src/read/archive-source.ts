@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import type { flotillapb } from '@flotilla/protocol';
 import { formatDuration, formatTime } from '@flotilla/runtime';
-import { lastTimestampAt, leadOf, tickOf } from '@flotilla/txn-format';
+import { lastTimestampAt, leadOf } from '@flotilla/txn-format';
+import { physicalPartOf } from '@flotilla/txn-format/internal';
 import type { ArchiveFiles } from '../archive-files.ts';
 import { archiveRecordKey, encodeRecord, type KnownArchive } from '../archive-record.ts';
 import { isUrl } from '../archive-settings.ts';
@@ -77,7 +78,7 @@ function sourceOf(
       // A restore that was stopped goes on only with the same records.
       id: createHash('sha256').update(`${manifest.name} ${timeMs}`).digest().subarray(0, 16),
       timeMs,
-      timestampMs: tickOf(lastTimestampAt(timeMs, leadMs)) + 1,
+      timestampMs: physicalPartOf(lastTimestampAt(timeMs, leadMs)) + 1,
     },
     bytes: manifest.bytes + last.changeBytes - manifest.base.changeBytes,
     isArchive: true,
@@ -162,11 +163,11 @@ async function* changesBackwards(files: ArchiveFiles, { last, manifest }: Restor
 
 /** What the restored database knows of the archive. */
 function successorOf(
-  { files, head, lastSequence }: ArchiveCatalog,
+  { files, head: tip, lastSequence }: ArchiveCatalog,
   { last }: RestorePlan,
   isLatest: boolean,
 ): KnownArchive {
-  const { archiveId, clusterId, id } = head ?? last;
+  const { archiveId, clusterId, id } = tip ?? last;
   if (archiveId !== last.archiveId || !/^[0-9a-f]+$/.test(archiveId))
     throw new BackupError('backupDamaged', 'the files of two archives lie in one place');
   const copyOf = isLatest ? 'latest' : 'moment';

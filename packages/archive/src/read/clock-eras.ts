@@ -22,10 +22,10 @@ export const wholeArchive: Era = {
 };
 
 /** The eras that still have files, the earliest first. Each costs one read. @throws {BackupError} */
-export async function erasOf({ files, head, names }: ArchiveCatalog): Promise<Era[]> {
+export async function erasOf({ files, head: tip, names }: ArchiveCatalog): Promise<Era[]> {
   const earliest = names[0] === undefined ? 1 : baseSequenceOf(names[0]);
   const eras: Era[] = [];
-  let header: ChangeFileHeader | undefined = head;
+  let header: ChangeFileHeader | undefined = tip;
   for (let last = wholeArchive.last; ; ) {
     const toMs = header?.mark.timeMs ?? wholeArchive.toMs;
     const era = header?.era;

@@ -8,7 +8,8 @@ import {
 } from '@flotilla/client';
 import type { RawClient } from '@flotilla/client/internal';
 import type { ClusterReach } from '@flotilla/client/routing';
-import { coordinationpb, tickOf, timestampIn } from '@flotilla/protocol';
+import { coordinationpb, timestampIn } from '@flotilla/protocol';
+import { physicalPartOf } from '@flotilla/protocol/internal';
 import {
   clusterVersionOf,
   featureRefusal,
@@ -45,9 +46,9 @@ export class ClusterRecords {
     this.#machine = createMachineClient({ ...reach, key: machineStart });
   }
 
-  /** The tick of a timestamp that is later than those of all transactions. */
+  /** The physical part of a timestamp that is later than those of all transactions. */
   async timestampMs(signal: AbortSignal): Promise<number> {
-    return tickOf(timestampIn(await timestampCallsOf(this.#scheduler).allocateTimestamps(1, signal)));
+    return physicalPartOf(timestampIn(await timestampCallsOf(this.#scheduler).allocateTimestamps(1, signal)));
   }
 
   /** Moves the safe point to the present, so that no watch and no transaction of the former cluster goes on as if nothing was lost. */

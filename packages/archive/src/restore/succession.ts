@@ -27,7 +27,7 @@ export class Succession {
   get timestampMs(): number {
     const { clock, header } = this.#options;
     const afterLoss = timestampAfterLoss({ timestampMs: header.timestampMs, atMs: header.timeMs }, clock.wallMs());
-    // A clock that is far behind the backup gives the backup's own tick, which has timestamps already.
+    // A clock that is far behind the backup gives the backup's own physical part, which has timestamps already.
     return Math.max(afterLoss, header.timestampMs + 1);
   }
 

@@ -1,9 +1,9 @@
 import { repeat, whenAborted } from '@flotilla/runtime';
 import { type ArchiveAccess, ArchiveFiles } from '../archive-files.ts';
 import { isBackupError } from '../backup-error.ts';
-import { knockLookMs } from '../claim/former-writer.ts';
 import { knockFileOf } from '../format/file-names.ts';
-import { type Claim, type ClaimOptions, claimArchive, steadyMsOf } from './archive-claim.ts';
+import { knockLookMs } from '../ownership/former-writer.ts';
+import { type AcquireOptions, acquireArchive, type Ownership, steadyMsOf } from './archive-ownership.ts';
 import type { ArchivedDatabase } from './archived-database.ts';
 import { BackupSchedule } from './backup-schedule.ts';
 import { BackupShelf } from './backup-shelf.ts';
@@ -19,10 +19,10 @@ export interface SessionOptions extends Omit<SessionParts, 'files' | 'patientFil
   readonly database: ArchivedDatabase;
   /** Whether the target's place is made if it is missing. */
   readonly makesPlace: boolean;
-  readonly claiming: ClaimOptions;
+  readonly acquiring: AcquireOptions;
   /** Hears that the session waits for a former writer's silence. */
   readonly onSuccession: () => void;
-  readonly onClaimed: (claim: Claim) => void;
+  readonly onAcquired: (ownership: Ownership) => void;
   /** Hears that the archive's last file is this database's, so that no other database goes on from an earlier one. */
   readonly onSeated: () => void;
   readonly onRound: () => void;
@@ -32,7 +32,7 @@ export interface SessionOptions extends Omit<SessionParts, 'files' | 'patientFil
 /** A full backup is costly to begin again, but holds old values in the stores while it waits. */
 const backupPatienceMs = 300_000;
 
-/** The work of a writer from one claim of the archive on: rounds of changes, their upload, full backups and the removal of old files. */
+/** The work of a writer from one acquisition of the archive on: rounds of changes, their upload, full backups and the removal of old files. */
 export class ArchiveSession {
   readonly log: ChangeLog;
   readonly schedule: BackupSchedule;
@@ -66,7 +66,7 @@ export class ArchiveSession {
 
   /** Resolves if the archive is not where the ledger had it, so that another session has to begin. Otherwise it rejects with what has ended the session. */
   async run(): Promise<void> {
-    const { onClaimed, onRound, signal } = this.#options;
+    const { onAcquired, onRound, signal } = this.#options;
     const { files, ledger } = this.#parts;
     const stopListening = whenAborted(signal, () => this.#ending.abort(signal.reason));
     const tasks: Promise<never>[] = [];
@@ -78,15 +78,15 @@ export class ArchiveSession {
       const assumed = ledger.archiveAt(files.url);
       // The database may collect its old versions while the target is down, so the changes are read without waiting for it.
       if (assumed?.position !== undefined) start(this.#rounds.run(assumed.position, onRound));
-      const claim = await this.#claim();
-      const { archiveId, position } = claim.known;
-      onClaimed(claim);
+      const ownership = await this.#acquire();
+      const { archiveId, position } = ownership.known;
+      onAcquired(ownership);
       if (assumed?.position === undefined) start(this.#rounds.run(position, onRound));
       else if (archiveId !== assumed.archiveId || position === undefined) return;
-      start(this.log.run(claim));
+      start(this.log.run(ownership));
       start(this.schedule.runBackups());
-      start(this.schedule.runRetention(claim));
-      start(this.#showPresence(claim));
+      start(this.schedule.runRetention(ownership));
+      start(this.#showPresence(ownership));
       await Promise.race(tasks);
     } finally {
       this.#ending.abort(new Error('the session of the archive has ended'));
@@ -105,40 +105,40 @@ export class ArchiveSession {
   async complete(isFinal: boolean): Promise<void> {
     await this.#rounds.complete();
     await this.schedule.finish();
-    if (isFinal && this.log.head?.isClosed === false) await this.#rounds.complete('closing');
+    if (isFinal && this.log.tip?.isClosed === false) await this.#rounds.complete('closing');
     await this.log.savePosition();
   }
 
   /** Waits for a target that is down. */
-  #claim(): Promise<Claim> {
-    const { claiming, makesPlace, onSuccession: onWait } = this.#options;
+  #acquire(): Promise<Ownership> {
+    const { acquiring, makesPlace, onSuccession: onWait } = this.#options;
     const { files, runtime } = this.#parts;
     const beganMs = runtime.clock.monotonicMs();
-    const makeRoom = (claim: Claim): Promise<void> => {
-      const steadyMs = steadyMsOf(claim) + runtime.clock.monotonicMs() - beganMs;
-      return removeOldFiles(this.#parts, this.shelf, { known: claim.known, steadyMs }).catch(() => {});
+    const makeRoom = (ownership: Ownership): Promise<void> => {
+      const steadyMs = steadyMsOf(ownership) + runtime.clock.monotonicMs() - beganMs;
+      return removeOldFiles(this.#parts, this.shelf, { known: ownership.known, steadyMs }).catch(() => {});
     };
-    const claim = async (): Promise<Claim> => {
-      const claimed = await claimArchive(this.#parts, claiming, { makeRoom, onWait });
+    const acquire = async (): Promise<Ownership> => {
+      const acquired = await acquireArchive(this.#parts, acquiring, { makeRoom, onWait });
       if (makesPlace) await files.prepare();
-      return claimed;
+      return acquired;
     };
-    return persist(this.#parts, 'upload', claim, {
+    return persist(this.#parts, 'upload', acquire, {
       isFatal: (error) => isBackupError(error, 'archiveInUse', 'wrongKey', 'invalidSetting', 'backupDamaged'),
     });
   }
 
   /** Shows a database that wants to succeed this one that this one is still there. */
-  async #showPresence(claim: Claim): Promise<never> {
+  async #showPresence(ownership: Ownership): Promise<never> {
     const { answersKnocks, files, runtime, signal } = this.#parts;
     // A copy of the directory knows the former writer's last file too, and a successor would not wait behind a file that tells of a close.
-    if ((await this.log.whenOnChain()).id === claim.head?.id) await this.#rounds.complete('wanted');
+    if ((await this.log.whenOnChain()).id === ownership.tip?.id) await this.#rounds.complete('wanted');
     this.#options.onSeated();
     await repeat(runtime, { firstPauseMs: knockLookMs, pauseMs: knockLookMs, signal }, async () => {
-      const { hasChanges, head } = this.log;
+      const { hasChanges, tip } = this.log;
       const isListening = answersKnocks === 'whileBusy' ? hasChanges : answersKnocks !== undefined;
-      if (head === undefined || head.isClosed || !isListening) return;
-      if (await files.has(knockFileOf(head.sequence)).catch(() => false)) await this.#rounds.complete('wanted');
+      if (tip === undefined || tip.isClosed || !isListening) return;
+      if (await files.has(knockFileOf(tip.sequence)).catch(() => false)) await this.#rounds.complete('wanted');
     });
     throw signal.reason;
   }

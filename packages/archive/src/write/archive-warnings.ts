@@ -1,7 +1,7 @@
 import { flotillapb } from '@flotilla/protocol';
 import { formatTime, type Runtime } from '@flotilla/runtime';
 import { isBackupError } from '../backup-error.ts';
-import { isDeposed, StandingError } from '../claim/standing.ts';
+import { isDeposed, StandingError } from '../ownership/standing.ts';
 import type { Failure, Progress } from './progress.ts';
 
 /** `behind` means that writes do not reach the archive. A `note` tells anything else that the operator has to know. */

@@ -16,8 +16,8 @@ import { type ArchiveLimits, defaultArchiveLimits } from '../archive-limits.ts';
 import { hasWritten } from '../archive-record.ts';
 import { type ArchiveSettings, defaultIntervalMs, type Environment } from '../archive-settings.ts';
 import { BackupError, isBackupError } from '../backup-error.ts';
-import { isDeposed, StandingError } from '../claim/standing.ts';
-import type { ClaimOptions } from './archive-claim.ts';
+import { isDeposed, StandingError } from '../ownership/standing.ts';
+import type { AcquireOptions } from './archive-ownership.ts';
 import { ArchiveSession } from './archive-session.ts';
 import { ArchiveWarnings, troubleOf, type Warn } from './archive-warnings.ts';
 import { ArchivedDatabase, type ConnectOperators } from './archived-database.ts';
@@ -43,7 +43,7 @@ export interface ArchiveWriterOptions extends WriterSurroundings {
   readonly settings: ArchiveSettings;
   readonly ledger: Ledger;
   /** Holds until the writer has the archive. Without it the writer only goes on where the database has left off. */
-  readonly claiming?: Omit<ClaimOptions, 'mayBeginAnew'> | undefined;
+  readonly claiming?: Omit<AcquireOptions, 'mayBeginAnew'> | undefined;
   /** When an empty target gets a new archive although the database has written one there. `atFirst` holds until the writer has the archive. */
   readonly beginsAnew: 'always' | 'atFirst' | 'never';
 }
@@ -83,11 +83,11 @@ export class ArchiveWriter {
   /** Whether the database had written to the target before this writer began. */
   readonly #isEstablished: boolean;
   #session: ArchiveSession | undefined;
-  #isClaimed = false;
+  #isOwner = false;
   /** Whether the writer goes on with a chain of its database. */
   #goesOn = false;
   #isSeated = false;
-  /** Whether the writer has had to wait for a former one, and the head behind which that one has stayed silent. */
+  /** Whether the writer has had to wait for a former one, and the tip behind which that one has stayed silent. */
   #isSucceeding = false;
   #silentFileId: string | undefined;
   #isRestorable = false;
@@ -96,7 +96,7 @@ export class ArchiveWriter {
   #hasHadRound = false;
   /** What the operator is told once the writer is seated. */
   #note: string | undefined;
-  /** The latest failure of a claim or an upload, and whether it has ended its session. */
+  /** The latest failure of an acquisition or an upload, and whether it has ended its session. */
   #targetFailure: Error | undefined;
   #isHalted = false;
   /** The monotonic time up to which a restore is known to bring everything back, or at which this writer began. */
@@ -130,7 +130,7 @@ export class ArchiveWriter {
 
   /** Whether the archive has accepted the database, though it may take no file. */
   get isClaimed(): boolean {
-    return this.#isClaimed && !this.#isHalted;
+    return this.#isOwner && !this.#isHalted;
   }
 
   /** Whether the archive has taken a file of this writer. */
@@ -228,7 +228,7 @@ export class ArchiveWriter {
       problem: failure?.error.message ?? '',
       trouble: troubleOf(failure),
       note: (this.#isSeated && this.#note) || '',
-      restorable: session?.shelf.spans(session.log.head?.chain, this.#safeMs) ?? [],
+      restorable: session?.shelf.spans(session.log.tip?.chain, this.#safeMs) ?? [],
     });
   }
 
@@ -311,7 +311,7 @@ export class ArchiveWriter {
       runtime: this.#runtime,
       signal: this.#closing.signal,
       makesPlace: !this.#isSeated,
-      claiming: this.#isSeated
+      acquiring: this.#isSeated
         ? { mayBeginAnew: beginsAnew === 'always' }
         : {
             ...claiming,
@@ -321,10 +321,10 @@ export class ArchiveWriter {
       onSuccession: () => {
         this.#isSucceeding = true;
       },
-      onClaimed: ({ known, note, silentFileId }) => {
+      onAcquired: ({ known, note, silentFileId }) => {
         this.#goesOn = known.position !== undefined;
         this.#silentFileId = silentFileId;
-        this.#isClaimed = true;
+        this.#isOwner = true;
         this.#isHalted = false;
         this.#targetFailure = undefined;
         this.#note = note ?? this.#note;
@@ -380,7 +380,7 @@ export class ArchiveWriter {
   /** Whether the target refuses a file although it has a database's history. It may take the file once old ones have gone. */
   get #mayBeFull(): boolean {
     const hasHistory = this.#options.ledger.record.archives.some(({ sequence }) => sequence > 0);
-    return !this.#isHalted && hasHistory && (this.#isClaimed || this.#needsSeat);
+    return !this.#isHalted && hasHistory && (this.#isOwner || this.#needsSeat);
   }
 
   /** A database that has written the archive serves whatever has become of the archive, unless the settings have a mistake. */

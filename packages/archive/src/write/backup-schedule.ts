@@ -2,7 +2,7 @@ import { repeat, Semaphore } from '@flotilla/runtime';
 import type { ChangeFileHeader, Manifest } from '../format/file-content.ts';
 import { baseSequenceOf, changeFileOf, fullBackupName, manifestFileOf } from '../format/file-names.ts';
 import { unlessDamaged } from '../read/last-file.ts';
-import { type Claim, drawId } from './archive-claim.ts';
+import { drawId, type Ownership } from './archive-ownership.ts';
 import type { BackupShelf } from './backup-shelf.ts';
 import { isOvertaken } from './change-log.ts';
 import { type BackupParts, writeFullBackup } from './full-backup.ts';
@@ -44,7 +44,7 @@ export class BackupSchedule {
   get current(): Manifest | undefined | 'unknown' {
     const latest = this.#latest;
     if (typeof latest !== 'object') return latest;
-    return latest.chain === this.#parts.log.head?.chain && latest.name !== this.#cutOff ? latest : undefined;
+    return latest.chain === this.#parts.log.tip?.chain && latest.name !== this.#cutOff ? latest : undefined;
   }
 
   get isBackingUp(): boolean {
@@ -66,20 +66,20 @@ export class BackupSchedule {
    *
    * @throws {OvertakenError}
    */
-  async runRetention({ known }: Claim): Promise<never> {
+  async runRetention({ known }: Ownership): Promise<never> {
     const { files, keepMs, limits, log, runtime, signal } = this.#parts;
     const everyMs = Math.min(limits.retentionEveryMs, keepMs / 4);
     await repeat(runtime, { pauseMs: everyMs, signal }, () =>
       this.#persist('retention', everyMs, async () => {
         await log.confirm();
-        const { head } = log;
-        if (head !== undefined) {
+        const { tip } = log;
+        if (tip !== undefined) {
           await this.#look();
           await this.#checkChanges();
         }
         await removeOldFiles(this.#parts, this.#shelf, { known, steadyMs: log.steadyMs ?? 0 });
-        await this.#shelf.findChainEnds(head?.chain ?? known.sequence + 1);
-        if (head !== undefined) await removeLeftovers(files, this.#shelf, head.sequence, () => log.confirm());
+        await this.#shelf.findChainEnds(tip?.chain ?? known.sequence + 1);
+        if (tip !== undefined) await removeLeftovers(files, this.#shelf, tip.sequence, () => log.confirm());
         this.hasRemovedOldFiles = true;
       }),
     );
@@ -115,8 +115,8 @@ export class BackupSchedule {
   async #backUp(): Promise<void> {
     const { files, limits, log, rounds, runtime } = this.#parts;
     // The chain has lost files, and its last one may be among them. A new mark gives the backup a base that is there.
-    if (this.current === undefined && log.head?.fullBackup !== undefined) await rounds.complete('wanted');
-    const base = log.head as ChangeFileHeader;
+    if (this.current === undefined && log.tip?.fullBackup !== undefined) await rounds.complete('wanted');
+    const base = log.tip as ChangeFileHeader;
     const name = fullBackupName(base.markSequence, drawId(runtime.random));
     const beganMs = runtime.clock.monotonicMs();
     this.#shelf.own.add(name);
@@ -148,7 +148,7 @@ export class BackupSchedule {
     if (current === undefined || current === 'unknown') return 'overdue';
     const changeBytes = this.#changeBytes(current);
     // Each opening and each close adds a file, also without a change.
-    const fileCount = (log.head as ChangeFileHeader).sequence - current.fromSequence;
+    const fileCount = (log.tip as ChangeFileHeader).sequence - current.fromSequence;
     const weight = changeBytes + limits.bytesPerFile * fileCount;
     const bySize =
       runtime.clock.monotonicMs() < this.#restUntilMs ? 0 : weight / Math.max(current.bytes, limits.leastChangeBytes);
@@ -159,8 +159,8 @@ export class BackupSchedule {
 
   /** Whether raw keys reach the archive only by full backups, as they do while a node of release 0.6 or earlier is left. */
   get #lacksRawChanges(): boolean {
-    const { head } = this.#parts.log;
-    return head?.hasRawKeys === true && head.mark.coversRawKeys !== true;
+    const { tip } = this.#parts.log;
+    return tip?.hasRawKeys === true && tip.mark.coversRawKeys !== true;
   }
 
   #isSmall(): boolean {
@@ -171,7 +171,7 @@ export class BackupSchedule {
   }
 
   #changeBytes({ base }: Manifest): number {
-    return (this.#parts.log.head as ChangeFileHeader).changeBytes - base.changeBytes;
+    return (this.#parts.log.tip as ChangeFileHeader).changeBytes - base.changeBytes;
   }
 
   get #periodMs(): number {
@@ -193,13 +193,13 @@ export class BackupSchedule {
     let latest: Manifest | undefined;
     for (const name of names.toReversed()) {
       const manifest = await this.#shelf.manifestOf(name);
-      if (manifest !== undefined && manifest.chain !== log.head?.chain) break;
+      if (manifest !== undefined && manifest.chain !== log.tip?.chain) break;
       latest = await this.#shelf.whole(name);
       if (latest !== undefined) break;
     }
     // A backup that was completed meanwhile is later than all that were listed.
     if (this.#latest === before) {
-      if (typeof before === 'object' && before.chain === log.head?.chain && latest === undefined)
+      if (typeof before === 'object' && before.chain === log.tip?.chain && latest === undefined)
         this.#noteLoss(manifestFileOf(before.name));
       this.#latest = latest;
     }
@@ -211,7 +211,7 @@ export class BackupSchedule {
     const { files, log } = this.#parts;
     const { current } = this;
     if (typeof current !== 'object') return;
-    const last = (log.head as ChangeFileHeader).sequence;
+    const last = (log.tip as ChangeFileHeader).sequence;
     let expected = baseSequenceOf(current.name);
     for (const sequence of await files.sequences(expected)) if (sequence === expected) expected += 1;
     // Some servers list a new file late.

@@ -17,7 +17,7 @@ import {
   sizeOf,
 } from '../format/file-content.ts';
 import { changeFileOf } from '../format/file-names.ts';
-import { type Claim, drawId, steadyMsOf } from './archive-claim.ts';
+import { drawId, type Ownership, steadyMsOf } from './archive-ownership.ts';
 import { persist } from './persist.ts';
 import type { SessionParts } from './session-parts.ts';
 import { Wakeup } from './wakeup.ts';
@@ -75,7 +75,7 @@ export class ChangeLog {
   #idle: MarkItem | undefined;
   #lastMark: MarkItem | undefined;
   #known: KnownArchive | undefined;
-  #head: ChangeFileHeader | undefined;
+  #tip: ChangeFileHeader | undefined;
   #isOnChain = false;
   #hasRawKeys = false;
   #fullBackup: { readonly name: string; readonly chain: number } | undefined;
@@ -88,7 +88,7 @@ export class ChangeLog {
   /** The monotonic time until which changes wait for further ones, unless somebody waits for them. */
   #holdUntilMs = Number.NEGATIVE_INFINITY;
 
-  /** `assumed` is what the ledger says of the archive. Changes can gather before `run` has the claim that confirms it. */
+  /** `assumed` is what the ledger says of the archive. Changes can gather before `run` has the ownership that confirms it. */
   constructor(parts: SessionParts, assumed: KnownArchive | undefined) {
     this.#parts = parts;
     this.#changed = new Wakeup(parts.runtime.timers);
@@ -96,8 +96,8 @@ export class ChangeLog {
   }
 
   /** The last file, once the changes of this session follow it. */
-  get head(): ChangeFileHeader | undefined {
-    return this.#isOnChain ? this.#head : undefined;
+  get tip(): ChangeFileHeader | undefined {
+    return this.#isOnChain ? this.#tip : undefined;
   }
 
   /** The monotonic time up to which the archive is known to have all changes; `undefined` until a round has shown that. */
@@ -121,10 +121,10 @@ export class ChangeLog {
     return this.#hasUnmarkedBlocks;
   }
 
-  /** Resolves once there is a `head`. */
+  /** Resolves once there is a `tip`. */
   async whenOnChain(): Promise<ChangeFileHeader> {
-    await this.#changed.until(this.#parts.signal, () => this.head !== undefined);
-    return this.head as ChangeFileHeader;
+    await this.#changed.until(this.#parts.signal, () => this.tip !== undefined);
+    return this.tip as ChangeFileHeader;
   }
 
   /** Resolves when there is room for more. */
@@ -167,7 +167,7 @@ export class ChangeLog {
     this.#fullBackup = { name, chain };
   }
 
-  /** Resolves once the rounds that have ended are in the archive, and there is a `head`. */
+  /** Resolves once the rounds that have ended are in the archive, and there is a `tip`. */
   async drained(): Promise<void> {
     const last = this.#queue.findLast(endsFile);
     if (last !== undefined) await this.#whenStored(last);
@@ -189,14 +189,14 @@ export class ChangeLog {
   }
 
   /** Uploads until the session ends. @throws {OvertakenError}; {BackupError} `invalidSetting` for a target that cannot keep a second writer out. */
-  async run({ head, known }: Claim): Promise<never> {
+  async run({ tip, known }: Ownership): Promise<never> {
     const { runtime, signal } = this.#parts;
     this.#known = known;
-    this.#head = head;
-    this.#isOnChain = known.position !== undefined && head !== undefined;
+    this.#tip = tip;
+    this.#isOnChain = known.position !== undefined && tip !== undefined;
     this.#intendedSequence = known.sequence;
     this.#contactMs = runtime.clock.monotonicMs();
-    this.#steadyOffsetMs = steadyMsOf({ head, known }) - this.#contactMs;
+    this.#steadyOffsetMs = steadyMsOf({ tip, known }) - this.#contactMs;
     this.#changed.wake();
     while (true) {
       await this.#changed.until(signal, () => this.#nextFile().count > 0);
@@ -290,7 +290,7 @@ export class ChangeLog {
   }
 
   #noteStored(items: readonly Item[], header: ChangeFileHeader, marks: ReadonlyMap<MarkItem, Mark>): void {
-    this.#head = header;
+    this.#tip = header;
     this.#isOnChain = true;
     this.#queue.splice(0, items.length);
     for (const item of items) this.#queuedBytes -= bytesOf(item);
@@ -304,12 +304,12 @@ export class ChangeLog {
     const known = this.#known as KnownArchive;
     const sequence = known.sequence + 1;
     const isChainStart = startsChain(items[0] as Item);
-    const before = isChainStart ? undefined : this.head;
+    const before = isChainStart ? undefined : this.tip;
     assert(isChainStart || before !== undefined, 'a file begins a chain or follows one');
     const blocks: Block[] = [];
     const marks = new Map<MarkItem, Mark>();
     let mark = before?.mark;
-    let era = this.#head?.era;
+    let era = this.#tip?.era;
     let changeBytes = 0;
     const hasRawKeys = this.#hasRawKeys || before?.hasRawKeys === true;
     for (const item of items) {
@@ -323,7 +323,7 @@ export class ChangeLog {
       // An earlier writer may have come further than the ledger says.
       if (mark === undefined || item.position.mark.timestamp > mark.timestamp) {
         const { timeMs } = item.position.mark;
-        const earliestMs = (mark ?? this.#head?.mark)?.timeMs ?? 0;
+        const earliestMs = (mark ?? this.#tip?.mark)?.timeMs ?? 0;
         const isFirst = blocks.every(({ type }) => type !== 'mark');
         const isStep = isFirst && earliestMs > 0 && (item.followsStep === true || timeMs < earliestMs - stepMs);
         if (isStep) era = { sequence, fromMs: timeMs };

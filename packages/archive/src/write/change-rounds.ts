@@ -5,7 +5,8 @@ import { machineRange } from '@flotilla/coordination/machine';
 import type { KeyRange } from '@flotilla/region';
 import { untilAborted } from '@flotilla/runtime';
 import { timestampCallsOf } from '@flotilla/scheduler-client';
-import { leadOf, maxTimestamp, tickOf, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
+import { leadOf, maxTimestamp, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
+import { physicalPartOf } from '@flotilla/txn-format/internal';
 import type { Position } from '../archive-record.ts';
 import type { Mark } from '../format/file-content.ts';
 import type { ArchivedDatabase } from './archived-database.ts';
@@ -197,7 +198,7 @@ export class ChangeRounds {
     const { limits, runtime, signal } = this.#parts;
     await this.#log.savePosition();
     const safePointMs = await timestampCallsOf(this.#database.schedulerClient).getGcSafePoint(signal);
-    const pauseMs = Math.max(leastIdleNoteMs, (tickOf(timestamp) - safePointMs) / 4);
+    const pauseMs = Math.max(leastIdleNoteMs, (physicalPartOf(timestamp) - safePointMs) / 4);
     this.#idleNoteAtMs = runtime.clock.monotonicMs() + Math.min(pauseMs, limits.idleNoteMs);
   }
 }

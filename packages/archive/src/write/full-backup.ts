@@ -45,7 +45,7 @@ export async function writeFullBackup(parts: BackupParts, name: string, base: Ch
   const from = await marking;
   assert(from !== undefined, 'a round that is wanted has a mark');
   // The deletion of such a key is archived only in a chain that is known to have raw keys, also by a later writer.
-  if (summary.hasRawKeys && log.head?.hasRawKeys !== true) {
+  if (summary.hasRawKeys && log.tip?.hasRawKeys !== true) {
     log.noteRawKeys();
     await parts.rounds.complete('wanted');
   }

@@ -3,7 +3,7 @@ import type { Clock } from '@flotilla/runtime';
 /** The tasks of a writer, in the order in which their failures matter. */
 const tasks = ['upload', 'round', 'backup', 'retention'] as const;
 
-/** One of the tasks of a writer. `upload` includes claiming the archive. */
+/** One of the tasks of a writer. `upload` includes acquiring the archive. */
 export type Task = (typeof tasks)[number];
 
 /** The latest failure of a task, and the monotonic time since which the task has been failing. */

@@ -83,7 +83,7 @@ export class RawFollower {
       `Raw keys reach the archive ${files.url} only with its full backups, until all nodes run release 0.7 or later`,
     );
     this.#hasWarned = true;
-    this.#wantsMark = this.#log.head?.hasRawKeys !== true;
+    this.#wantsMark = this.#log.tip?.hasRawKeys !== true;
     this.#log.noteRawKeys();
   }
 }

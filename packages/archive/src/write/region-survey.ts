@@ -35,7 +35,7 @@ export class RegionSurvey {
     this.#storeIds ??= (await this.#scheduler.getAllStores(signal))
       .filter(({ state }) => state !== metapb.StoreState.Tombstone)
       .map(({ id }) => id);
-    const claims: flotillapb.SurveyedRegion[] = [];
+    const candidates: flotillapb.SurveyedRegion[] = [];
     const termOfPeer = new Map<number, number>();
     const { surveyCommits } = flotillapb.Commits;
     const waiting = new Set(
@@ -46,14 +46,14 @@ export class RegionSurvey {
             waiting.delete(asked);
             if (outcome.type !== 'answered') return this.#channels.doubt(storeId);
             const { led, peerIds, terms } = outcome.response;
-            for (const claim of led) claims.push(claim);
+            for (const candidate of led) candidates.push(candidate);
             for (const [at, peerId] of peerIds.entries()) termOfPeer.set(peerId, terms[at] as number);
           }) as Promise<void>;
         return asked;
       }),
     );
     while (true) {
-      const confirmed = claims.filter((claim): claim is LedRegion => isConfirmed(claim, termOfPeer));
+      const confirmed = candidates.filter((candidate): candidate is LedRegion => isConfirmed(candidate, termOfPeer));
       if (rangesOutside(allKeys, confirmed).length === 0) return confirmed;
       if (waiting.size === 0) {
         this.#storeIds = undefined;

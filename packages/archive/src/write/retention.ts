@@ -42,24 +42,24 @@ export async function removeOldFiles(parts: SessionParts, shelf: BackupShelf, ba
 }
 
 /**
- * Removes the parts of backups that were never completed, and the signals from before `head`, the writer's last file.
+ * Removes the parts of backups that were never completed, and the signals from before `tip`, the writer's last file.
  *
- * A successor's unfinished backup has to stay. If the successor is another database, that backup has a base after `head`. If the successor is
+ * A successor's unfinished backup has to stay. If the successor is another database, that backup has a base after `tip`. If the successor is
  * this database's next writer, `confirm` fails, because this writer was deposed before the parts were listed.
  */
 export async function removeLeftovers(
   files: ArchiveFiles,
   shelf: BackupShelf,
-  head: number,
+  tip: number,
   confirm: () => Promise<void>,
 ): Promise<void> {
-  const begun = (await files.begunBackups()).filter((name) => baseSequenceOf(name) <= head);
+  const begun = (await files.begunBackups()).filter((name) => baseSequenceOf(name) <= tip);
   const names = await shelf.names();
   const left = begun.filter((name) => !names.includes(name) && !shelf.own.has(name));
   if (left.length > 0) await confirm();
   for (const name of left) await removeParts(files, name);
   for (const name of await files.signals()) {
-    if (!name.startsWith(knockFileOf()) || name < knockFileOf(head)) await files.remove(name);
+    if (!name.startsWith(knockFileOf()) || name < knockFileOf(tip)) await files.remove(name);
   }
 }
 

@@ -1,4 +1,5 @@
-import { flotillapb, tickOf, timestampIn } from '@flotilla/protocol';
+import { flotillapb, timestampIn } from '@flotilla/protocol';
+import { physicalPartOf } from '@flotilla/protocol/internal';
 import { type FileWrite, type Runtime, whenAborted } from '@flotilla/runtime';
 import {
   type OperatorClient,
@@ -120,7 +121,7 @@ async function headerOf(source: BackupSource, signal: AbortSignal): Promise<flot
     id: Uint8Array.from({ length: 16 }, () => runtime.random.integer(0, 256)),
     clusterId: schedulerClient.clusterId,
     timeMs,
-    timestampMs: tickOf(timestampIn(await times.allocateTimestamps(1, signal))),
+    timestampMs: physicalPartOf(timestampIn(await times.allocateTimestamps(1, signal))),
     safePointMs: await times.getGcSafePoint(signal),
     leadHistory: { stretches: (await schedulerClient.getLeadHistory?.(signal)) ?? [] },
     ...(operators === undefined ? {} : await heritageOf(operators, signal)),

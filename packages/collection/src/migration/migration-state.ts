@@ -23,7 +23,7 @@ export interface BegunStep {
   readonly lease?: Lease | undefined;
 }
 
-/** The claim of one process to one run of a step. */
+/** The right of one process to one run of a step. */
 export interface Lease {
   /** A UUID. */
   readonly id: string;

@@ -82,7 +82,7 @@ export interface RegionDetail {
 }
 
 /** The key range of a row of the heat map: one region, or several idle neighbours. */
-export interface HeatRowHead {
+export interface HeatRowHeading {
   readonly keys: string;
   /** The first of its regions. */
   readonly regionId: number;
@@ -90,7 +90,7 @@ export interface HeatRowHead {
 }
 
 /** One row of the heat map. */
-export interface HeatRow extends HeatRowHead {
+export interface HeatRow extends HeatRowHeading {
   /** Keys a second in each minute. */
   readonly writes: readonly number[];
   readonly reads: readonly number[];

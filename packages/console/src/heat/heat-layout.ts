@@ -1,6 +1,6 @@
 import { compareKeys, type KeyRange } from '@flotilla/region';
 import { firstWhere } from '@flotilla/runtime';
-import type { HeatColumn, HeatRowHead } from '../api/regions.ts';
+import type { HeatColumn, HeatRowHeading } from '../api/regions.ts';
 import { labelOfRange } from '../cluster/key-label.ts';
 import type { HeatMinutes, StoreMinute } from './heat-memory.ts';
 
@@ -24,7 +24,7 @@ const sharedRows = 60;
  * regions that have its keys today.
  */
 export class HeatLayout {
-  readonly heads: readonly HeatRowHead[];
+  readonly headings: readonly HeatRowHeading[];
   readonly #regions: readonly KeyedRegion[];
   /** The row of each region. */
   readonly #rowOf: Int32Array;
@@ -37,7 +37,7 @@ export class HeatLayout {
     this.#rowOf = new Int32Array(regions.length);
     const groups = groupsOf(this.#totalsOf(minutes));
     for (const [row, { from, to }] of groups.entries()) this.#rowOf.fill(row, from, to);
-    this.heads = groups.map(({ from, to }) => {
+    this.headings = groups.map(({ from, to }) => {
       const [first, last] = [regions[from] as KeyedRegion, regions[to - 1] as KeyedRegion];
       const keys = labelOfRange({ startKey: first.startKey, endKey: last.endKey });
       return { keys, regionId: first.id, regionCount: to - from };
@@ -46,8 +46,8 @@ export class HeatLayout {
 
   /** How busy each row was in a minute of which `seconds` have passed. */
   column(atMs: number, seconds: number, stores: Iterable<StoreMinute>): HeatColumn {
-    const writes = new Float64Array(this.heads.length);
-    const reads = new Float64Array(this.heads.length);
+    const writes = new Float64Array(this.headings.length);
+    const reads = new Float64Array(this.headings.length);
     this.#spread(stores, (region, keysWritten, keysRead) => {
       const row = this.#rowOf[region] ?? 0;
       writes[row] = (writes[row] ?? 0) + keysWritten;

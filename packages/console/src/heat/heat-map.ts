@@ -69,8 +69,8 @@ export class HeatMap {
 export function wholeHeat({ layout, columns }: HeatPicture): Heat {
   return {
     atMs: columns.map(({ atMs }) => atMs),
-    rows: layout.heads.map((head, row) => ({
-      ...head,
+    rows: layout.headings.map((heading, row) => ({
+      ...heading,
       writes: columns.map(({ writes }) => writes[row] ?? 0),
       reads: columns.map(({ reads }) => reads[row] ?? 0),
     })),

@@ -60,10 +60,10 @@ export class HistoryFile {
       this.#firstAtMs = undefined;
     }
     const body = flotillapb.StoreHistoryResponse.encode(sample);
-    const head = Buffer.alloc(8);
-    head.writeUInt32BE(body.length, 0);
-    head.writeUInt32BE(crc32c(Buffer.from(body)), 4);
-    await appendFile(current, Buffer.concat([head, body]));
+    const header = Buffer.alloc(8);
+    header.writeUInt32BE(body.length, 0);
+    header.writeUInt32BE(crc32c(Buffer.from(body)), 4);
+    await appendFile(current, Buffer.concat([header, body]));
     this.#firstAtMs ??= atMs;
   }
 

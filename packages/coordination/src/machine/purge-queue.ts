@@ -39,8 +39,8 @@ export class PurgeQueue {
   /** Whether anything is obsolete at `compactRevision`. */
   has(compactRevision: number): boolean {
     this.#endRevisionsBefore(compactRevision);
-    const head = this.#items[this.#first];
-    return head !== undefined && head.obsoleteAt <= compactRevision;
+    const front = this.#items[this.#first];
+    return front !== undefined && front.obsoleteAt <= compactRevision;
   }
 
   /** Counts the first changes that are obsolete and gone. Purges keep the queue's order, so `isGone` is asked about few of them. */
@@ -56,7 +56,7 @@ export class PurgeQueue {
   /** Takes the oldest change that is obsolete at `compactRevision`. */
   take(compactRevision: number): ObsoleteVersion | undefined {
     if (!this.has(compactRevision)) return undefined;
-    const head = this.#items[this.#first];
+    const front = this.#items[this.#first];
     this.#items[this.#first] = undefined;
     this.#first += 1;
     this.#purged += 1;
@@ -64,7 +64,7 @@ export class PurgeQueue {
       this.#items = this.#items.slice(this.#first);
       this.#first = 0;
     }
-    return head;
+    return front;
   }
 
   #endRevisionsBefore(revision: number): void {

@@ -221,7 +221,7 @@ class PieceDraft {
   readonly #maxBytes: number;
   readonly #mayCut: boolean;
   readonly #events: { readonly place: RecordPlace; readonly partsEnd: number }[] = [];
-  /** The first one is left for the head of the response. */
+  /** The first one is left for the header of the response. */
   readonly #parts: Uint8Array[] = [noBytes];
   #bytes = 0;
   /** Where the last revision begins among the events, and before it how many events there are. */
@@ -266,8 +266,8 @@ class PieceDraft {
   *#render(count: number, next: RecordPlace, isFragment: boolean): Steps<WatchPiece> {
     const last = this.#events[count - 1];
     if (last === undefined) return { bytes: undefined, next };
-    const head = etcdserverpb.WatchResponse.create({ header: headerOf(next.revision - 1), fragment: isFragment });
-    this.#parts[0] = etcdserverpb.WatchResponse.encode(head);
+    const firstPiece = etcdserverpb.WatchResponse.create({ header: headerOf(next.revision - 1), fragment: isFragment });
+    this.#parts[0] = etcdserverpb.WatchResponse.encode(firstPiece);
     this.#parts.length = last.partsEnd;
     return { bytes: yield* joinPieces(this.#parts, this.meter), next };
   }

@@ -8,6 +8,7 @@ import { withCoordinationErrors } from '../coordination-error.ts';
 import { sessionsOf } from '../session/backend-sessions.ts';
 import { inBackground, type Session } from '../session/session.ts';
 import type { ServiceRegistryConfig } from './config.ts';
+import { type AcquisitionResult, acquireRecord } from './record-acquisition.ts';
 import type { RecordStore } from './record-store.ts';
 import type {
   Registration,
@@ -16,7 +17,6 @@ import type {
   RegistrationEnd,
   RegistrationEvent,
 } from './registration.ts';
-import { type ClaimResult, claimRecord } from './registration-claim.ts';
 import { judgeUpdate, type Verdict } from './registration-verdict.ts';
 import { isClosed, RegisteredElsewhereError } from './registry-error.ts';
 import { type HealthStatus, isSettled, type ServiceInfo } from './service-info.ts';
@@ -105,9 +105,9 @@ export class KeptRegistration implements Registration {
       const { store } = this.#options;
       const isOwn = (leaseId: bigint): boolean => leaseId === session.leaseId;
       const target = { ...this.#target, signal };
-      const claim = { target, info: this.#info, leaseId: session.leaseId, isOwn, onForeign: onConflict };
-      const result = await claimRecord(store, claim);
-      if (result.type !== 'claimed') throw new RegisteredElsewhereError(target.name, target.instanceId, undefined);
+      const acquisition = { target, info: this.#info, leaseId: session.leaseId, isOwn, onForeign: onConflict };
+      const result = await acquireRecord(store, acquisition);
+      if (result.type !== 'acquired') throw new RegisteredElsewhereError(target.name, target.instanceId, undefined);
       this.#stand(result, false);
     } catch (error) {
       // Unheard: where the backend is away it takes as long as the lease, which then runs out by itself.
@@ -188,7 +188,7 @@ export class KeptRegistration implements Registration {
     return session;
   }
 
-  #stand({ info, revision, isWritten }: ClaimResult & { readonly type: 'claimed' }, isAgain: boolean): void {
+  #stand({ info, revision, isWritten }: AcquisitionResult & { readonly type: 'acquired' }, isAgain: boolean): void {
     this.#info = info;
     this.#revision = revision;
     if (this.#stands && !isWritten) return;
@@ -252,7 +252,7 @@ export class KeptRegistration implements Registration {
         const info = { ...this.#info, lastHeartbeat: new Date(runtime.clock.wallMs()) };
         const isOwn = (leaseId: bigint): boolean => this.#leases.includes(leaseId);
         const target = { ...this.#target, signal };
-        const result = await claimRecord(store, {
+        const result = await acquireRecord(store, {
           target,
           info,
           leaseId: session.leaseId,
@@ -260,7 +260,7 @@ export class KeptRegistration implements Registration {
           onForeign: 'giveWay',
         });
         if (before !== session) before?.close(inBackground).catch((error: unknown) => this.#ignore(error));
-        if (result.type !== 'claimed') return result.type;
+        if (result.type !== 'acquired') return result.type;
         this.#stand(result, true);
         return undefined;
       } catch (error) {

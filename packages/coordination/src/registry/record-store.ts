@@ -60,7 +60,7 @@ export class RecordStore {
    * Replaces the version that was read by a record on a lease; undefined when that version is gone. An unknown outcome counts as a failure
    * too: the caller reads again to find out.
    */
-  async claim(
+  async acquire(
     { name, instanceId, signal }: RecordTarget,
     before: StoredRecord | undefined,
     record: ServiceRecord,

@@ -95,10 +95,10 @@ export class LogEngine extends TreeReader<Place> implements Engine {
   }
 
   async write(batch: WriteBatch, { isBusy = false }: WriteOptions): Promise<void> {
-    const claimed = OperationBatch.claim(batch);
+    const consumed = OperationBatch.consume(batch);
     this.#checkOpen();
     this.#isThreadBusy = isBusy;
-    if (claimed.count > 0) await this.#enqueue(claimed, isBusy);
+    if (consumed.count > 0) await this.#enqueue(consumed, isBusy);
     else {
       await this.#running;
       this.#checkFailure();

@@ -139,14 +139,14 @@ export class RecordBuilder {
 
 /** Where the record of `sequence` that begins at `position` ends; `undefined` when there is none, or not a whole one. */
 export function endOfRecord(bytes: Buffer, position: number, sequence: number, salt: number): number | undefined {
-  const end = claimedEnd(bytes, position);
+  const end = declaredEnd(bytes, position);
   if (end === undefined || sequenceAt(bytes, position) !== sequence) return undefined;
   return crc32c(bytes.subarray(position + 4, end), salt) === bytes.readUInt32BE(position) ? end : undefined;
 }
 
 /** The sequence number of the record with which a segment begins; `undefined` when there is no whole one. */
 export function firstSequenceOf(bytes: Buffer, salt: number): number | undefined {
-  if (claimedEnd(bytes, recordsStart) === undefined) return undefined;
+  if (declaredEnd(bytes, recordsStart) === undefined) return undefined;
   const sequence = sequenceAt(bytes, recordsStart);
   return endOfRecord(bytes, recordsStart, sequence, salt) === undefined ? undefined : sequence;
 }
@@ -186,7 +186,7 @@ export function replayRecord(bytes: Buffer, position: number, end: number, targe
  * before, all zeros. Anything else was written as a whole once and has changed since.
  */
 export function isTorn(bytes: Buffer, position: number): boolean {
-  const end = claimedEnd(bytes, position) ?? Math.min(bytes.length, position + recordHeaderBytes);
+  const end = declaredEnd(bytes, position) ?? Math.min(bytes.length, position + recordHeaderBytes);
   for (let from = position; from < end; ) {
     const to = Math.min(end, (Math.floor(from / sectorBytes) + 1) * sectorBytes);
     if (isZero(bytes, from, to)) return true;
@@ -225,7 +225,7 @@ export function findRecord(bytes: Buffer, position: number, lowest: number, salt
 
 /** What can be said without a checksum: the sequence number is right, and the first operation fits. */
 function looksLikeRecord(bytes: Buffer, position: number, sequence: number): boolean {
-  const end = claimedEnd(bytes, position);
+  const end = declaredEnd(bytes, position);
   const at = position + recordHeaderBytes;
   if (sequenceAt(bytes, position) !== sequence || end === undefined) return false;
   const length = bytes.readUInt16BE(at + 1) + bytes.readUInt32BE(at + 3);
@@ -239,7 +239,7 @@ function copyOf(bytes: Buffer, from: number, to: number): Uint8Array {
   return copy;
 }
 
-function claimedEnd(bytes: Buffer, position: number): number | undefined {
+function declaredEnd(bytes: Buffer, position: number): number | undefined {
   if (position + recordHeaderBytes > bytes.length) return undefined;
   const length = bytes.readUInt32BE(position + 4);
   const end = position + recordHeaderBytes + length;

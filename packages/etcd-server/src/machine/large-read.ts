@@ -64,13 +64,17 @@ async function readLarge(
     const answer = first && Answer.decode(first);
     if (answer?.error?.code === ErrorCode.InvalidArgument) throw new MachineRefusal(answer.error);
     const { count = 0, bytes = 0 } = answer?.pieces ?? {};
-    const head = count === 0 ? undefined : await stream.next();
-    if (head === undefined || revisionOf(head) < leastRevision) return undefined;
-    const completed = headers.complete(head, fields);
+    const firstPiece = count === 0 ? undefined : await stream.next();
+    if (firstPiece === undefined || revisionOf(firstPiece) < leastRevision) return undefined;
+    const completed = headers.complete(firstPiece, fields);
     const pieces = [completed];
     isPulled = stream.isLocal && !machine.replica.isLeaderless;
     if (isPulled)
-      return { length: bytes - head.length + completed.length, next: async () => pieces.pop() ?? stream.next(), close };
+      return {
+        length: bytes - firstPiece.length + completed.length,
+        next: async () => pieces.pop() ?? stream.next(),
+        close,
+      };
     while (pieces.length < count) {
       const piece = await stream.next();
       if (piece === undefined) return undefined;

@@ -91,8 +91,8 @@ export class WatchStream {
       {
         ...this.#options,
         send: (piece) => {
-          const [head, rest] = this.#options.headers.completeInParts(piece, idField(watchId));
-          return stream.sendBytes(head, rest);
+          const [firstPiece, rest] = this.#options.headers.completeInParts(piece, idField(watchId));
+          return stream.sendBytes(firstPiece, rest);
         },
         // The id may be another watch's by then.
         ended: () => {

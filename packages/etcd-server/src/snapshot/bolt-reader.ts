@@ -2,14 +2,14 @@ import type { FileHandle } from 'node:fs/promises';
 import { bucketFlag, elementBytes, fnv64, metaLayout, pageHeaderBytes, pageKind } from './bolt-page.ts';
 import { SnapshotError } from './snapshot-error.ts';
 
-/** A pair of a bucket; of a bucket within, its name and its head. */
+/** A pair of a bucket; of a bucket within, its name and its header. */
 export interface BoltPair {
   readonly key: Buffer;
   readonly value: Buffer;
   readonly isBucket: boolean;
 }
 
-/** A page, or one within the head of a small bucket. */
+/** A page, or one within the header of a small bucket. */
 interface Page {
   readonly kind: number;
   readonly count: number;
@@ -76,9 +76,10 @@ export class BoltReader {
   async #read(number: bigint): Promise<Page> {
     if (number < 2n || number >= this.#end) throw damaged(`there is no page ${number}`);
     const position = Number(number) * this.#pageBytes;
-    const head = await readAt(this.#file, position, pageHeaderBytes);
-    if (head.length < pageHeaderBytes || head.readBigUInt64LE() !== number) throw damaged(`page ${number} is another`);
-    const length = (head.readUInt32LE(12) + 1) * this.#pageBytes;
+    const header = await readAt(this.#file, position, pageHeaderBytes);
+    if (header.length < pageHeaderBytes || header.readBigUInt64LE() !== number)
+      throw damaged(`page ${number} is another`);
+    const length = (header.readUInt32LE(12) + 1) * this.#pageBytes;
     if (length > Math.min(mostPageBytes, this.#fileBytes - position)) throw damaged(`page ${number} is too long`);
     return pageOf(await readAt(this.#file, position, length));
   }

@@ -35,7 +35,7 @@ export class BoltWriter {
   bucket(name: string): BoltBucket {
     return new BoltBucket(this, (root) => {
       const value = Buffer.alloc(root === undefined ? 2 * pageHeaderBytes : pageHeaderBytes);
-      // An empty bucket has no page of its own: an empty one stands behind its head.
+      // An empty bucket has no page of its own: an empty one stands behind its header.
       if (root === undefined) value.writeUInt16LE(pageKind.leaf, pageHeaderBytes + 8);
       else value.writeBigUInt64LE(BigInt(root));
       this.#buckets.push({ key: Buffer.from(name), value, isBucket: true });
@@ -58,11 +58,11 @@ export class BoltWriter {
     const buckets = [...this.#buckets].sort((left, right) => Buffer.compare(left.key, right.key));
     const root = await this.page('leaf', buckets);
     await this.#flush();
-    const head = Buffer.alloc(firstFreePage * pageBytes);
-    for (const copy of [0, 1]) this.#writeMeta(head.subarray(copy * pageBytes, (copy + 1) * pageBytes), copy, root);
-    head.writeUInt32LE(firstFreePage - 1, 2 * pageBytes);
-    head.writeUInt16LE(pageKind.freelist, 2 * pageBytes + 8);
-    await this.#file.write(head, 0, head.length, 0);
+    const header = Buffer.alloc(firstFreePage * pageBytes);
+    for (const copy of [0, 1]) this.#writeMeta(header.subarray(copy * pageBytes, (copy + 1) * pageBytes), copy, root);
+    header.writeUInt32LE(firstFreePage - 1, 2 * pageBytes);
+    header.writeUInt16LE(pageKind.freelist, 2 * pageBytes + 8);
+    await this.#file.write(header, 0, header.length, 0);
     return this.#nextPage * pageBytes;
   }
 

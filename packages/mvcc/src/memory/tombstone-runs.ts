@@ -1,5 +1,6 @@
 import { assert, firstWhere } from '@flotilla/runtime';
-import { laterOf, tickOf } from '@flotilla/txn-format';
+import { laterOf } from '@flotilla/txn-format';
+import { physicalPartOf } from '@flotilla/txn-format/internal';
 import type { TransactionLimits } from '../limits.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
 
@@ -98,7 +99,7 @@ export class TombstoneRuns {
         assert(isAfterFormer && isBeforeNext, 'tombstone runs do not overlap');
         this.#runs.splice(position, 0, run);
         for (const name of written) if (run.from <= name && name < run.to) this.#remove(name, `${name}\0`);
-        this.#join(tickOf(run.since) - joinAfterMs);
+        this.#join(physicalPartOf(run.since) - joinAfterMs);
       },
       end: () => this.#recorders.delete(written),
     };
@@ -133,7 +134,7 @@ export class TombstoneRuns {
 
   #join(upToMs: number): void {
     const isCrowded = this.#runs.length > this.#limits.deadRanges / 2;
-    const joined = joinNeighbours(this.#runs, (since) => isCrowded || tickOf(since) <= upToMs);
+    const joined = joinNeighbours(this.#runs, (since) => isCrowded || physicalPartOf(since) <= upToMs);
     this.#runs = joined.length > this.#limits.deadRanges ? [] : joined;
   }
 

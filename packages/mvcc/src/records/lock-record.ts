@@ -4,7 +4,7 @@ import { readTimestamp, writeTimestamp } from '@flotilla/txn-format';
 /** The write that a lock will become; a pessimistic lock only keeps other writers away. */
 export type LockKind = 'put' | 'delete' | 'lock' | 'pessimistic';
 
-/** A transaction's claim on a key. */
+/** A transaction's lock on a key. */
 export interface Lock {
   readonly kind: LockKind;
   /** The transaction's start timestamp, which names it. */

@@ -1,5 +1,5 @@
 // What is left of a cluster that has lost its majority, put together from the stores that are left. As in a raft election, the best log of a region
-// is that with the highest last term, and then the longest. Where different regions claim a key, the later version wins.
+// is that with the highest last term, and then the longest. Where different regions cover a key, the later version wins.
 import { dataRanges, type Engine, RaftLogStore } from '@flotilla/engine';
 import { metapb } from '@flotilla/protocol';
 import { compareKeys, epochOf, type KeyRange, RegionTree } from '@flotilla/region';
@@ -36,7 +36,7 @@ interface Log {
 /** Chooses the source of every key. The ranges are in key order, and cover all keys. */
 export function planGathering(survivors: readonly Survivor[]): GatheredRange[] {
   const logs = usableLogs(survivors);
-  const claims = survivors.flatMap((survivor) =>
+  const candidates = survivors.flatMap((survivor) =>
     survivor.replayed.flatMap((replayed) => {
       const isBest = logs.get(replayed.originId)?.[0]?.survivor === survivor;
       const isOvertaken = replayed.originId !== replayed.region.id && logs.has(replayed.region.id);
@@ -47,7 +47,7 @@ export function planGathering(survivors: readonly Survivor[]): GatheredRange[] {
     }),
   );
   const taken = new RegionTree<{ readonly region: metapb.Region; readonly range: GatheredRange }>();
-  for (const { replayed, survivor } of claims.sort((left, right) => right.rank - left.rank)) {
+  for (const { replayed, survivor } of candidates.sort((left, right) => right.rank - left.rank)) {
     const { region } = replayed;
     const others = taken.overlapping(region.startKey, region.endKey).map(({ range }) => range);
     const holders = (logs.get(region.id) ?? []).map((log) => log.survivor.storeId);

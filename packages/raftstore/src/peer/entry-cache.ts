@@ -10,7 +10,7 @@ import { assert } from '@flotilla/runtime';
 export class EntryCache {
   readonly #maxBytes: number;
   #entries: Entry[] = [];
-  #head = 0;
+  #front = 0;
   #bytes = 0;
 
   constructor(maxBytes: number) {
@@ -24,13 +24,13 @@ export class EntryCache {
 
   /** Index of the oldest entry held; `undefined` when there is none. */
   get firstIndex(): number | undefined {
-    return this.#entries[this.#head]?.index;
+    return this.#entries[this.#front]?.index;
   }
 
   get(index: number): Entry | undefined {
     const first = this.firstIndex;
     if (first === undefined || index < first) return undefined;
-    return this.#entries[this.#head + index - first];
+    return this.#entries[this.#front + index - first];
   }
 
   /** Appends entries; those it held from their first index on are replaced. */
@@ -38,7 +38,7 @@ export class EntryCache {
     const next = entries[0];
     if (next === undefined) return;
     const last = this.#entries.at(-1);
-    if (last !== undefined && this.#entries.length > this.#head) {
+    if (last !== undefined && this.#entries.length > this.#front) {
       assert(next.index <= last.index + 1, 'the entry cache has no gaps', { last: last.index, next: next.index });
       this.#truncateFrom(next.index);
     }
@@ -50,7 +50,7 @@ export class EntryCache {
 
   /** Drops entries up to `index`, both for a compacted log and for one that is replaced by a snapshot. */
   dropThrough(index: number): void {
-    for (let entry = this.#entries[this.#head]; entry !== undefined; entry = this.#entries[this.#head]) {
+    for (let entry = this.#entries[this.#front]; entry !== undefined; entry = this.#entries[this.#front]) {
       if (entry.index > index) break;
       this.#drop(entry);
     }
@@ -59,7 +59,7 @@ export class EntryCache {
 
   /** Drops the oldest entries while there is too much, none above `persistedIndex`. */
   trim(persistedIndex: number): void {
-    for (let entry = this.#entries[this.#head]; entry !== undefined; entry = this.#entries[this.#head]) {
+    for (let entry = this.#entries[this.#front]; entry !== undefined; entry = this.#entries[this.#front]) {
       if (this.#bytes <= this.#maxBytes || entry.index > persistedIndex) break;
       this.#drop(entry);
     }
@@ -68,20 +68,20 @@ export class EntryCache {
 
   #truncateFrom(index: number): void {
     for (let last = this.#entries.at(-1); last !== undefined; last = this.#entries.at(-1)) {
-      if (this.#entries.length <= this.#head || last.index < index) break;
+      if (this.#entries.length <= this.#front || last.index < index) break;
       this.#entries.pop();
       this.#bytes -= last.data.length;
     }
   }
 
   #drop(entry: Entry): void {
-    this.#head += 1;
+    this.#front += 1;
     this.#bytes -= entry.data.length;
   }
 
   #shrink(): void {
-    if (this.#head === 0 || this.#head * 2 < this.#entries.length) return;
-    this.#entries = this.#entries.slice(this.#head);
-    this.#head = 0;
+    if (this.#front === 0 || this.#front * 2 < this.#entries.length) return;
+    this.#entries = this.#entries.slice(this.#front);
+    this.#front = 0;
   }
 }

@@ -4,7 +4,7 @@ import type { Replica } from './replica.ts';
 
 /**
  * Deletes the data of `before` that lie beyond the end of a snapshot from after a split: no peer on
- * this store owns that range now. The deletion is queued before the range can be claimed, so it cannot delete later
+ * this store owns that range now. The deletion is queued before the range can be reserved, so it cannot delete later
  * data.
  */
 export function deleteGivenUp(peer: Replica, before: metapb.Region, { endKey }: metapb.Region): void {

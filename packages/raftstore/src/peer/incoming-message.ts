@@ -8,8 +8,8 @@ import { handleSleepMessage } from '../hibernation/hibernation.ts';
 import { handleMergeMessage } from '../merge/merge-driver.ts';
 import { isAwaitedByTarget } from '../merge/target-check.ts';
 import { doubtMembership } from './membership-ask.ts';
+import { reserveRange } from './range-reservation.ts';
 import type { AppliedReplica, Replica } from './replica.ts';
-import { claimRange } from './snapshot-claim.ts';
 import { answerSnapshotRequest, takeReplacement } from './snapshot-request.ts';
 import { tombstoneNotice } from './tombstone-notice.ts';
 
@@ -17,7 +17,7 @@ import { tombstoneNotice } from './tombstone-notice.ts';
  * Takes a message from the region's peer on another store, unless it comes from, or is meant for, a peer that was
  * removed. `members` are those that the scheduler knows, when it was asked about the sender.
  *
- * A sender's claims are not trusted: the scheduler must confirm a sender that is not a known member, and a later peer
+ * A sender's statements are not trusted: the scheduler must confirm a sender that is not a known member, and a later peer
  * that is said to replace this one.
  */
 export function handleRaftMessage(
@@ -66,7 +66,7 @@ export function handleRaftMessage(
   else peer.membersBehind.delete(fromPeer.id);
   if (peer.isResuming) {
     if (!takeReplacement(peer, message)) return;
-  } else if (message.message.msgType === eraftpb.MessageType.MsgSnapshot && !claimRange(peer, message.message)) {
+  } else if (message.message.msgType === eraftpb.MessageType.MsgSnapshot && !reserveRange(peer, message.message)) {
     peer.context.snapshots.release(message);
     return;
   }

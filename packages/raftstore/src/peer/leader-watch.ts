@@ -37,7 +37,7 @@ export class LeaderWatch {
     return this.#ticksSinceAsk >= this.#patientTicks;
   }
 
-  /** Records another peer's claim that this peer is no member. True or not, it costs only a few requests to the scheduler. */
+  /** Records another peer's statement that this peer is no member. True or not, it costs only a few requests to the scheduler. */
   doubt(): void {
     this.#doubts = doubtfulAsks;
   }

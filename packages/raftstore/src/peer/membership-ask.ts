@@ -8,7 +8,7 @@ export function askWhetherMember(peer: Replica): void {
 }
 
 /**
- * Handles a claim that the peer is no member. Asks the scheduler, even if the peer hears from a leader, and repeats
+ * Handles a statement that the peer is no member. Asks the scheduler, even if the peer hears from a leader, and repeats
  * that a few times: a removed member may learn of its removal before the scheduler does.
  */
 export function doubtMembership(peer: Replica): void {

@@ -71,8 +71,8 @@ export interface PeerContext extends StoreServices {
   readonly regionSnapshots: RegionSnapshots;
   /** Ranges of the initialised regions of this store. Invariant: changed by the raft worker alone. */
   readonly regions: RegionTree<{ readonly region: metapb.Region }>;
-  /** Ranges that a snapshot under way will claim, by region id: nothing else may claim them meanwhile. */
-  readonly claimedRegions: Map<number, metapb.Region>;
+  /** Ranges that a snapshot under way will fill, by region id: nothing else may reserve them meanwhile. */
+  readonly reservedRegions: Map<number, metapb.Region>;
   readonly copySlots: CopySlots;
   /** Other stores whose last raft message said that they apply entries with several calls of a machine. */
   readonly callJoiners: Set<number>;

@@ -310,7 +310,7 @@ export class Peer implements AppliedReplica {
   handleReady(): void {
     if (this.isDestroying) return;
     proposeGathered(this);
-    if (this.install === undefined) this.context.claimedRegions.delete(this.regionId);
+    if (this.install === undefined) this.context.reservedRegions.delete(this.regionId);
     const { leaseNowMs } = this.context;
     if (!this.reads.isEmpty) beginReadRound(this, leaseNowMs);
     if (!this.node.hasReady()) return;
@@ -384,8 +384,8 @@ export class Peer implements AppliedReplica {
     this.outstanding.abandon();
     if (this.context.regions.getById(this.regionId) !== undefined) this.context.regions.delete(this.regionId);
     // Until its deletion is queued, nothing may put other data there.
-    if (this.isInitialized) this.context.claimedRegions.set(this.regionId, this.region);
-    else this.context.claimedRegions.delete(this.regionId);
+    if (this.isInitialized) this.context.reservedRegions.set(this.regionId, this.region);
+    else this.context.reservedRegions.delete(this.regionId);
     abandonInstall(this);
     this.context.apply({
       type: 'destroy',

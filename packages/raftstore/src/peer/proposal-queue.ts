@@ -28,19 +28,19 @@ export interface Proposal {
  * Invariant: the queue is ordered by index, then by term.
  */
 export class ProposalQueue {
-  /** Places before `#head` are empty: a busy queue seldom runs dry, and would keep applied commands in memory until then. */
+  /** Places before `#front` are empty: a busy queue seldom runs dry, and would keep applied commands in memory until then. */
   #waiting: (Proposal | undefined)[] = [];
-  #head = 0;
+  #front = 0;
 
   get length(): number {
-    return this.#waiting.length - this.#head;
+    return this.#waiting.length - this.#front;
   }
 
   push(proposal: Proposal): void {
     const { index, term } = proposal;
     let position = this.#waiting.length;
-    while (position > this.#head && (this.#waiting[position - 1]?.index ?? 0) > index) position -= 1;
-    const before = position > this.#head ? this.#waiting[position - 1] : undefined;
+    while (position > this.#front && (this.#waiting[position - 1]?.index ?? 0) > index) position -= 1;
+    const before = position > this.#front ? this.#waiting[position - 1] : undefined;
     if (before?.index === index) assert(before.term < term, 'one term proposes an index once', { index, term });
     if (position === this.#waiting.length) this.#waiting.push(proposal);
     else this.#waiting.splice(position, 0, proposal);
@@ -51,11 +51,11 @@ export class ProposalQueue {
     if (this.length === 0) return undefined;
     let taken: (Proposal | undefined)[] | undefined;
     for (const [position, entry] of entries.entries()) {
-      for (let next = this.#waiting[this.#head]; next !== undefined; next = this.#waiting[this.#head]) {
+      for (let next = this.#waiting[this.#front]; next !== undefined; next = this.#waiting[this.#front]) {
         // Behind an entry of a newer term there is none of an older, and in an idle region perhaps none at all.
         if (next.index > entry.index && next.term >= entry.term) break;
-        this.#waiting[this.#head] = undefined;
-        this.#head += 1;
+        this.#waiting[this.#front] = undefined;
+        this.#front += 1;
         if (next.index === entry.index && next.term === entry.term) {
           taken ??= new Array<Proposal | undefined>(entries.length).fill(undefined);
           taken[position] = next;
@@ -73,17 +73,17 @@ export class ProposalQueue {
     const left = this.#waiting.filter((proposal) => proposal !== undefined);
     const drained = left.filter((proposal) => proposal.index <= upToIndex);
     this.#waiting = left.slice(drained.length);
-    this.#head = 0;
+    this.#front = 0;
     return drained;
   }
 
   #shrink(): void {
-    if (this.#head === this.#waiting.length) {
+    if (this.#front === this.#waiting.length) {
       this.#waiting = [];
-      this.#head = 0;
-    } else if (this.#head > 1024 && this.#head * 2 > this.#waiting.length) {
-      this.#waiting = this.#waiting.slice(this.#head);
-      this.#head = 0;
+      this.#front = 0;
+    } else if (this.#front > 1024 && this.#front * 2 > this.#waiting.length) {
+      this.#waiting = this.#waiting.slice(this.#front);
+      this.#front = 0;
     }
   }
 }

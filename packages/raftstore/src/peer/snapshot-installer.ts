@@ -7,8 +7,8 @@ import { failed, outcomeUnknown } from '../region-error.ts';
 import type { RegionTaskResult } from '../region-worker/message.ts';
 import { decodeSnapshotContent } from '../snapshot/snapshot-content.ts';
 import { deleteGivenUp } from './given-up-range.ts';
+import { holdRange } from './range-reservation.ts';
 import type { AppliedReplica } from './replica.ts';
-import { holdRange } from './snapshot-claim.ts';
 import type { InstallStep, SnapshotInstall } from './snapshot-install.ts';
 
 /** Starts installing the snapshot that an append carries. */
@@ -67,7 +67,7 @@ export function beginRebuild(peer: AppliedReplica): void {
 export function resumeInstall(peer: AppliedReplica): void {
   const { install, context, regionId } = peer;
   assert(install !== undefined, 'there is a snapshot to go on with', { regionId });
-  context.claimedRegions.set(regionId, install.region);
+  context.reservedRegions.set(regionId, install.region);
   context.snapshots.beginApply({ direction: 'rev', regionId, term: install.term, index: install.index });
   replaceData(peer, install);
 }
@@ -201,7 +201,7 @@ function finish(peer: AppliedReplica, install: SnapshotInstall): void {
   // A region makes no snapshot while it merges, so a merge that this replica knew of has been rolled back.
   peer.merge = undefined;
   peer.appliedIndex = index;
-  context.claimedRegions.delete(regionId);
+  context.reservedRegions.delete(regionId);
   const displaced = context.regions.replace({ region });
   assert(
     displaced.every((entry) => entry.region.id === regionId),

@@ -2,8 +2,8 @@ import { eraftpb, raft_serverpb } from '@flotilla/protocol';
 import { draftMessage } from '@flotilla/raft';
 import { epochOf, findPeer, isEpochStale } from '@flotilla/region';
 import { readSnapshotContent } from '../snapshot/snapshot-content.ts';
+import { reserveRange } from './range-reservation.ts';
 import type { Replica } from './replica.ts';
-import { claimRange } from './snapshot-claim.ts';
 import { resumeInstall } from './snapshot-installer.ts';
 import { tombstoneNotice } from './tombstone-notice.ts';
 
@@ -71,7 +71,7 @@ export function takeReplacement(peer: Replica, message: raft_serverpb.RaftMessag
   const { install } = peer;
   const { index = 0 } = raft.snapshot?.metadata ?? {};
   const isWanted = install?.needsNewFiles === true && index >= install.index && raft.term >= peer.term;
-  if (!isWanted || readSnapshotContent(raft) === undefined || !claimRange(peer, raft)) {
+  if (!isWanted || readSnapshotContent(raft) === undefined || !reserveRange(peer, raft)) {
     peer.context.snapshots.release(message);
     return false;
   }

@@ -119,7 +119,7 @@ export function judgeSender(message: raft_serverpb.RaftMessage, { region }: Regi
 
 /**
  * Whether a known member asks for the vote of a peer that an unreported change has added. Only leaders report changes, and the region may
- * need this vote to have a leader again. If the claim is false, the peer that is made for it goes once the scheduler knows a later membership.
+ * need this vote to have a leader again. If the statement is false, the peer that is made for it goes once the scheduler knows a later membership.
  */
 function asksUnreportedVoter(message: raft_serverpb.RaftMessage, region: metapb.Region): boolean {
   const { fromPeer, toPeer, message: raft } = message;

@@ -8,7 +8,7 @@ import { familyFileName, type SnapshotKey } from './snapshot-key.ts';
 import { writeSnapshotMeta } from './snapshot-meta.ts';
 import type { SnapshotReceiver } from './snapshot-receiver.ts';
 
-/** The announcement at the head of a snapshot: which one it is, and which files follow. */
+/** The announcement at the start of a snapshot: which one it is, and which files follow. */
 export interface SnapshotAnnouncement {
   readonly key: SnapshotKey;
   readonly meta: raft_serverpb.SnapshotMeta;

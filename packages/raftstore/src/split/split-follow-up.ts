@@ -18,7 +18,7 @@ export function followSplit(peer: AppliedReplica, split: RegionSplit): void {
   const leads = peer.isLeader && !peer.isDestroying;
   const before = peer.sizeEstimate.size;
   peer.region = own;
-  if (peer.isDestroying) context.claimedRegions.set(own.id, own);
+  if (peer.isDestroying) context.reservedRegions.set(own.id, own);
   else context.regions.replace({ region: own });
   peer.sizeEstimate.splitInto(split.regions.length);
   context.feeds.regions.add({ type: 'split', region: own, parts: split.regions });

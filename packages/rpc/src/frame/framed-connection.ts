@@ -104,7 +104,7 @@ export function greet(
 ): Promise<FramedConnection | undefined> {
   const { clusterId, opening, runtime, signal } = options;
   return new Promise((resolve, reject) => {
-    let head: Buffer = Buffer.alloc(0);
+    let header: Buffer = Buffer.alloc(0);
     let unlisten = (): void => {};
     const settle = (act: () => void): void => {
       unlisten();
@@ -124,30 +124,30 @@ export function greet(
       });
     };
     // A server that does not know the opening may say nothing before it ends the connection.
-    const end = (cause: unknown): void => (head.length === 0 ? useOther() : fail(cause));
+    const end = (cause: unknown): void => (header.length === 0 ? useOther() : fail(cause));
     const onEnd = (): void => end(new Error('the store ended the connection'));
     socket.on('error', end).on('end', onEnd).on('close', onEnd);
     unlisten = whenAborted(signal, () => fail(signal.reason));
     socket.write(opening);
     socket.write(textFrame(String(clusterId)));
     socket.on('data', (chunk) => {
-      head = Buffer.concat([head, chunk]);
-      const length = Math.min(head.length, opening.length);
-      if (Buffer.compare(head.subarray(0, length), opening.subarray(0, length)) !== 0) {
+      header = Buffer.concat([header, chunk]);
+      const length = Math.min(header.length, opening.length);
+      if (Buffer.compare(header.subarray(0, length), opening.subarray(0, length)) !== 0) {
         useOther();
         return;
       }
-      if (head.length < opening.length + emptyFrame.length) return;
+      if (header.length < opening.length + emptyFrame.length) return;
       // The first frame tells whether the caller is accepted: it is empty then.
       const reasonAt = opening.length + emptyFrame.length;
-      const reasonBytes = Math.min(head.readUInt32BE(opening.length), maxReasonBytes);
+      const reasonBytes = Math.min(header.readUInt32BE(opening.length), maxReasonBytes);
       if (reasonBytes > 0) {
-        const reason = head.subarray(reasonAt, reasonAt + reasonBytes);
+        const reason = header.subarray(reasonAt, reasonAt + reasonBytes);
         if (reason.length === reasonBytes) fail(new Error(`the store refuses: ${reason.toString()}`));
         return;
       }
       socket.pause();
-      if (head.length > reasonAt) socket.unshift(head.subarray(reasonAt));
+      if (header.length > reasonAt) socket.unshift(header.subarray(reasonAt));
       settle(() => resolve(new FramedConnection(socket, options, events)));
       // Who waits for the connection has it by then.
       runtime.timers.defer(() => socket.resume());

@@ -44,9 +44,9 @@ export class FrameReader {
     this.#length += chunk.length;
     const messages: Buffer[] = [];
     while (this.#length >= prefixBytes) {
-      const head = this.#join(prefixBytes);
-      const size = head.readUInt32BE(1);
-      if (head[0] !== 0) throw new FrameError('compressed', size);
+      const header = this.#join(prefixBytes);
+      const size = header.readUInt32BE(1);
+      if (header[0] !== 0) throw new FrameError('compressed', size);
       if (size > this.#maxBytes) throw new FrameError('tooLarge', size);
       if (this.#length < prefixBytes + size) break;
       const whole = this.#join(prefixBytes + size);

@@ -1,6 +1,6 @@
 // The rules of RFC 9113, 6 that a client's frame has to follow whatever the state of the connection is.
 import {
-  type FrameHead,
+  type FrameHeader,
   frameFlag,
   frameType,
   http2Error,
@@ -24,7 +24,7 @@ interface FrameRule {
   readonly name: string;
   /** Whether the frame belongs to a stream or to the connection; `undefined` for either. */
   readonly hasStream: boolean | undefined;
-  readonly fits?: (head: FrameHead) => boolean;
+  readonly fits?: (header: FrameHeader) => boolean;
 }
 
 /** By the type of frame. Frames of other types are ignored. */
@@ -44,9 +44,9 @@ const rules: Readonly<Record<number, FrameRule>> = {
   [frameType.continuation]: { name: 'CONTINUATION', hasStream: true },
 };
 
-/** Checks a frame as soon as its head is there. @throws {ProtocolError} */
-export function checkFrameHead(head: FrameHead): void {
-  const { length, stream, type } = head;
+/** Checks a frame as soon as its header is there. @throws {ProtocolError} */
+export function checkFrameHeader(header: FrameHeader): void {
+  const { length, stream, type } = header;
   if (length > maxPayloadBytes) throw new ProtocolError(http2Error.frameSize, `a frame has ${length} bytes`);
   if (type === frameType.pushPromise)
     throw new ProtocolError(http2Error.protocol, 'a client must not send PUSH_PROMISE');
@@ -55,7 +55,7 @@ export function checkFrameHead(head: FrameHead): void {
   if (rule.hasStream === (stream === 0)) {
     throw new ProtocolError(http2Error.protocol, `a ${rule.name} frame must not have the stream number ${stream}`);
   }
-  if (rule.fits?.(head) === false) {
+  if (rule.fits?.(header) === false) {
     throw new ProtocolError(http2Error.frameSize, `a ${rule.name} frame must not have ${length} bytes`);
   }
 }
@@ -86,7 +86,7 @@ export function unpadded(flags: number, payload: Buffer): Buffer {
 }
 
 /** The compressed headers within a HEADERS frame: without padding and priority. @throws {ProtocolError} */
-export function headerBlockOf({ flags, stream }: FrameHead, payload: Buffer): Buffer {
+export function headerBlockOf({ flags, stream }: FrameHeader, payload: Buffer): Buffer {
   const block = unpadded(flags, payload);
   if ((flags & frameFlag.priority) === 0) return block;
   if (block.length < 5) throw new ProtocolError(http2Error.frameSize, 'a HEADERS frame ends within its priority');

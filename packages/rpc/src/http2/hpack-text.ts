@@ -16,8 +16,8 @@ interface HuffmanCode {
 /** By byte. */
 const codes: HuffmanCode[] = [];
 /**
- * The code as a tree: at `2 * node + bit` is the next node, or, below zero, a byte less 256. The root is node 0, to which nothing leads
- * back; it also stands for what no byte has.
+ * The code as a tree: at `2 * node + bit` is the next node, or, below zero, a byte less 256. The root is node 0. No branch leads
+ * back to the root, so an entry of 0 means that no byte has a code that begins with these bits.
  */
 const tree = new Int16Array(2 * 512);
 let nodes = 1;

@@ -1,13 +1,20 @@
 import type { Socket } from 'node:net';
 import { realNextTick, type Timers, TransientMap } from '@flotilla/runtime';
 import { onRetired } from '@flotilla/security/internal';
-import { checkFrameHead, checkPriority, headerBlockOf, ProtocolError, readSettings, unpadded } from './frame-rules.ts';
+import {
+  checkFrameHeader,
+  checkPriority,
+  headerBlockOf,
+  ProtocolError,
+  readSettings,
+  unpadded,
+} from './frame-rules.ts';
 import { HeaderDecoder } from './header-decoder.ts';
 import { HeaderError } from './hpack-reader.ts';
 import {
-  type FrameHead,
+  type FrameHeader,
   frameFlag,
-  frameHeadBytes,
+  frameHeaderBytes,
   frameOf,
   frameType,
   goAwayFrame,
@@ -15,9 +22,9 @@ import {
   largestWindow,
   maxPayloadBytes,
   numberFrame,
-  readFrameHead,
+  readFrameHeader,
   setting,
-  writeFrameHead,
+  writeFrameHeader,
 } from './http2-frame.ts';
 import { type AnswerEnd, Http2Stream, type StreamConnection } from './http2-stream.ts';
 import { ResponseHeaderWriter } from './response-headers.ts';
@@ -228,17 +235,17 @@ export class Http2Connection implements StreamConnection {
   #writeData(stream: Http2Stream, bytes: Buffer): void {
     const start = stream.hasStarted ? undefined : this.#answers.start();
     stream.hasStarted = true;
-    const startBytes = start === undefined ? 0 : frameHeadBytes + start.length;
+    const startBytes = start === undefined ? 0 : frameHeaderBytes + start.length;
     const isCopied = bytes.length < uncopiedBytes;
-    const frames = Buffer.allocUnsafe(startBytes + frameHeadBytes + (isCopied ? bytes.length : 0));
+    const frames = Buffer.allocUnsafe(startBytes + frameHeaderBytes + (isCopied ? bytes.length : 0));
     let at = 0;
     if (start !== undefined) {
-      const head = { length: start.length, type: frameType.headers, flags: frameFlag.endHeaders, stream: stream.id };
-      at = writeFrameHead(frames, at, head);
+      const header = { length: start.length, type: frameType.headers, flags: frameFlag.endHeaders, stream: stream.id };
+      at = writeFrameHeader(frames, at, header);
       frames.set(start, at);
       at += start.length;
     }
-    at = writeFrameHead(frames, at, { length: bytes.length, type: frameType.data, flags: 0, stream: stream.id });
+    at = writeFrameHeader(frames, at, { length: bytes.length, type: frameType.data, flags: 0, stream: stream.id });
     if (isCopied) frames.set(bytes, at);
     this.#write(frames);
     if (!isCopied) this.#write(bytes);
@@ -340,12 +347,12 @@ export class Http2Connection implements StreamConnection {
       }
       let at = 0;
       let left = this.#streams.size > crowdedStreams ? framesPerTurnOfCrowded : framesPerTurn;
-      for (; left > 0 && received.length - at >= frameHeadBytes && !this.#socket.destroyed; left -= 1) {
-        const head = readFrameHead(received, at);
-        checkFrameHead(head);
-        const end = at + frameHeadBytes + head.length;
+      for (; left > 0 && received.length - at >= frameHeaderBytes && !this.#socket.destroyed; left -= 1) {
+        const header = readFrameHeader(received, at);
+        checkFrameHeader(header);
+        const end = at + frameHeaderBytes + header.length;
         if (end > received.length) break;
-        this.#takeFrame(head, received.subarray(at + frameHeadBytes, end));
+        this.#takeFrame(header, received.subarray(at + frameHeaderBytes, end));
         at = end;
       }
       this.#received = received.subarray(at);
@@ -378,17 +385,17 @@ export class Http2Connection implements StreamConnection {
     this.#socket.destroySoon();
   }
 
-  #takeFrame(head: FrameHead, payload: Buffer): void {
-    const { flags, stream: id, type } = head;
+  #takeFrame(header: FrameHeader, payload: Buffer): void {
+    const { flags, stream: id, type } = header;
     if (this.#block !== undefined && (type !== frameType.continuation || id !== this.#block.stream)) {
       throw new ProtocolError(http2Error.protocol, 'the headers of a request were cut short');
     }
     switch (type) {
       case frameType.data:
-        this.#takeData(head, payload);
+        this.#takeData(header, payload);
         return;
       case frameType.headers:
-        this.#takeHeaders(id, flags, headerBlockOf(head, payload));
+        this.#takeHeaders(id, flags, headerBlockOf(header, payload));
         return;
       case frameType.continuation:
         this.#takeContinuation(flags, payload);
@@ -445,7 +452,7 @@ export class Http2Connection implements StreamConnection {
     throw new ProtocolError(http2Error.protocol, `stream ${id} has not been opened`);
   }
 
-  #takeData({ flags, length, stream: id }: FrameHead, payload: Buffer): void {
+  #takeData({ flags, length, stream: id }: FrameHeader, payload: Buffer): void {
     // The connection's room is for all; what one stream may take is bounded by its own.
     this.#taken += length;
     if (this.#taken >= connectionWindow / 2) {

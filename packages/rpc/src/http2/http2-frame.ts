@@ -1,5 +1,5 @@
 /** Every frame begins with its length, type, flags and stream: RFC 9113, 4.1. */
-export const frameHeadBytes = 9;
+export const frameHeaderBytes = 9;
 /** The longest payload that both sides take without being asked. */
 export const maxPayloadBytes = 16_384;
 /** The most bytes that a flow-control window may have. */
@@ -43,17 +43,17 @@ export const http2Error = {
   enhanceYourCalm: 11,
 } as const;
 
-/** Writes a frame's head at a place and returns the place behind it. */
-export function writeFrameHead(into: Buffer, at: number, { length, type, flags, stream }: FrameHead): number {
+/** Writes a frame's header at a place and returns the place behind it. */
+export function writeFrameHeader(into: Buffer, at: number, { length, type, flags, stream }: FrameHeader): number {
   into.writeUIntBE(length, at, 3);
   into[at + 3] = type;
   into[at + 4] = flags;
   into.writeUInt32BE(stream, at + 5);
-  return at + frameHeadBytes;
+  return at + frameHeaderBytes;
 }
 
 /** The header of a frame. */
-export interface FrameHead {
+export interface FrameHeader {
   readonly length: number;
   readonly type: number;
   readonly flags: number;
@@ -62,14 +62,14 @@ export interface FrameHead {
 
 /** A whole frame. */
 export function frameOf(type: number, flags: number, stream: number, payload: Uint8Array): Buffer {
-  const frame = Buffer.allocUnsafe(frameHeadBytes + payload.length);
-  writeFrameHead(frame, 0, { length: payload.length, type, flags, stream });
-  frame.set(payload, frameHeadBytes);
+  const frame = Buffer.allocUnsafe(frameHeaderBytes + payload.length);
+  writeFrameHeader(frame, 0, { length: payload.length, type, flags, stream });
+  frame.set(payload, frameHeaderBytes);
   return frame;
 }
 
-/** The head of the frame that begins at a place. */
-export function readFrameHead(bytes: Buffer, at: number): FrameHead {
+/** The header of the frame that begins at a place. */
+export function readFrameHeader(bytes: Buffer, at: number): FrameHeader {
   return {
     length: bytes.readUIntBE(at, 3),
     type: bytes[at + 3] as number,

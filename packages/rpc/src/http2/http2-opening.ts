@@ -8,18 +8,18 @@
 import type { Socket } from 'node:net';
 import type { TimerHandle, Timers } from '@flotilla/runtime';
 import { firstRequestMs } from '../limits.ts';
-import { checkFrameHead, headerBlockOf, ProtocolError, readSettings } from './frame-rules.ts';
+import { checkFrameHeader, headerBlockOf, ProtocolError, readSettings } from './frame-rules.ts';
 import { BlockReader, HeaderError, type HeaderText, textOf } from './hpack-reader.ts';
 import { encodeHuffman } from './hpack-text.ts';
 import {
-  type FrameHead,
+  type FrameHeader,
   frameFlag,
-  frameHeadBytes,
+  frameHeaderBytes,
   frameOf,
   frameType,
   goAwayFrame,
   http2Error,
-  readFrameHead,
+  readFrameHeader,
 } from './http2-frame.ts';
 import { withoutAcknowledgements } from './without-acknowledgements.ts';
 
@@ -150,17 +150,17 @@ class Opening {
 
   #takeFrames(): void {
     if (this.#kept.length === 0) this.#keep(this.#cut(http2Preface.length));
-    while (!this.#isComplete && this.#unread.length >= frameHeadBytes) {
-      const head = readFrameHead(this.#unread, 0);
-      checkFrameHead(head);
-      if (this.#unread.length < frameHeadBytes + head.length) return;
-      this.#take(head, this.#cut(frameHeadBytes + head.length));
+    while (!this.#isComplete && this.#unread.length >= frameHeaderBytes) {
+      const header = readFrameHeader(this.#unread, 0);
+      checkFrameHeader(header);
+      if (this.#unread.length < frameHeaderBytes + header.length) return;
+      this.#take(header, this.#cut(frameHeaderBytes + header.length));
     }
   }
 
-  #take(head: FrameHead, frame: Buffer): void {
-    const { flags, type } = head;
-    const payload = frame.subarray(frameHeadBytes);
+  #take(header: FrameHeader, frame: Buffer): void {
+    const { flags, type } = header;
+    const payload = frame.subarray(frameHeaderBytes);
     const isAck = (flags & frameFlag.ack) !== 0;
     if (type === frameType.settings && !isAck) {
       readSettings(payload);
@@ -177,7 +177,7 @@ class Opening {
       this.#ping = 'answered';
       return;
     } else if (type === frameType.headers) {
-      this.#request ??= { path: readHeaders(headerBlockOf(head, payload)) };
+      this.#request ??= { path: readHeaders(headerBlockOf(header, payload)) };
     }
     this.#keep(frame);
   }

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { frameFlag, frameHeadBytes, frameType, readFrameHead } from './http2-frame.ts';
+import { frameFlag, frameHeaderBytes, frameType, readFrameHeader } from './http2-frame.ts';
 
 /**
  * The connection for a server that takes over after `count` SETTINGS frames have been acknowledged. The server has to read these frames,
@@ -13,12 +13,12 @@ export function withoutAcknowledgements(socket: Socket, count: number): Socket {
   const filter = (chunk: Buffer): Buffer => {
     let rest = Buffer.concat([unfinished, chunk]);
     const kept: Buffer[] = [];
-    while (left > 0 && rest.length >= frameHeadBytes) {
-      const { flags, length, type } = readFrameHead(rest, 0);
-      if (rest.length < frameHeadBytes + length) break;
+    while (left > 0 && rest.length >= frameHeaderBytes) {
+      const { flags, length, type } = readFrameHeader(rest, 0);
+      if (rest.length < frameHeaderBytes + length) break;
       if (type === frameType.settings && flags === frameFlag.ack) left -= 1;
-      else kept.push(rest.subarray(0, frameHeadBytes + length));
-      rest = rest.subarray(frameHeadBytes + length);
+      else kept.push(rest.subarray(0, frameHeaderBytes + length));
+      rest = rest.subarray(frameHeaderBytes + length);
     }
     unfinished = rest;
     return Buffer.concat(left > 0 ? kept : [...kept, rest]);

@@ -194,7 +194,7 @@ class Reception {
 
   /** Reads a connection's first bytes, puts them back, and hands it on. */
   #greet(socket: Socket, served: Served, identity?: Identity): void {
-    let head: Buffer = Buffer.alloc(0);
+    let header: Buffer = Buffer.alloc(0);
     const timer = this.#options.runtime.timers.after(firstRequestMs, () => socket.destroy());
     const leave = (): void => {
       timer.cancel();
@@ -206,8 +206,8 @@ class Reception {
     const read = (): void => {
       const chunk = socket.read() as Buffer | null;
       if (chunk === null) return;
-      head = head.length === 0 ? chunk : Buffer.concat([head, chunk]);
-      const protocol = recognise(head, served.protocols);
+      header = header.length === 0 ? chunk : Buffer.concat([header, chunk]);
+      const protocol = recognise(header, served.protocols);
       if (protocol === undefined) return;
       leave();
       if (protocol !== 'none' && protocol.isForFirstHop === true && this.#relayed.has(endsOf(socket))) {
@@ -224,7 +224,7 @@ class Reception {
         socket.destroy();
         return;
       }
-      socket.unshift(head);
+      socket.unshift(header);
       serve(socket, identity);
     };
     this.#undecided.add(socket);

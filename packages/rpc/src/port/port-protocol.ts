@@ -23,11 +23,11 @@ export interface PortProtocol {
 }
 
 /** The protocol that a connection's first bytes belong to; `undefined` while they fit several. */
-export function recognise(head: Uint8Array, protocols: readonly PortProtocol[]): PortProtocol | 'none' | undefined {
+export function recognise(header: Uint8Array, protocols: readonly PortProtocol[]): PortProtocol | 'none' | undefined {
   const possible = protocols.filter(({ opening }) => {
-    const length = Math.min(head.length, opening.length);
-    return Buffer.compare(head.subarray(0, length), opening.subarray(0, length)) === 0;
+    const length = Math.min(header.length, opening.length);
+    return Buffer.compare(header.subarray(0, length), opening.subarray(0, length)) === 0;
   });
   if (possible.length === 0) return 'none';
-  return possible.find(({ opening }) => head.length >= opening.length);
+  return possible.find(({ opening }) => header.length >= opening.length);
 }

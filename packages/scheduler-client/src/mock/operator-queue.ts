@@ -13,7 +13,7 @@ const { SUCCESS, TIMEOUT, CANCEL, RUNNING } = schedulerpb.OperatorStatus;
 interface Entry {
   readonly operator: RegionOperator;
   readonly createdAtMs: number;
-  /** The time at which the operator reached the head of its queue; undefined before. */
+  /** The time at which the operator reached the front of its queue; undefined before. */
   startedAtMs: number | undefined;
   finishedSteps: number;
 }

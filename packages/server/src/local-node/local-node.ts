@@ -1,5 +1,5 @@
 import { type Damage, describeDamage, type Engine, type Integrity, MemoryEngine } from '@flotilla/engine';
-import { tickOf } from '@flotilla/protocol';
+import { physicalPartOf } from '@flotilla/protocol/internal';
 import {
   MemorySnapshotDirectory,
   openRaftStore,
@@ -84,7 +84,10 @@ async function openParts(
     const { from, until } = core.timestamps.serveAlone();
     const sessions = await SessionFile.open(path);
     onOpen(sessions);
-    predecessors = { sessions, isOfDeadProcess: (timestamp) => tickOf(timestamp) >= from && tickOf(timestamp) < until };
+    predecessors = {
+      sessions,
+      isOfDeadProcess: (timestamp) => physicalPartOf(timestamp) >= from && physicalPartOf(timestamp) < until,
+    };
   }
   const shortRuns =
     path !== undefined && catchesUp === true ? new ShortRuns(await UpkeepFile.open(path), runtime) : undefined;

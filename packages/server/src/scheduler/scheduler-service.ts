@@ -1,4 +1,5 @@
-import { metapb, schedulerpb, tickOf, timestampIn } from '@flotilla/protocol';
+import { metapb, schedulerpb, timestampIn } from '@flotilla/protocol';
+import { physicalPartOf } from '@flotilla/protocol/internal';
 import { type CallContext, type GrpcService, serveUnary } from '@flotilla/rpc/server';
 import type { RegionView, SchedulerCore } from '@flotilla/scheduler';
 import { describeOperator, SchedulerError, withConfirmedVersion } from '@flotilla/scheduler-client';
@@ -149,7 +150,7 @@ function settingCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
     }),
     updateGCSafePoint: unary(Scheduler.updateGCSafePoint, async ({ safePoint }) => {
       // A safe point never goes back, and one in the future would fail every transaction.
-      if (safePoint > tickOf(timestampIn(await core.timestamps.allocate())))
+      if (safePoint > physicalPartOf(timestampIn(await core.timestamps.allocate())))
         throw new SchedulerError('invalidArgument', `safe_point: ${safePoint} lies beyond the cluster's time`);
       return { newSafePoint: await core.updateGcSafePoint(safePoint) };
     }),

@@ -29,7 +29,10 @@ export function withClockRate(runtime: SimulatedRuntime, rate: () => number): Ru
   };
 }
 
-/** A timer that looks at a slow clock again now and then. Otherwise the clock's fault would last up to ten delays beyond its end. */
+/**
+ * A timer that reads the clock's rate again after each `delayMs` of the world's time. If it read the rate only once, a timer that was armed
+ * at a tenth of the speed would wait ten times its delay, even if the clock had long returned to its normal speed.
+ */
 function afterAt(timers: Timers, rate: () => number, delayMs: number, callback: () => void): TimerHandle {
   const arm = (leftMs: number): TimerHandle => {
     const passingMs = delayMs * rate();

@@ -37,7 +37,7 @@ export async function findFreePorts(count: number): Promise<number[]> {
 /** The first of `count` ports in a row that this process has not looked at yet. */
 async function nextCandidate(count = 1): Promise<number> {
   if (ownBlock === undefined || looks + count >= blockPorts) {
-    ownBlock = claimBlock();
+    ownBlock = reserveBlock();
     looks = 0;
   }
   const offset = looks + 1;
@@ -46,7 +46,7 @@ async function nextCandidate(count = 1): Promise<number> {
 }
 
 /** A process holds a block by listening on its first port until the process ends. */
-async function claimBlock(): Promise<number> {
+async function reserveBlock(): Promise<number> {
   for (let step = 0; step < blocks; step += 1) {
     const first = lowest + ((process.pid + step) % blocks) * blockPorts;
     if (await tryListen(createServer().unref(), first)) return first;

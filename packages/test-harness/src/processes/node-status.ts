@@ -43,9 +43,9 @@ export function leadingNode(reports: readonly ReportingNode[]): number | undefin
       newest.set(region.id, { term, storeId: leader.storeId, written: appliedIndex });
     }
   }
-  const claims = [...newest.values()];
+  const leaders = [...newest.values()];
   const led = ({ status }: ReportingNode) =>
-    claims.filter(({ storeId }) => storeId === status.store.id).reduce((sum, { written }) => sum + written, 0);
+    leaders.filter(({ storeId }) => storeId === status.store.id).reduce((sum, { written }) => sum + written, 0);
   const [first] = reports.filter((report) => led(report) > 0).sort((a, b) => led(b) - led(a) || a.node - b.node);
   return first?.node;
 }

@@ -126,7 +126,7 @@ test('a waiter can give up, and what a step has started goes on after the step',
   await cluster.run(later);
 });
 
-test('a step runs once although the answers to its claim and to its end stay away', async () => {
+test('a step runs once although the answers to its start and to its end stay away', async () => {
   await using cluster = await TestCluster.start(1);
   const sent = new Set<string>();
   const through = intercepting('KvWriteEntry', async (send, _count, request) => {

@@ -1,6 +1,7 @@
 // Calendar times while timestamps are ahead of the clock: after restores, and after a clock that was ahead has been set right.
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
-import { tickOf, timestampIn } from '@flotilla/protocol';
+import { timestampIn } from '@flotilla/protocol';
+import { physicalPartOf } from '@flotilla/protocol/internal';
 import { noAncestry, SchedulerCore, timestampAfterLoss } from '@flotilla/scheduler';
 import { TestCluster } from '@flotilla/test-harness';
 import { createTransactionClient } from '@flotilla/transaction';
@@ -24,28 +25,28 @@ async function start() {
   options.schedulerClient.getLeadHistory = async () => core.timestamps.leadHistory;
   const db = createTransactionClient({ ...options, encoding: 'text' });
   const now = () => Math.floor(cluster.clock.clock.wallMs());
-  const tick = async () => tickOf(timestampIn(await cluster.run(core.timestamps.allocate())));
+  const physicalMs = async () => physicalPartOf(timestampIn(await cluster.run(core.timestamps.allocate())));
   const queue = db.queue<string>('mails');
   const runs: [string, number][] = [];
   return {
     ...{ cluster, db, now, queue, runs, clock: runtime.clock },
     run: <Result>(call: PromiseLike<Result>) => cluster.run(Promise.resolve(call)),
     work: () => queue.work(({ value }) => void runs.push([value, now()])),
-    leadMs: async () => (await tick()) - now(),
+    leadMs: async () => (await physicalMs()) - now(),
     /** The same data under a new scheduler. */
     async restore() {
-      const last = { timestampMs: await tick(), atMs: now() };
+      const last = { timestampMs: await physicalMs(), atMs: now() };
       const successor = await open();
       await cluster.run(successor.inherit(timestampAfterLoss(last, now()), noAncestry));
       core = successor;
-      cluster.scheduler.gcSafePoint = await tick();
+      cluster.scheduler.gcSafePoint = await physicalMs();
     },
     async beAhead(byMs: number, during: () => Promise<unknown> = async () => {}) {
       runtime.clock.jumpWall(byMs);
-      await tick();
+      await physicalMs();
       await during();
       await cluster.sleep(3_000);
-      await tick();
+      await physicalMs();
       runtime.clock.jumpWall(-byMs);
     },
     async [Symbol.asyncDispose]() {

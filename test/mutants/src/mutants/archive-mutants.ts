@@ -75,13 +75,13 @@ export const archiveMutants: readonly Mutant[] = [
     id: 'overtaken-copy-takes-archive',
     description: 'a copy of the latest state takes the archive although it lacks later writes',
     profile,
-    edits: [{ module: 'archive/claim/standing', find: "known.copyOf !== 'moment'", replace: 'false' }],
+    edits: [{ module: 'archive/ownership/standing', find: "known.copyOf !== 'moment'", replace: 'false' }],
   },
   {
     id: 'old-disk-takes-newer-archive',
     description: 'an instance on its old disk takes the archive back although its successor has written',
     profile,
-    edits: [{ module: 'archive/claim/standing', find: 'hasEnded && !hasLaterWrites', replace: 'hasEnded' }],
+    edits: [{ module: 'archive/ownership/standing', find: 'hasEnded && !hasLaterWrites', replace: 'hasEnded' }],
   },
   {
     id: 'idle-writer-taken-for-lost',
@@ -90,7 +90,7 @@ export const archiveMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'archive/write/archive-session',
-        find: 'files.has(knockFileOf(head.sequence))',
+        find: 'files.has(knockFileOf(tip.sequence))',
         replace: 'Promise.resolve(false)',
       },
     ],
@@ -101,7 +101,7 @@ export const archiveMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'archive/claim/opening',
+        module: 'archive/ownership/opening',
         find: "content.type === 'database'",
         replace: "content.type === 'database' || (content.type === 'nothing' && !restoresIfEmpty)",
       },
@@ -123,7 +123,7 @@ export const archiveMutants: readonly Mutant[] = [
     id: 'vanished-archive-begun-anew',
     description: 'a database begins a new archive where its mount is missing',
     profile,
-    edits: [{ module: 'archive/write/archive-claim', find: '&& mayBeginAnew ?', replace: '?' }],
+    edits: [{ module: 'archive/write/archive-ownership', find: '&& mayBeginAnew ?', replace: '?' }],
   },
   {
     id: 'clock-step-overlooked',

@@ -100,7 +100,7 @@ export const queueMutants: readonly Mutant[] = [
     'prefetched-job-charged',
     'a job that was only prefetched loses an attempt with its worker',
     'lost-jobs',
-    'begun !== undefined && claim < begun',
+    'begun !== undefined && pickup < begun',
     'true',
   ),
   bug(

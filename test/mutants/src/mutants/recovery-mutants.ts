@@ -29,9 +29,9 @@ export const recoveryMutants: readonly Mutant[] = [
     }),
     profile: 'swarm',
   },
-  mutant('range-stays-claimed', 'the range of a removed replica stays claimed', {
+  mutant('range-stays-reserved', 'the range of a removed replica stays reserved', {
     module: 'raftstore/peer-host',
-    find: 'host.claimedRegions.delete(regionId);',
+    find: 'host.reservedRegions.delete(regionId);',
     replace: '',
   }),
   mutant('leftover-asks-late', 'a replica without a leader waits for ten minutes before it asks the scheduler', {

@@ -69,14 +69,14 @@ export const schedulingMutants: readonly Mutant[] = [
     description: 'the ticks of dead processes span an opening that has served other processes',
     profile: 'scenes',
     edits: [
-      { module: 'scheduler/alone-ticks', find: 'stored.until === mark ? stored.from : mark', replace: 'stored.from' },
+      { module: 'scheduler/alone-span', find: 'stored.until === mark ? stored.from : mark', replace: 'stored.from' },
     ],
   },
   {
     id: 'earlier-dead-processes-forgotten',
     description: 'an opening alone knows only of the death of the last process before it',
     profile: 'scenes',
-    edits: [{ module: 'scheduler/alone-ticks', find: 'stored.until === mark ? stored.from : mark', replace: 'mark' }],
+    edits: [{ module: 'scheduler/alone-span', find: 'stored.until === mark ? stored.from : mark', replace: 'mark' }],
   },
   {
     id: 'ids-from-the-last-batch',

@@ -6,7 +6,7 @@ export const shortcutMutants: readonly Mutant[] = [
     id: 'cached-value-outlives-write',
     description: 'the value cache keeps a value that a write has changed',
     profile: 'transactions',
-    edits: [{ module: 'engine/level-engine', find: 'this.#cache?.forget(claimed);', replace: ';' }],
+    edits: [{ module: 'engine/level-engine', find: 'this.#cache?.forget(consumed);', replace: ';' }],
   },
   {
     id: 'sole-read-beside-other-replicas',

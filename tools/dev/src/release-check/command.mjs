@@ -11,7 +11,7 @@ import { Sources } from '../checks/sources.mjs';
 import { openChecks, tasksFor } from '../checks/tasks.mjs';
 import { describeTimes, say, section } from '../checks/words.mjs';
 import { changesIn, requireClean } from './checkout.mjs';
-import { claimCheckout } from './claim.mjs';
+import { lockCheckout } from './checkout-lock.mjs';
 import { interruption } from './interruption.mjs';
 import { parseOptions, usage } from './options.mjs';
 import { runProgram } from './program.mjs';
@@ -62,7 +62,7 @@ async function obey({ root, build, parts: allParts }, args) {
   }
   if (process.platform === 'win32') throw new Refusal('this command needs POSIX signals, and most parts need Linux');
   requireClean(root);
-  claimCheckout(root);
+  lockCheckout(root);
 
   const stop = interruption();
   say('Building ...');

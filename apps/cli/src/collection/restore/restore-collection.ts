@@ -1,5 +1,6 @@
 import type { RestoreSource } from '@flotilla/archive';
-import { type flotillapb, tickAt, timeOfTick } from '@flotilla/protocol';
+import type { flotillapb } from '@flotilla/protocol';
+import { physicalAt, timeOfPhysical } from '@flotilla/protocol/internal';
 import { formatTime } from '@flotilla/runtime';
 import { unknownTimeText } from '@flotilla/transaction';
 import { openRestoreSource, type SourceArguments } from '../../backup/open-source.ts';
@@ -86,21 +87,21 @@ async function restoreFrom(
 function momentOf(header: flotillapb.BackupHeader, at: Date | undefined): SavedMoment {
   const { safePointMs, timestampMs } = header;
   const leadHistory = header.leadHistory?.stretches ?? [];
-  const endMs = timeOfTick(leadHistory, timestampMs);
+  const endMs = timeOfPhysical(leadHistory, timestampMs);
   const timeMs = at?.getTime() ?? endMs;
-  if (timeMs === endMs) return { tick: timestampMs, timeMs };
+  if (timeMs === endMs) return { physicalMs: timestampMs, timeMs };
   if (timeMs > endMs) {
     const text = `the backup ends at ${formatTime(endMs)}, before ${formatTime(timeMs)}`;
     throw new CommandError(text, exitCode.notDone, { hint: 'without --at, the collection is restored as of that end' });
   }
-  const tick = tickAt(leadHistory, timeMs);
-  if (typeof tick !== 'number') throw new CommandError(unknownTimeText(timeMs, tick), exitCode.notDone);
-  if (tick < Math.min(safePointMs, timestampMs)) {
-    const earliest = formatTime(timeOfTick(leadHistory, safePointMs));
+  const physicalMs = physicalAt(leadHistory, timeMs);
+  if (typeof physicalMs !== 'number') throw new CommandError(unknownTimeText(timeMs, physicalMs), exitCode.notDone);
+  if (physicalMs < Math.min(safePointMs, timestampMs)) {
+    const earliest = formatTime(timeOfPhysical(leadHistory, safePointMs));
     const text = `the backup has no versions of ${formatTime(timeMs)}: the earliest time in it is ${earliest}`;
     throw new CommandError(text, exitCode.notDone, { hint: 'use an earlier backup' });
   }
-  return { tick, timeMs };
+  return { physicalMs, timeMs };
 }
 
 async function report(

@@ -20,15 +20,15 @@ export interface SavedCollection {
   readonly indexes: readonly IndexCopy[];
 }
 
-/** A moment of a backup's database: the tick up to which commits count, and the time by which entries have expired. */
+/** A moment of a backup's database: the physical part up to which commits count, and the time by which entries have expired. */
 export interface SavedMoment {
-  readonly tick: number;
+  readonly physicalMs: number;
   readonly timeMs: number;
 }
 
 /** The moment whose records an archive gives. */
 export function endOfArchive({ timeMs, timestampMs }: RestoreSource['header']): SavedMoment {
-  return { tick: timestampMs, timeMs };
+  return { physicalMs: timestampMs, timeMs };
 }
 
 /** Which collection of a backup is wanted, and as of which moment. */
@@ -59,7 +59,8 @@ export async function withSavedCollection<T>(
       await load(context, place, reach);
       isLoaded = true;
       // The private scheduler has seen none of the backup's timestamps, so it is told the one moment that is read.
-      const stretch = schedulerpb.LeadStretch.create({ ...place.moment, standsStill: true });
+      const { physicalMs, timeMs } = place.moment;
+      const stretch = schedulerpb.LeadStretch.create({ tick: physicalMs, timeMs, standsStill: true });
       reach.schedulerClient.getLeadHistory = async () => [stretch];
       const client = createTransactionClient({ ...reach, config: { timeoutMs } });
       try {

@@ -5,10 +5,10 @@ import { readSnapshotContent } from '../snapshot/snapshot-content.ts';
 import type { Replica } from './replica.ts';
 
 /**
- * Whether the snapshot may be taken: its files are here, it names this peer, and nothing else on this store has or claims a
- * part of its range. Then the range is claimed until the snapshot has been taken in or refused.
+ * Whether the snapshot may be taken: its files are here, it names this peer, and nothing else on this store has or reserves a
+ * part of its range. Then the range is reserved until the snapshot has been taken in or refused.
  */
-export function claimRange(peer: Replica, message: eraftpb.Message): boolean {
+export function reserveRange(peer: Replica, message: eraftpb.Message): boolean {
   const { context, regionId } = peer;
   const content = readSnapshotContent(message);
   if (content === undefined || content.region.id !== regionId) return false;
@@ -16,8 +16,8 @@ export function claimRange(peer: Replica, message: eraftpb.Message): boolean {
   if (findPeer(region, peer.meta.id) === undefined || peer.install?.needsNewFiles === false) return false;
   const others = context.regions.overlapping(region.startKey, region.endKey).map((entry) => entry.region);
   if (others.some((other) => other.id !== regionId && !hasTakenIn(region, other, peer))) return false;
-  for (const claimed of context.claimedRegions.values()) {
-    if (claimed.id !== regionId && overlap(claimed, region)) return false;
+  for (const reserved of context.reservedRegions.values()) {
+    if (reserved.id !== regionId && overlap(reserved, region)) return false;
   }
   const { term = 0, index = 0 } = message.snapshot?.metadata ?? {};
   if (!context.snapshots.isReceived({ direction: 'rev', regionId, term, index })) return false;
@@ -25,10 +25,10 @@ export function claimRange(peer: Replica, message: eraftpb.Message): boolean {
   return true;
 }
 
-/** Claims a snapshot's range up to the peer's former end. What lies beyond the new end is deleted last, and must be nobody's until then. */
+/** Reserves a snapshot's range up to the peer's former end. What lies beyond the new end is deleted last, and must be nobody's until then. */
 export function holdRange(peer: Replica, region: metapb.Region): void {
   const isShorter = peer.isInitialized && region.endKey.length > 0 && endsAfter(peer.region, region.endKey);
-  peer.context.claimedRegions.set(peer.regionId, isShorter ? { ...region, endKey: peer.region.endKey } : region);
+  peer.context.reservedRegions.set(peer.regionId, isShorter ? { ...region, endKey: peer.region.endKey } : region);
 }
 
 /**

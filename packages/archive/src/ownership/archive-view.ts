@@ -10,11 +10,11 @@ export interface ArchiveView {
   /** Whether the target has answered that it has no file, or no such directory. */
   readonly isEmpty: boolean;
   /** The last file of changes that can be read, and the number of the last one at all. */
-  readonly head: ChangeFileHeader | undefined;
+  readonly tip: ChangeFileHeader | undefined;
   readonly last: number;
   /** Not looked for where the database has found its own last files. */
   readonly hasFullBackups: boolean | undefined;
-  /** Absent unless the database knows the archive that the head belongs to. */
+  /** Absent unless the database knows the archive that the tip belongs to. */
   readonly divergence: Divergence | undefined;
 }
 
@@ -41,15 +41,15 @@ export async function viewArchive(files: ArchiveFiles, archives: readonly KnownA
     if (!isMissingPlace(error)) throw error;
     return { hasFullBackups: false, sequences: [] };
   });
-  const head = await lastReadable(files, sequences);
-  const known = archives.find(({ archiveId }) => archiveId === head?.archiveId);
+  const tip = await lastReadable(files, sequences);
+  const known = archives.find(({ archiveId }) => archiveId === tip?.archiveId);
   return {
     url,
     isEmpty: sequences.length === 0 && hasFullBackups === false,
-    head,
+    tip,
     last: sequences.at(-1) ?? 0,
     hasFullBackups,
-    divergence: head && known && (await divergenceOf(files, known, head)),
+    divergence: tip && known && (await divergenceOf(files, known, tip)),
   };
 }
 
@@ -70,9 +70,9 @@ async function tailOf(
   };
 }
 
-/** Compares the head with the last file that a database has written or was restored from. */
-async function divergenceOf(files: ArchiveFiles, known: KnownArchive, head: ChangeFileHeader): Promise<Divergence> {
-  if (head.id === known.fileId || known.nextIds.includes(head.id)) {
+/** Compares the tip with the last file that a database has written or was restored from. */
+async function divergenceOf(files: ArchiveFiles, known: KnownArchive, tip: ChangeFileHeader): Promise<Divergence> {
+  if (tip.id === known.fileId || known.nextIds.includes(tip.id)) {
     return { hasLaterWrites: false, sinceMs: known.position?.mark.timeMs };
   }
   const next = known.nextIds.length > 0 ? await unlessDamaged(files.readChanges(known.sequence + 1)) : undefined;
@@ -82,7 +82,7 @@ async function divergenceOf(files: ArchiveFiles, known: KnownArchive, head: Chan
     return { hasLaterWrites: true, sinceMs: known.position?.mark.timeMs };
   }
   const { chain, changeBytes, fullBackup, mark } = own.header;
-  const last = await beforeEmptyChains(files, head, chain);
+  const last = await beforeEmptyChains(files, tip, chain);
   // A file that tells of an opening or a close, or answers a knock, holds no change.
   const isSame =
     last?.chain === chain &&
@@ -95,10 +95,10 @@ async function divergenceOf(files: ArchiveFiles, known: KnownArchive, head: Chan
 /** Goes back over the chains of databases that were restored from the latest state and have written nothing, as after a failed deploy. */
 async function beforeEmptyChains(
   files: ArchiveFiles,
-  head: ChangeFileHeader,
+  tip: ChangeFileHeader,
   ownChain: number,
 ): Promise<ChangeFileHeader | undefined> {
-  let last: ChangeFileHeader | undefined = head;
+  let last: ChangeFileHeader | undefined = tip;
   for (let count = 0; count < maxEmptyChains && last !== undefined && last.chain > ownChain; count += 1) {
     if (last.isFresh !== true || last.changeFiles > 0 || !tellsOfRawKeys(last)) break;
     last = (await unlessDamaged(files.readChanges(last.chain - 1)))?.header;

@@ -3,7 +3,7 @@ import { RegisteredElsewhereError } from './registry-error.ts';
 import { HealthStatus, type ServiceInfo } from './service-info.ts';
 
 /** An attempt to own the record of an instance. */
-export interface Claim {
+export interface Acquisition {
   readonly target: RecordTarget;
   /** The instance to write. */
   readonly info: ServiceInfo;
@@ -16,9 +16,9 @@ export interface Claim {
 }
 
 /** How an attempt ended. */
-export type ClaimResult =
+export type AcquisitionResult =
   /** `revision` is one at which the record stood; `isWritten` tells whether it had to be written for that. */
-  | { readonly type: 'claimed'; readonly info: ServiceInfo; readonly revision: bigint; readonly isWritten: boolean }
+  | { readonly type: 'acquired'; readonly info: ServiceInfo; readonly revision: bigint; readonly isWritten: boolean }
   | { readonly type: 'superseded' }
   | { readonly type: 'deregistered' };
 
@@ -34,15 +34,15 @@ const maxAttempts = 64;
  * @throws {RegisteredElsewhereError} with code `conflict` when it is another's and `onForeign` is `refuse`.
  * @throws {BackendError}
  */
-export async function claimRecord(store: RecordStore, claim: Claim): Promise<ClaimResult> {
-  const { target, leaseId, isOwn, onForeign } = claim;
+export async function acquireRecord(store: RecordStore, acquisition: Acquisition): Promise<AcquisitionResult> {
+  const { target, leaseId, isOwn, onForeign } = acquisition;
   for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
     const { stored, revision: readRevision } = await store.read(target);
     const record = stored?.record;
     if (stored !== undefined && isOwn(stored.leaseId)) {
       if (record?.isLeaving === true) return { type: 'deregistered' };
       if (stored.leaseId === leaseId && record !== undefined) {
-        return { type: 'claimed', info: record.info, revision: readRevision, isWritten: false };
+        return { type: 'acquired', info: record.info, revision: readRevision, isWritten: false };
       }
     } else if (isForeign(stored)) {
       if (onForeign === 'giveWay') return { type: 'superseded' };
@@ -50,9 +50,9 @@ export async function claimRecord(store: RecordStore, claim: Claim): Promise<Cla
         throw new RegisteredElsewhereError(target.name, target.instanceId, record?.info.address);
       }
     }
-    const info = infoToWrite(claim, stored);
-    const revision = await store.claim(target, stored, { info, isLeaving: false }, leaseId);
-    if (revision !== undefined) return { type: 'claimed', info, revision, isWritten: true };
+    const info = infoToWrite(acquisition, stored);
+    const revision = await store.acquire(target, stored, { info, isLeaving: false }, leaseId);
+    if (revision !== undefined) return { type: 'acquired', info, revision, isWritten: true };
   }
   throw new RegisteredElsewhereError(target.name, target.instanceId, undefined);
 }
@@ -65,7 +65,7 @@ function isForeign(stored: StoredRecord | undefined): boolean {
   return stored !== undefined && stored.leaseId !== 0n && stored.record?.isLeaving !== true;
 }
 
-function infoToWrite({ info, isOwn }: Claim, stored: StoredRecord | undefined): ServiceInfo {
+function infoToWrite({ info, isOwn }: Acquisition, stored: StoredRecord | undefined): ServiceInfo {
   const before = stored?.record?.info;
   if (stored === undefined || before === undefined) return info;
   if (isOwn(stored.leaseId)) return { ...before, lastHeartbeat: info.lastHeartbeat };

@@ -5,7 +5,7 @@ import type { ArchiveView } from './archive-view.ts';
 export type Refusal = 'foreign' | 'deposed' | 'vanished' | 'stillWritten' | 'overtaken' | 'trial';
 
 /** What the words of a refusal depend on. */
-export type RefusedView = Pick<ArchiveView, 'url' | 'head'> & Partial<Pick<ArchiveView, 'divergence'>>;
+export type RefusedView = Pick<ArchiveView, 'url' | 'tip'> & Partial<Pick<ArchiveView, 'divergence'>>;
 
 /** Says why a database may not write an archive, and what the operator can do. `timeline` is the name that overrules the refusal. */
 export function refusalText(refusal: Refusal, view: RefusedView, timeline: string | undefined): string {
@@ -28,12 +28,12 @@ export function refusalText(refusal: Refusal, view: RefusedView, timeline: strin
 }
 
 /** Two histories have parted. Each way on keeps one of them, so the text says what the other has. */
-function deposedText({ divergence, head, url }: RefusedView, option: string): string {
+function deposedText({ divergence, tip, url }: RefusedView, option: string): string {
   const { hasLaterWrites = true, sinceMs } = divergence ?? {};
   const since = sinceMs === undefined ? 'since then' : `since ${formatTime(sinceMs)}`;
-  const until = formatTime(head?.mark.timeMs ?? 0);
+  const until = formatTime(tip?.mark.timeMs ?? 0);
   const other = `another database, or another copy of this one, has taken the archive ${url}`;
-  const running = head?.isClosed === true ? '' : ', and may still be running';
+  const running = tip?.isClosed === true ? '' : ', and may still be running';
   const own = `The writes of this database ${since}, if it has any, are not in the archive`;
   if (!hasLaterWrites) {
     return `${other}${running}. That database had archived no write by ${until}. ${own}. To take the archive back, close the other database, and ${option}`;

@@ -42,7 +42,7 @@ export interface Opening {
   readonly isFresh: boolean;
   /** Whether the database is known to have served no call. */
   readonly isUnused: boolean;
-  /** The id of a head whose writer has stayed silent. */
+  /** The id of a tip whose writer has stayed silent. */
   readonly silentFileId?: string | undefined;
 }
 
@@ -60,9 +60,9 @@ export async function prepareOpening(place: DatabasePlace, options: OpeningOptio
   let silentFileId: string | undefined;
   let lookedFileId: string | undefined;
   const isGone = async (view: ArchiveView): Promise<boolean> => {
-    if (view.head?.id === lookedFileId) return true;
+    if (view.tip?.id === lookedFileId) return true;
     const writer = await lookForWriter(view, options);
-    if (writer !== 'there') lookedFileId = view.head?.id;
+    if (writer !== 'there') lookedFileId = view.tip?.id;
     if (writer === 'gone') silentFileId = lookedFileId;
     return writer !== 'there';
   };
@@ -108,7 +108,7 @@ function stepOf(
   const standing = standingOf(view, {
     clusterId: Number.NaN,
     expected: known.url === view.url ? known : undefined,
-    known: known.archiveId === view.head?.archiveId ? known : undefined,
+    known: known.archiveId === view.tip?.archiveId ? known : undefined,
     isFresh: false,
     isStarting: true,
     isMoved: false,
@@ -137,8 +137,8 @@ async function lookForWriter(
 /** Whether another look is due after the former writer has shown a sign of life. The sign may have been its close. */
 async function waitsOn(before: ArchiveView, endMs: number, options: OpeningOptions): Promise<boolean> {
   if (options.restoresIfEmpty && options.runtime.clock.monotonicMs() < endMs) return true;
-  const { head } = await withinTimeout(options, (files) => viewArchive(files, []));
-  return head?.isClosed === true && head.id !== before.head?.id;
+  const { tip } = await withinTimeout(options, (files) => viewArchive(files, []));
+  return tip?.isClosed === true && tip.id !== before.tip?.id;
 }
 
 function stillWrittenError(content: PlaceContent, view: ArchiveView, options: OpeningOptions): BackupError {

@@ -6,7 +6,7 @@ import { Refusal } from '../checks/refusal.mjs';
 import { listProcesses } from './processes.mjs';
 
 /** @param {string} root */
-function claimsIn(root) {
+function locksIn(root) {
   return join(root, '.reports', 'release-checks');
 }
 
@@ -16,8 +16,8 @@ function claimsIn(root) {
  * @param {string} root
  * @throws {Refusal}
  */
-export function claimCheckout(root) {
-  const folder = claimsIn(root);
+export function lockCheckout(root) {
+  const folder = locksIn(root);
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, String(process.pid)), '');
   process.once('exit', () => rmSync(join(folder, String(process.pid)), { force: true }));

@@ -1,17 +1,17 @@
-// Who may write an archive. This file decides it, from what a database knows and from the archive's last file, the head.
+// Who may write an archive. This file decides it, from what a database knows and from the archive's last file, the tip.
 //
-// Files of changes are numbered, and are written only if their name is free. So of two databases that go on from one head, one succeeds,
-// and the other finds a new head and is judged again. A chain of files is a timeline: a database that takes an archive begins a new chain
+// Files of changes are numbered, and are written only if their name is free. So of two databases that go on from one tip, one succeeds,
+// and the other finds a new tip and is judged again. A chain of files is a timeline: a database that takes an archive begins a new chain
 // with a full backup, and changes no earlier file.
 //
 //   the database       the archive                                                  standing
 //   never had it       is empty                                                     begins
 //                      was begun by a database that never served a call             succeeds, if this one is as new
 //                      has other files                                              foreign
-//   has written it     has this database's file as its head                         writes
+//   has written it     has this database's file as its tip                          writes
 //                      the same, but the directory is a copy or was moved           succeeds
 //                      went on with a restored database that has written nothing    succeeds, while the database is starting
-//                      has another database's file as its head otherwise            deposed
+//                      has another database's file as its tip otherwise             deposed
 //                      is empty                                                     vanished
 //   is a copy          has no change that the copy lacks                            succeeds
 //                      has later changes, and their writer may be running           stillWritten
@@ -25,7 +25,7 @@
 //
 // Invariants:
 // - A write leaves the archive's latest state only if somebody has asked for an earlier moment, or has named the timeline.
-// - A database knows its own head: it notes the id of each file before it sends the file. A copy of its directory knows the head of the
+// - A database knows its own tip: it notes the id of each file before it sends the file. A copy of its directory knows the tip of the
 //   time of copying. Every writer begins with a file of its own, so the copy is deposed once the original has been opened again.
 // - No standing depends on the time of day.
 import type { KnownArchive } from '../archive-record.ts';
@@ -41,9 +41,9 @@ export type Standing =
   | { readonly type: Refusal };
 
 /** A database that wants to write an archive. */
-export interface Claimant {
+export interface Applicant {
   readonly clusterId: number;
-  /** What it knows of the archive at this place, and of the archive that the head belongs to. Mostly both are the same. */
+  /** What it knows of the archive at this place, and of the archive that the tip belongs to. Mostly both are the same. */
   readonly expected: KnownArchive | undefined;
   readonly known: KnownArchive | undefined;
   /** Whether its directory has just been made. */
@@ -61,7 +61,7 @@ export class StandingError extends BackupError {
   readonly refusal: Refusal;
 
   constructor(refusal: Refusal, view: RefusedView, expected?: KnownArchive) {
-    const timeline = refusal === 'vanished' ? emptyTimelineOf(expected) : view.head && timelineOf(view.head);
+    const timeline = refusal === 'vanished' ? emptyTimelineOf(expected) : view.tip && timelineOf(view.tip);
     super(refusal === 'vanished' ? 'archiveUnavailable' : 'archiveInUse', refusalText(refusal, view, timeline));
     this.refusal = refusal;
   }
@@ -73,64 +73,63 @@ export function isDeposed(error: unknown): error is StandingError {
 }
 
 /** Applies the table above. */
-export function standingOf(view: ArchiveView, claimant: Claimant): Standing {
-  const { expected, known, takeOver } = claimant;
-  const { head, last, url } = view;
+export function standingOf(view: ArchiveView, applicant: Applicant): Standing {
+  const { expected, known, takeOver } = applicant;
+  const { tip, last, url } = view;
   if (expected?.copyOf === 'trial' || known?.copyOf === 'trial') return { type: 'trial' };
   if (view.isEmpty) {
     if (expected === undefined || takeOver === emptyTimelineOf(expected)) return { type: 'begins' };
     return expected.sequence === 0 ? { type: 'writes', known: expected } : { type: 'vanished' };
   }
-  if (head === undefined) {
+  if (tip === undefined) {
     const isOwn = expected !== undefined && last <= expected.sequence + 1;
     return isOwn ? { type: 'writes', known: afterLoss(expected, view) } : { type: 'foreign' };
   }
   if (known === undefined) {
-    if (!claimant.isFresh || !isUnused(view)) return { type: 'foreign' };
-    return { type: 'succeeds', known: { ...atHead(view, head), formerClusterId: head.clusterId } };
+    if (!applicant.isFresh || !isUnused(view)) return { type: 'foreign' };
+    return { type: 'succeeds', known: { ...atTip(view, tip), formerClusterId: tip.clusterId } };
   }
-  const standing = standingAt(view, head, known, claimant);
-  if ('known' in standing || takeOver !== timelineOf(head)) return standing;
-  return { type: 'takesOver', known: { ...known, ...atHead(view, head), url } };
+  const standing = standingAt(view, tip, known, applicant);
+  if ('known' in standing || takeOver !== timelineOf(tip)) return standing;
+  return { type: 'takesOver', known: { ...known, ...atTip(view, tip), url } };
 }
 
 /** Whether the archive holds no data: its database was new, and got no further than the first file. */
-export function isUnused({ hasFullBackups, head }: ArchiveView): boolean {
-  const isBare = head?.changeFiles === 0 && !head.hasRawKeys && head.fullBackup === undefined;
-  return isBare && head.isFresh === true && !hasFullBackups;
+export function isUnused({ hasFullBackups, tip }: ArchiveView): boolean {
+  const isBare = tip?.changeFiles === 0 && !tip.hasRawKeys && tip.fullBackup === undefined;
+  return isBare && tip.isFresh === true && !hasFullBackups;
 }
 
 /** Whether a writer that stays silent is known to have gone. Otherwise it may merely be idle. */
-export function endsVisibly(head: ChangeFileHeader): boolean {
-  return head.answersKnocks === 'always' || head.answersKnocks === 'whileRunning';
+export function endsVisibly(tip: ChangeFileHeader): boolean {
+  return tip.answersKnocks === 'always' || tip.answersKnocks === 'whileRunning';
 }
 
-function standingAt(view: ArchiveView, head: ChangeFileHeader, known: KnownArchive, claimant: Claimant): Standing {
-  const { clusterId, isMoved, isStarting } = claimant;
+function standingAt(view: ArchiveView, tip: ChangeFileHeader, known: KnownArchive, applicant: Applicant): Standing {
+  const { clusterId, isMoved, isStarting } = applicant;
   const { last, url } = view;
   const hasLaterWrites = view.divergence?.hasLaterWrites ?? true;
-  const isOwn = head.clusterId === clusterId;
+  const isOwn = tip.clusterId === clusterId;
   const isCopy = !isOwn && known.formerClusterId !== undefined;
   const goesOn = (from: KnownArchive): Standing =>
     isCopy ? { type: 'succeeds', known: from } : { type: isMoved ? 'succeeds' : 'writes', known: withoutOrigin(from) };
-  const followed = { ...known, ...atHead(view, head) };
+  const followed = { ...known, ...atTip(view, tip) };
   if (!isOwn && !isCopy) {
-    const hasEnded = head.sequence === last && (head.isClosed || endsVisibly(head));
+    const hasEnded = tip.sequence === last && (tip.isClosed || endsVisibly(tip));
     return isStarting && !isMoved && hasEnded && !hasLaterWrites
       ? { type: 'succeeds', known: followed }
       : { type: 'deposed' };
   }
-  if (head.sequence === last && head.id === known.fileId) return goesOn({ ...known, url });
-  if (head.sequence === last && known.nextIds.includes(head.id))
-    return goesOn({ ...followed, position: known.position });
-  const isBehindKnown = head.sequence < known.sequence || head.id === known.fileId;
+  if (tip.sequence === last && tip.id === known.fileId) return goesOn({ ...known, url });
+  if (tip.sequence === last && known.nextIds.includes(tip.id)) return goesOn({ ...followed, position: known.position });
+  const isBehindKnown = tip.sequence < known.sequence || tip.id === known.fileId;
   if (isBehindKnown && last <= known.sequence + 1) return goesOn(afterLoss(known, view));
   if (!isCopy) return { type: 'deposed' };
-  if (!head.isClosed && !endsVisibly(head) && hasLaterWrites) return { type: 'stillWritten' };
+  if (!tip.isClosed && !endsVisibly(tip) && hasLaterWrites) return { type: 'stillWritten' };
   return hasLaterWrites && known.copyOf !== 'moment' ? { type: 'overtaken' } : goesOn(followed);
 }
 
-function atHead({ last, url }: ArchiveView, { archiveId, id }: ChangeFileHeader): KnownArchive {
+function atTip({ last, url }: ArchiveView, { archiveId, id }: ChangeFileHeader): KnownArchive {
   return { archiveId, url, sequence: last, fileId: id, nextIds: [], position: undefined };
 }
 

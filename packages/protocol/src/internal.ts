@@ -1,0 +1,1 @@
+export { physicalAt, physicalInStretch, physicalMsIn, physicalPartOf, timeOfPhysical } from './timestamp-time.ts';
