@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { readdir, rm, stat } from 'node:fs/promises';
+import { readdir, rename, stat } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -136,7 +136,8 @@ test.skipIf(process.platform === 'win32')(
   async () => {
     const directory = await temporaryDirectory();
     const [holder, client] = [await share(directory), await share(directory)];
-    await rm(directory, { recursive: true });
+    // In one step, because the holder may add a file while a removal passes the directory.
+    await rename(directory, join(await temporaryDirectory(), 'removed'));
     await holder.close().catch(() => {});
     await expect(client.get('a', { timeoutMs: 100 })).rejects.toThrow();
     expect(existsSync(directory)).toBe(false);
