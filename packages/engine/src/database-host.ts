@@ -6,7 +6,7 @@ import { KeptValues, type ValueKeeper } from './kept-values.ts';
 import type { LevelEngine } from './level-engine.ts';
 import { toEngineError } from './level-failure.ts';
 import type { PendingOperation } from './pending-writes.ts';
-import { watchThreads } from './shared-databases.ts';
+import { type ThreadWatch, watchThreads } from './shared-databases.ts';
 import { channelOf, type GuestMessage, type HostMessage, packOperations, unpackOperations } from './thread-message.ts';
 
 /** Another thread that has the database open. */
@@ -58,18 +58,18 @@ export class DatabaseHost {
   readonly #guests = new Map<string, Guest>();
   /** Threads that have ended; what they said before may arrive later. */
   readonly #ended = new Set<number>();
-  readonly #stopWatching: () => void;
-  /** Called when the last guest has gone. */
-  onEmpty: (() => void) | undefined;
+  readonly #threads: ThreadWatch;
+  /** Called when the last guest has gone. Returns the closing of the database, if that begins. */
+  onEmpty: (() => Promise<void> | undefined) | undefined;
 
   constructor(path: string, engine: LevelEngine) {
     this.#engine = engine;
     this.#channel = new BroadcastChannel(channelOf(path));
     this.#channel.onmessage = (event) => this.#handle((event as { data: GuestMessage | HostMessage }).data);
     this.#channel.unref();
-    this.#stopWatching = watchThreads((threadId) => {
+    this.#threads = watchThreads((threadId) => {
       this.#ended.add(threadId);
-      for (const [name, guest] of this.#guests) if (guest.threadId === threadId) this.#release(name, guest);
+      for (const [name, guest] of this.#guests) if (guest.threadId === threadId) void this.#release(name, guest);
     });
   }
 
@@ -77,8 +77,13 @@ export class DatabaseHost {
     return this.#guests.size > 0;
   }
 
+  /** Makes sure that no thread counts as a guest whose end this thread may have seen. */
+  releaseEndedThreads(): void {
+    this.#threads.catchUp();
+  }
+
   close(): void {
-    this.#stopWatching();
+    this.#threads.stop();
     this.#channel.close();
   }
 
@@ -117,7 +122,7 @@ export class DatabaseHost {
         void this.#write(guest, message);
         return;
       case 'leave':
-        this.#release(message.from, guest);
+        void this.#leave(guest, message);
         return;
       default:
         unreachable(message, 'message of a guest');
@@ -146,6 +151,18 @@ export class DatabaseHost {
     }
   }
 
+  async #leave(guest: Guest, { from, id }: Extract<GuestMessage, { type: 'leave' }>): Promise<void> {
+    const { name } = this.#channel;
+    try {
+      await this.#release(from, guest);
+    } finally {
+      // The host's own channel is closed with the database.
+      const channel = new BroadcastChannel(name);
+      channel.postMessage({ to: from, id } satisfies HostMessage);
+      channel.close();
+    }
+  }
+
   #answer(guest: Guest, answer: HostMessage): void {
     this.#channel.postMessage(answer);
     Atomics.add(guest.answers, 0, 1);
@@ -166,10 +183,10 @@ export class DatabaseHost {
   }
 
   /** LevelDB itself closes the snapshots of a thread before that thread is said to have ended. */
-  #release(name: string, guest: Guest): void {
+  async #release(name: string, guest: Guest): Promise<void> {
     this.#guests.delete(name);
     for (const id of [...guest.reads.keys()]) this.#endRead(guest, id);
     for (const view of [...guest.views.keys()]) this.#closeView(guest, view);
-    if (this.#guests.size === 0) this.onEmpty?.();
+    if (this.#guests.size === 0) await this.onEmpty?.();
   }
 }

@@ -99,7 +99,7 @@ export class GuestEngine extends ViewEngine {
     } catch (error) {
       throw toEngineError(error, 'closing the database', this.path);
     } finally {
-      this.#link.close();
+      await this.#link.leave();
     }
   }
 

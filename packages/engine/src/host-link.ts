@@ -58,8 +58,15 @@ export class HostLink {
     }
   }
 
+  /** Resolves once the host no longer counts this guest, and has closed the database if nobody else has it open. */
+  async leave(): Promise<void> {
+    // The question fails only if the host has gone.
+    await this.ask((id) => ({ type: 'leave', id })).catch(() => {});
+    this.close();
+  }
+
+  /** Ends a link that the host does not count. */
   close(): void {
-    this.say({ type: 'leave' });
     this.#channel.close();
     this.#checkHost(true);
   }

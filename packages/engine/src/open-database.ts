@@ -44,7 +44,7 @@ export class OpenDatabase {
     this.path = path;
     this.engine = engine;
     this.#hosting = hosting;
-    if (hosting !== undefined) hosting.host.onEmpty = () => void this.#closeIfUnused();
+    if (hosting !== undefined) hosting.host.onEmpty = () => this.#closeIfUnused();
   }
 
   /** Whether another thread opened the database first. */
@@ -66,6 +66,7 @@ export class OpenDatabase {
 
   /** Ends one use. All earlier writes are in LevelDB then; the last user waits until the database is closed. */
   async leave(): Promise<void> {
+    this.#hosting?.host.releaseEndedThreads();
     this.#users -= 1;
     await (this.#closeIfUnused() ?? this.engine.write(this.engine.batch(), { sync: false }));
   }
@@ -152,13 +153,15 @@ async function openAsGuest(
   try {
     await link.join();
   } catch {
+    // A later host may have heard one of the repeated requests to join.
+    link.say({ type: 'leave', id: 0 });
     link.close();
     return undefined;
   }
   try {
     return new OpenDatabase(path, new GuestEngine(await joinCheckedLevel(path, options.level), link), undefined);
   } catch (error) {
-    link.close();
+    await link.leave();
     throw error;
   }
 }

@@ -4,7 +4,14 @@
 // Which thread is the host stands in memory that threads inherit from the one that starts them. So this module does two things when
 // it is loaded: it makes that memory, and it listens for threads that end.
 import { createHash } from 'node:crypto';
-import { BroadcastChannel, getEnvironmentData, setEnvironmentData, threadId, type Worker } from 'node:worker_threads';
+import {
+  BroadcastChannel,
+  getEnvironmentData,
+  receiveMessageOnPort,
+  setEnvironmentData,
+  threadId,
+  type Worker,
+} from 'node:worker_threads';
 import { InvariantError } from '@flotilla/runtime';
 
 const environmentKey = '@flotilla/engine: databases';
@@ -44,12 +51,25 @@ export function releaseHost(path: string): void {
   Atomics.compareExchange(hosts, placeOf(path), threadId + 1, 0);
 }
 
-/** Calls `onEnd` for each thread that ends, terminated or not, until the function that it returns is called. */
-export function watchThreads(onEnd: (threadId: number) => void): () => void {
+/** Listens for threads that end. */
+export interface ThreadWatch {
+  /** Reports now what would otherwise be reported in a later turn of the event loop. */
+  catchUp(): void;
+  stop(): void;
+}
+
+/** Calls `onEnd` for each thread that ends, terminated or not. */
+export function watchThreads(onEnd: (threadId: number) => void): ThreadWatch {
   const channel = new BroadcastChannel(endsChannel);
   channel.onmessage = (event) => onEnd((event as { data: number }).data);
   channel.unref();
-  return () => channel.close();
+  const receive = (): number | undefined => receiveMessageOnPort(channel as never)?.message;
+  return {
+    catchUp: () => {
+      for (let ended = receive(); ended !== undefined; ended = receive()) onEnd(ended);
+    },
+    stop: () => channel.close(),
+  };
 }
 
 function announceEnd(worker: Worker): void {

@@ -17,7 +17,8 @@ export type GuestSaying =
   /** The guest has closed whatever it read with. `read` is the id of its `beginRead`. */
   | { readonly type: 'endRead'; readonly id: number; readonly read: number; readonly view: number }
   | { readonly type: 'write'; readonly id: number; readonly operations: Uint8Array; readonly sync: boolean }
-  | { readonly type: 'leave' };
+  /** The last user of the database is answered once the database is closed. */
+  | { readonly type: 'leave'; readonly id: number };
 
 /** The same, with the guest's name. */
 export type GuestMessage = { readonly from: string } & GuestSaying;

@@ -4,6 +4,7 @@ import { Worker } from 'node:worker_threads';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { openClassicLevelEngine } from '../src/classic-level-engine.ts';
 import { LevelReader } from '../src/level-reader.ts';
+import { hostOf } from '../src/shared-databases.ts';
 import { describeEngine } from './engine-contract.ts';
 import { makeTemporaryDirectory } from './temporary-directory.ts';
 
@@ -97,9 +98,22 @@ test('the database stays open for the others when the thread that opened it firs
   batch.put(bytes('a'), bytes('1'));
   await guest.write(batch, { sync: true });
   await guest.close();
+  expect(hostOf(guest.path)).toBeUndefined();
   const next = await openClassicLevelEngine({ path });
   expect(String(next.getSync(bytes('a')))).toBe('1');
   await next.close();
+});
+
+test.each(['has closed', 'was terminated'])('the last close ends the database right after a guest %s', async (how) => {
+  const path = await makeTemporaryDirectory();
+  onTestFinished(() => rm(path, { recursive: true, force: true }));
+  const engine = await openClassicLevelEngine({ path });
+  const guest = new HostThread();
+  onTestFinished(() => guest.worker.terminate());
+  await guest.do('open', path);
+  await (how === 'has closed' ? guest.do('close', path) : guest.worker.terminate());
+  await engine.close();
+  expect(hostOf(engine.path)).toBeUndefined();
 });
 
 test('a thread that ends while others need it fails them, and the database can be opened again', async () => {

@@ -144,8 +144,8 @@ export class SpaceReclaimer implements Space {
 
   /** Saves the piles for the next process. To be called after the last write. */
   async close(): Promise<void> {
-    this.#isClosed = true;
     if (this.#unsavedBytes > 0) this.#save();
+    this.#isClosed = true;
     await this.#saving;
   }
 
@@ -257,7 +257,7 @@ export class SpaceReclaimer implements Space {
         await this.#compactor.compact(from, to, markers, options.runtime.timers);
         // A range that takes longer than the process lives goes on behind this slice.
         this.#taken = this.#taken.filter((pile) => compareBytes(pile.last, to) > 0);
-        if (!this.#isClosed) this.#save();
+        this.#save();
       });
       this.#compactions += 1;
       start = compareBytes(to, last) < 0 ? to : undefined;
@@ -289,6 +289,8 @@ export class SpaceReclaimer implements Space {
   }
 
   #save(): void {
+    // The directory of a closed database may have another owner.
+    if (this.#isClosed) return;
     this.#unsavedBytes = unsavedBytesLimit;
     this.#saving ??= this.#saveWhileDue();
   }
