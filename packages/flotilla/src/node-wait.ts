@@ -1,8 +1,6 @@
 import { CancelledError, DeadlineExceededError } from '@flotilla/client';
 import type { Runtime } from '@flotilla/runtime';
-
-/** A node that has waited this long for others gives the process a warning. */
-const warnAfterMs = 10_000;
+import { warnWhileWaiting } from './wait-warnings.ts';
 
 /** What ends a node's wait for other nodes. Without them the wait has no limit. */
 export interface WaitLimits {
@@ -37,18 +35,14 @@ export class NodeWait {
     const giveUp = (): void => {
       this.#ending.abort(new DeadlineExceededError(`the ${this.#name} has waited ${timeoutMs} ms for ${waitsFor()}`));
     };
-    const warn = (): void => {
-      const kind = { type: 'FlotillaWarning', code: 'FLOTILLA_NODE_WAITING' };
-      if (!this.signal.aborted) process.emitWarning(`The ${this.#name} waits for ${waitsFor()}`, kind);
-    };
     const limit = timeoutMs === undefined ? undefined : this.#timers.after(timeoutMs, giveUp);
-    const warning = this.#timers.after(warnAfterMs, warn);
+    const warnings = warnWhileWaiting(this.#timers, this.signal, () => `The ${this.#name} waits for ${waitsFor()}`);
     this.#waitsFor = waitsFor;
     return {
       [Symbol.dispose]: () => {
         this.#waitsFor = undefined;
         limit?.cancel();
-        warning.cancel();
+        warnings[Symbol.dispose]();
       },
     };
   }

@@ -17,6 +17,7 @@ import {
   SchedulerError,
 } from '@flotilla/scheduler-client';
 import { type ClusterAccess, linkedRuntime } from './cluster-access.ts';
+import { warnWhileWaiting } from './wait-warnings.ts';
 
 /** What `ready` waits for, and how long. */
 export interface ReadyOptions {
@@ -56,6 +57,11 @@ export async function untilReady(parts: ReadyParts, options: ReadyOptions): Prom
   using deadline = new Deadline(cluster.runtime, { signal: caller, timeoutMs, others: [closed] });
   const { signal } = deadline;
   let lastLack = 'the scheduler has not answered';
+  using _warnings = warnWhileWaiting(
+    cluster.runtime.timers,
+    signal,
+    () => `The database waits for its cluster: ${lastLack}`,
+  );
   let operators: OperatorClient | undefined;
   const reach: ReachOperators = async (endpoints) => {
     operators ??= await OperatorClient.connect({

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { type StorageNode, startStorageNode, testStorageNodeConfig } from '@flotilla/storage-node';
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
 import { connect, type Database, open } from '../src/index.ts';
 
 // Everything here ends with the test that asked for it, in the reverse order of its creation.
@@ -17,6 +17,16 @@ export async function temporaryDirectory(): Promise<string> {
 export function closedAfterTest<Part extends { close(): Promise<void> }>(part: Part): Part {
   onTestFinished(() => part.close());
   return part;
+}
+
+/** Collects the texts of the process warnings that have a code. */
+export function warningsOf(code: string): readonly string[] {
+  const texts: string[] = [];
+  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((text, options) => {
+    if (options?.code === code) texts.push(String(text));
+  });
+  onTestFinished(() => spy.mockRestore());
+  return texts;
 }
 
 /** A storage node in this process. */

@@ -6,7 +6,7 @@ import { findFreePorts } from '@flotilla/test-harness';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
 import { connect, type Database, open } from '../src/index.ts';
-import { closedAfterTest, temporaryDirectory } from './databases.ts';
+import { closedAfterTest, temporaryDirectory, warningsOf } from './databases.ts';
 
 const anyPort = '127.0.0.1:0';
 
@@ -70,9 +70,12 @@ test('a database grows from one process to three nodes, and outlasts the first',
   await checkStage(first);
   expect(listeningPorts()).toBe(1);
   await expect(first.ready({ replicas: 3, timeoutMs: 500 })).rejects.toMatchObject({ code: 'deadlineExceeded' });
+  const warnings = warningsOf('FLOTILLA_NODE_WAITING');
+  const replicated = first.ready({ replicas: 3, timeoutMs: 120_000 });
+  await until(() => warnings.some((text) => /waits for its cluster: region \d+ has 1 of 3 voting replicas/.test(text)));
   const second = closedAfterTest(await open(await temporaryDirectory(), { listen: anyPort, join: listen }));
   closedAfterTest(await open(await temporaryDirectory(), { listen: anyPort, join: [listen] }));
-  await first.ready({ replicas: 3 });
+  await replicated;
   await using remote = await connect(listen);
   await remote.ready({ replicas: 3 });
   await remote.close();
