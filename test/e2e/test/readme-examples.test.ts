@@ -10,10 +10,12 @@ import { compileExamples, docExamples, folderOf } from '../src/doc-examples.ts';
 
 const run = promisify(execFile);
 const minute = 60_000;
+/** The first pages tell their readers to run the examples with Node alone, so no compiler may help these. */
+const pastedAsItIs = /^(packages\/flotilla\/)?(README|docs\/getting-started)\.md /;
 
 /** What programs print, by the page and the example's place in it. */
 const outputs: Readonly<Record<string, string>> = {
-  'README.md 1': 'ada\nwelcome, ada@example.org\n',
+  'README.md 1': "{ name: 'Ada', email: 'ada@example.org' }\nwelcome, ada@example.org\n",
   'packages/flotilla/docs/collections.md 1': '1042 Endurance\n',
   'packages/flotilla/docs/collections.md 2': '{ price: 1250 }\n',
   'packages/flotilla/docs/collections.md 3': '1\n1\n',
@@ -26,10 +28,13 @@ const outputs: Readonly<Record<string, string>> = {
   'packages/flotilla/docs/migrations.md 2': 'seniority\noutdated\n',
   'packages/flotilla/docs/migrations.md 3': "{ status: 'closed' }\n",
   'packages/flotilla/docs/queues.md 1': 'mail to ada@example.org\n',
-  'packages/flotilla/docs/getting-started.md 1': '1\n',
+  'packages/flotilla/docs/getting-started.md 1': '{ price: 12 }\noar\nrope\n',
+  'packages/flotilla/docs/getting-started.md 2': "{ name: 'Ada', email: 'ada@example.org' }\nduplicate\n",
+  'packages/flotilla/docs/getting-started.md 3': "[ 'ordered', 'sold out' ]\n",
+  'packages/flotilla/docs/getting-started.md 4': 'receipt for ada@example.org\n',
   'packages/flotilla/docs/adapters.md 1': 'Endurance { masts: 3 }\n',
   'packages/flotilla/docs/adapters.md 2': '{ wind: 7 }\n',
-  'packages/flotilla/README.md 1': 'Endurance\nship Endurance\n',
+  'packages/flotilla/README.md 1': "{ name: 'Ada', email: 'ada@example.org' }\nwelcome, ada@example.org\n",
   'packages/client/README.md 1': 'found Endurance\nship = Endurance\n',
   'packages/flotilla/docs/coordination.md 1': 'the lock is released, or lost\n',
   'packages/flotilla/docs/coordination.md 2': '',
@@ -39,14 +44,15 @@ const outputs: Readonly<Record<string, string>> = {
     '{"maxUsers":10} rollback to version 2\n',
   'packages/flotilla/docs/coordination.md 5': '127.0.0.1:8080\n1 instance\n',
   'packages/raftstore/README.md 1': 'Endurance\n',
-  'packages/flotilla/docs/transactions.md 1': '',
+  'packages/flotilla/docs/transactions.md 1': '1 1\n',
   'packages/flotilla/docs/undo.md 1': 'Endurance\n',
 };
 
 test(
   'programs print what they say',
   async () => {
-    const programs = [...docExamples()].filter(([name]) => name in outputs);
+    const examples = docExamples();
+    const programs = [...examples].filter(([name]) => name in outputs);
     const { complaints, project } = await compileExamples(programs, '--noCheck');
     onTestFinished(() => rm(project, { recursive: true, force: true }));
     expect(complaints).toBe('');
@@ -55,8 +61,9 @@ test(
       const printed: Record<string, string> = {};
       // One at a time: started together, the programs take the cores from the node whose answers they wait for.
       for (const name of Object.keys(outputs)) {
-        const program = join(project, 'out', folderOf(name), 'program.js');
-        const code = await readFile(program, 'utf8');
+        const folder = join(project, 'out', folderOf(name));
+        const program = join(folder, 'hello.mjs');
+        const code = pastedAsItIs.test(name) ? examples.get(name)! : await readFile(join(folder, 'program.js'), 'utf8');
         await writeFile(program, code.replaceAll('127.0.0.1:7400', cluster.schedulerAddress));
         const { stdout } = await run(process.execPath, [program], { cwd: join(project, folderOf(name)) });
         printed[name] = stripVTControlCharacters(stdout);
