@@ -1,4 +1,6 @@
 import { type AddressInfo, createServer } from 'node:net';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { eraftpb, flotillapb, raft_serverpb, tinykvpb } from '@flotilla/protocol';
 import { createSystemRuntime, SimulatedWorld, silentLogger } from '@flotilla/runtime';
 import { Server, ServerCredentials, type ServerReadableStream, status } from '@grpc/grpc-js';
@@ -236,6 +238,27 @@ it('streams a snapshot in chunks, whole and in order', async () => {
   expect(store.snapshots).toHaveLength(1);
   expect(store.snapshots[0]).toMatchObject({ state: 'finished', message: { regionId: 4 } });
   expect(store.snapshots[0]?.bytes).toEqual(Buffer.concat(await collect(files(2_500, 0, 1_024, 1))));
+});
+
+it('keeps no chunk of a snapshot that it has sent', async () => {
+  const { store, target } = await startStore();
+  const { transport } = createTransport({ resolve: async () => target });
+  const sent: WeakRef<object>[] = [];
+  let kept = Number.NaN;
+  async function* watched(): AsyncGenerator<Uint8Array> {
+    while (sent.length < 40) {
+      const chunk = new Uint8Array(1_000);
+      sent.push(new WeakRef(chunk.buffer));
+      yield chunk;
+    }
+    await until(() => store.snapshots[0]?.bytes.length === 40_000);
+    setFlagsFromString('--expose-gc');
+    runInNewContext('gc')();
+    kept = sent.filter((chunk) => chunk.deref() !== undefined).length;
+  }
+  await transport.sendSnapshot(messageTo(2, 4), watched(), new AbortController().signal);
+  // The variables of the suspended functions may still hold a few.
+  expect(kept).toBeLessThan(10);
 });
 
 it('does not read ahead of a receiver that stores slowly', async () => {

@@ -1,6 +1,6 @@
 import { type raft_serverpb, tinykvpb } from '@flotilla/protocol';
 import { clusterHeaders } from '@flotilla/rpc/server';
-import { CodedError, Deadline, onceAborted, type Runtime } from '@flotilla/runtime';
+import { CodedError, Deadline, onceAborted, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { Client, ClientWritableStream } from '@grpc/grpc-js';
 import type { TransportConfig } from '../config.ts';
 import { openPeerClient } from './grpc-peer-link.ts';
@@ -67,7 +67,7 @@ async function stream(
   signal.throwIfAborted();
   const { path, requestSerialize, responseDeserialize } = tinykvpb.TinyKv.snapshot;
   let call: ClientWritableStream<raft_serverpb.SnapshotChunk> | undefined;
-  let isAnswered = false;
+  const answer = new AbortController();
   const answered = new Promise<void>((resolve, reject) => {
     call = client.makeClientStreamRequest(
       path,
@@ -75,7 +75,7 @@ async function stream(
       responseDeserialize,
       clusterHeaders(clusterId),
       (error) => {
-        isAnswered = true;
+        answer.abort();
         if (error === null) resolve();
         else reject(error);
       },
@@ -90,22 +90,22 @@ async function stream(
   onceAborted(signal, cancel);
   const iterator = chunks[Symbol.asyncIterator]();
   try {
-    // Whatever we wait for, the receiver's answer comes first: after a refusal there is no use in reading on.
-    const refused = answered.then(() => undefined);
-    while (!isAnswered) {
-      const next = await Promise.race([iterator.next(), refused]);
-      if (next === undefined || next.done === true) break;
-      if (!open.write(next.value)) await Promise.race([drained(open), refused]);
+    // After a refusal there is no use in reading on. `Promise.race` with the answer would keep every chunk in memory until the end.
+    while (!answer.signal.aborted) {
+      const next = await untilAborted(iterator.next(), answer.signal);
+      if (next.done === true) break;
+      if (!open.write(next.value)) await untilAborted(drained(open), answer.signal);
     }
     open.end();
-    await answered;
   } catch (error) {
+    const isAnswered = answer.signal.aborted;
     open.cancel();
-    throw error;
+    if (!isAnswered) throw error;
   } finally {
     signal.removeEventListener('abort', cancel);
     void iterator.return?.();
   }
+  await answered;
 }
 
 function drained(call: ClientWritableStream<raft_serverpb.SnapshotChunk>): Promise<void> {
