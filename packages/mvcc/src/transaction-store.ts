@@ -3,6 +3,7 @@ import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import { clusterKeyOf, laterOf, leaderTimestamp, withFixedExpiry } from '@flotilla/txn-format';
+import { hasTimeToLive } from '@flotilla/txn-format/internal';
 import { BackgroundScans } from './background-scans.ts';
 import { answerClaim } from './claim-requests.ts';
 import type { KeptKey, KeyClaims } from './claims/key-claims.ts';
@@ -492,9 +493,7 @@ function hasOnlyConflicts({ errors }: kvrpcpb.PrewriteResponse): boolean {
 
 /** Turns the times to live of a prewrite's entries into expiries. */
 function withExpiries(request: kvrpcpb.WholePrewriteRequest, nowMs: number): kvrpcpb.WholePrewriteRequest {
-  const hasTimeToLive = ({ key, value }: kvrpcpb.Mutation) =>
-    isEntryKey(key) && withFixedExpiry(value, nowMs) !== value;
-  if (!request.mutations.some(hasTimeToLive)) return request;
+  if (!request.mutations.some(({ key, value }) => isEntryKey(key) && hasTimeToLive(value))) return request;
   const mutations = request.mutations.map((one) => {
     const value = isEntryKey(one.key) ? withFixedExpiry(one.value, nowMs) : one.value;
     return value === one.value ? one : { ...one, value };

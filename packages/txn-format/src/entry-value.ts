@@ -66,6 +66,11 @@ export function expiryOf(value: Uint8Array): number | undefined {
   return timeOf(value, untilTime);
 }
 
+/** Whether a value has a time to live, which is yet to become an expiry. */
+export function hasTimeToLive(value: Uint8Array): boolean {
+  return timeOf(value, forTime) !== undefined;
+}
+
 /** Turns a value's time to live into an expiry. */
 export function withFixedExpiry(value: Uint8Array, nowMs: number): Uint8Array {
   const ttlMs = timeOf(value, forTime);

@@ -1,4 +1,4 @@
 export { physicalMsIn, physicalPartOf } from '@flotilla/protocol/internal';
-export { contentStartOf } from './entry-value.ts';
+export { contentStartOf, hasTimeToLive } from './entry-value.ts';
 export { holdsKey } from './key-encoding.ts';
 export { tupleBehind, tuplePartsFrom } from './tuple-part.ts';

@@ -1,6 +1,7 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { endsAfter, indexCatalogKey, indexRowsPrefix, keyText, prefixEnd } from '@flotilla/region';
 import { collectionOfEntry } from '@flotilla/region/internal';
+import { runBounded } from '@flotilla/runtime';
 import type {
   BufferedWrite,
   CallTime,
@@ -20,6 +21,7 @@ import {
   type RowChange,
   withFixedExpiry,
 } from '@flotilla/txn-format';
+import { hasTimeToLive } from '@flotilla/txn-format/internal';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { freshReader } from '../entries/timed-call.ts';
 import { type IndexChanges, type ReadPairs, rowWrites } from './row-writes.ts';
@@ -149,7 +151,7 @@ export class IndexKeeper implements IndexUpkeep {
       try {
         const { former, unknown } = this.#knownRows(indexes, own, basis);
         let entries = own;
-        if (unknown.length > 0 || own.some(hasTimeToLive)) {
+        if (unknown.length > 0 || own.some(({ value }) => value && hasTimeToLive(value))) {
           const take = (at: number, pair: BytePair | undefined): void => {
             former[at] = rowsIn(indexes, pair);
           };
@@ -215,7 +217,7 @@ export class IndexKeeper implements IndexUpkeep {
 
   /** Turns times to live into expiries here, by a leader's clock, because an entry's rows have to know its expiry. */
   async #withExpiries(own: readonly BufferedWrite[], time: CallTime): Promise<readonly BufferedWrite[]> {
-    const mortal = own.find(hasTimeToLive);
+    const mortal = own.find(({ value }) => value && hasTimeToLive(value));
     if (mortal === undefined) return own;
     const nowMs = await this.leaderTimeMs(mortal.key, time);
     return own.map(({ key, value }) => ({ key, value: value && withFixedExpiry(value, nowMs) }));
@@ -239,12 +241,13 @@ function changesOf(
   }));
 }
 
-function hasTimeToLive({ value }: BufferedWrite): boolean {
-  return value !== undefined && withFixedExpiry(value, 0) !== value;
-}
-
+/** Only a reader that a program has supplied can lack `getPairs`. */
 function readStored({ reader }: CommitBasis, keys: readonly Uint8Array[], time: CallTime): ReturnType<ReadPairs> {
-  return reader.getPairs?.(keys, () => time.renewed()) ?? Promise.all(keys.map((key) => reader.getPair(key, time)));
+  if (reader.getPairs !== undefined) return reader.getPairs(keys, () => time.renewed());
+  const pairs = new Array<BytePair | undefined>(keys.length);
+  return runBounded(keys, maxReadsUnderWay, async (key, at) => {
+    pairs[at] = await reader.getPair(key, time.renewed());
+  }).then(() => pairs);
 }
 
 /** Reads a snapshot together with a transaction's writes of entries. */

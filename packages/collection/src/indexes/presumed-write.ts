@@ -2,7 +2,8 @@
 // of a new entry is one request. Any other write first looks at the entry, without a quorum, since the prewrite checks what it has seen.
 import { kvrpcpb } from '@flotilla/protocol';
 import { type BytePair, type CallTime, noteBasisOfWrite, TransactionError } from '@flotilla/txn-client';
-import { type Decision, ruleOf, withFixedExpiry } from '@flotilla/txn-format';
+import { type Decision, ruleOf } from '@flotilla/txn-format';
+import { hasTimeToLive } from '@flotilla/txn-format/internal';
 import { invalid } from '../call-options.ts';
 import { readEntry, type WrittenEntry } from '../entries/entry-calls.ts';
 import type { LeftEntry } from '../entries/update-lines.ts';
@@ -23,7 +24,7 @@ export function timeFor(
   { key, value }: kvrpcpb.WriteEntryRequest,
   time: CallTime,
 ): number | Promise<number> {
-  return withFixedExpiry(value, 0) === value ? 0 : indexes.leaderTimeMs(key, time);
+  return hasTimeToLive(value) ? indexes.leaderTimeMs(key, time) : 0;
 }
 
 /**
