@@ -5,7 +5,7 @@ import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import type { AddOptions } from './entries/new-key.ts';
 import type { Page, PageOptions } from './entries/pager.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
-import type { IndexCalls } from './indexes/index-calls.ts';
+import type { ClearableIndexes, IndexCalls } from './indexes/index-calls.ts';
 import type { RewriteOptions, RewriteResult } from './rewrite.ts';
 import type { TupleKey } from './values/tuple-key.ts';
 import type { ValueCodec } from './values/value-codec.ts';
@@ -118,7 +118,7 @@ export interface KeylessWrites<Value, Key, Input> {
 }
 
 /**
- * A collection with the calls of indexes, as `db.collection` gives it. The order of the parts matters: `tx.in` infers the type of the keys
+ * A collection with the calls of indexes, which programs may implement. The order of the parts matters: `tx.in` infers the type of the keys
  * from the last `scan`.
  */
 export type IndexedCollection<Value = unknown, Key = string, Input = Value> = PreviousWatch<Value, Key> &
@@ -128,6 +128,15 @@ export type IndexedCollection<Value = unknown, Key = string, Input = Value> = Pr
   PageCall<Value, Key> &
   KeylessWrites<Value, Key, Input> &
   IndexCalls<Value, Key>;
+
+/** A collection as `db.collection` gives it: an `IndexedCollection` whose indexes have `clear`. */
+export type ClearableCollection<Value = unknown, Key = string, Input = Value> = ClearableIndexes<Value, Key> &
+  IndexedCollection<Value, Key, Input>;
+
+/** What a factory makes. The collections of a factory that a program supplies need no `clear` in their indexes. */
+type Made<HasClear, Value, Key = string, Input = Value> = HasClear extends true
+  ? ClearableCollection<Value, Key, Input>
+  : IndexedCollection<Value, Key, Input>;
 
 interface KeyTypes {
   readonly text: string;
@@ -169,29 +178,29 @@ type SchemaOptions<Value, Keys, Input> =
     };
 
 /** The overloads that the compiler tries first. */
-export interface FirstOverloads {
+export interface FirstOverloads<HasClear = true> {
   <Value = unknown>(
     name: string,
     options?: { readonly values?: Values<Value>; readonly updateSchema?: ValueSchema<Value>; readonly keys?: 'text' },
-  ): IndexedCollection<Value>;
+  ): Made<HasClear, Value>;
   <Value = unknown, Key extends TupleKey = TupleKey>(
     name: string,
     options: { readonly values?: Values<Value>; readonly updateSchema?: ValueSchema<Value>; readonly keys: 'tuple' },
-  ): IndexedCollection<Value, Key>;
+  ): Made<HasClear, Value, Key>;
   <Value = unknown>(
     name: string,
     options: { readonly values?: Values<Value>; readonly updateSchema?: ValueSchema<Value>; readonly keys: 'bytes' },
-  ): IndexedCollection<Value, Uint8Array>;
+  ): Made<HasClear, Value, Uint8Array>;
   <Values extends 'text' | 'bytes', Keys extends keyof KeyTypes = 'text'>(
     name: string,
     options: { readonly values: Values; readonly keys?: Keys },
-  ): IndexedCollection<KeyTypes[Values], KeyTypes[Keys]>;
+  ): Made<HasClear, KeyTypes[Values], KeyTypes[Keys]>;
   <Value, Keys extends keyof KeyTypes = 'text', Input = Value, UpdateInput = Value>(
     name: string,
     options: SchemaOptions<Value, Keys, Input> & {
       readonly updateSchema: ValueSchema<NoInfer<Value>> | TypedSchema<NoInfer<Value>, UpdateInput>;
     },
-  ): IndexedCollection<Value, KeyTypes[Keys], Input> & InputUpdate<Value, KeyTypes[Keys], UpdateInput>;
+  ): Made<HasClear, Value, KeyTypes[Keys], Input> & InputUpdate<Value, KeyTypes[Keys], UpdateInput>;
 }
 
 interface TupleSchemaOverloads {
@@ -201,20 +210,20 @@ interface TupleSchemaOverloads {
       readonly keys: 'tuple';
       readonly updateSchema: ValueSchema<NoInfer<Value>> | TypedSchema<NoInfer<Value>, UpdateInput>;
     },
-  ): IndexedCollection<Value, Key, Input> & InputUpdate<Value, Key, UpdateInput>;
+  ): ClearableCollection<Value, Key, Input> & InputUpdate<Value, Key, UpdateInput>;
   <Value, Key extends TupleKey, Input = Value>(
     name: string,
     options: SchemaOptions<Value, 'tuple', Input> & { readonly keys: 'tuple' },
-  ): IndexedCollection<Value, Key, Input>;
+  ): ClearableCollection<Value, Key, Input>;
 }
 
 /** The compiler reports a mistake against the last overload. */
-export interface LastOverload {
+export interface LastOverload<HasClear = true> {
   // biome-ignore lint/style/useShorthandFunctionType: it is one overload among others
   <Value, Keys extends keyof KeyTypes = 'text', Input = Value>(
     name: string,
     options: SchemaOptions<Value, Keys, Input>,
-  ): IndexedCollection<Value, KeyTypes[Keys], Input>;
+  ): Made<HasClear, Value, KeyTypes[Keys], Input>;
 }
 
 /** Makes a collection, with the types that its options say. */

@@ -9,7 +9,7 @@ import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { type AddOptions, addOptions, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
 import { type ExpiryOptions, expiryOfWrite, expiryOptions } from './entries/write-expiry.ts';
-import type { Index } from './indexes/index-calls.ts';
+import type { Index, NoClear } from './indexes/index-calls.ts';
 import { IndexView } from './indexes/index-view.ts';
 import type { PendingUpdates } from './pending-updates.ts';
 
@@ -90,7 +90,7 @@ export class CollectionView<Value, Key = string> {
   }
 
   /** The lookups of an index, which see a transaction's own writes. */
-  by(name: string): Index<Value, Key, Record<never, never>> {
+  by(name: string): Index<Value, Key, Record<never, never>> & NoClear {
     return new IndexView(this.#shape, name, { options: {}, reader: this.#reader });
   }
 

@@ -9,6 +9,7 @@ export {
   shown,
 } from './call-options.ts';
 export type {
+  ClearableCollection,
   Collection,
   CollectionFactory,
   IndexedCollection,
@@ -35,6 +36,7 @@ export { ConfinedCollection, type ConfinedDependencies } from './indexes/confine
 export { DuplicateError } from './indexes/duplicate-error.ts';
 export { fieldOfText, fieldsOfTexts, textOfField } from './indexes/field-text.ts';
 export type {
+  CollectionIndex,
   Index,
   IndexCheck,
   IndexField,

@@ -23,5 +23,5 @@ export interface IndexOptions<Value = unknown> extends WholeIndexOptions<Value> 
 /** The steps of a program by their numbers, which are whole and above 0. No step has options. */
 export type MigrationSteps = { readonly [step: number]: (context: MigrationContext) => unknown };
 
-/** A `TypedCollectionFactory` that takes no schema together with the type of a tuple key. */
-export interface WholeCollectionFactory extends FirstOverloads, LastOverload {}
+/** A `TypedCollectionFactory` that takes no schema together with the type of a tuple key, and whose indexes have no `clear`. */
+export interface WholeCollectionFactory extends FirstOverloads<false>, LastOverload<false> {}

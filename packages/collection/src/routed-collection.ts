@@ -3,7 +3,8 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import type { BytePair } from '@flotilla/txn-client';
 import { admit, CallTime, goesNearby, NearbyReader, TransactionError } from '@flotilla/txn-client';
-import { clusterKeyOf, describedKey, entryValue, expiryOf, withFixedExpiry } from '@flotilla/txn-format';
+import { clusterKeyOf, describedKey, entryValue, expiryOf } from '@flotilla/txn-format';
+import { hasTimeToLive } from '@flotilla/txn-format/internal';
 import {
   callOptions,
   checkedTtl,
@@ -15,7 +16,7 @@ import {
   readOptions,
   shown,
 } from './call-options.ts';
-import type { IndexedCollection } from './collection-calls.ts';
+import type { ClearableCollection } from './collection-calls.ts';
 import type { CollectionDependencies } from './collection-dependencies.ts';
 import { failingWith, preparedNow, scanOptions } from './collection-view.ts';
 import { admittedItems } from './entries/admitted-items.ts';
@@ -39,10 +40,10 @@ import type { UpdatePlace } from './entries/update-lines.ts';
 import { formatVersion, looksLikeVersion, parseVersion } from './entries/version.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
 import { expiryOfWrite, expiryOptions, withExpiry } from './entries/write-expiry.ts';
-import type { Index, IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions } from './indexes/index-calls.ts';
+import type { CollectionIndex, IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions } from './indexes/index-calls.ts';
 import { checkIndex } from './indexes/index-check.ts';
+import { ClearableIndexView } from './indexes/index-clear.ts';
 import { createIndex, dropIndex, listIndexes } from './indexes/index-management.ts';
-import { IndexView } from './indexes/index-view.ts';
 import { changeInTransaction, clearAnyEntries, writeAnyEntry } from './indexes/indexed-writes.ts';
 import { lookUpLatest } from './indexes/unique-lookup.ts';
 import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewrite.ts';
@@ -70,12 +71,12 @@ const known = {
 };
 
 /** A collection whose calls go to the regions of their keys. */
-export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Key> {
+export class RoutedCollection<Value, Key> implements ClearableCollection<Value, Key> {
   readonly name: string;
   readonly #shape: CollectionShape<Value, Key>;
   readonly #deps: CollectionDependencies;
   readonly #lacksWriteId = (): boolean => !this.#deps.leaderTimestamps.hasWriteId;
-  #lastIndex: { readonly name: string; readonly view: Index<Value, Key> } | undefined;
+  #lastIndex: { readonly name: string; readonly view: CollectionIndex<Value, Key> } | undefined;
 
   constructor(shape: CollectionShape<Value, Key>, deps: CollectionDependencies) {
     this.name = shape.name;
@@ -305,16 +306,16 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     return checkIndex(this.#deps, this.#shape, name, options);
   }
 
-  by(name: string): Index<Value, Key> {
+  by(name: string): CollectionIndex<Value, Key> {
     // Programs call `by` for each lookup, and mostly with the name of the call before.
     if (this.#lastIndex === undefined || this.#lastIndex.name !== name)
       this.#lastIndex = { name, view: this.#indexView(name) };
     return this.#lastIndex.view;
   }
 
-  #indexView(name: string): Index<Value, Key> {
+  #indexView(name: string): CollectionIndex<Value, Key> {
     const { indexes, snapshotReader } = this.#deps;
-    return new IndexView(this.#shape, name, {
+    return new ClearableIndexView(this.#shape, name, this.#deps, {
       options: readOptions,
       reader: (options, first) =>
         nearbyReaderOf(this.#deps, this.#shape.prefix, options)?.forLookup(options, first) ??
@@ -431,8 +432,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
       const { answer, startTs } = await withinTime(deps, time, () => writeAnyEntry(deps, write, time, { pair }));
       if (!answer.isConditionFailed) {
         // Only the leader knows when a new expiry comes, and whether it has come already.
-        const isKnown =
-          !value || (withFixedExpiry(value, 0) === value && expiryOf(value) === (pair && expiryOf(pair.value)));
+        const isKnown = !value || (!hasTimeToLive(value) && expiryOf(value) === (pair && expiryOf(pair.value)));
         if (isKnown) passOn({ pair: value && { key, value, commitTs: answer.commitTs, startTs } });
         return { answer, startTs, value };
       }

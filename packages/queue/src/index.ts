@@ -12,6 +12,7 @@ export type {
   JobStateName,
   ListedJob,
   NewJob,
+  Queue as ClearableQueue,
   QueueCounts,
   QueueSurvey,
   QueueWorker,

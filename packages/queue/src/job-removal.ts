@@ -1,4 +1,4 @@
-// Takes jobs out of the queue, for `remove` and for the jobs that replace them.
+// Takes jobs out of the queue, for `remove`, for `clear` and for the jobs that replace them.
 import { endBundles } from './held-bundles.ts';
 import { type FoundDue, type FoundFailed, type FoundHeld, type FoundJob, findJobs } from './job-finder.ts';
 import { mainKeyOf, readLeases, writeLease } from './lease-records.ts';
@@ -19,17 +19,35 @@ export async function removeJobs(edit: QueueEdit, ids: readonly string[]): Promi
   for await (const found of jobsToChange(edit, ids)) {
     if (found.kind === 'done') continue;
     if (found.kind !== 'held') removeJob(edit, found);
-    else if (found.endMs <= edit.nowMs) {
-      await rewritePickup(edit, found, undefined);
-      edit.records.delete(prefixOf.id + found.id);
-    } else if (found.job.againAtMs !== undefined) {
-      // The pickup keeps the id, so that no job of that id runs beside the attempt.
-      const { claim: pickup, place, sinceMs } = found.job;
-      await rewritePickup(edit, found, { claim: pickup, place, sinceMs, state: { bytes: 0 }, isRemoved: true });
-    } else continue;
+    else if (found.endMs <= edit.nowMs || found.job.againAtMs !== undefined) await removeHeld(edit, found);
+    else continue;
     removed += 1;
   }
   return removed;
+}
+
+/** Removes jobs in every state, and forgets the ids of those that are done. Resolves with the number of jobs that have gone. */
+export async function clearJobs(edit: QueueEdit, ids: readonly string[]): Promise<number> {
+  let removed = 0;
+  for await (const found of jobsToChange(edit, ids)) {
+    if (found.kind === 'done') edit.records.delete(prefixOf.id + found.id);
+    else if (found.kind === 'held') await removeHeld(edit, found);
+    else removeJob(edit, found);
+    const wasGone = found.kind === 'done' || (found.kind === 'held' && found.job.isRemoved);
+    if (!wasGone) removed += 1;
+  }
+  return removed;
+}
+
+/** Under a living lease the pickup stays and keeps the id, so that no job of that id runs beside the attempt. */
+async function removeHeld(edit: QueueEdit, found: FoundHeld): Promise<void> {
+  const { claim: pickup, isRemoved, place, sinceMs } = found.job;
+  if (found.endMs <= edit.nowMs) {
+    await rewritePickup(edit, found, undefined);
+    edit.records.delete(prefixOf.id + found.id);
+  } else if (!isRemoved) {
+    await rewritePickup(edit, found, { claim: pickup, place, sinceMs, state: { bytes: 0 }, isRemoved: true });
+  }
 }
 
 /** Deletes a job with its value and its id. */

@@ -190,6 +190,12 @@ export interface FailedRange extends CollectionCallOptions {
   readonly limit?: number | undefined;
 }
 
+/** Which jobs `clear` removes. `timeoutMs` is the time of each piece. */
+export interface JobPrefix extends CollectionCallOptions {
+  /** The beginning of the ids that the jobs were added with, such as `'acme/'`. It must not be empty. */
+  readonly prefix: string;
+}
+
 /** Jobs that workers run at least once, in the order in which they are due. Calls reject with a `TransactionError`. */
 export interface Queue<Value = unknown, Input = Value> {
   readonly name: string;
@@ -206,6 +212,11 @@ export interface Queue<Value = unknown, Input = Value> {
   retry(id: string, options?: CollectionCallOptions): Promise<boolean>;
   /** Removes a waiting, delayed or failed job, and resolves with whether there was one. An active job stays, but loses its replacement. */
   remove(id: string, options?: CollectionCallOptions): Promise<boolean>;
+  /**
+   * Removes the jobs whose ids have a prefix, piece by piece, and resolves with their number. An active job ends its attempt, and is not tried
+   * again. The ids of jobs that are done are forgotten, and not counted. After a failure another call removes the rest.
+   */
+  clear(range: JobPrefix, options?: CollectionCallOptions): Promise<number>;
   /** The counts, with the age of the oldest waiting job. */
   survey(options?: CollectionCallOptions): Promise<QueueSurvey>;
   /** The job with this id; `undefined` if the queue neither has nor remembers it. */

@@ -45,6 +45,7 @@ export const limits = {
   maxOccurrencesAtOnce: 128, // Fewer if their values reach `maxBatchBytes`.
   maxUnlockedOccurrences: 4, // To compute so few in vain costs no more than a lock.
   scheduleValuesPerRead: 16, // Each may have megabytes.
+  maxClearedJobs: 64, // In one piece of `clear`, for which workers may have to wait.
   listPageJobs: 256,
   surveyedQueuesAtOnce: 16,
 

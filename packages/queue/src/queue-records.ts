@@ -86,7 +86,7 @@ export interface HeldJob {
   /** The same in calendar time, for a new job with a delay or a date. */
   readonly again?: Wait | undefined;
   /**
-   * The job was replaced under this pickup, and the new job was removed. Nothing is left however the pickup ends. `state` has no value, so
+   * The job was cleared under this pickup, or its replacement was removed. Nothing is left however the pickup ends. `state` has no value, so
    * that an earlier worker, which would try the job again, fails it instead.
    */
   readonly isRemoved?: true | undefined;

@@ -1,8 +1,8 @@
 import type { CollectionCallOptions } from '@flotilla/collection';
 import { runBounded } from '@flotilla/runtime';
-import type { QueueCalls, QueueCounts, QueueSurvey } from './queue-calls.ts';
+import type { QueueCounts, QueueSurvey } from './queue-calls.ts';
 import { limits } from './queue-limits.ts';
-import type { QueueCalls as SuppliedQueues } from './released.ts';
+import type { QueueCalls as SuppliedQueues, WholeQueueCalls } from './released.ts';
 import { StoredQueue } from './stored-queue.ts';
 
 /** A queue with its counts, or with the reason why they could not be read. */
@@ -10,11 +10,11 @@ export type SurveyedQueue = Surveyed<QueueCounts>;
 
 type Surveyed<Counts> = { readonly name: string } & (Counts | { readonly error: string });
 
-/** The comparison with releases tells overloads apart by the names of their parameters' types, and both are called `QueueCalls`. */
-interface OwnQueues extends QueueCalls {}
-
 /** The counts of all queues and the ages of their oldest waiting jobs, in the order of their names. A queue that cannot be read does not hide the others. */
-export function surveyQueues(client: OwnQueues, options?: CollectionCallOptions): Promise<Surveyed<QueueSurvey>[]>;
+export function surveyQueues(
+  client: WholeQueueCalls,
+  options?: CollectionCallOptions,
+): Promise<Surveyed<QueueSurvey>[]>;
 /** Queues that a program has made itself tell only their counts. */
 export function surveyQueues(client: SuppliedQueues, options?: CollectionCallOptions): Promise<SurveyedQueue[]>;
 export async function surveyQueues(client: SuppliedQueues, options?: CollectionCallOptions): Promise<SurveyedQueue[]> {

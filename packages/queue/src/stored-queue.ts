@@ -25,6 +25,7 @@ import type {
   JobInfo,
   JobList,
   JobOptions,
+  JobPrefix,
   JobRange,
   NewJob,
   Queue,
@@ -37,6 +38,7 @@ import type {
   TransactionQueue,
   WorkOptions,
 } from './queue-calls.ts';
+import { clearByPrefix } from './queue-clear.ts';
 import { countJobs, surveyJobs } from './queue-counts.ts';
 import { QueueEdit } from './queue-edit.ts';
 import { type QueueDependencies, type QueueOptions, QueueStore } from './queue-store.ts';
@@ -146,6 +148,10 @@ export class StoredQueue<Value> implements Queue<Value> {
     checkOptions('remove', options, callOptions);
     checkedId(id);
     return this.#store.call(async (edit) => (await removeJobs(edit, [id])) > 0, options);
+  }
+
+  clear(range: JobPrefix, options?: Options): Promise<number> {
+    return clearByPrefix(this.#store, range, options);
   }
 
   async schedule(name: string, times: ScheduleTimes, value: Value, options?: Options): Promise<void> {

@@ -3,10 +3,12 @@ export type {
   BatchWrite,
   Change,
   ChangeWithPrevious,
+  ClearableCollection,
   Collection as KeyCollection,
   CollectionCallOptions,
   CollectionCalls,
   CollectionFactory,
+  CollectionIndex,
   CollectionOptions,
   CollectionView,
   Condition,
@@ -72,6 +74,7 @@ export {
   textOfField,
 } from '@flotilla/collection';
 export type {
+  ClearableQueue,
   FailedJob,
   FailedRange,
   Job,

@@ -3,7 +3,13 @@ import { isAtLeast, type ReleaseNumber, testedReleases } from './released-build.
 
 /** The names that public entries have gained since the latest release. Users are meant to call each, and the next release freezes it. */
 export const additions: readonly string[] = [
+  '@flotilla/collection: ClearableCollection',
+  '@flotilla/collection: CollectionIndex',
+  '@flotilla/queue: ClearableQueue',
+  'flotilla: ClearableCollection',
+  'flotilla: ClearableQueue',
   'flotilla: CloseOptions',
+  'flotilla: CollectionIndex',
   'flotilla: CollectionView',
   'flotilla: ConfigCenter',
   'flotilla: ConfigChange',
@@ -43,6 +49,9 @@ export const additions: readonly string[] = [
   'flotilla/coordination: TypedConfigWatch',
   'flotilla/coordination: TypedConfigWatchOptions',
   'flotilla/runtime: CloseOptions',
+  'flotilla/transaction: ClearableCollection',
+  'flotilla/transaction: ClearableQueue',
+  'flotilla/transaction: CollectionIndex',
 ];
 
 /** The last release whose workspace packages count as released. Of a later one, only the packed package does. */

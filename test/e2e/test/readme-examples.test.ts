@@ -28,6 +28,7 @@ const outputs: Readonly<Record<string, string>> = {
   'packages/flotilla/docs/migrations.md 2': 'seniority\noutdated\n',
   'packages/flotilla/docs/migrations.md 3': "{ status: 'closed' }\n",
   'packages/flotilla/docs/queues.md 1': 'mail to ada@example.org\n',
+  'packages/flotilla/docs/queues.md 2': '1\n',
   'packages/flotilla/docs/getting-started.md 1': '{ price: 12 }\noar\nrope\n',
   'packages/flotilla/docs/getting-started.md 2': "{ name: 'Ada', email: 'ada@example.org' }\nduplicate\n",
   'packages/flotilla/docs/getting-started.md 3': "[ 'ordered', 'sold out' ]\n",

@@ -5,7 +5,7 @@ const suppliedForms: Readonly<Record<string, readonly string[]>> = {
   'apps/storage-node/src/storage-node.ts': ['RawClient', 'TransactionClient'],
   'packages/archive/src/write/archived-database.ts': ['RawClient'],
   'packages/queue/src/queue-store.ts': ['WholeCollectionFactory'],
-  'packages/queue/src/queue-survey.ts': ['QueueCalls'],
+  'packages/queue/src/queue-survey.ts': ['QueueCalls', 'WholeQueueCalls'],
   'packages/transaction/src/key-search.ts': ['WholeTransactionClient'],
   'packages/transaction/src/transaction-runner.ts': ['Queue'],
   'packages/txn-client/src/transaction-run.ts': ['Reservation'],

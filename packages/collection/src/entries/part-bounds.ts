@@ -91,18 +91,30 @@ export function kindOf(part: unknown): string {
 }
 
 /** Warns of `start`, `after` or `end` at a key that lacks the first parts of the range. `place` names the collection or index. */
-export function warnIfOutside(parts: Span, name: string, key: Uint8Array, place: () => string): void {
+export function warnIfOutside(
+  parts: Span,
+  name: string,
+  key: Uint8Array,
+  place: () => string,
+  warn = warnOfBound,
+): void {
   if (compareKeys(key, parts.start) >= 0 && compareKeys(key, parts.end) < 0) return;
-  warnOfBound(
+  warn(
     `In a range of ${place()}, ${name} does not begin with the values of equals or prefix, and so excludes all entries or none. ` +
       'To limit what follows those values, write { equals, gte, lt }.',
   );
 }
 
 /** The same for a `prefix` that is the beginning of a text. Programs write `after: ''` beside that, so only a bound that leaves nothing counts. */
-export function warnIfDisjoint(beginning: Span, name: string, key: Uint8Array, place: () => string): void {
+export function warnIfDisjoint(
+  beginning: Span,
+  name: string,
+  key: Uint8Array,
+  place: () => string,
+  warn = warnOfBound,
+): void {
   if (name === 'end' ? compareKeys(key, beginning.start) >= 0 : compareKeys(key, beginning.end) < 0) return;
-  warnOfBound(`In a range of ${place()}, ${name} does not begin with the prefix, and so excludes all entries.`);
+  warn(`In a range of ${place()}, ${name} does not begin with the prefix, and so excludes all entries.`);
 }
 
 /** Warns once of a bound that does not do what it seems to. Released programs have such bounds, so the call goes on. */

@@ -148,6 +148,24 @@ export interface Index<Value = unknown, Key = string, Options = ReadOptions> {
   page(range?: WholeIndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options): Promise<Page<Value, Key>>;
 }
 
+/** An index outside transactions and snapshots, which can also delete. */
+export interface CollectionIndex<Value = unknown, Key = string> extends Index<Value, Key> {
+  /**
+   * Deletes the entries that have these first fields, or lie in a range, piece by piece, and resolves with their number. An entry that
+   * leaves the range before its turn stays. After a failure another call deletes the rest. An empty or `undefined` bound is refused.
+   */
+  clear(
+    range?: WholeIndexValue | (WholeIndexRange<Key> & CollectionCallOptions),
+    options?: CollectionCallOptions,
+  ): Promise<number>;
+}
+
+/** Lets the index of a transaction or a snapshot stand in for that of a collection, as it does in programs that were written before `clear`. */
+export interface NoClear {
+  /** Only an index outside transactions and snapshots can be cleared, so a call of this does not compile. */
+  clear(this: never): Promise<number>;
+}
+
 /** What a collection does with indexes. */
 export interface IndexCalls<Value = unknown, Key = string> {
   /**
@@ -164,4 +182,10 @@ export interface IndexCalls<Value = unknown, Key = string> {
   checkIndex(name: string, options?: IndexWorkOptions): Promise<IndexCheck<Key>>;
   /** The lookups of an index. This makes no call. */
   by(name: string): Index<Value, Key>;
+}
+
+/** The `by` of a collection that a database has made. */
+export interface ClearableIndexes<Value, Key> {
+  /** The lookups of an index, and its `clear`. This makes no call. */
+  by(name: string): CollectionIndex<Value, Key>;
 }

@@ -43,8 +43,13 @@ export function withoutEquals<Key>(range: WholeIndexRange<Key>): WholeIndexRange
   return { after, end, gt, gte, lt, lte, prefix: fields as WholeIndexRange['prefix'], start };
 }
 
+/** The whole first fields in the result of `withoutEquals`. A string by itself is only the beginning of a field. */
+export function wholeFieldsOf({ prefix }: Pick<WholeIndexRange, 'prefix'>): readonly unknown[] {
+  return prefix === undefined || typeof prefix === 'string' ? [] : partsIn(prefix);
+}
+
 /**
- * The rows that lie within all bounds. `prefixField` names the prefix in errors.
+ * The rows that lie within all bounds. `prefixField` names the prefix in errors. `warn` hears of a bound that does not do what it seems to.
  *
  * @throws {TransactionError} with code `invalidArgument`.
  */
@@ -55,6 +60,7 @@ export async function rowRange<Key>(
   range: WholeIndexRange<Key>,
   isReverse: boolean,
   prefixField: string,
+  warn = warnOfBound,
 ): Promise<RowRange> {
   const { after, end, prefix, start } = range;
   const { name, on, unique } = rows.index;
@@ -66,7 +72,7 @@ export async function rowRange<Key>(
     const cause = `the values are JSON, so no field is ${kindOf(misfit)}; give a number or a string, as the field is stored`;
     // No release has accepted the comparisons.
     if (comparisons.some((one) => one === field)) throw invalid(`${field}: in ${place()} ${cause}`);
-    warnOfBound(`In a range of ${place()}, ${field} cannot match: ${cause}.`);
+    warn(`In a range of ${place()}, ${field} cannot match: ${cause}.`);
     return fields;
   };
   const keyOf = (field: string, bound: unknown, mayHaveKey: boolean): Uint8Array => {
@@ -88,7 +94,7 @@ export async function rowRange<Key>(
   const equal =
     prefix === undefined || typeof prefix === 'string' ? undefined : spanOfParts(keyOf(prefixField, prefix, false));
   const beginning = typeof prefix === 'string' ? rows.keyOfBeginning(prefix) : rows.prefix;
-  const first = equal === undefined ? [] : partsIn(prefix);
+  const first = wholeFieldsOf(range);
   const spanOf = (field: string, part: unknown): Span => {
     if (first.length === on.length) throw invalid(`${field}: equals has all fields of ${place()}, so none follows`);
     return spanOfParts(keyOf(field, [...first, part], false));
@@ -98,7 +104,7 @@ export async function rowRange<Key>(
   const boundOf = async (field: string, bound: unknown): Promise<Uint8Array> => {
     const key = await placeOf(field, bound);
     const isText = equal === undefined && typeof partsIn(bound)[0] === 'string';
-    if (prefix !== undefined) (isText ? warnIfDisjoint : warnIfOutside)(whole, field, key, place);
+    if (prefix !== undefined) (isText ? warnIfDisjoint : warnIfOutside)(whole, field, key, place, warn);
     return key;
   };
   const lows = [within.start];
@@ -121,7 +127,7 @@ export async function rowRange<Key>(
   };
   // A range that stays within the value does not mean to skip it: `Infinity` is the top of a descending field.
   if (skippedEnd === undefined || compareKeys(stored.end, skippedEnd) <= 0) return stored;
-  return { ...stored, inspect: (found) => warnIfUnskipped(found, skippedEnd, place) };
+  return { ...stored, inspect: (found) => warnIfUnskipped(found, skippedEnd, place, warn) };
 }
 
 function isBeyondJson(field: unknown): boolean {
@@ -129,9 +135,14 @@ function isBeyondJson(field: unknown): boolean {
 }
 
 /** `Infinity` does skip numbers and strings in an ascending field, and programs that rely on that get no warning. */
-function warnIfUnskipped(rows: readonly { readonly key: Uint8Array }[], end: Uint8Array, place: () => string): void {
+function warnIfUnskipped(
+  rows: readonly { readonly key: Uint8Array }[],
+  end: Uint8Array,
+  place: () => string,
+  warn: typeof warnOfBound,
+): void {
   if (!rows.some(({ key }) => compareKeys(key, end) < 0)) return;
-  warnOfBound(
+  warn(
     `In a range of ${place()}, after ends with Infinity, which skips no dates or booleans, and nothing in a descending field. ` +
       'To skip a value of the field before, write { gt: value }.',
   );

@@ -13,7 +13,7 @@ import { partsIn } from '../entries/part-bounds.ts';
 import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';
 import type { Index, WholeIndexRange, WholeIndexScan, WholeIndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
-import { isRange, type RowRange, rowRange, withoutEquals } from './index-range.ts';
+import { isRange, type RowRange, rowRange, wholeFieldsOf, withoutEquals } from './index-range.ts';
 import { checkedFields } from './index-row.ts';
 import { type OwnRows, ownRowsOf } from './own-rows.ts';
 import type { KnownIndex, Lookup } from './unique-lookup.ts';
@@ -246,6 +246,10 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     return pager.read(pairs, (pair) => this.#shape.entryOf(pair));
   }
 
+  async clear(): Promise<number> {
+    throw invalid('clear: works in transactions of its own; call it on collection.by(name)');
+  }
+
   async *#pagePairs(
     given: unknown,
     options: Options | undefined,
@@ -400,9 +404,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     const shape = this.#shape as CollectionShape<unknown, Key>;
     const range =
       planned?.rows === rows ? planned.range : await rowRange(reader, rows, shape, asked, isReverse, prefixField);
-    // A string by itself is the beginning of a field, and any other prefix has whole fields.
-    const fields = asked.prefix === undefined || typeof asked.prefix === 'string' ? [] : partsIn(asked.prefix);
-    return { fields, limit, range, reader, rows, signal: limits.signal };
+    return { fields: wholeFieldsOf(asked), limit, range, reader, rows, signal: limits.signal };
   }
 
   /** The entries of a range, as far as their rows lie in `rest`. A run has to be read to its end before the next is asked for. */

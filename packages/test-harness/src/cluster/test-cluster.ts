@@ -27,8 +27,8 @@ import {
   type IndexingClient,
   type TransactionClientOptions,
   type TransactionConfig,
-  type WholeQueueCalls,
 } from '@flotilla/transaction';
+import type { QueueCalls } from '@flotilla/transaction/internal';
 import { openTransactionStore, type TransactionLimits, type TransactionStore } from '@flotilla/transaction/store';
 import { CallLedger } from './call-ledger.ts';
 import { getCommand, headerOf, putCommand } from './command.ts';
@@ -333,10 +333,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** A client of transactions, with keys and values as bytes; its calls settle while the world is run. */
-  createTransactionClient(
-    name: string,
-    plan: TransactionClientPlan = {},
-  ): IndexingClient<Uint8Array> & WholeQueueCalls {
+  createTransactionClient(name: string, plan: TransactionClientPlan = {}): IndexingClient<Uint8Array> & QueueCalls {
     return createTransactionClient(this.transactionClientOptions(name, plan));
   }
 

@@ -85,6 +85,55 @@ test.each(['named', 'bundled'])(
   },
 );
 
+test.each(['resolves', 'throws', 'dies', 'has died'])('clear leaves nothing, where the worker %s', async (end) => {
+  await using cluster = await TestCluster.start(1);
+  const { queue } = processOf(cluster, 'client');
+  const value = 'x'.repeat(600);
+  // So many active jobs fill a page of the lease.
+  const names = ['done', 'failed', ...Array.from({ length: 20 }, (_, at) => `active ${at}`), 'waiting'];
+  await cluster.run(queue.addMany(names.map((name) => ({ value, id: `acme/${name}` }))));
+  await cluster.run(queue.add(value, { id: 'acme/delayed', delayMs: 2_000 }));
+  const handler = async ({ id }: Job<string>): Promise<void> => {
+    if (id.includes('active')) await cluster.clock.timers.sleep(3_000);
+    if (id === 'acme/failed' || (id !== 'acme/done' && end === 'throws')) throw new Error('no');
+  };
+  const worker = processOf(cluster, 'worker');
+  worker.queue.work(handler, { attempts: 1, concurrency: 20, leaseMs: 500, onError() {} });
+  await pass(cluster, 1_000);
+  expect(await cluster.run(queue.counts())).toEqual({ waiting: 1, delayed: 1, active: 20, failed: 1 });
+  if (end === 'has died') worker.runtime.halt();
+  await pass(cluster, 700);
+  const clear = () => cluster.run(queue.clear({ prefix: 'acme/' }));
+  expect([await clear(), await clear()]).toEqual([23, 0]);
+  if (end === 'dies') worker.runtime.halt();
+  const ran: string[] = [];
+  queue.work(({ id }) => ran.push(id));
+  await pass(cluster, 3_000);
+  expect([ran, await cluster.run(queue.counts()), await keysLeft(cluster)]).toEqual([[], empty, []]);
+});
+
+test('a slow clear that was given up is repeated, and gets through while workers keep moving its jobs', async () => {
+  await using cluster = await TestCluster.start(1);
+  const controller = new AbortController();
+  const through = intercepting('KvPrewrite', (send) =>
+    cluster.clock.timers
+      .sleep(30)
+      .then(send)
+      .finally(() => controller.abort()),
+  );
+  const { queue } = processOf(cluster, 'client');
+  const slow = processOf(cluster, 'eraser', { through }).queue;
+  await cluster.run(queue.addMany(Array.from({ length: 150 }, (_, at) => ({ value: '', id: `acme/${at}` }))));
+  const clearing = cluster.run(slow.clear({ prefix: 'acme/', signal: controller.signal }));
+  await expect(clearing).rejects.toMatchObject({ code: expect.stringMatching(/cancelled|outcomeUnknown/) });
+  expect(await cluster.run(queue.counts())).toEqual({ ...empty, waiting: 86 });
+  for (const name of ['one', 'other'])
+    processOf(cluster, name).queue.work((job) => cluster.clock.timers.sleep(10).then(() => job.postpone(0)));
+  expect(await cluster.run(slow.clear({ prefix: 'acme/' }))).toBe(86);
+  await pass(cluster, 1_000);
+  expect([await cluster.run(queue.counts()), await keysLeft(cluster)]).toEqual([empty, []]);
+});
+
 test('a transaction removes and adds jobs in its order, and only if it commits', async () => {
   await using cluster = await TestCluster.start(1);
   const { client, queue } = processOf(cluster, 'client');

@@ -11,6 +11,18 @@ export const indexMutants: readonly Mutant[] = [
     edits: [{ module: 'mvcc/entries/entry-step', find: 'write.rule === expiryRule', replace: 'true' }],
   },
   {
+    id: 'clear-takes-moved-entry',
+    description: 'the clear of an index deletes an entry that has left the range since the call began',
+    profile,
+    edits: [{ module: 'collection/indexes/index-clear', find: 'rows.placesOf(row).every(isWithin)', replace: 'true' }],
+  },
+  {
+    id: 'clear-misses-moved-entry',
+    description: 'the clear of an index leaves an entry that has moved within the range',
+    profile,
+    edits: [{ module: 'collection/indexes/index-clear', find: 'rows.placesOf(row).every(isWithin)', replace: 'false' }],
+  },
+  {
     id: 'stale-writer-let-in',
     description: 'a leader takes a transaction that keeps the indexes of an earlier generation',
     profile: 'scenes',

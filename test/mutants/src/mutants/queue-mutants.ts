@@ -8,6 +8,12 @@ function bug(id: string, description: string, module: string, find: string, repl
 /** Bugs in queues: who holds a job, what returns it, and what is counted. */
 export const queueMutants: readonly Mutant[] = [
   bug('job-taken-twice', 'a worker takes a job and leaves it in the queue', 'job-choice', 'edit.take(record);', ';'),
+  {
+    id: 'clear-spares-active-job',
+    description: 'the clear of a queue leaves an active job, which is then tried again',
+    profile: 'everything',
+    edits: [{ module: 'queue/job-removal', find: '(!isRemoved)', replace: '(false)' }],
+  },
   bug(
     'rest-of-bundle-dropped',
     'a worker takes a part of a bundle and drops most of the rest',

@@ -1,5 +1,6 @@
 import type { Random, Timers } from '@flotilla/runtime';
-import type { IndexedCollection, IndexingClient, WholeQueueCalls } from '@flotilla/transaction';
+import type { IndexedCollection, IndexingClient } from '@flotilla/transaction';
+import type { QueueCalls } from '@flotilla/transaction/internal';
 import { oneOf } from '../hostile/draws.ts';
 import { type IndexModel, indexModelsOf, userOf } from '../index-models.ts';
 import type { EverythingPlan } from './everything-plan.ts';
@@ -8,7 +9,7 @@ import type { Item, Place } from './query.ts';
 
 /** The calls that a `Database` and a simulated client have in common. */
 export type Database = Pick<
-  IndexingClient<unknown> & WholeQueueCalls,
+  IndexingClient<unknown> & QueueCalls,
   'collection' | 'queue' | 'transaction' | 'begin' | 'snapshot'
 >;
 

@@ -32,7 +32,16 @@ export const queueKinds = ['job', 'job in a transaction', 'look at jobs'] as con
 export type CallKind = (typeof writeKinds | typeof readKinds | typeof queueKinds)[number];
 
 /** The share of the seeds that have each feature. */
-const featureShares = { indexes: 0.6, builds: 0.2, watch: 0.6, nearby: 0.4, queue: 0.2, archive: 0.12, onlooker: 0.3 };
+const featureShares = {
+  indexes: 0.6,
+  builds: 0.2,
+  watch: 0.6,
+  nearby: 0.4,
+  queue: 0.2,
+  archive: 0.12,
+  onlooker: 0.3,
+  tenants: 0.15,
+};
 
 /** With `indexes` the items have indexes from the start, and with `builds` indexes come and go. An `onlooker` is a client that only reads. */
 export type Feature = keyof typeof featureShares;

@@ -11,6 +11,7 @@ import { History } from './history.ts';
 import { type Circumstances, judge } from './judge.ts';
 import { queueCalls, startWorker, tasksOf } from './queue-calls.ts';
 import { readCalls, readWhole } from './read-calls.ts';
+import { Tenants } from './tenants.ts';
 import { Auditor, Watcher } from './watchers.ts';
 import { writeCalls } from './write-calls.ts';
 
@@ -39,6 +40,7 @@ export class Workload {
   readonly #random: Random;
   #callers: Caller[] = [];
   #onlooker: Caller | undefined;
+  #tenants: Tenants | undefined;
   #watchers: Watcher[] = [];
   #workers: QueueWorker[] = [];
 
@@ -65,6 +67,10 @@ export class Workload {
       this.#onlooker = this.callerOf(await this.#stage.connect('the onlooker'), 'onlooker');
     if (plan.features.has('watch')) this.#watchers = [new Watcher(callersOf('watcher', plan.clients))];
     if (plan.features.has('queue')) this.#workers = callersOf('worker', plan.clients).map(startWorker);
+    if (plan.features.has('tenants')) {
+      this.#tenants = new Tenants(await this.#callerAlone('the tenants'), await this.#callerAlone('the eraser'));
+      await this.#tenants.prepare();
+    }
   }
 
   /** A further caller, such as one in a client that dies. */
@@ -104,6 +110,7 @@ export class Workload {
       plan.features.has('builds') && build(this.callerOf(this.#first.client, 'builder')),
       untilRush().then(() => this.#blockade()),
       plan.features.has('nearby') && this.#hearsay(),
+      this.#tenants?.play(isOver),
     ]);
   }
 
@@ -129,6 +136,7 @@ export class Workload {
     for (const caller of this.#callers) await this.act(caller);
     if (plan.features.has('queue')) await tasksOf(first).drained({ timeoutMs: catchUpMs });
     await Promise.all(this.#workers.map((worker) => worker.close()));
+    await this.#tenants?.finish();
     await this.#checkIndexes();
     const { database } = first.client;
     await first.call({ kind: 'read of everything', footprint: ['items'] }, (beginRun) =>
@@ -161,16 +169,22 @@ export class Workload {
   judge(circumstances: Omit<Circumstances, 'lastingIndexes' | 'hasCollected'>): Record<string, number> {
     const { collects, history, indexes, plan } = this.scene;
     const lastingIndexes = plan.features.has('builds') ? [] : indexes;
-    return judge(history, { ...circumstances, lastingIndexes, hasCollected: collects });
+    return {
+      ...judge(history, { ...circumstances, lastingIndexes, hasCollected: collects }),
+      ...this.#tenants?.counts,
+    };
   }
 
   get #first(): Caller {
     return this.#callers[0] as Caller;
   }
 
+  async #callerAlone(name: string): Promise<Caller> {
+    return this.callerOf(await this.#stage.connect(name), name);
+  }
+
   async #hearsay(): Promise<void> {
-    const callerAlone = async (name: string) => this.callerOf(await this.#stage.connect(name), name);
-    await playHearsay(await callerAlone('the teller'), await callerAlone('the hearer'));
+    await playHearsay(await this.#callerAlone('the teller'), await this.#callerAlone('the hearer'));
   }
 
   async #blockade(): Promise<void> {
