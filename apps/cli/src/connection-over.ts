@@ -70,6 +70,8 @@ export function connectionOver(
       return records;
     },
     archiveCalls: async () => new (await import('@flotilla/archive/calls')).ArchiveCalls(reach),
+    purge: async (options) =>
+      (await import('@flotilla/transaction/internal')).purge({ ...reach, config: { timeoutMs } }, options),
     close: async () => {
       await (await administration?.catch(() => undefined))?.close();
       await records?.close();

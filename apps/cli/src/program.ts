@@ -51,6 +51,10 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
   addCollectionCommands(program, run);
   addIndexCommands(program, run);
   addQueueCommands(program, run);
+  program
+    .command('purge')
+    .description('remove erased data that are past their lifetime from the files of all replicas')
+    .action(runs(run, async () => (await import('./command/purge.ts')).purge));
   addDirectoryOption(program.commands);
   program.commandsGroup('Commands for backups and recovery:');
   addArchiveCommands(program, run);

@@ -108,6 +108,10 @@ export class MemoryCluster implements ClusterConnection {
     throw new Error('this cluster has no stores');
   }
 
+  async purge(): Promise<never> {
+    throw new Error('a cluster in memory has no files');
+  }
+
   async archiveCalls(): Promise<never> {
     throw new Error('a cluster in memory has no archive');
   }

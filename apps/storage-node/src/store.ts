@@ -161,6 +161,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   const localStore = () => createLocalStore(store, defaultServerConfig, transactions);
   const transactions: TransactionStore = openTransactionStore({
     store,
+    defaultLifetimeMs: config.versionLifetimeMs,
     kvEngine: parts.databases.kv,
     schedulerClient: scheduler,
     runtime,

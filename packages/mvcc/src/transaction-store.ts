@@ -57,6 +57,8 @@ export interface TransactionStoreOptions {
   readonly indexAgent?: CatalogSource | undefined;
   /** Asks the leaders on other stores for watermarks. Without it followers answer no nearby reads. Closed with the store. */
   readonly watermarks?: WatermarkSource | undefined;
+  /** For how long the store's node keeps old versions while the scheduler's setting is 0; ten minutes unless given. */
+  readonly defaultLifetimeMs?: number | undefined;
 }
 
 /** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
@@ -79,6 +81,8 @@ export class TransactionStore {
   readonly entries: EntryStore;
   /** The reads that any replica answers. */
   readonly nearby: NearbyReads;
+  /** See the option of that name. */
+  readonly defaultLifetimeMs: number;
   readonly #arbiter: TransactionStoreOptions['arbiter'];
   readonly #garbageCollector: GarbageCollector;
   readonly #steps: RegionSteps;
@@ -91,6 +95,7 @@ export class TransactionStore {
 
   constructor({
     arbiter,
+    defaultLifetimeMs = 600_000,
     features: ofCluster,
     hasHistoryFamily,
     indexAgent,
@@ -103,6 +108,7 @@ export class TransactionStore {
   }: TransactionStoreOptions) {
     const walkedVersions = maxWalkedVersions ?? defaultTransactionLimits.walkedVersions;
     const limits = { ...defaultTransactionLimits, walkedVersions, ...given };
+    this.defaultLifetimeMs = defaultLifetimeMs;
     this.#arbiter = arbiter;
     this.verified = arbiter && new VerifiedResolution(this, arbiter);
     const hooks: StoreHooks = {
@@ -478,6 +484,26 @@ export class TransactionStore {
   /** Forgets versions that no snapshot from the safe point on can see. The locks of earlier transactions are resolved already. */
   gc(request: kvrpcpb.GcRequest): Promise<kvrpcpb.GcResponse> {
     return this.#garbageCollector.collect(request);
+  }
+
+  /** Collects all that a region has before a safe point, and forgets where its deleted keys were. Returns the region's refusal, if any. */
+  async purge(context: kvrpcpb.Context, safePoint: bigint): Promise<errorpb.Error | undefined> {
+    const { create } = kvrpcpb.GcResponse;
+    const { regionError } = await this.#garbageCollector.collect(
+      kvrpcpb.GcRequest.create({ context, safePoint }),
+      true,
+    );
+    if (regionError !== undefined) return regionError;
+    // A close ends a collection early.
+    if (this.#isClosed) throw new Error('the store is closing');
+    const decide = ({ changes }: RequestScope, view: RegionView) => {
+      const { tombstones, savedTombstones } = this.#steps.knowledge.memory(view);
+      this.#backgroundScans.forget(view.regionId);
+      tombstones.clear();
+      savedTombstones.purge(changes);
+      return create();
+    };
+    return (await this.#steps.change({ context }, create, { keys: [], decide, isFinal: () => true })).regionError;
   }
 }
 

@@ -60,6 +60,10 @@ export interface RaftStore extends Required<RaftStoreHandle> {
    * and giving space back. `beforeCompaction` lets an archive read the logs first. The signal ends the work after the present step. Never rejects.
    */
   catchUp?(signal: AbortSignal, beforeCompaction?: () => Promise<void>): Promise<void>;
+  /** Compacts the whole log of a region that this store leads. Checks the header as `execute` does. */
+  purgeLog?(header: raft_cmdpb.RaftRequestHeader): Promise<flotillapb.PurgeRegionResponse>;
+  /** Begins to remove from the files what was deleted before those compactions. The same request tells later how that has ended. */
+  purgeFiles?(request: flotillapb.PurgeFilesRequest): flotillapb.PurgeFilesResponse;
 }
 
 /** Which region to split, and where. */

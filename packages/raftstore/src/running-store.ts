@@ -21,6 +21,9 @@ import type { StoreMetricsSnapshot } from './metrics.ts';
 import { computeHashCommand } from './peer/consistency-check.ts';
 import type { Peer } from './peer/peer.ts';
 import { regionStatusOf } from './peer/region-report.ts';
+import { purgeLog } from './purge/purge-log.ts';
+import type { PurgeParts } from './purge/purge-parts.ts';
+import { PurgeRuns } from './purge/purge-runs.ts';
 import type { RaftStore, SplitOrder, StoreHealth } from './raft-store.ts';
 import { dataDamaged, failed, regionNotFound, serverIsBusy } from './region-error.ts';
 import { type ReplicaViewOutcome, viewAsReplica } from './replica-view.ts';
@@ -57,6 +60,8 @@ export class RunningStore implements RaftStore {
   readonly #viewCalls = new WeakMap<Peer, ViewCalls>();
   readonly #soleReads: SoleReplicaReads;
   readonly #reclaiming = new AbortController();
+  readonly #purgeParts: PurgeParts;
+  readonly #purges: PurgeRuns;
   #closing: Promise<void> | undefined;
 
   constructor(options: RunningStoreOptions) {
@@ -72,6 +77,8 @@ export class RunningStore implements RaftStore {
       logger: this.#logger,
       onFailure: (what, cause) => this.#fail(what, cause),
     });
+    this.#purgeParts = { ...options, wiring: this.#wiring, signal: this.#reclaiming.signal };
+    this.#purges = new PurgeRuns(this.#purgeParts);
     const { feeds } = this.#wiring;
     this.leadershipChanges = feeds.leadership.changes;
     this.regionChanges = feeds.regions.changes;
@@ -264,6 +271,14 @@ export class RunningStore implements RaftStore {
     if (!signal.aborted) await catchUp({ ...this.#options, wiring: this.#wiring, signal }, beforeCompaction);
   }
 
+  purgeLog(header: raft_cmdpb.RaftRequestHeader): Promise<flotillapb.PurgeRegionResponse> {
+    return purgeLog(this.#purgeParts, header);
+  }
+
+  purgeFiles(request: flotillapb.PurgeFilesRequest): flotillapb.PurgeFilesResponse {
+    return this.#purges.ask(request);
+  }
+
   transferLeadershipAway(signal: AbortSignal): Promise<void> {
     const { config, runtime } = this.#options;
     return drainLeaders({
@@ -303,7 +318,7 @@ export class RunningStore implements RaftStore {
     this.#wiring.applyWorker.abandon(reason);
     this.#wiring.raftWorker.abandon(reason);
     const { logGc, region, splitCheck } = this.#wiring.tasks;
-    await Promise.all([region.close(), logGc.close(), splitCheck.close()]);
+    await Promise.all([region.close(), logGc.close(), splitCheck.close(), this.#purges.running]);
     if (!hasFailed) {
       try {
         await this.#wiring.applyWorker.checkpoint();

@@ -57,9 +57,14 @@ it('demands a permission for an empty request of every call whose fields name th
   }
 });
 
-it('lets only an administrator steer an archive, or read the commits of all keys', () => {
+it('lets only an administrator steer an archive, purge, or read the commits of all keys', () => {
   const { flushArchive, startArchive, stopArchive } = flotillapb.Archives;
-  for (const { path } of [startArchive, stopArchive, flushArchive, ...Object.values(flotillapb.Commits)]) {
+  for (const { path } of [
+    startArchive,
+    stopArchive,
+    flushArchive,
+    ...Object.values({ ...flotillapb.Commits, ...flotillapb.Purges }),
+  ]) {
     expect(guardedCalls.get(path)?.access, path).toEqual({ type: 'admin' });
   }
 });

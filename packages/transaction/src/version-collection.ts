@@ -4,7 +4,7 @@ import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { TransactionClient } from './transaction-client.ts';
 
 /** Versions are kept at least this long. By then a client has told the cluster of a transaction that still runs: see `holdAfterMs`. */
-const leastLifetimeMs = 10_000;
+export const leastLifetimeMs = 10_000;
 /** The longest pause between two looks at the lifetime, and at whether to collect. */
 const maxLookMs = 60_000;
 /** A periodic run is spread over this share of the lifetime, and so ends shortly before the next. */

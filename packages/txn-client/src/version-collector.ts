@@ -43,9 +43,47 @@ export async function collectVersions(
 ): Promise<GarbageCollectionResult> {
   const { clock } = deps.runtime;
   const endMs = clock.monotonicMs() + Math.min(spreadMs, maxSpreadMs);
+  const {
+    safePoint,
+    skippedRegions,
+    unclean,
+    upTo = 0n,
+  } = await prepareCollection(deps, schedulerClient, lifetimeMs, signal);
+  for (const { start, ...known } of unclean) {
+    const build = (context: kvrpcpb.Context) => {
+      const leftMs = Math.max(0, Math.floor(endMs - clock.monotonicMs()));
+      return kvrpcpb.GcRequest.create({ ...known, context, safePoint: upTo, spreadMs: leftMs });
+    };
+    await deps.requests.byClusterKey('gc', start, Transactions.kvGc, build, { signal, timeoutMs: maxHeldMs });
+  }
+  return { safePoint, skippedRegions };
+}
+
+interface UncleanRegion {
+  readonly start: Uint8Array;
+  readonly convertedUpTo: Uint8Array | undefined;
+}
+
+/** What the regions may collect. */
+export interface PreparedCollection extends GarbageCollectionResult {
+  /** The safe point that the lifetime alone would allow. */
+  readonly due: bigint;
+  /** No lock from before this timestamp is left; `undefined` during a restore, when nothing may be collected. */
+  readonly upTo: bigint | undefined;
+  readonly unclean: readonly UncleanRegion[];
+}
+
+/** Makes the safe point known, and ends the locks from before it in all regions. */
+export async function prepareCollection(
+  deps: ClientDependencies,
+  schedulerClient: Pick<SchedulerClient, 'updateGcSafePoint'>,
+  lifetimeMs: number,
+  signal: AbortSignal | undefined,
+): Promise<PreparedCollection> {
   const now = await new CallTime(deps, { signal }).timestamp(deps.timestamps);
   const nowMs = physicalPartOf(now);
   let safeMs = Math.max(0, nowMs - lifetimeMs);
+  const due = firstTimestampOf(safeMs);
   for (const hold of await readHolds(deps)) {
     // A client renews its hold for a minute at a time. One that claims to last for hours would never go.
     if (hold.untilMs < nowMs || hold.untilMs > nowMs + maxHeldMs) await removeHold(hold, deps);
@@ -54,8 +92,8 @@ export async function collectVersions(
   }
   const safePoint = firstTimestampOf(await timestampCallsOf(schedulerClient).updateGcSafePoint(safeMs, signal));
   // A deletion would be collected before the puts that it hides are there, and a lock undone before its primary key is.
-  if (await isRestoring(deps, signal)) return { safePoint, skippedRegions: 0 };
-  const unclean: { readonly start: Uint8Array; readonly convertedUpTo: Uint8Array | undefined }[] = [];
+  if (await isRestoring(deps, signal)) return { due, safePoint, skippedRegions: 0, unclean: [], upTo: undefined };
+  const unclean: UncleanRegion[] = [];
   let convertedUpTo: Uint8Array | undefined;
   let skippedRegions = 0;
   let upTo = safePoint;
@@ -68,14 +106,7 @@ export async function collectVersions(
     for (const began of live) if (began <= upTo) upTo = began - 1n;
     start = region.endKey;
   }
-  for (const { start, ...known } of unclean) {
-    const build = (context: kvrpcpb.Context) => {
-      const leftMs = Math.max(0, Math.floor(endMs - clock.monotonicMs()));
-      return kvrpcpb.GcRequest.create({ ...known, context, safePoint: upTo, spreadMs: leftMs });
-    };
-    await deps.requests.byClusterKey('gc', start, Transactions.kvGc, build, { signal, timeoutMs: maxHeldMs });
-  }
-  return { safePoint, skippedRegions };
+  return { due, safePoint, skippedRegions, unclean, upTo };
 }
 
 /** Ends locks from before the safe point; tells the start timestamps of those that live on, and the region's last answer. */

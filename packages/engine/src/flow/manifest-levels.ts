@@ -1,5 +1,6 @@
+import { EngineError } from '../engine-error.ts';
 import { LiveTables } from '../integrity/live-tables.ts';
-import type { TableWrites } from '../level-format/manifest.ts';
+import type { TableFile, TableWrites } from '../level-format/manifest.ts';
 import type { LevelSizes, LevelSource } from './level-sizes.ts';
 
 const levels = 7;
@@ -35,6 +36,12 @@ export class ManifestLevels implements LevelSource {
   tableWrites(): TableWrites {
     this.read();
     return this.#live.writes;
+  }
+
+  /** The tables that the database has now. */
+  tables(): TableFile[] {
+    if (this.#isClosed) throw new EngineError('engineClosed', 'the engine is closed', undefined);
+    return [...this.#live.read().values()];
   }
 
   close(): void {

@@ -133,14 +133,41 @@ export class LogEngine extends TreeReader<Place> implements Engine {
     // A log that takes a minute or more to fill a segment gains nothing from whole files that are kept ready.
     const isQuiet = this.#bytesSinceShrink <= Math.max(this.#sizes.extentBytes, this.#sizes.segmentBytes / 8);
     this.#bytesSinceShrink = 0;
-    const mayGoOn = (): boolean =>
-      !this.#isClosed && this.#failure === undefined && this.#pins === 0 && signal?.aborted !== true;
-    if (!(isQuiet || isPressed) || this.#isShrinking || !mayGoOn() || !this.#tail.isOversized(this.#index.liveBytes))
-      return;
+    if (!(isQuiet || isPressed) || this.#isShrinking || !this.#mayMove(signal)) return;
+    if (this.#tail.isOversized(this.#index.liveBytes)) await this.#moveToNewFiles(signal);
+  }
+
+  /**
+   * Shrinks the log whatever that gains, so that no file holds what was deleted before the call. Resolves with false if the call has to be
+   * repeated, because a reader or `shrink` was in the way, or a file could not be removed.
+   *
+   * @throws {EngineError}
+   */
+  async purge(signal?: AbortSignal): Promise<boolean> {
+    this.#checkOpen();
+    this.#checkFailure();
+    if (this.#isShrinking || !this.#mayMove(signal)) return false;
+    this.#tail.spares.reuses = false;
+    try {
+      if (!(await this.#moveToNewFiles(signal))) return false;
+      await this.#files.syncNames();
+      return !this.#files.names().some((name) => name.endsWith('.spare'));
+    } finally {
+      this.#tail.spares.reuses = true;
+    }
+  }
+
+  #mayMove(signal: AbortSignal | undefined): boolean {
+    return !this.#isClosed && this.#failure === undefined && this.#pins === 0 && signal?.aborted !== true;
+  }
+
+  /** Moves the live data to a new segment, and removes the other files. Returns whether it has come to the end. */
+  async #moveToNewFiles(signal: AbortSignal | undefined): Promise<boolean> {
+    const mayGoOn = (): boolean => this.#mayMove(signal);
     this.#isShrinking = true;
     try {
       await this.#tail.removeSpares();
-      if (!mayGoOn()) return;
+      if (!mayGoOn()) return false;
       const { number } = await this.#inTurn(async () => {
         // A log must not begin with an empty segment, so no segment is left behind without a record.
         await this.#writeMoved(0);
@@ -149,7 +176,9 @@ export class LogEngine extends TreeReader<Place> implements Engine {
       while (mayGoOn() && (this.#segments[0]?.number ?? number) < number) {
         await this.#inTurn(() => this.#writeMoved(number));
       }
-      if (mayGoOn()) await this.#tail.removeSpares();
+      if (!mayGoOn()) return false;
+      await this.#tail.removeSpares();
+      return true;
     } catch (error) {
       throw toEngineError(error, 'shrinking the log', this.path ?? 'memory');
     } finally {

@@ -16,6 +16,8 @@ export interface SpareFile {
 export class SpareFiles {
   /** Takes the slow work, if the log's owner has a thread for it. The log never waits for this worker before it writes a record. */
   worker: SegmentWorker | undefined;
+  /** While this is false, no file is kept or prepared. A file that is used again holds its old records until they are overwritten. */
+  reuses = true;
   readonly #files: SegmentFiles;
   readonly #smallBytes: number;
   /** A prepared file comes last. */
@@ -46,14 +48,15 @@ export class SpareFiles {
 
   /** Keeps a file for reuse, or removes it when there are enough. */
   add(name: string, file: SegmentFile): void {
-    if (this.#spares.length + (this.isPreparing ? 1 : 0) < maxSpares) this.#spares.unshift({ name, file, zeroedTo: 0 });
+    if (this.reuses && this.#spares.length + (this.isPreparing ? 1 : 0) < maxSpares)
+      this.#spares.unshift({ name, file, zeroedTo: 0 });
     else this.#remove(name, file);
   }
 
   /** Has the worker, if there is one, fill a file with so many zeros. After a failure the next segment begins without them. */
   prepare(bytes: number): void {
     const { worker } = this;
-    if (worker === undefined || this.isPreparing || (this.#spares.at(-1)?.zeroedTo ?? 0) > 0) return;
+    if (worker === undefined || !this.reuses || this.isPreparing || (this.#spares.at(-1)?.zeroedTo ?? 0) > 0) return;
     this.#preparing = this.#prepare(worker, bytes)
       .catch(() => {})
       .finally(() => {

@@ -32,6 +32,11 @@ export async function loadPiles(directory: string): Promise<Pile[]> {
   return piles;
 }
 
+/** Removes the saved piles, and those of a save that a crash has interrupted. */
+export async function removePiles(directory: string): Promise<void> {
+  for (const name of [fileName, `${fileName}.tmp`]) await rm(join(directory, name), { force: true });
+}
+
 /** Replaces the saved piles. */
 export async function savePiles(directory: string, piles: readonly Pile[]): Promise<void> {
   const path = join(directory, fileName);

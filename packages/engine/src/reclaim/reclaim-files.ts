@@ -4,6 +4,7 @@ import type { ManifestLevels } from '../flow/manifest-levels.ts';
 import type { TableWrites } from '../level-format/manifest.ts';
 import type { Pile } from './delete-piles.ts';
 import { loadPiles, savePiles } from './pile-file.ts';
+import { PurgedFiles } from './purged-files.ts';
 
 /** What reclaiming has to know of a database's files, and keeps among them. */
 export interface ReclaimFiles {
@@ -19,6 +20,7 @@ export interface ReclaimFiles {
   /** The piles that the last process left. */
   readonly savedPiles: readonly Pile[];
   savePiles(piles: readonly Pile[]): Promise<void>;
+  readonly purged?: PurgedFiles;
 }
 
 /** Each table costs a call to be measured. */
@@ -41,6 +43,7 @@ export async function openReclaimFiles(path: string, levels: ManifestLevels): Pr
     tableWrites: () => levels.tableWrites(),
     savedPiles: await loadPiles(path),
     savePiles: (piles) => savePiles(path, piles),
+    purged: new PurgedFiles(path, levels),
   };
 }
 

@@ -61,6 +61,19 @@ export class SliceCompactor {
     await this.#compactRange(first, last, timers);
   }
 
+  /** Rewrites the tables that hold `keys`, which are in order. Each key is written again as it is, so that a table above overlaps those tables. */
+  async rewrite(keys: readonly Uint8Array[], timers: Timers): Promise<void> {
+    const batch = new OperationBatch();
+    for (const key of keys) {
+      const value = this.#engine.getSync(key);
+      if (value === undefined) batch.delete(key);
+      else batch.put(key, value);
+    }
+    this.#markers = batch;
+    await this.#engine.write(batch, { sync: false });
+    await this.#compactRange(keys[0] ?? noKey, keys.at(-1) ?? noKey, timers);
+  }
+
   #isAbsent(key: Uint8Array): boolean {
     try {
       return this.#engine.getSync(key) === undefined;

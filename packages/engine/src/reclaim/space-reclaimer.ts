@@ -1,4 +1,4 @@
-import { poll, repeat, retryPolicies } from '@flotilla/runtime';
+import { assert, poll, repeat, retryPolicies } from '@flotilla/runtime';
 import { compareBytes, hasEnd } from '../byte-order.ts';
 import type { Engine } from '../engine.ts';
 import { EngineError } from '../engine-error.ts';
@@ -10,6 +10,7 @@ import { DeletePiles, type Pile } from './delete-piles.ts';
 import { collectDeletedKeys, sampleDeletes } from './delete-samples.ts';
 import { FlushCauses } from './flush-causes.ts';
 import { LeftTables } from './left-tables.ts';
+import type { PurgedFiles } from './purged-files.ts';
 import type { ReclaimFiles } from './reclaim-files.ts';
 import { gainOf, leastGain, type PlacedPile, planReclaim } from './reclaim-plan.ts';
 import { SliceCompactor } from './slice-compactor.ts';
@@ -30,6 +31,8 @@ const markersPerSlice = 8;
 const pauseShare = 0.25;
 /** Deleted bytes after which the piles are saved. A crash forgets no more than these, and those that came during the last save. */
 const unsavedBytesLimit = mib;
+/** For how long a purge waits for reads and for the scrub to let go of old files. */
+const removalMs = 60_000;
 
 type CompactOptions = ReclaimOptions & { readonly sliceBytes?: number };
 
@@ -58,6 +61,7 @@ export class SpaceReclaimer implements Space {
   #saving: Promise<void> | undefined;
   #unsavedBytes = 0;
   #isClosed = false;
+  #purges = 0;
   #compactions = 0;
   #reclaimedBytes = 0;
   #writtenBytes = 0;
@@ -104,15 +108,36 @@ export class SpaceReclaimer implements Space {
   }
 
   async compact(ranges: readonly KeyRange[], signal?: AbortSignal): Promise<void> {
-    const running = this.#options;
-    if (running === undefined || running.signal.aborted) {
-      throw new EngineError('engineClosed', 'the database does not compact now', this.#parts.engine.path);
-    }
-    const options = { ...running, signal: AbortSignal.any([running.signal, signal ?? running.signal]) };
+    const options = this.#optionsWith(signal);
     const named = ranges.map(({ start, end }) => ({ first: start, last: hasEnd(end) ? end : keySpaceEnd }));
     await this.#inTurn(async () => {
       await this.#compactAll(named, options);
       await this.#compactAll(await this.#plan(true), options);
+    });
+  }
+
+  async purge(signal?: AbortSignal): Promise<void> {
+    const options = this.#optionsWith(signal);
+    const { files } = this.#parts;
+    const { purged } = files;
+    const { timers } = options.runtime;
+    assert(purged !== undefined, 'a database that is purged has files');
+    this.#purges += 1;
+    await this.#inTurn(async () => {
+      // The first pass brings all records of a key into one level. It leaves the tables of the lowest level that nothing overlaps.
+      await this.#compactAll([{ first: noKey, last: keySpaceEnd }], options);
+      // The flush begins a log file, whose number is above those of all tables so far. The second pass rewrites each of those tables.
+      await this.#step(options, () => this.#compactor.flush(timers));
+      const { newest } = await files.logs();
+      while (purged.nextTables(newest, sliceBytes).length > 0) {
+        await this.#step(options, () => this.#compactor.rewrite(purged.nextTables(newest, sliceBytes), timers));
+      }
+      await this.#awaitRemoval(purged, options);
+      await this.#saving;
+      await purged.removeNotes();
+      this.#save();
+    }).finally(() => {
+      this.#purges -= 1;
     });
   }
 
@@ -124,7 +149,8 @@ export class SpaceReclaimer implements Space {
     const hasRoom = (): boolean => (this.#parts.files.levelZeroTables?.() ?? 0) < crowdedTables;
     await poll(running.runtime, { policy: retryPolicies.inProcess, signal }, hasRoom);
     if (this.#unsavedBytes > 0) this.#save();
-    if (isPressed || this.#piles.bytes >= catchingUp.leastBytes) {
+    // A purge compacts everything, and takes longer than the caller can wait.
+    if (this.#purges === 0 && (isPressed || this.#piles.bytes >= catchingUp.leastBytes)) {
       await this.#inTurn(async () => {
         this.#piles.age();
         await this.#compactAll(await this.#plan(isPressed), { ...running, signal, sliceBytes: catchingUp.sliceBytes });
@@ -165,6 +191,29 @@ export class SpaceReclaimer implements Space {
       }
       return undefined;
     });
+  }
+
+  #optionsWith(signal: AbortSignal | undefined): ReclaimOptions {
+    const running = this.#options;
+    if (running === undefined || running.signal.aborted) {
+      throw new EngineError('engineClosed', 'the database does not compact now', this.#parts.engine.path);
+    }
+    return { ...running, signal: AbortSignal.any([running.signal, signal ?? running.signal]) };
+  }
+
+  /** Waits until the tables that compactions have replaced so far are gone, and all copies of data. */
+  async #awaitRemoval(purged: PurgedFiles, options: ReclaimOptions): Promise<void> {
+    const { runtime, signal } = options;
+    const replaced = await purged.replacedTables();
+    let left: string[] = [];
+    await poll(runtime, { policy: retryPolicies.call, signal, timeoutMs: removalMs }, async () => {
+      const tables = await purged.tablesAmong(replaced);
+      // LevelDB looks for tables to remove only after a flush or a compaction.
+      if (tables.length > 0) await this.#step(options, () => this.#compactor.flush(runtime.timers));
+      left = [...tables, ...(await purged.copies(replaced))];
+      return left.length === 0;
+    });
+    if (left.length > 0) throw new EngineError('engineIo', 'a file that may hold erased data has stayed', left[0]);
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {

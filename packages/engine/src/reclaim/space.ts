@@ -46,6 +46,13 @@ export interface Space {
    * @throws {EngineError} `diskFull` if the disk has no room for the new tables, and `engineClosed` unless `reclaim` is running.
    */
   compact(ranges: readonly KeyRange[], signal?: AbortSignal): Promise<void>;
+  /**
+   * Rewrites all tables, so that no file holds what was deleted or overwritten before the call. Only the manifest may still name such a key,
+   * as the bound of a table.
+   *
+   * @throws {EngineError} as `compact` does, and `engineIo` with the name of a file that has stayed.
+   */
+  purge?(signal?: AbortSignal): Promise<void>;
   /** Does now what `reclaim` and LevelDB would do in a quiet time, for a process that may not live to see one. */
   catchUp?(signal: AbortSignal): Promise<void>;
   /** The free bytes that the largest compaction may need, which writes its new tables before it removes the old ones. */

@@ -14,6 +14,7 @@ const maxSpreadMs = 86_400_000;
 interface Run {
   readonly safePoint: bigint;
   readonly pace: Pace;
+  readonly isComplete: boolean;
   /** Settles when the run has ended, or goes on in the background. */
   readonly answered: Promise<void>;
   /** Never rejects. */
@@ -39,14 +40,15 @@ export class GarbageCollector {
     return !this.#running.has(view.regionId) && this.#steps.knowledge.isClean(view);
   }
 
-  async collect(request: kvrpcpb.GcRequest): Promise<kvrpcpb.GcResponse> {
+  /** With `isComplete` the request relies on no run that may skip keys or go on behind its answer. It must not have `spreadMs` then. */
+  async collect(request: kvrpcpb.GcRequest, isComplete = false): Promise<kvrpcpb.GcResponse> {
     const { create } = kvrpcpb.GcResponse;
     const seen = this.#steps.enter(request, {});
     if (seen.type === 'refused') return create({ regionError: seen.error });
     // A run ends with its term, since another leader may move or collect what the run has found.
     const region = new CollectedRegion(this.#steps, { ...contextOf(request), term: seen.value.term });
     try {
-      await this.#join(request, region);
+      await this.#join(request, region, isComplete);
       return create();
     } catch (error) {
       if (error instanceof CollectionRefused) return create({ regionError: error.regionError });
@@ -62,19 +64,23 @@ export class GarbageCollector {
   }
 
   /** A run may take longer than its caller waits for an answer; the repeated request joins the one under way. A run in the background gives way. */
-  async #join(request: kvrpcpb.GcRequest, region: CollectedRegion): Promise<void> {
+  async #join(request: kvrpcpb.GcRequest, region: CollectedRegion, isComplete: boolean): Promise<void> {
     const { regionId } = region.context;
     for (let run = this.#running.get(regionId); run !== undefined; run = this.#running.get(regionId)) {
       run.isSuperseded ||= run.isInBackground;
       if (run.isInBackground || !request.spreadMs) run.pace.hurry();
-      if (run.isInBackground) await run.ended;
+      if (run.isInBackground || (isComplete && !run.isComplete)) await run.ended;
       else if (run.safePoint >= request.safePoint) return run.answered;
       else await run.answered.catch(() => {});
     }
-    return this.#begin(request, region);
+    return this.#begin(request, region, isComplete);
   }
 
-  #begin({ convertedUpTo, safePoint, spreadMs = 0 }: kvrpcpb.GcRequest, region: CollectedRegion): Promise<void> {
+  #begin(
+    { convertedUpTo, safePoint, spreadMs = 0 }: kvrpcpb.GcRequest,
+    region: CollectedRegion,
+    isComplete: boolean,
+  ): Promise<void> {
     const { regionId } = region.context;
     const { runtime } = this.#steps;
     const pace = new Pace(runtime, Math.min(spreadMs, maxSpreadMs));
@@ -85,14 +91,15 @@ export class GarbageCollector {
         resolve();
       };
     });
-    const order = { safePoint, pace, bookmark: this.bookmark, isSuperseded: () => run.isSuperseded, onSpreading };
+    const bookmark = isComplete ? undefined : this.bookmark;
+    const order = { safePoint, pace, bookmark, isSuperseded: () => run.isSuperseded, onSpreading };
     const running = this.#run(region, order, convertedUpTo).finally(() => this.#running.delete(regionId));
     const answered = Promise.race([running, spreading]);
     const ended = running.catch((error: unknown) => {
       if (run.isInBackground && !run.isSuperseded && !(error instanceof CollectionRefused))
         runtime.logger.warn('old versions could not be collected; trying again later', { regionId, error });
     });
-    const run: Run = { safePoint, pace, answered, ended, isInBackground: false, isSuperseded: false };
+    const run: Run = { safePoint, pace, isComplete, answered, ended, isInBackground: false, isSuperseded: false };
     this.#running.set(regionId, run);
     return answered;
   }

@@ -77,6 +77,12 @@ export class SavedTombstoneRuns {
     this.cut([], changes);
   }
 
+  /** As `clear`, but also for the record of a former range. The bounds of runs may be keys that were erased. */
+  purge(changes: RecordChanges): void {
+    if (this.formerRuns?.length) this.#set([]);
+    this.clear(changes);
+  }
+
   noteApplied({ list }: RecordChanges): void {
     if (this.#unconfirmed !== undefined && list.includes(this.#unconfirmed)) this.#unconfirmed = undefined;
   }

@@ -59,6 +59,8 @@ const firstVersions = {
   batchReads: 6,
   /** An archive reads the changes of raw keys from the leaders. An earlier store lacks the call, and cannot read such files. */
   rawChanges: 7,
+  /** Erased data are removed from the files of all stores. An earlier store lacks the calls. */
+  purges: 7,
   /** Regions that cannot move grow and join. An earlier store would cut them again, without harm. */
   grownRegions: 7,
 } as const;

@@ -114,6 +114,11 @@ const tables = [
     readRawChanges: storeCall(transaction.readRawChanges, admin),
     surveyCommits: storeCall(transaction.surveyCommits, admin),
   }),
+  rulesOf(flotillapb.Purges, {
+    preparePurge: storeCall(transaction.preparePurge, order),
+    purgeRegion: storeCall(transaction.purgeRegion, admin),
+    purgeFiles: storeCall(transaction.purgeFiles, admin),
+  }),
   rulesOf(flotillapb.Archives, {
     startArchive: call(order, cluster.startArchive),
     stopArchive: call(order, cluster.ofArchive),

@@ -31,6 +31,8 @@ const maxReservedKeys = 256;
 const maxPassedLocks = 16_384;
 /** Each may take a pass over the region. Clients send one at a time. */
 const maxRanges = 64;
+/** A purge names every region of the cluster. */
+const maxPurgedRegions = 1_000_000;
 /** A collection's name has up to 128 characters. */
 const maxNameBytes = 512;
 
@@ -404,6 +406,24 @@ export const transactionFields = {
   }),
 
   surveyCommits: message<flotillapb.SurveyCommitsRequest>({ after: compared, upTo: timestamp }),
+
+  preparePurge: message<flotillapb.PreparePurgeRequest>({}),
+
+  purgeRegion: message<flotillapb.PurgeRegionRequest>({ context, safePoint: timestamp }),
+
+  purgeFiles: message<flotillapb.PurgeFilesRequest>({
+    id: compared,
+    regions: list(
+      maxPurgedRegions,
+      message<flotillapb.PurgedRegion, flotillapb.PurgeFilesRequest>({
+        regionId: compared,
+        version: compared,
+        startKey: bound,
+        endKey: bound,
+        index: compared,
+      }),
+    ),
+  }),
 
   readFeed: message<kvrpcpb.FeedRequest>({ feed: ownFeed }),
 

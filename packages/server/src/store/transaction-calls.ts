@@ -1,5 +1,5 @@
-import { errorpb, flotillapb, kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
-import type { RaftStoreHandle } from '@flotilla/raftstore';
+import { errorpb, flotillapb, kvrpcpb, type MethodDefinition, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
+import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import { RequestError } from '@flotilla/rpc';
 import type { TransactionStore, VerifiedResolution } from '@flotilla/transaction/store';
 import { type GuardedCall, guardedCalls } from '../access/call-access.ts';
@@ -12,6 +12,7 @@ import { feedUserOf, steerFeed } from './feed-calls.ts';
 import { readRawChanges } from './raw-changes.ts';
 
 type Handler = (request: never) => Promise<unknown>;
+type PurgedStore = Pick<RaftStore, 'purgeFiles' | 'purgeLog'>;
 
 /** Takes the handler of a method, whose fields are checked before. `sender` is a user who may do only what was granted. */
 type Serve = <Request extends object, Response extends object>(
@@ -20,7 +21,7 @@ type Serve = <Request extends object, Response extends object>(
 ) => void;
 
 const { TinyKv } = tinykvpb;
-const { Commits, Transactions } = flotillapb;
+const { Commits, Purges, Transactions } = flotillapb;
 
 /**
  * The timestamps of these calls reach only records of keys that the sender may write, so an estimate of the scheduler's time is good enough
@@ -44,7 +45,7 @@ const maxWaitMs = 10_000;
 export function transactionHandlers(
   store: TransactionStore,
   config: ServerConfig,
-  replicas: Pick<RaftStoreHandle, 'execute' | 'leaderView' | 'status'>,
+  replicas: Pick<RaftStoreHandle, 'execute' | 'leaderView' | 'status'> & PurgedStore,
 ): ReadonlyMap<string, Handler> {
   const handlers = new Map<string, Handler>();
   const serve: Serve = (method, handle) => {
@@ -85,6 +86,7 @@ export function transactionHandlers(
   };
   serveDataCalls(serve, store);
   serveResolutionCalls(serve, store, config);
+  servePurgeCalls(serve, store, replicas);
   serve(Commits.readCommits, (request) => store.entries.commits.read(request));
   serve(Commits.readRawChanges, (request) => readRawChanges(replicas, request));
   serve(Commits.surveyCommits, async (request) => surveyCommits(replicas, store, request));
@@ -153,6 +155,19 @@ function serveResolutionCalls(serve: Serve, store: TransactionStore, config: Ser
     }),
   );
   serve(Transactions.kvTxnWait, (request) => store.txnWait(request));
+}
+
+function servePurgeCalls(serve: Serve, store: TransactionStore, replicas: PurgedStore): void {
+  const [purgeFiles, purgeLog] = [replicas.purgeFiles?.bind(replicas), replicas.purgeLog?.bind(replicas)];
+  if (purgeFiles === undefined || purgeLog === undefined) return;
+  serve(Purges.preparePurge, async () => ({ defaultLifetimeMs: store.defaultLifetimeMs }));
+  serve(Purges.purgeRegion, async ({ context = kvrpcpb.Context.create(), safePoint }) => {
+    const regionError = safePoint === 0n ? undefined : await store.purge(context, safePoint);
+    if (regionError !== undefined) return flotillapb.PurgeRegionResponse.create({ regionError });
+    const { peer, regionEpoch, regionId } = context;
+    return purgeLog(raft_cmdpb.RaftRequestHeader.create({ regionId, regionEpoch, peer }));
+  });
+  serve(Purges.purgeFiles, async (request) => purgeFiles(request));
 }
 
 /** Only a user who may write a key may keep others from writing it. */

@@ -12,7 +12,7 @@ import { LockArbiter } from './lock-arbiter.ts';
 
 /** The dependencies of serving a store's transactions. */
 export interface OpenTransactionStoreOptions
-  extends Pick<TransactionStoreOptions, 'hasHistoryFamily' | 'limits' | 'maxWalkedVersions'> {
+  extends Pick<TransactionStoreOptions, 'defaultLifetimeMs' | 'hasHistoryFamily' | 'limits' | 'maxWalkedVersions'> {
   readonly store: Required<RaftStoreHandle> & Partial<Pick<RaftStore, 'regionChanges' | 'replicaView'>>;
   /** Whether expired entries of collections are removed in the background; true unless given. Reads never return them. */
   readonly sweeps?: boolean | undefined;
@@ -42,6 +42,7 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
       // Without the feature the store goes on in the former layout.
       refresh: (feature) => clusterVersion.require(feature)?.catch(() => {}),
     },
+    defaultLifetimeMs: options.defaultLifetimeMs,
     hasHistoryFamily: options.hasHistoryFamily,
     limits,
     maxWalkedVersions,

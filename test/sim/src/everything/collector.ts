@@ -1,7 +1,12 @@
 import type { Random } from '@flotilla/runtime';
 import { timestampCallsOf } from '@flotilla/scheduler-client';
 import type { TestCluster } from '@flotilla/test-harness';
-import { createTransactionClient, physicalOf, type TransactionClient } from '@flotilla/transaction';
+import {
+  createTransactionClient,
+  physicalOf,
+  type TransactionClient,
+  type TransactionClientOptions,
+} from '@flotilla/transaction';
 import { commitOf } from './distant-oracle.ts';
 import type { Auditor } from './watchers.ts';
 
@@ -14,13 +19,7 @@ export class Collector {
   readonly #auditor: Auditor;
 
   constructor(cluster: TestCluster, auditor: Auditor) {
-    const options = cluster.transactionClientOptions('collector');
-    const scheduler = timestampCallsOf(cluster.scheduler.createClient());
-    const auditedMs = (): number => physicalOf(commitOf(auditor.version)) - 1;
-    Object.assign(options.schedulerClient, {
-      updateGcSafePoint: (safeMs: number) => scheduler.updateGcSafePoint(Math.min(safeMs, auditedMs())),
-    });
-    this.client = createTransactionClient(options);
+    this.client = createTransactionClient(behindAuditor('collector', cluster, auditor));
     this.#cluster = cluster;
     this.#auditor = auditor;
   }
@@ -35,4 +34,15 @@ export class Collector {
     await this.client.collect(random.integer(0, 200), patience.signal, spreadMs).catch(() => {});
     timer.cancel();
   }
+}
+
+/** The options of a client whose safe points stay behind what the auditor has read. */
+export function behindAuditor(name: string, cluster: TestCluster, auditor: Auditor): TransactionClientOptions {
+  const options = cluster.transactionClientOptions(name);
+  const scheduler = timestampCallsOf(cluster.scheduler.createClient());
+  const auditedMs = (): number => physicalOf(commitOf(auditor.version)) - 1;
+  Object.assign(options.schedulerClient, {
+    updateGcSafePoint: (safeMs: number) => scheduler.updateGcSafePoint(Math.min(safeMs, auditedMs())),
+  });
+  return options;
 }

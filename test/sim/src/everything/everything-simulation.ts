@@ -18,6 +18,7 @@ import { checkProgress } from './check-progress.ts';
 import { Collector } from './collector.ts';
 import { DistantOracle } from './distant-oracle.ts';
 import { GoingBack } from './going-back.ts';
+import { Purger } from './purger.ts';
 import { readCalls } from './read-calls.ts';
 import { drawSimulatedPlan, type Extra, type SimulatedPlan } from './simulated-plan.ts';
 import { lockTtlMs, SimulatedStage } from './simulated-stage.ts';
@@ -51,6 +52,7 @@ class EverythingUsers implements SimulationExtension {
   #workload: Workload | undefined;
   #archive: SimulatedArchive | undefined;
   #goingBack: GoingBack | undefined;
+  #purger: Purger | undefined;
   #mortal: { readonly life: Life; readonly caller: Caller } | undefined;
   #lives = 0;
 
@@ -98,6 +100,7 @@ class EverythingUsers implements SimulationExtension {
     if (extras.has('reshaping')) this.#outageEnds.push(history.beginOutage('routes'));
     const collector = new Collector(cluster, workload.auditor);
     stage.clients.push(collector.client);
+    if (extras.has('purges')) this.#purger = new Purger(cluster, workload.auditor);
     const regions = new CollectionRegions(context, 'items');
     const repeat = async (extra: Extra, meanPauseMs: number, step: (random: Random) => unknown): Promise<void> => {
       const random = cluster.world.random.fork(extra);
@@ -114,6 +117,7 @@ class EverythingUsers implements SimulationExtension {
       repeat('reshaping', 400, () => regions.reshape()),
       // A leader's first collection makes its list of garbage, and only the later ones use that.
       repeat('garbage collection', 100, (random) => collector.collect(random)),
+      repeat('purges', 200, (random) => this.#purger?.attempt(random)),
       // A new client knows no index, no route and no watermark.
       repeat('new clients', plan.busyMs / 5, async () => {
         const name = `new client ${stage.clients.length}`;
@@ -134,6 +138,10 @@ class EverythingUsers implements SimulationExtension {
     cancelOrders(cluster);
     for (const end of this.#outageEnds) end(recoveryMs);
     if (this.#plan.workload.hasFaults) await cluster.sleep(recoveryMs + 1);
+    if (this.#purger !== undefined) {
+      await cluster.run(this.#purger.finish(), limitMs);
+      this.counts['purges'] = this.#purger.successes;
+    }
     await cluster.run(workload.finish(), limitMs);
     const { blockade, hasFaults } = this.#plan.workload;
     if (this.#goingBack !== undefined)

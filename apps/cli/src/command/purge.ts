@@ -1,0 +1,27 @@
+import { type CommandContext, CommandError, withConnection } from '../command-context.ts';
+import { exitCode } from '../exit-code.ts';
+import { shortDuration } from '../load/progress.ts';
+
+/** `purge`: removes what is past its lifetime from the files of all replicas, and tells up to which time. */
+export async function purge(context: CommandContext): Promise<number> {
+  const { interrupt: signal, options, terminal } = context;
+  const onRewriting = (): void => terminal.writeError('old versions are collected; rewriting the files\n');
+  const { beforeMs, isHeldBack, lifetimeMs, stores } = await withConnection(context, (connection) =>
+    connection.purge({ signal, onRewriting: options.json ? undefined : onRewriting }),
+  );
+  const before = new Date(beforeMs).toISOString();
+  if (isHeldBack) {
+    throw new CommandError(
+      `only what was erased before ${before} is purged: a transaction or a snapshot still reads later versions`,
+      exitCode.notDone,
+      { hint: 'run the command again a minute after that reader has ended' },
+    );
+  }
+  const lines = [
+    `purged ${stores} ${stores === 1 ? 'store' : 'stores'} of what was erased before ${before}`,
+    `entries that were erased since then stay for the lifetime of old versions, ${shortDuration(lifetimeMs / 1_000)}`,
+    'archives and backups are unchanged',
+  ];
+  await terminal.write(`${options.json ? JSON.stringify({ before, lifetimeMs, stores }) : lines.join('\n')}\n`);
+  return exitCode.ok;
+}

@@ -1,0 +1,99 @@
+import { TestCluster, type TestNode } from '@flotilla/test-harness';
+import { clusterKeyOf } from '@flotilla/transaction';
+import { type PurgeOptions, purge } from '@flotilla/transaction/internal';
+import { expect, test } from 'vitest';
+
+const lifetimeMs = 10_000;
+
+function purged(cluster: TestCluster, options: PurgeOptions = { lifetimeMs }) {
+  return cluster.run(purge(cluster.transactionClientOptions('purger'), options), 300_000);
+}
+
+/** Where a node has a text. */
+async function placesOf({ kvEngine, raftEngine, snapshots }: TestNode, text: string): Promise<string[]> {
+  const places = new Set<string>();
+  for (const [place, engine] of Object.entries({ data: kvEngine, log: raftEngine })) {
+    for (const { value } of await engine.scan({ start: new Uint8Array(0) })) {
+      if (Buffer.from(value).includes(text)) places.add(place);
+    }
+  }
+  for (const { name } of await snapshots.list()) {
+    for await (const bytes of snapshots.read(name, 2 ** 20))
+      if (Buffer.from(bytes).includes(text)) places.add('snapshot');
+  }
+  return [...places];
+}
+
+async function placesIn(cluster: TestCluster, text: string): Promise<string[]> {
+  return (await cluster.run(Promise.all(cluster.nodes.map((node) => placesOf(node, text))))).flat();
+}
+
+test('a purge removes what is past its lifetime from data, logs and snapshots, and keeps the rest', async () => {
+  await using cluster = await TestCluster.start(2, {
+    config: { sentSnapshotMaxAgeMs: 600_000, snapshotGcIntervalMs: 600_000 },
+  });
+  const client = cluster.createTransactionClient('user');
+  const put = (key: string, value: string) => cluster.run(client.transaction(async (tx) => tx.put(key, value)));
+  for (const key of ['a', 'z']) await put(key, 'the old secret');
+  await cluster.addPeer(await cluster.addNode());
+  await cluster.orders.split(clusterKeyOf(Buffer.from('m')));
+  for (const key of ['a', 'z']) await put(key, 'the recent one');
+  await cluster.sleep(lifetimeMs + 1_000);
+  await put('a', 'the present one');
+  expect(await purged(cluster, {})).toMatchObject({ lifetimeMs: 600_000 });
+  expect(await placesIn(cluster, 'the old secret')).toEqual(['data', 'data', 'data']);
+
+  expect(await purged(cluster)).toMatchObject({ isHeldBack: false, stores: 3 });
+  expect(await placesIn(cluster, 'the old secret')).toEqual([]);
+  const past = await cluster.run(client.snapshot({ at: '9s' }));
+  expect(Buffer.from((await cluster.run(past.get('a')))!).toString()).toBe('the recent one');
+  await cluster.run(client.close());
+});
+
+test('a purge tells that an open transaction has kept versions', async () => {
+  await using cluster = await TestCluster.start(1);
+  const client = cluster.createTransactionClient('user');
+  const tx = await cluster.run(client.begin());
+  await cluster.run(tx.getForUpdate('a'));
+  await cluster.sleep(2 * lifetimeMs);
+  expect(await purged(cluster)).toMatchObject({ isHeldBack: true });
+  await cluster.run(tx.rollback());
+  await cluster.run(client.close());
+});
+
+test.each(['before', 'during'])(
+  'a store that is lost %s a purge makes it fail, and the next purge succeeds',
+  async (when) => {
+    await using cluster = await TestCluster.start(3);
+    const node = cluster.nodes.find((one) => one !== cluster.leader())!;
+    await cluster.put('key', 'the secret');
+    await cluster.put('key', 'another value');
+    const crash = () => cluster.crash(node);
+    if (when === 'before') crash();
+    await expect(purged(cluster, { onRewriting: crash })).rejects.toMatchObject({
+      code: 'unavailable',
+      message: expect.stringMatching(`^store ${node.storeId} .* does not answer`),
+    });
+    await cluster.restart(node);
+    await purged(cluster);
+    expect(await placesIn(cluster, 'the secret')).toEqual([]);
+  },
+);
+
+test('a replica that answers the client, but is cut off from its leader, makes a purge fail', async () => {
+  await using cluster = await TestCluster.start(3);
+  const node = cluster.nodes.find((one) => one !== cluster.leader())!;
+  for (const other of cluster.nodes) cluster.network.cut(other.storeId, node.storeId);
+  await cluster.put('key', 'value');
+  await expect(purged(cluster)).rejects.toThrow(`on store ${node.storeId} lags behind`);
+});
+
+test('a store of release 0.6 makes a purge fail', async () => {
+  await using cluster = await TestCluster.start(2);
+  const [first, second] = cluster.scheduler.getAllStores();
+  Object.assign(cluster.scheduler, { getAllStores: () => [first, { ...second, binaryVersion: 6, readyVersion: 6 }] });
+  await expect(purged(cluster)).rejects.toMatchObject({
+    code: 'unsupported',
+    message: expect.stringContaining('release 0.7'),
+  });
+});
