@@ -11,7 +11,7 @@ import { IndexKeeper } from '@flotilla/collection';
 import { flotillapb, type kvrpcpb, type MethodDefinition, metapb } from '@flotilla/protocol';
 import { physicalPartOf, timeOfPhysical } from '@flotilla/protocol/internal';
 import { maxHeldMs, overlap } from '@flotilla/region';
-import { assert, hasCode, poll, retry, retryPolicies } from '@flotilla/runtime';
+import { assert, hasCode, keepProcessAlive, poll, retry, retryPolicies } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import {
   CallTime,
@@ -72,12 +72,15 @@ export async function purge(client: TransactionClientOptions, options: PurgeOpti
   const { channels, deps } = runner;
   const ending = new AbortController();
   const signal = AbortSignal.any([ending.signal, options.signal ?? ending.signal]);
+  // The socket of a shared directory keeps no process alive, and a process that runs out of work ends with the code 0.
+  const keeper = keepProcessAlive(deps.runtime.timers);
   try {
     return await runSteps({ channels, deps, schedulerClient: client.schedulerClient, signal }, options);
   } catch (error) {
     throw toTransactionError(error);
   } finally {
     ending.abort();
+    keeper.cancel();
     await runner.close();
   }
 }

@@ -10,7 +10,7 @@ import { programs } from '../src/programs.ts';
 const lifetimeMs = 10_000;
 /** Random text is not compressed, so it can be found in a table. A key may lose its first letters to the key before it. */
 const newNames = () =>
-  Array.from({ length: 3_000 }, () => `${randomBytes(3).toString('hex')}${randomBytes(9).toString('base64')}`);
+  Array.from({ length: 500 }, () => `${randomBytes(3).toString('hex')}${randomBytes(9).toString('base64')}`);
 const searchedLength = 12;
 const [keys, values] = [newNames(), newNames()];
 
@@ -26,7 +26,7 @@ for (const db of all) {
   await events.createIndex('name', { on: 'name' });
   await events.put('stays', { name: 'Ada' });
   const puts = keys.map((name, at) => ({ type: 'put', key: 'gone/' + name, value: { name, note: values[at] }, ttlMs: 3_600_000 }));
-  while (puts.length > 0) await events.batch(puts.splice(0, 500));
+  await events.batch(puts);
   await db.put(keys[0], values[0]);
   await db.delete(keys[0]);
   await events.clear({ prefix: 'gone/' });

@@ -73,7 +73,7 @@ export function drawSimulatedPlan(seed: number): SimulatedPlan {
   );
   const isSole = workload.blockade !== 'region' && workload.blockade !== 'majority' && random.fraction() < 0.3;
   if (isSole && canGoBack(workload) && random.fork('going back').fraction() < 0.7) extras.add('going back');
-  if (extras.has('garbage collection') && !extras.has('going back') && random.fork('purges').fraction() < 0.5)
+  if (extras.has('garbage collection') && !extras.has('going back') && random.fork('purged').fraction() < 0.5)
     extras.add('purges');
   const busyMs = random.integer(1_000, 1_500) * (workload.hasFaults || extras.has('reshaping') ? 3 : 1);
   const cluster = {
