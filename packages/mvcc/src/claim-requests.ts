@@ -28,7 +28,7 @@ export async function answerClaim(request: Request, steps: RegionSteps): Promise
   const context = contextOf(request);
   const entered = enterRegion(steps.storage, context, { keys: [...writtenKeys, ...readKeys], ranges });
   if (entered.type === 'refused') return create({ regionError: entered.error });
-  const known = claims.of(request);
+  const known = claims.of(request) ?? (releases || renews ? claims.withPart(request) : undefined);
   const isNew = known?.state !== 'overruled' && known?.parts.has(request.part) !== true;
   const joins = isNew && !releases && !renews && writtenKeys.length + readKeys.length + ranges.length > 0;
   const claim = joins ? claims.join(context, request) : known;

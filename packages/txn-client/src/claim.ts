@@ -323,7 +323,7 @@ export class Claim {
       if (part.number < asked) void this.#tell(stay, part, { renews: true, passedLock });
   }
 
-  /** Renews or releases a part, and never rejects. After a split only the region of the part's first key has the claim. */
+  /** Renews or releases a part, and never rejects. If a split has given the part's first key to another store, the claim ends by itself. */
   #tell(stay: Stay, { items, number }: ClaimPart, fields: Partial<kvrpcpb.ClaimKeysRequest>): Promise<void> {
     const { config, inBackground, requests, resolver, runtime } = this.#deps;
     if (stay.run && resolver.claims.hasFollowers(stay.place)) stay.followedSinceMs ??= runtime.clock.monotonicMs();

@@ -79,6 +79,15 @@ export class KeyClaims {
     return this.#regions.get(context?.regionId ?? 0)?.byId.get(claimId);
   }
 
+  /** The claim that has a request's part, in whichever region. After a split, the part's first key may lead to another region than the claim's. */
+  withPart({ claimId, part }: kvrpcpb.ClaimKeysRequest): RegionClaim | undefined {
+    for (const { byId } of this.#regions.values()) {
+      const claim = byId.get(claimId);
+      if (claim?.parts.has(part)) return claim;
+    }
+    return undefined;
+  }
+
   /** The first of some keys that a claim keeps from a writer. A writer that overrules ends such claims instead. */
   firstKept(regionId: number, keys: readonly TakenKey[], writer: Writer): KeptKey | undefined {
     if (!this.hasAny(regionId)) return undefined;

@@ -317,3 +317,28 @@ describe('a closure that forgets an await', () => {
     expect(outcome).toEqual([undefined, 2]);
   });
 });
+
+test('a claim whose region is split lets its waiting writers go on when its run ends', async () => {
+  let runs = 0;
+  let onSplit = (): void => {};
+  const split = new Promise<void>((resolve) => {
+    onSplit = resolve;
+  });
+  const body = async (tx: Tx) => {
+    await tx.getMany(['y', 'z']);
+    runs += 1;
+    await (runs === 1 ? other.transaction(async (rival) => rival.put('z', '1')).then(() => sleep(5_000)) : split);
+    tx.put('z', '2');
+  };
+  const ended = db.transaction(body, { ...serializable, timeoutMs: 100_000 });
+  await cluster.sleep(5_000);
+  await cluster.until('the transaction runs again', () => runs === 2);
+  const waiting = await cluster.run(other.begin());
+  waiting.put('y', '3');
+  const written = waiting.commit();
+  await cluster.sleep(300);
+  await cluster.orders.split(clusterKeyOf(Buffer.from('m')));
+  onSplit();
+  await cluster.run(ended);
+  await cluster.run(written, 200);
+});
