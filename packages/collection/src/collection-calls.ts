@@ -1,6 +1,7 @@
 import type { CollectionCallOptions, ReadOptions } from './call-options.ts';
 import type { BatchWrite, Condition } from './entries/batch-write.ts';
 import type { Entry } from './entries/entry.ts';
+import type { IncrementOptions } from './entries/increment-bounds.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import type { AddOptions } from './entries/new-key.ts';
 import type { Page, PageOptions } from './entries/pager.ts';
@@ -39,8 +40,12 @@ export interface Collection<Value = unknown, Key = string, Input = Value> {
     change: (value: Value | undefined) => Next | Promise<Next>,
     options?: Options<ExpiryOptions>,
   ): Promise<Next>;
-  /** Adds to a number, from 0 for an absent key, exactly once. `ttlMs` and `expiresAt` apply when the key is created. */
-  increment(key: Key, by?: number, options?: Options<ExpiryOptions>): Promise<number>;
+  /**
+   * Adds to a number, from 0 for an absent key, exactly once. `ttlMs` and `expiresAt` apply when the key is created.
+   *
+   * @throws {BoundsError} if the sum would lie beyond `min` or `max`.
+   */
+  increment(key: Key, by?: number, options?: Options<IncrementOptions>): Promise<number>;
   /** Sets a new expiry; resolves with whether the key exists. */
   touch(key: Key, ttlMs: number, options?: Options): Promise<boolean>;
   /** Applies all writes or none, and resolves with their version. @throws {ConditionError} */

@@ -1,7 +1,7 @@
 // Snapshots and transactions with `in`. Those of `@flotilla/txn-client` know only stored keys.
 
 import type { Runtime } from '@flotilla/runtime';
-import type { FenceHolder } from '@flotilla/txn-client';
+import type { FenceHolder, SnapshotReader } from '@flotilla/txn-client';
 import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
 import type { Collection } from './collection-calls.ts';
 import { CollectionView, TransactionCollection } from './collection-view.ts';
@@ -32,16 +32,23 @@ export interface Joinable<Calls> {
 }
 
 /** The snapshot that a client gives out. */
-export class DatabaseSnapshot<Data> extends ViewReader<Data> implements Snapshot<Data> {
+export class DatabaseSnapshot<Data> extends ViewReader<Data> implements Snapshot<Data>, AsyncDisposable {
   readonly #home: Home;
+  readonly #reader: SnapshotReader;
 
   constructor(home: Home, ...view: ConstructorParameters<typeof ViewReader<Data>>) {
     super(...view);
     this.#home = home;
+    this.#reader = view[0];
   }
 
   in<Value, Key, Input>(collection: Collection<Value, Key, Input>): CollectionView<Value, Key> {
     return new CollectionView(shapeOf<Value, Key>(collection, this.#home), () => this);
+  }
+
+  /** Ends the snapshot: later reads are refused, and its versions may be collected. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#reader.isEnded = true;
   }
 }
 

@@ -5,6 +5,7 @@ import { writeKeepingExpiry } from './entries/collection-batch.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
 import type { Entry } from './entries/entry.ts';
 import { checkStep, type EntryChange, incrementing, updating } from './entries/entry-change.ts';
+import { boundsOf, type IncrementOptions, incrementOptions } from './entries/increment-bounds.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { type AddOptions, addOptions, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
@@ -203,12 +204,12 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     return this.#change(key, prepare, (storedKey, value) => this.#shape.decode(storedKey, value));
   }
 
-  /** Adds to a number, from 0 for an absent key. Like any write of a transaction, it conflicts with other writes of the key. */
-  increment(key: Key, by = 1, options?: ExpiryOptions): Promise<number> {
-    const prepare = () => {
-      checkOptions('increment', options, expiryOptions);
+  /** Adds to a number, from 0 for an absent key. Like any write of a transaction, it conflicts with other writes of the key. @throws {BoundsError} */
+  increment(key: Key, by = 1, options?: IncrementOptions): Promise<number> {
+    const prepare = (storedKey: Uint8Array) => {
+      checkOptions('increment', options, incrementOptions);
       checkStep(by);
-      return incrementing(this.#shape, by, expiryOfWrite('increment', options));
+      return incrementing(this.#shape, storedKey, by, boundsOf(options), expiryOfWrite('increment', options));
     };
     return this.#change(key, prepare, (storedKey, value) => this.#shape.numberIn(storedKey, value));
   }
@@ -229,12 +230,12 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   /** Runs a change after the earlier ones of its key. This is not `async`, because the commit has to wait for the very promise that the caller gets. */
   #change<Result>(
     key: Key,
-    prepare: () => EntryChange,
+    prepare: (key: Uint8Array) => EntryChange,
     resultOf: (key: Uint8Array, value: Uint8Array) => unknown,
   ): Promise<Result> {
     try {
-      const change = prepare();
       const storedKey = this.#shape.storedKey(key);
+      const change = prepare(storedKey);
       return this.#updates().run(storedKey, async () => {
         const [present] = await (await this.#writer.reader()).readPairs([storedKey]);
         const value = await change(present);

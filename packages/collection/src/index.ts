@@ -25,6 +25,7 @@ export { CollectionShape } from './entries/collection-shape.ts';
 export { ConditionError } from './entries/condition-error.ts';
 export type { Entry } from './entries/entry.ts';
 export { listCollections, listIndexedCollections } from './entries/entry-ranges.ts';
+export { BoundsError, type IncrementOptions } from './entries/increment-bounds.ts';
 export type { EntryRange, KeyRange } from './entries/key-range.ts';
 export type { AddOptions } from './entries/new-key.ts';
 export type { Page, PageOptions } from './entries/pager.ts';

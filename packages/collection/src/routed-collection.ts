@@ -4,7 +4,7 @@ import { successorOf } from '@flotilla/region';
 import type { BytePair } from '@flotilla/txn-client';
 import { admit, CallTime, goesNearby, NearbyReader, TransactionError } from '@flotilla/txn-client';
 import { clusterKeyOf, describedKey, entryValue, expiryOf } from '@flotilla/txn-format';
-import { hasTimeToLive } from '@flotilla/txn-format/internal';
+import { fieldsOfBounds, hasTimeToLive } from '@flotilla/txn-format/internal';
 import {
   callOptions,
   checkedTtl,
@@ -30,6 +30,7 @@ import type { Entry } from './entries/entry.ts';
 import { type EntryWrite, readEntry, type WrittenEntry } from './entries/entry-calls.ts';
 import { checkStep, type EntryChange, incrementing, keepingExpiry, updating } from './entries/entry-change.ts';
 import { scanEntries, visitEntries } from './entries/entry-ranges.ts';
+import { BoundsError, boundsOf, type IncrementOptions, incrementOptions } from './entries/increment-bounds.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { nearbyReaderOf, readEntryNearby } from './entries/nearby-reads.ts';
 import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
@@ -61,7 +62,8 @@ const known = {
   put: { ...callOptions, ...expiryOptions, ifVersion: true },
   add: { ...callOptions, ...addOptions },
   delete: { ...callOptions, ifVersion: true },
-  change: { ...callOptions, ...expiryOptions },
+  update: { ...callOptions, ...expiryOptions },
+  increment: { ...callOptions, ...incrementOptions },
   scan: { ...readOptions, ...scanOptions },
   page: { ...readOptions, ...scanOptions, ...pageOptions },
   count: { ...readOptions, ...boundOptions },
@@ -152,17 +154,23 @@ export class RoutedCollection<Value, Key> implements ClearableCollection<Value, 
     await this.#write({ op: EntryOp.DeleteEntry, key: this.#shape.storedKey(key) }, options);
   }
 
-  async increment(key: Key, by = 1, options?: Options & ExpiryOptions): Promise<number> {
-    checkOptions('increment', options, known.change);
+  async increment(key: Key, by = 1, options?: Options & IncrementOptions): Promise<number> {
+    checkOptions('increment', options, known.increment);
     checkStep(by);
+    const bounds = boundsOf(options);
     const storedKey = this.#shape.storedKey(key);
     const expiry = expiryOfWrite('increment', options);
     if (this.#shape.hasPlainNumbers && expiry.keeps) {
       const write = { op: EntryOp.IncrementEntry, key: storedKey, value: withExpiry('', expiry), increment: by };
-      return (await this.#write(write, options)).answer.number;
+      if (bounds === undefined) return (await this.#write(write, options)).answer.number;
+      const { isOutOfBounds, number } = (await this.#write(Object.assign(write, fieldsOfBounds(bounds)), options))
+        .answer;
+      if (isOutOfBounds) throw new BoundsError(this.#shape.describe(storedKey), number, by, bounds);
+      return number;
     }
     // The leader knows neither schemas nor codecs.
-    const { value = noBytes } = await this.#change(storedKey, incrementing(this.#shape, by, expiry), options);
+    const change = incrementing(this.#shape, storedKey, by, bounds, expiry);
+    const { value = noBytes } = await this.#change(storedKey, change, options);
     return this.#shape.numberIn(storedKey, value) as number;
   }
 
@@ -179,7 +187,7 @@ export class RoutedCollection<Value, Key> implements ClearableCollection<Value, 
     options?: Options & ExpiryOptions,
   ): Promise<Next> {
     try {
-      checkOptions('update', options, known.change);
+      checkOptions('update', options, known.update);
       const update = updating(this.#shape, change, expiryOfWrite('update', options));
       const storedKey = this.#shape.storedKey(key);
       return this.#change(storedKey, update, options).then(

@@ -223,8 +223,8 @@ export class Database implements AsyncDisposable {
     return this.#transact().begin(options);
   }
 
-  /** A read-only view of the transactional keys and the collections, now or at an earlier time. */
-  snapshot(options?: SnapshotOptions): Promise<Snapshot<string>> {
+  /** A read-only view of the transactional keys and the collections, now or at an earlier time. A view need not be closed; `await using` ends it early. */
+  snapshot(options?: SnapshotOptions): Promise<Snapshot<string> & AsyncDisposable> {
     return this.#transact().snapshot(options);
   }
 

@@ -30,6 +30,7 @@ export type {
 export { type CloseOptions, FlotillaError } from '@flotilla/runtime';
 export {
   type BatchWrite,
+  BoundsError,
   type Change,
   type ChangeWithPrevious,
   type ClearableCollection,
@@ -43,6 +44,7 @@ export {
   type EntryRange,
   type ExpiryOptions,
   type FailedJob,
+  type IncrementOptions,
   type Index,
   type IndexCheck,
   type IndexedCollection,

@@ -68,9 +68,15 @@ async function earlierRoot(number: ReleaseNumber, context: TestContext): Promise
     .root;
 }
 
-/** The calls that take a shortcut of release 0.5 or 0.6 where they can. `name` keeps their keys apart. */
+/** The calls that take a shortcut of a release since 0.5 where they can. `name` keeps their keys apart. */
 const shortcuts: Record<string, (db: Pick<Database, 'collection'>, name: string) => Promise<unknown>> = {
   increment: async (db, name) => expect(await db.collection('counters').increment(name)).toBe(1),
+  async boundedIncrement(db, name) {
+    const seats = db.collection('seats');
+    await expect(seats.increment(name, 1, { min: 0, max: 0 })).rejects.toMatchObject({ code: 'outOfBounds', value: 0 });
+    expect(await seats.increment(name, 2, { max: 3 })).toBe(2);
+    await expect(seats.increment(name, -3, { min: 0 })).rejects.toMatchObject({ code: 'outOfBounds', value: 2 });
+  },
   indexedPut: (db, name) => db.collection('users').put(name, { email: name }),
   batch: (db, name) => db.collection('users').batch([{ type: 'put', key: name, value: { email: name } }]),
   lookup: async (db) => expect(await db.collection('users').by('email').count('ada')).toBe(1),

@@ -3,6 +3,7 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { storedValue } from '@flotilla/txn-format';
+import { fieldsOfBounds } from '@flotilla/txn-format/internal';
 import { expect, test, vi } from 'vitest';
 import { createEngineRegionStorage, TransactionStore } from '../src/index.ts';
 
@@ -45,6 +46,22 @@ test('repetitions that are given up among others keep their late first copies ou
   const late = await Promise.all(starts.filter(isGivenUp).map((start) => write(start, {})));
   expect(late.map(({ error }) => error?.retryable)).toEqual(late.map(() => 'the write was given up'));
   expect((await write(1000, {})).number).toBe(4);
+});
+
+test('increments with bounds share a few commands, and each sees those before it', async () => {
+  const { commands, write } = openStore();
+  const bounded = fieldsOfBounds({ min: 0, max: 40 });
+  const answers = await Promise.all(Array.from({ length: 60 }, (_, at) => write(100 + at, bounded)));
+  expect(answers.filter(({ isOutOfBounds }) => isOutOfBounds).map(({ number }) => number)).toEqual(Array(20).fill(40));
+  expect(commands.mock.calls.length).toBeLessThan(5);
+});
+
+test('the late first copy of a refused increment is not applied when there is room again', async () => {
+  const { write } = openStore();
+  const taking = { ...fieldsOfBounds({ min: 0, max: 9 }), increment: -1 };
+  expect(await write(100, { ...taking, isRepeated: true })).toMatchObject({ isOutOfBounds: true });
+  await write(200, {});
+  expect((await write(100, taking)).error?.retryable).toBe('the write was given up');
 });
 
 test('the late first copy of a prewrite without a snapshot does not undo a later write', async () => {

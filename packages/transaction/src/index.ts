@@ -56,12 +56,14 @@ export type {
   WholeMigrationSteps,
 } from '@flotilla/collection';
 export {
+  BoundsError,
   ConditionError,
   DuplicateError,
   decodeTuple,
   encodeTuple,
   fieldOfText,
   fieldsOfTexts,
+  type IncrementOptions,
   type IndexCopy,
   indexAsJson,
   indexCopiesIn,

@@ -62,8 +62,8 @@ export interface TransactionClient<Data> extends MigrationCalls {
   ): Promise<Result>;
   /** Begins a transaction that the caller commits or rolls back. Nothing runs it again. */
   begin(options?: BeginOptions): Promise<Transaction<Data> & JoinCalls>;
-  /** A view of the cluster as it is now, or was. A view blocks nobody, never conflicts, and need not be closed. */
-  snapshot(options?: SnapshotOptions): Promise<Snapshot<Data>>;
+  /** A view of the cluster as it is now, or was. A view blocks nobody, never conflicts, and need not be closed; `await using` ends it early. */
+  snapshot(options?: SnapshotOptions): Promise<Snapshot<Data> & AsyncDisposable>;
   /** A named set of keys. This makes no call. @throws {TransactionError} with code `invalidArgument`. */
   readonly collection: TypedCollectionFactory;
   /** The names of the collections that hold keys, in ascending order. */
@@ -178,7 +178,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
     return this.#transactions.begin(options ?? {});
   }
 
-  snapshot(options?: SnapshotOptions): Promise<Snapshot<Data>> {
+  snapshot(options?: SnapshotOptions): Promise<Snapshot<Data> & AsyncDisposable> {
     return this.#transactions.admittedSnapshot(options ?? {});
   }
 

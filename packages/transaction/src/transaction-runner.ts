@@ -359,7 +359,12 @@ export class TransactionRunner<Data> {
         noteUse();
         return new CallTime(this.deps, limits);
       },
-      guard: (work) => work().catch(rethrow),
+      guard: (work) =>
+        reader.isEnded
+          ? Promise.reject(
+              new TransactionError('transactionEnded', 'the snapshot has ended with the block of its `await using`'),
+            )
+          : work().catch(rethrow),
     });
   }
 

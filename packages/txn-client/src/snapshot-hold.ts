@@ -62,8 +62,8 @@ export class SnapshotHold {
     this.#live.delete(transaction);
   }
 
-  /** Follows a snapshot that has no end, for as long as it is used from time to time. The caller tells of each use. A reader's version is 0 while it is open. */
-  followUse(snapshot: bigint | { readonly version: bigint }): () => void {
+  /** Follows a snapshot for as long as it is used from time to time and is not ended. The caller tells of each use. A reader's version is 0 while it is open. */
+  followUse(snapshot: bigint | { readonly version: bigint; readonly isEnded?: boolean }): () => void {
     const { config, runtime } = this.#deps;
     const beganMs = runtime.clock.monotonicMs();
     let usedMs = beganMs;
@@ -74,6 +74,7 @@ export class SnapshotHold {
       if (usedMs - beganMs < config.holdAfterMs / 2) return;
       view ??= {
         get snapshotVersion(): bigint | undefined {
+          if (typeof snapshot !== 'bigint' && snapshot.isEnded) return undefined;
           const version = typeof snapshot === 'bigint' ? snapshot : snapshot.version || undefined;
           return runtime.clock.monotonicMs() - usedMs < holdLifeMs ? version : undefined;
         },

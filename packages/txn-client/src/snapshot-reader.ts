@@ -42,6 +42,8 @@ export interface FirstScan {
 export class SnapshotReader {
   /** The key of the first get. */
   firstKey: Uint8Array | undefined;
+  /** Whether the program has ended the snapshot, whose versions are then no longer held. */
+  isEnded = false;
   readonly memory: ReadMemory = new ReadMemory();
   readonly #deps: ClientDependencies;
   readonly #reads: TurnReads;

@@ -17,7 +17,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * The program or its limits are in the way:
  * - `snapshotExpired`: the snapshot is so old that its versions are collected.
  * - `transactionTooLarge`: the writes exceed the limit, by default 100 MiB or 300,000 keys.
- * - `transactionEnded`: the transaction was used after its end, often because an `await` is missing.
+ * - `transactionEnded`: a transaction or a snapshot was used after its end, often because an `await` is missing.
  * - `invalidArgument`: the call itself is wrong.
  * - `cancelled`: the caller's signal aborted.
  * - `closed`: the client was closed.
@@ -25,6 +25,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `damaged`: a key lies in a damaged part of a file, and no other replica has it.
  * - `fenced`: a later holder of the lock has committed a fenced transaction, or another process has taken a step of `migrate` over.
  * - `duplicate`: two entries would have the same fields in a unique index, or a queue already has a job's id.
+ * - `outOfBounds`: the sum of an increment would lie below its `min` or above its `max`.
  * - `outdated`: the data have been through a step of `migrate` that is later than all of the program's, and not `compatible`.
  * - `unsupported`: the cluster has nodes of an earlier release, which lacks what the call needs.
  */
@@ -44,6 +45,7 @@ export type TransactionErrorCode =
   | 'damaged'
   | 'fenced'
   | 'duplicate'
+  | 'outOfBounds'
   | 'outdated'
   | 'unsupported';
 

@@ -23,7 +23,8 @@ const { EntryOp } = kvrpcpb;
 
 /** The rule of a client's request. */
 export function ruleOf(request: kvrpcpb.WriteEntryRequest): Rule {
-  const { hasCondition, ifCommitTs, ifStartTs, key, op, value } = request;
+  const { bounds, ifCommitTs, ifStartTs, key, op, value } = request;
+  const hasCondition = request.hasCondition && !(op === EntryOp.IncrementEntry && bounds !== undefined);
   return (read, nowMs) => {
     if (op === EntryOp.PutEntry && !hasCondition) return { write: withFixedExpiry(value, nowMs) };
     const stored = read();
@@ -38,8 +39,21 @@ export function ruleOf(request: kvrpcpb.WriteEntryRequest): Rule {
     if (op === EntryOp.DeleteEntry) return { write: live === undefined ? expiry : 'delete' };
     const wanted = expiryOf(withFixedExpiry(value, nowMs));
     if (op === EntryOp.TouchEntry) return { write: live && storedValue(contentOf(live.value), wanted) };
-    return increment(live, request.increment, live === undefined ? wanted : expiryOf(live.value));
+    return increment(live, request, live === undefined ? wanted : expiryOf(live.value));
   };
+}
+
+/**
+ * The fields that give an increment its bounds. `ruleOf` takes the bounds in the place of the condition. A store before release 0.7 sees only
+ * the condition, which no entry meets, and so cannot apply the increment without its bounds.
+ */
+export function fieldsOfBounds(bounds: kvrpcpb.SumBounds): Partial<kvrpcpb.WriteEntryRequest> {
+  return { bounds, hasCondition: true, ifCommitTs: 0n, ifStartTs: 1n };
+}
+
+/** Whether an increment may leave this sum. */
+export function isWithinBounds(sum: number, { max, min }: kvrpcpb.SumBounds): boolean {
+  return min <= sum && sum <= max;
 }
 
 /** Removes an entry that has expired. */
@@ -56,10 +70,16 @@ export function clearingRule(upTo: bigint): Rule {
   };
 }
 
-function increment(live: StoredEntry | undefined, by: number, expiresAtMs: number | undefined): Decision {
+function increment(
+  live: StoredEntry | undefined,
+  { bounds, increment: by }: kvrpcpb.WriteEntryRequest,
+  expiresAtMs: number | undefined,
+): Decision {
   const before = live === undefined ? 0 : numberIn(live.value);
   if (Number.isNaN(before)) return refusal("the key's value is not a number");
   const number = before + by;
+  if (bounds !== undefined && !isWithinBounds(number, bounds))
+    return { answer: { isOutOfBounds: true, number: before } };
   if (!(Math.abs(number) <= Number.MAX_SAFE_INTEGER)) {
     return refusal('the sum would lie beyond ±(2^53 − 1), where numbers are not exact');
   }

@@ -8,6 +8,9 @@ export const additions: readonly string[] = [
   '@flotilla/queue: ClearableQueue',
   'flotilla: ClearableCollection',
   'flotilla: ClearableQueue',
+  '@flotilla/collection: BoundsError',
+  '@flotilla/collection: IncrementOptions',
+  'flotilla: BoundsError',
   'flotilla: CloseOptions',
   'flotilla: CollectionIndex',
   'flotilla: CollectionView',
@@ -21,6 +24,7 @@ export const additions: readonly string[] = [
   'flotilla: DistributedLock',
   'flotilla: Election',
   'flotilla: HealthMonitor',
+  'flotilla: IncrementOptions',
   'flotilla: JobList',
   'flotilla: Leader',
   'flotilla: Leadership',
@@ -52,6 +56,8 @@ export const additions: readonly string[] = [
   'flotilla/transaction: ClearableCollection',
   'flotilla/transaction: ClearableQueue',
   'flotilla/transaction: CollectionIndex',
+  'flotilla/transaction: BoundsError',
+  'flotilla/transaction: IncrementOptions',
 ];
 
 /** The last release whose workspace packages count as released. Of a later one, only the packed package does. */

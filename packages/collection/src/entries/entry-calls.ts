@@ -70,7 +70,8 @@ export async function writeEntry(
   const onUnknownOutcome = (): void => {
     isRepeated = true;
   };
-  const { hasCondition, ifCommitTs, ifStartTs, increment, key, op, value } = kvrpcpb.WriteEntryRequest.create(write);
+  const { bounds, hasCondition, ifCommitTs, ifStartTs, increment, key, op, value } =
+    kvrpcpb.WriteEntryRequest.create(write);
   // Spelled out, because spreading `write` would take a fifth of the client's time.
   const build = (context: kvrpcpb.Context): kvrpcpb.WriteEntryRequest => {
     // A store of any release fetches a timestamp for a repetition.
@@ -89,6 +90,7 @@ export async function writeEntry(
       ifStartTs,
       indexGeneration,
       overrules,
+      bounds,
     };
   };
   const clusterKey = clusterKeyOf(key);

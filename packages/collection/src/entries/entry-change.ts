@@ -1,9 +1,12 @@
 // The writes that depend on the entry as it is. A collection and a transaction run the same changes, each in its own way.
 
+import type { kvrpcpb } from '@flotilla/protocol';
 import type { BytePair } from '@flotilla/txn-client';
 import { contentOf } from '@flotilla/txn-format';
+import { isWithinBounds } from '@flotilla/txn-format/internal';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from './collection-shape.ts';
+import { BoundsError } from './increment-bounds.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
 /** Makes a key's next stored value from its present entry; `undefined` deletes the key. It may be called several times. */
@@ -29,13 +32,17 @@ export function updating<Value, Key>(
 /** The change of `increment`, by the rules that a leader has for it. */
 export function incrementing<Value, Key>(
   shape: CollectionShape<Value, Key>,
+  key: Uint8Array,
   by: number,
+  bounds: kvrpcpb.SumBounds | undefined,
   expiry: WriteExpiry,
 ): EntryChange {
   return async (present) => {
     const before = present === undefined ? 0 : shape.numberIn(present.key, present.value);
     if (typeof before !== 'number') throw invalid("increment: the key's value is not a number");
     const sum = before + by;
+    if (bounds !== undefined && !isWithinBounds(sum, bounds))
+      throw new BoundsError(shape.describe(key), before, by, bounds);
     if (!(Math.abs(sum) <= Number.MAX_SAFE_INTEGER)) {
       throw invalid('increment: the sum would lie beyond ±(2^53 − 1), where numbers are not exact');
     }

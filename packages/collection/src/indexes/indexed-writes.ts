@@ -29,7 +29,8 @@ type Way =
  * Why an earlier way has written nothing.
  *
  * - `indexes`: the leader has told of indexes that the client did not know.
- * - `obstacle`: a lock, a taken unique field or a changed entry was in the way, or the rows were too much work for the leader.
+ * - `obstacle`: a lock, a taken unique field or a changed entry was in the way, the rows were too much work for the leader, or the leader's
+ *   release knows no bounds of increments.
  */
 type Setback = 'indexes' | 'obstacle';
 
@@ -65,7 +66,7 @@ export function writeAnyEntry(
   switch (way.type) {
     case 'leader':
       return writeEntry(deps, write, time, way.schemaVersion).then(
-        (written) => (written.answer.needsTransaction ? writeAnyEntry(deps, write, time, seen, 'obstacle') : written),
+        (written) => (needsTransaction(write, written) ? writeAnyEntry(deps, write, time, seen, 'obstacle') : written),
         async (error: unknown) => {
           if (!(await deps.indexes.learnFrom(error, time))) throw error;
           return writeAnyEntry(deps, write, time, seen, 'indexes');
@@ -78,6 +79,11 @@ export function writeAnyEntry(
     case 'transaction':
       return writeInTransaction(deps, kvrpcpb.WriteEntryRequest.create(write), time, setback === 'obstacle');
   }
+}
+
+/** Only a leader that knows no bounds looks at the condition beside them: see `fieldsOfBounds`. */
+function needsTransaction({ bounds }: EntryWrite, { answer }: WrittenEntry): boolean {
+  return answer.needsTransaction === true || (bounds !== undefined && answer.isConditionFailed);
 }
 
 /** Deletes the entries of a range of a collection with or without indexes, and resolves with their number. */

@@ -345,6 +345,7 @@ export const transactionFields = {
     hasCondition: { demandsOf: (isSet, write) => (isSet ? readsKeys(area, [write.key]) : []) },
     ...{ value, ifCommitTs: compared, ifStartTs: compared },
     increment: valid(Number.isFinite, () => 'must be a finite number'),
+    bounds: message<kvrpcpb.SumBounds, unknown>({ min: compared, max: compared }),
   }),
 
   fenceEntries: message<kvrpcpb.FenceEntriesRequest>({

@@ -47,6 +47,30 @@ test('a snapshot that is still read is kept from being collected', async () => {
   await expect(read()).rejects.toMatchObject({ code: 'snapshotExpired' });
 });
 
+test('`await using` ends a snapshot, whose versions are then collected', async () => {
+  await using cluster = await TestCluster.start(1);
+  const db = cluster.createTransactionClient('client', { config: { holdAfterMs: 1_000 } });
+  const notes = db.collection('notes');
+  await cluster.run(notes.put('a', 1));
+  const view = await cluster.run(db.snapshot());
+  await cluster.run(notes.put('a', 2));
+  const safePointAfterPause = async () => {
+    await cluster.sleep(2_000);
+    return (await cluster.run(db.collect(0))).safePoint;
+  };
+  let held: bigint;
+  {
+    await using used = view;
+    await cluster.sleep(1_000);
+    expect(await cluster.run(used.in(notes).get('a'))).toBe(1);
+    held = await safePointAfterPause();
+    expect(await safePointAfterPause()).toBe(held);
+  }
+  expect(await safePointAfterPause()).toBeGreaterThan(held);
+  await expect(cluster.run(view.in(notes).get('a'))).rejects.toMatchObject({ code: 'transactionEnded' });
+  await expect(cluster.run(view.in(notes).count())).rejects.toMatchObject({ code: 'transactionEnded' });
+});
+
 test('a serializable transaction has read what it took from a scan that is still open', async () => {
   await using cluster = await TestCluster.start(1);
   const db = clientOf(cluster, 'client');

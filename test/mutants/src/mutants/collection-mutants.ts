@@ -104,6 +104,12 @@ export const collectionMutants: readonly Mutant[] = [
     edits: [{ module: 'mvcc/entries/entry-step', find: "if (fate.type === 'unknown')", replace: 'if (true)' }],
   },
   {
+    id: 'bounds-checked-before-sum',
+    description: 'a leader holds the present number against the bounds of an increment, and not the sum',
+    profile: 'everything',
+    edits: [{ module: 'txn-format/entry-rules', find: 'isWithinBounds(number,', replace: 'isWithinBounds(before,' }],
+  },
+  {
     id: 'expired-key-returned',
     description: 'a read returns a key that has expired and is not swept yet',
     profile,

@@ -45,6 +45,8 @@ export class Scene {
   collects = false;
   /** Whether watches may ask for previous values, which release 0.4 lacks. */
   hasPreviousValues = true;
+  /** Whether leaders know the bounds of increments. With an earlier release, such an increment is a transaction. */
+  leadersKnowBounds = true;
   #lastId = 0;
 
   constructor(plan: EverythingPlan, history: History, timers: Pick<Timers, 'sleep'>) {
@@ -65,6 +67,8 @@ export class Caller {
   readonly scene: Scene;
   readonly client: Client;
   readonly random: Random;
+  /** Draws the bounds of increments. */
+  readonly boundsRandom: Random;
   readonly items: IndexedCollection<Item>;
   #team = 0;
 
@@ -72,6 +76,7 @@ export class Caller {
     this.scene = scene;
     this.client = client;
     this.random = random;
+    this.boundsRandom = random.fork('bounds');
     this.items = client.database.collection<Item>('items');
   }
 

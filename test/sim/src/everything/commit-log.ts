@@ -4,6 +4,7 @@
 // A position counts commits. The state at position 0 is empty, and commit N leads to the state at position N.
 import { ViolationError } from '../violation-error.ts';
 import {
+  allowsSum,
   type Call,
   countBefore,
   describeCall,
@@ -148,6 +149,8 @@ export class CommitLog {
       const claim = claims.get(typeof value === 'number' ? value - Number(before?.value ?? 0) : value?.id);
       if (claim === undefined) this.#refuse(commit, 'has a value that nobody has written');
       this.#attribute(commit, claim);
+      if (claim.write.type === 'increment' && !allowsSum(Number(value), claim.write.bounds))
+        this.#refuse(commit, `lies beyond its bounds ${JSON.stringify(claim.write.bounds)}`);
       state.push({ place, value, version, position, expiry: this.#expiryOf(claim, before) });
     }
     this.#states.push(state);

@@ -85,6 +85,7 @@ class EverythingUsers implements SimulationExtension {
       this.#goingBack = new GoingBack(cluster);
       this.#stage.through = this.#goingBack.through;
       this.#workload.scene.hasPreviousValues = false;
+      this.#workload.scene.leadersKnowBounds = false;
       await cluster.run(this.#goingBack.prepare(this.#stage), limitMs);
     }
     await cluster.run(this.#workload.prepare(), limitMs);

@@ -119,7 +119,9 @@ function refusalByEarlier(path: string, request: object): AttemptOutcome<never> 
   return { type: 'refused', isInvalid: true, cause };
 }
 
-/** Release 0.4 passes over the field that asks a leader for the rows of a single write. */
+/** Release 0.4 passes over the field that asks a leader for the rows of a single write, and over the bounds of an increment. */
 function asEarlierReads<Request>(path: string, request: Request): Request {
-  return path === flotillapb.Transactions.kvWriteEntry.path ? { ...request, indexGeneration: undefined } : request;
+  return path === flotillapb.Transactions.kvWriteEntry.path
+    ? { ...request, indexGeneration: undefined, bounds: undefined }
+    : request;
 }

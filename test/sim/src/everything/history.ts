@@ -20,6 +20,17 @@ export interface Read {
   readonly holdsAtCommit: boolean;
 }
 
+/** The least and the greatest sum that an increment may leave. */
+export interface Bounds {
+  readonly min?: number | undefined;
+  readonly max?: number | undefined;
+}
+
+/** The checker's own rule for bounds. */
+export function allowsSum(sum: number, { max = sum, min = sum }: Bounds = {}): boolean {
+  return sum >= min && sum <= max;
+}
+
 /** A write to one entry. An increment adds a number that no other write adds. */
 export type Write =
   | {
@@ -28,7 +39,13 @@ export type Write =
       readonly value: Item;
       readonly ttlMs?: number | 'kept' | undefined;
     }
-  | { readonly type: 'increment'; readonly place: Place; readonly by: number; readonly sum?: number }
+  | {
+      readonly type: 'increment';
+      readonly place: Place;
+      readonly by: number;
+      readonly sum?: number;
+      readonly bounds?: Bounds;
+    }
   | { readonly type: 'delete' | 'touch'; readonly place: Place }
   | { readonly type: 'clear'; readonly place: Place; readonly end: Place };
 

@@ -1,4 +1,5 @@
 import { ConditionError, type TransactionCollection } from '@flotilla/transaction';
+import { incrementWithinBounds } from './bounded-increments.ts';
 import { type Caller, type Intent, itemAt } from './caller.ts';
 import type { writeKinds } from './everything-plan.ts';
 import type { Run } from './history.ts';
@@ -22,7 +23,10 @@ export const writeCalls: Record<(typeof writeKinds)[number], (caller: Caller, ke
         })
         .then(() => {}),
     ),
-  increment: (caller, key) => increment(caller, `counters/${key}`, { kind: 'increment' }),
+  increment: (caller, key) =>
+    caller.boundsRandom.fraction() < 0.5
+      ? incrementWithinBounds(caller, key)
+      : increment(caller, `counters/${key}`, { kind: 'increment' }),
   touch: (caller, key) =>
     caller.call({ ...caller.writing('touch', [key], false), view: { type: 'key' } }, async (beginRun) => {
       const run = beginRun();

@@ -34,6 +34,7 @@ const centuryMs = 100 * 365 * 24 * 3_600_000;
  */
 export class ArbitraryRequests {
   readonly #random: Random;
+  readonly #boundsRandom: Random;
   readonly #collection: string;
   readonly #prefix: Uint8Array;
   readonly #anyContext: () => kvrpcpb.Context | undefined;
@@ -44,6 +45,7 @@ export class ArbitraryRequests {
 
   constructor(random: Random, collection: string, anyContext: () => kvrpcpb.Context | undefined) {
     this.#random = random;
+    this.#boundsRandom = random.fork('bounds');
     this.#collection = collection;
     this.#anyContext = anyContext;
     this.#prefix = collectionPrefix(collection);
@@ -111,6 +113,7 @@ export class ArbitraryRequests {
 
   #valueOf({ isBigint, message, name, type }: FieldDescription): unknown {
     if (name === 'context') return this.#anyContext();
+    if (name === 'bounds') return this.#bounds();
     if (name === 'collection') return oneOf(this.#random, [this.#collection, this.#collection, usersName, '']);
     // A nearby read needs the permissions for all its reads, and makes the first.
     if (/^(get|scan|count)$/.test(name) && message !== undefined && this.#random.fraction() < 0.5) return undefined;
@@ -125,6 +128,12 @@ export class ArbitraryRequests {
     if (type === 'enum') return oneOf(this.#random, [0, 0, 0, 1, 1, 2, 3, 3, 9]);
     if (/ttl/i.test(name)) return oneOf(this.#random, [0, 1, 1, 300, 3_000, 20 * 3_600_000, centuryMs]);
     return oneOf(this.#random, [0, 1, 1, 20, 20, 2 ** 32 - 1]);
+  }
+
+  #bounds(): kvrpcpb.SumBounds | undefined {
+    const bound = () =>
+      oneOf(this.#boundsRandom, [0, 20, Number.NaN, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY]);
+    return this.#boundsRandom.fraction() < 0.25 ? { min: bound(), max: bound() } : undefined;
   }
 
   #key(name: string): Uint8Array {
