@@ -1,9 +1,8 @@
 import type { CloseOptions } from '@flotilla/runtime';
 import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
-import type { BatchWrite, KeyCollection } from '@flotilla/transaction';
+import type { BatchWrite, KeyCollection, Snapshot, SnapshotOptions } from '@flotilla/transaction';
 import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { type AdaptedDatabase, checkDatabase, closeWaitsOf } from './adapted-database.ts';
-import type { Database } from './database.ts';
 import { LevelIterator, type LevelIteratorOptions, type LevelView } from './level-iterator.ts';
 import { type Bounds, boundsOf, type LevelRange, limitOf } from './level-range.ts';
 
@@ -34,6 +33,11 @@ const checkCloseOptions = closeOptionCheck('FlotillaLevel.close');
 /** The declarations of abstract-level leave out the argument of this constructor. */
 const OwnedSnapshot = AbstractSnapshot as new (options: object) => AbstractSnapshot;
 
+/** The snapshots of a database that a program supplies need not be disposable. */
+interface SnapshotSource {
+  snapshot(options?: SnapshotOptions): Promise<Snapshot<string>>;
+}
+
 class LevelSnapshot extends OwnedSnapshot {
   readonly view: Promise<LevelView>;
 
@@ -45,7 +49,7 @@ class LevelSnapshot extends OwnedSnapshot {
 
 /** An abstract-level 3 database over a collection. Closing it leaves the Flotilla database open. */
 export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<Uint8Array, Key, Value> {
-  readonly #database: Pick<Database, 'snapshot'>;
+  readonly #database: SnapshotSource;
   readonly #collection: KeyCollection<Uint8Array, Uint8Array>;
   /** The snapshots that have no timestamp yet. Level takes a snapshot at the call, so later writes wait for these. */
   readonly #snapshots = new Set<Promise<unknown>>();
@@ -55,11 +59,7 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
   #iterators = 0;
 
   /** @throws {TransactionError} with code `invalidArgument` for what is no database, and for a name that has not 1 to 128 characters. */
-  constructor(
-    database: AdaptedDatabase & Pick<Database, 'snapshot'>,
-    name: string,
-    options?: AbstractDatabaseOptions<Key, Value>,
-  ) {
+  constructor(database: AdaptedDatabase & SnapshotSource, name: string, options?: AbstractDatabaseOptions<Key, Value>) {
     checkDatabase('FlotillaLevel', database);
     const collection = database.collection(name, { keys: 'bytes', values: 'bytes' });
     super(manifest, options);

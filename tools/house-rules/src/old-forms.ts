@@ -6,6 +6,7 @@ const suppliedForms: Readonly<Record<string, readonly string[]>> = {
   'packages/archive/src/write/archived-database.ts': ['RawClient'],
   'packages/queue/src/queue-store.ts': ['WholeCollectionFactory'],
   'packages/queue/src/queue-survey.ts': ['QueueCalls', 'WholeQueueCalls'],
+  'packages/server/src/metrics/queue-metrics.ts': ['WholeQueueCalls'],
   'packages/transaction/src/key-search.ts': ['WholeTransactionClient'],
   'packages/transaction/src/transaction-runner.ts': ['Queue'],
   'packages/txn-client/src/transaction-run.ts': ['Reservation'],

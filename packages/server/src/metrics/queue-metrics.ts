@@ -1,6 +1,5 @@
 import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
-import { type QueueSurvey, surveyQueues } from '@flotilla/transaction';
-import type { QueueCalls } from '@flotilla/transaction/internal';
+import { type QueueSurvey, surveyQueues, type WholeQueueCalls } from '@flotilla/transaction';
 import { Gauge, type Registry } from 'prom-client';
 
 /** A scrape must not hang on the rest of the cluster. */
@@ -10,7 +9,7 @@ const states = ['waiting', 'delayed', 'active', 'failed'] as const;
 /** Adds the counts of all queues and the ages of their oldest waiting jobs to `registry`. A scrape asks nobody, and so wakes no region, unless `mayHaveQueues`. */
 export function registerQueueMetrics(
   registry: Registry,
-  client: QueueCalls,
+  client: WholeQueueCalls,
   runtime: Runtime,
   mayHaveQueues: () => Promise<boolean> = async () => true,
 ): void {
