@@ -10,7 +10,6 @@ import {
 } from '@flotilla/client';
 import type { flotillapb } from '@flotilla/protocol';
 import type { RegionWithLeader } from '@flotilla/scheduler-client';
-import type { IndexingClient, WholeQueueCalls } from '@flotilla/transaction';
 import type { ClusterConnection, ClusterOperators, KeyRange } from '../src/cluster-connection.ts';
 import { MemoryOperators } from './memory-operators.ts';
 
@@ -32,7 +31,7 @@ export class MemoryCluster implements ClusterConnection {
     return { type: 'silent', reason: 'nobody is here' };
   };
   /** Transactions of a real store, where a test has one. */
-  transactionClient: (IndexingClient<Uint8Array> & WholeQueueCalls) | undefined;
+  transactionClient: Awaited<ReturnType<ClusterConnection['transactions']>> | undefined;
   closed = 0;
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
@@ -91,7 +90,7 @@ export class MemoryCluster implements ClusterConnection {
     return this.regionList;
   }
 
-  async transactions(): Promise<IndexingClient<Uint8Array> & WholeQueueCalls> {
+  async transactions(): Promise<Awaited<ReturnType<ClusterConnection['transactions']>>> {
     if (this.transactionClient === undefined) throw new Error('this cluster has no transactions');
     return this.transactionClient;
   }

@@ -109,7 +109,7 @@ test.each(['has closed', 'was terminated'])('the last close ends the database ri
   onTestFinished(() => rm(path, { recursive: true, force: true }));
   const engine = await openClassicLevelEngine({ path });
   const guest = new HostThread();
-  onTestFinished(() => guest.worker.terminate());
+  onTestFinished(async () => void (await guest.worker.terminate()));
   await guest.do('open', path);
   await (how === 'has closed' ? guest.do('close', path) : guest.worker.terminate());
   await engine.close();
