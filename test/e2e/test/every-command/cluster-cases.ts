@@ -43,6 +43,9 @@ export const clusterCases: CommandCases<StillCluster> = {
   async 'region hash'(command) {
     await command.run('--all', /^(\d+) of \1 regions have equal replicas\n$/m);
   },
+  async purge(command) {
+    await command.run('', /^purged 4 stores of what was erased before \d{4}-/m);
+  },
   async 'region explain'(command) {
     await command.run(`${(await regionOf(command, 'ship')).id}`, /^lately\n {2}\S/);
   },
