@@ -1,4 +1,5 @@
 import { performance } from 'node:perf_hooks';
+import { runInNewContext } from 'node:vm';
 
 /** Reads time. Durations are always measured with `monotonicMs`; `wallMs` is for people and for timestamps. */
 export interface Clock {
@@ -14,12 +15,20 @@ export const systemClock: Clock = {
   wallMs: () => Date.now(),
 };
 
+/** The `Date` of a context of its own, which no program has replaced. */
+let machineDate: DateConstructor | undefined;
+
 /**
  * The clock for times that cross threads. Readings of `systemClock` count from an origin that each thread may have of its own, and
  * `performance.timeOrigin` cannot reconcile them, because it follows the wall clock. On Node all threads read this clock alike; on Bun
  * and Deno they do not, so that a worker thread has to read it through a `ThreadClock`.
+ *
+ * Its wall time is the machine's, because a test that fakes `Date` does so in one thread only.
  */
 export const processClock: Clock = {
   monotonicMs: () => Number(process.hrtime.bigint()) / 1e6,
-  wallMs: () => Date.now(),
+  wallMs() {
+    machineDate ??= runInNewContext('Date') as DateConstructor;
+    return machineDate.now();
+  },
 };

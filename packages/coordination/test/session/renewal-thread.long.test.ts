@@ -1,6 +1,6 @@
 import type { Worker } from 'node:worker_threads';
 import { createMemoryLogger, createSystemRuntime, type MemoryLogger } from '@flotilla/runtime';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { eventually, until } from '../../../test-harness/test/until.ts';
 import { type CoordinationBackend, openEtcdBackend, openSession, SessionLostError } from '../../src/index.ts';
 import { type EtcdProcess, isEtcdInstalled, startEtcd } from '../etcd/etcd-process.ts';
@@ -69,6 +69,18 @@ describe.skipIf(!isEtcdInstalled())('the thread that renews leases', () => {
     await session.renew();
     await Promise.all([first.close(), session.close()]);
     expect(await backend.leases()).toEqual([]);
+  });
+
+  it.each([-1, 1])('keeps a lease while a test has moved the Date of the main thread by %i h', async (hours) => {
+    const first = await open();
+    await ready(0);
+    const { now } = Date;
+    const fake = vi.spyOn(Date, 'now').mockImplementation(() => now() + hours * 3_600_000);
+    onTestFinished(() => fake.mockRestore());
+    const session = await open();
+    await session.renew();
+    expect([first.isAlive, session.isAlive]).toEqual([true, true]);
+    await Promise.all([first.close(), session.close()]);
   });
 
   it('leaves a lease dead right after a stall in which no server answered', async () => {
