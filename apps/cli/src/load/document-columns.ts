@@ -15,6 +15,8 @@ import type { TableShape } from './table-shape.ts';
 
 /** The user's options for the cells of documents. */
 export interface ColumnOptions {
+  /** The field that holds a document's key. The heading may spell its column in another case. */
+  readonly key?: string | undefined;
   /** Such as `zip:text,price:number`. */
   readonly types?: string | undefined;
   readonly decimalComma?: boolean | undefined;
@@ -37,10 +39,11 @@ export class DocumentColumns {
   readonly #style: NumberStyle;
 
   /** @throws {CommandError} for a heading that cannot name fields, and for types that do not fit it. */
-  constructor(file: string, table: TableShape, { types, decimalComma }: ColumnOptions) {
+  constructor(file: string, table: TableShape, { key, types, decimalComma }: ColumnOptions) {
     this.#style = { separator: table.separator, decimalComma };
-    this.#columns = (table.heading ?? []).map((cell) => ({
+    this.#columns = (table.heading ?? []).map((cell, at) => ({
       ...typedName(cell),
+      ...(at === table.key && key !== undefined ? { name: key } : {}),
       survey: new ColumnSurvey(this.#style),
     }));
     this.#key = this.#columns[table.key]!;

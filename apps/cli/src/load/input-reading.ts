@@ -72,7 +72,7 @@ export async function inputReading(
     );
     return { source, decided: '--documents' };
   }
-  note(`${text.name} is read as keys and values; --documents stores whole records`);
+  note(`${text.name} is read as keys and values, without any other column or field; --documents stores whole records`);
   return { source: recordSource(preview.input, options, note) };
 }
 

@@ -53,6 +53,7 @@ const array = JSON.stringify(Object.values(items), undefined, 2);
 test.each([
   ['a.csv', csv],
   ['-', csv],
+  ['a.csv', csv.replace('sku', 'SKU ')],
   ['a.ndjson', ndjson],
   ['-', ndjson],
   ['a.json', array],
