@@ -14,6 +14,7 @@ import { runIndexesSuite } from './indexes/suite.ts';
 import { runLargeSuite } from './large/suite.ts';
 import { runLatencySuite } from './latency/suite.ts';
 import { runOrdersSuite } from './orders/suite.ts';
+import { runOutagesSuite } from './outages/suite.ts';
 import { runOverviewSuite } from './overview/suite.ts';
 import { runPathSuite } from './path/suite.ts';
 import { runPausesSuite } from './pauses/suite.ts';
@@ -45,6 +46,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['large', runLargeSuite],
   ['latency', runLatencySuite],
   ['orders', runOrdersSuite],
+  ['outages', runOutagesSuite],
   ['overview', runOverviewSuite],
   ['path', runPathSuite],
   ['pauses', runPausesSuite],

@@ -32,7 +32,10 @@ export interface NodePlan {
 export const unreachedRegionBytes = 1e12;
 
 /** The path of a command as the package `flotilla` ships it. */
-export function shippedCommand(name: 'flotilla-node' | 'flotilla-etcd', programs: string = ownPrograms): string {
+export function shippedCommand(
+  name: 'flotilla' | 'flotilla-node' | 'flotilla-etcd',
+  programs: string = ownPrograms,
+): string {
   const manifest = createRequire(join(programs, 'importer.js')).resolve('flotilla/package.json');
   return join(dirname(manifest), JSON.parse(readFileSync(manifest, 'utf8')).bin[name]);
 }
@@ -42,7 +45,11 @@ export function shippedCommand(name: 'flotilla-node' | 'flotilla-etcd', programs
  *
  * @throws {ChildError} if the node ends before that.
  */
-export async function startShippedNode(workshop: Workshop, plan: NodePlan): Promise<Child> {
+export async function startShippedNode(
+  workshop: Workshop,
+  plan: NodePlan,
+  onSpawn?: (node: Child) => void,
+): Promise<Child> {
   const { certs, name, nodeArgs = [], regionBytes } = plan;
   const probes = plan.http ?? `127.0.0.1:${(await freePorts(1))[0]}`;
   const size = String(unreachedRegionBytes);
@@ -58,6 +65,7 @@ export async function startShippedNode(workshop: Workshop, plan: NodePlan): Prom
   ];
   const logPath = workshop.logPath(name);
   const node = workshop.start({ name, command: process.execPath, args, logPath, channel: 'none' });
+  onSpawn?.(node);
   while (!(await isReady(probes, certs))) {
     node.check();
     await sleep(50);
