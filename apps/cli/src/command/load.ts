@@ -99,6 +99,7 @@ async function run(
     display[Symbol.dispose]();
   }
   skips.close();
+  if (loader.repeatedKeys.notice !== undefined) note(loader.repeatedKeys.notice);
   if (end.type === 'complete') await keeper?.remove();
   else await keeper?.keepLast(loader.prefix);
   return report(context, end, {

@@ -6,6 +6,7 @@ import {
   parseJsonRecord,
   type RecordLine,
   type RecordShape,
+  wrappedArrayHint,
 } from './record-line.ts';
 
 /**
@@ -129,7 +130,8 @@ export async function* readJsonDocument(
 
 /** A member of an object: its name is the key. */
 function memberContent(piece: Buffer, colonAt: number | undefined, shape: RecordShape): RecordLine {
-  if (shape.documents === true) return malformed('documents must stand in an array, or one on each line');
+  if (shape.documents === true)
+    return malformed(`documents must stand in an array, or one on each line. ${wrappedArrayHint}`);
   let name: unknown;
   let value: unknown;
   const source = piece.subarray((colonAt ?? 0) + 1).toString();

@@ -1,5 +1,6 @@
 import { AcknowledgedPrefix, type LineTicket, type PrefixState } from './acknowledged-prefix.ts';
 import type { InputRecord } from './input-record.ts';
+import { RepeatedKeys } from './repeated-keys.ts';
 import { Slots } from './slots.ts';
 
 /** The outcome of writing one record: acknowledged, refused for good, or not acknowledged before its writer gave up. */
@@ -43,6 +44,7 @@ export interface LoadPlan {
  * it is waited for: nothing is half written, and the prefix ends before that line.
  */
 export class Loader {
+  readonly repeatedKeys: RepeatedKeys;
   readonly #plan: LoadPlan;
   readonly #prefix: AcknowledgedPrefix;
   readonly #slots: Slots;
@@ -53,6 +55,7 @@ export class Loader {
 
   constructor(plan: LoadPlan) {
     this.#plan = plan;
+    this.repeatedKeys = new RepeatedKeys(plan.start.records === 0);
     this.#prefix = new AcknowledgedPrefix(plan.start);
     this.#slots = new Slots(plan.concurrency, plan.maxBytesUnderWay);
     this.#records = plan.start.records;
@@ -123,6 +126,7 @@ export class Loader {
       this.#keysInFlight.delete(name);
       if (outcome.type === 'written') {
         this.#records += 1;
+        this.repeatedKeys.note(name, ticket.line);
         this.#prefix.settle(ticket, 'written');
       } else if (outcome.type === 'refused') {
         this.#reject(ticket, outcome.reason);

@@ -89,12 +89,17 @@ export function parseJsonRecord(json: Uint8Array, shape: RecordShape): RecordLin
   return fromFields(parsed as Readonly<Record<string, unknown>>, shape, text);
 }
 
+/** For a file such as `{"items":[…]}`, as many web services answer. */
+export const wrappedArrayHint = 'If the documents are in an array inside this object, load that array alone';
+
 /** A whole document under the key that one of its fields has. */
 export function documentRecord(members: Members, keyName: string): RecordLine {
   const field = members.get(keyName);
   const name = JSON.stringify(keyName);
   if (field === undefined) {
-    return malformed(`the key ${name} is missing; the record has ${JSON.stringify([...members.keys()]).slice(0, 200)}`);
+    const fields = JSON.stringify([...members.keys()]).slice(0, 200);
+    const hint = [...members.values()].some((value) => /^\[\s*\{/.test(value)) ? `. ${wrappedArrayHint}` : '';
+    return malformed(`the key ${name} is missing; the record has ${fields}${hint}`);
   }
   const key = keyOf(field);
   if (key === undefined)

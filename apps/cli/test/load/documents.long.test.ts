@@ -71,6 +71,21 @@ test.each(['007', '+49', '1e5', '9007199254740993', '0.12345678901234567890', '3
   },
 );
 
+test('rows that replace earlier ones are counted', async () => {
+  expect(await loaded('a.csv', 'sku,n\na,1\nb,2\na,3\na,4\n')).toEqual({
+    a: { sku: 'a', n: 4 },
+    b: { sku: 'b', n: 2 },
+  });
+  expect(bench.terminal.errors).toContain('2 records have replaced earlier ones with the same key; see line 4');
+  await loaded('a.csv', csv);
+  expect(bench.terminal.errors).not.toContain('replaced');
+});
+
+test.each([0, 2])('an array inside an object is refused with a hint, with an indentation of %i', async (spaces) => {
+  const wrapped = JSON.stringify({ items: Object.values(items) }, undefined, spaces);
+  expect(await loaded('a.json', wrapped)).toContain('load that array alone');
+});
+
 test('options and headings give types', async () => {
   const table = 'sku;n;price;zip:text;ok;tags\n1;007;3,14;12345;TRUE;[1]\n';
   expect(await loaded('a.csv', table, ['--decimal-comma', '--types', 'n:number,tags:json'])).toEqual({
