@@ -213,6 +213,8 @@ export class RegionCaller {
     /** The first attempt whose effect is unknown; from then on the call can only succeed or end as unknown. */
     let unknownOutcome: OutcomeUnknownError | undefined;
     let last: ClientError | undefined;
+    /** A refusal that has only pointed to another peer or region, and so tells less than any other failure. */
+    let redirection: ClientError | undefined;
     let pauses = 0;
     for (let attempt = 0; attempt < config.maxAttempts; attempt += 1) {
       // An attempt that was sent is judged even if the time is over, since it may have taken effect.
@@ -221,8 +223,10 @@ export class RegionCaller {
       round ??= await this.#round(request, attempt, deadline, counted);
       if (round.type === 'done') return round.answer;
       if (round.type === 'failed') throw unknownOutcome ?? round.error;
-      // Earlier failures tell more than that the time has passed.
-      if (round.error !== deadline.ended) last = round.error;
+      if (round.isAtOnce) redirection = round.error;
+      // Earlier failures tell more than that the time has passed, unless the call has only found its way.
+      else if (round.error !== deadline.ended) last = round.error;
+      else if (pauses === 0) redirection = undefined;
       if (round.error instanceof OutcomeUnknownError) {
         unknownOutcome ??= round.error;
         if (!config.retryUnknownWrites) throw unknownOutcome;
@@ -233,7 +237,7 @@ export class RegionCaller {
       await (counted.destination?.retries.take(deadline, pause) ?? pause());
       pauses += 1;
     }
-    throw unknownOutcome ?? ended(request.name, deadline, last);
+    throw unknownOutcome ?? ended(request.name, deadline, last ?? redirection);
   }
 
   /** Ends an attempt of the fast path; `undefined` when the store does not take the request that way. */

@@ -154,6 +154,22 @@ describe('what a failure means', () => {
     });
   });
 
+  it('names the silent leader, and not the follower that has pointed to it', async () => {
+    const { client, cluster } = await startTestCluster({ attemptTimeoutMs: 1_000, maxAttempts: 2 });
+    await client.put(bytes('a'), bytes('1'));
+    cluster.misbehave = (storeId) => (storeId === 1 ? { type: 'hang' } : undefined);
+    const failure = { code: 'unavailable', message: expect.stringContaining('did not answer') };
+    await expect(client.get(bytes('a'))).rejects.toMatchObject(failure);
+  });
+
+  it('tells the deadline when the leader to which a read was pointed is silent', async () => {
+    const { client, cluster } = await startTestCluster();
+    await client.put(bytes('a'), bytes('1'));
+    cluster.moveLeader(1, 2);
+    cluster.misbehave = (storeId) => (storeId === 2 ? { type: 'hang' } : undefined);
+    await expect(client.get(bytes('a'), { timeoutMs: 200 })).rejects.toMatchObject({ code: 'deadlineExceeded' });
+  });
+
   it('tells the deadline when a read got no answer at all', async () => {
     const { client, cluster } = await startTestCluster();
     cluster.misbehave = () => ({ type: 'hang' });
