@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import {
   CancelledError,
   ClosedError,
@@ -53,7 +54,8 @@ export async function untilReady(parts: ReadyParts, options: ReadyOptions): Prom
   checkOptions(options);
   const { replicas = 1, signal: caller, timeoutMs = 60_000 } = options;
   checkReplicas(replicas, cluster);
-  if (!(timeoutMs >= 0)) throw new InvalidArgumentError(`timeoutMs must be a number of at least 0; got ${timeoutMs}`);
+  if (!(timeoutMs >= 0))
+    throw new InvalidArgumentError(`timeoutMs must be a number of at least 0; got ${inspect(timeoutMs)}`);
   using deadline = new Deadline(cluster.runtime, { signal: caller, timeoutMs, others: [closed] });
   const { signal } = deadline;
   let lastLack = 'the scheduler has not answered';
@@ -91,7 +93,7 @@ export async function untilReady(parts: ReadyParts, options: ReadyOptions): Prom
 
 function checkReplicas(replicas: number, { schedulerClient }: ClusterAccess): void {
   if (!Number.isInteger(replicas) || replicas < 1) {
-    throw new InvalidArgumentError(`replicas must be a whole number of at least 1; got ${replicas}`);
+    throw new InvalidArgumentError(`replicas must be a whole number of at least 1; got ${inspect(replicas)}`);
   }
   if (replicas > 1 && schedulerClient.endpoints === undefined) {
     throw new InvalidArgumentError('this database has one replica; open it with listen, so that other nodes can join');

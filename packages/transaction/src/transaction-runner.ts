@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import type { RawClientConfig, StoreChannels } from '@flotilla/client';
 import { type CallKind, type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import type { CollectionCalls, Home } from '@flotilla/collection';
@@ -219,7 +220,10 @@ export class TransactionRunner<Data> {
     }
     const attempts = options.attempts ?? this.deps.config.maxAttempts;
     if (!Number.isSafeInteger(attempts) || attempts < 1) {
-      throw new TransactionError('invalidArgument', `attempts: must be a whole number of at least 1, got ${attempts}`);
+      throw new TransactionError(
+        'invalidArgument',
+        `attempts: must be a whole number of at least 1, got ${inspect(attempts)}`,
+      );
     }
     return attempts;
   }

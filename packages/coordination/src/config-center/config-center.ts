@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { type Clock, optionCheck } from '@flotilla/runtime';
 import type { ZodType } from 'zod';
 import { isBackendError } from '../backend/backend-error.ts';
@@ -213,7 +214,7 @@ export class ConfigCenter {
   async getHistory(key: string, limit?: number, options: ConfigCallOptions = {}): Promise<readonly ConfigVersion[]> {
     checkOptionsOf.getHistory(options);
     if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 1)) {
-      throw new ValidationError(`limit: must be a whole number from 1, got ${limit}`);
+      throw new ValidationError(`limit: must be a whole number from 1, got ${inspect(limit)}`);
     }
     return this.#versions(key, { limit }, this.#steps(options));
   }

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { successorOf } from '@flotilla/region';
 import type { KeyValue } from '../backend/key-value.ts';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
@@ -40,7 +41,7 @@ export class DoubleBarrier {
   /** @param parties The number of participants, at least 1. @throws {ValidationError} for another number. */
   constructor(barrier: string, parties: number, options: LineOptions) {
     if (!(Number.isSafeInteger(parties) && parties >= 1)) {
-      throw new ValidationError(`parties must be a whole number of at least 1, not ${parties}`);
+      throw new ValidationError(`parties must be a whole number of at least 1, not ${inspect(parties)}`);
     }
     this.#options = options;
     this.#parties = parties;

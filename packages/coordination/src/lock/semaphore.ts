@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { assert, type CloseOptions } from '@flotilla/runtime';
 import type { CallOptions } from '../backend/coordination-backend.ts';
 import type { ScopeOptions } from '../call-scope.ts';
@@ -47,7 +48,7 @@ export class Semaphore implements AsyncDisposable {
   /** @param permits At least 1. @throws {ValidationError} for another number. */
   constructor(semaphore: string, permits: number, options: LineOptions) {
     if (!(Number.isSafeInteger(permits) && permits >= 1)) {
-      throw new ValidationError(`permits must be a whole number of at least 1, not ${permits}`);
+      throw new ValidationError(`permits must be a whole number of at least 1, not ${inspect(permits)}`);
     }
     this.semaphore = semaphore;
     this.permits = permits;

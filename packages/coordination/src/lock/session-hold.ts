@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { assert, type CloseOptions, optionCheck, type Runtime, whenAborted } from '@flotilla/runtime';
 import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
@@ -76,7 +77,7 @@ export class SessionHold implements AsyncDisposable {
     checkOptionsOf.renew(options);
     const { signal } = options;
     if (!(Number.isFinite(ttlMs) && ttlMs >= 1)) {
-      throw new ValidationError(`ttlMs must be a number of milliseconds of at least 1, not ${ttlMs}`);
+      throw new ValidationError(`ttlMs must be a number of milliseconds of at least 1, not ${inspect(ttlMs)}`);
     }
     const move = this.#moving.then(() => this.#renew(ttlMs, signal));
     this.#moving = move.catch(() => {});

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { Deadline, type Runtime, retry, retryPolicies, untilAborted } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { TransactionResult } from '../backend/transaction.ts';
@@ -74,7 +75,7 @@ export async function standInLine(
   const { backend, runtime, what } = stand;
   const { ttlMs, timeoutMs } = options;
   if (timeoutMs !== undefined && !(timeoutMs >= 0)) {
-    throw new ValidationError(`timeoutMs must be a number of milliseconds of at least 0, not ${timeoutMs}`);
+    throw new ValidationError(`timeoutMs must be a number of milliseconds of at least 0, not ${inspect(timeoutMs)}`);
   }
   const renewIntervalMs = intervalWithin(options.renewIntervalMs, ttlMs);
   using scope = callScope(runtime, `acquiring ${what}`, options, [stand.closed]);

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { type Clock, type Deadline, firstAborted, type Runtime } from '@flotilla/runtime';
 import type { CallOptions, CoordinationBackend, LeaseGrant, LeaseRequest } from '../backend/coordination-backend.ts';
 import { callsWithin } from '../call-scope.ts';
@@ -64,7 +65,7 @@ async function openSessionBy(
 ): Promise<Session> {
   const { ttlMs, renewIntervalMs, runtime, signal, timeoutMs } = options;
   if (!(Number.isFinite(ttlMs) && ttlMs >= 1)) {
-    throw new ValidationError(`ttlMs must be a number of milliseconds of at least 1, not ${ttlMs}`);
+    throw new ValidationError(`ttlMs must be a number of milliseconds of at least 1, not ${inspect(ttlMs)}`);
   }
   const mostIntervalMs = ttlMs - marginOf(ttlMs);
   if (renewIntervalMs !== undefined && !(renewIntervalMs > 0 && renewIntervalMs < mostIntervalMs)) {

@@ -53,6 +53,7 @@ describe('what the locks of the original did wrong', () => {
     const { locks } = w.process('a', { defaultTtlMs: 20_000 });
     expect((await w.run(locks.acquire('k'))).ttl()).toBeGreaterThan(17_000);
     await expect(w.run(locks.acquire('k', { ttlMs: 0 }))).rejects.toBeInstanceOf(ValidationError);
+    await expect(w.run(locks.acquire('k', { ttlMs: '5000' as never }))).rejects.toThrow("not '5000'");
     await expect(w.run(locks.acquire('k', { timeoutMs: -1 }))).rejects.toBeInstanceOf(ValidationError);
     await expect(w.run(locks.acquire(''))).rejects.toBeInstanceOf(ValidationError);
   });
