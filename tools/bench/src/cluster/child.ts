@@ -149,6 +149,12 @@ export class Child {
     return this.#ended;
   }
 
+  /** Waits for a process that ends by itself. @throws {ChildError} unless its exit code is 0. */
+  async untilSuccess(): Promise<void> {
+    await this.#ended;
+    if (this.#child.exitCode !== 0) throw this.#failure ?? new ChildError(`${this.name} was stopped`);
+  }
+
   #fail(how: string): void {
     this.#failure = new ChildError(`${this.name} ${how}`);
     this.#wake();

@@ -119,7 +119,8 @@ async function startNode(
   return program;
 }
 
-async function connectOperators(endpoints: readonly string[], certs: string | undefined): Promise<OperatorClient> {
+/** With `certs`, the client is the user root. */
+export async function connectOperators(endpoints: readonly string[], certs?: string): Promise<OperatorClient> {
   const place = certs === undefined ? undefined : { directory: certs, name: 'root' };
   const runtime = await withCertificates(createSystemRuntime({ logger: silentLogger }), place);
   return OperatorClient.connect({ endpoints, runtime });

@@ -1,10 +1,7 @@
-import { execFile } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import { type flotillapb, metapb } from 'flotilla/protocol';
-import { createSystemRuntime, silentLogger } from 'flotilla/runtime';
-import { OperatorClient } from 'flotilla/scheduler-client';
+import { connectOperators } from '../cluster/flotilla-cluster.ts';
 import { freePorts } from '../cluster/free-ports.ts';
 import { shippedCommand, startShippedNode } from '../cluster/shipped-node.ts';
 import type { Workshop } from '../cluster/workshop.ts';
@@ -78,7 +75,7 @@ export class OutageCluster {
 
   /** The stores in service, beginning with the one that leads the fewest bytes. */
   async members(): Promise<Member[]> {
-    await using operators = await this.#connect();
+    await using operators = await connectOperators([...this.#running.keys()]);
     const [stores, regions] = await Promise.all([operators.listStores(), operators.listRegions()]);
     const bytesOf = (isCounted: (info: flotillapb.RegionInfo) => boolean | undefined): number =>
       regions.reduce((sum, info) => sum + (isCounted(info) ? info.approximateSize : 0), 0);
@@ -97,7 +94,7 @@ export class OutageCluster {
   }
 
   async countRegions(): Promise<number> {
-    await using operators = await this.#connect();
+    await using operators = await connectOperators([...this.#running.keys()]);
     return (await operators.listRegions()).length;
   }
 
@@ -122,11 +119,8 @@ export class OutageCluster {
   /** Runs the `flotilla` command of this checkout. */
   async command(...words: string[]): Promise<void> {
     const args = [shippedCommand('flotilla'), '--scheduler', `${[...this.#running.keys()]}`, ...words];
-    await promisify(execFile)(process.execPath, args);
-  }
-
-  #connect(): Promise<OperatorClient> {
-    const runtime = createSystemRuntime({ logger: silentLogger });
-    return OperatorClient.connect({ endpoints: [...this.#running.keys()], runtime });
+    const name = `flotilla ${words.join(' ')}`;
+    const logPath = this.#workshop.logPath(`${this.#name}-commands`);
+    await this.#workshop.start({ name, command: process.execPath, args, logPath, channel: 'none' }).untilSuccess();
   }
 }

@@ -19,6 +19,9 @@ interface Subject {
   readonly entries: Entries;
 }
 
+/** An event that takes this much longer than the absence counts as stuck. */
+const spareSeconds = 3_600;
+
 /** The events after the absence. The promise of each resolves when the cluster has got over the event. */
 const events: Readonly<Record<string, (cluster: OutageCluster) => Promise<void>>> = {
   async 'a restart'(cluster) {
@@ -111,7 +114,7 @@ async function measureAbsence(
 async function measure(
   name: string,
   { cluster, entries, title }: Subject,
-  { rate }: OutagesOptions,
+  { awaySeconds, rate }: OutagesOptions,
   note: Print,
   event: (cluster: OutageCluster) => Promise<unknown>,
 ): Promise<string> {
@@ -119,10 +122,15 @@ async function measure(
   const regionsBefore = await cluster.countRegions();
   const end = new AbortController();
   const beganMs = performance.now();
+  const tooLate = async (): Promise<never> => {
+    const seconds = awaySeconds + spareSeconds;
+    await sleep(1_000 * seconds, undefined, { signal: end.signal });
+    throw new Error(`${title}: "${name}" has not ended within ${seconds} s`);
+  };
   const [{ failures, slowestMs }, { memoryBytes, spareBytes }, ms] = await Promise.all([
     entries.use(rate, end.signal),
     watchFootprint(() => cluster.nodes, end.signal),
-    event(cluster)
+    Promise.race([event(cluster), tooLate()])
       .then(() => performance.now() - beganMs)
       .finally(() => end.abort()),
   ]);
