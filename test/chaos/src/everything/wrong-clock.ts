@@ -13,7 +13,7 @@ export const clockFileVariable = 'FLOTILLA_TEST_CLOCK_FILE';
 
 const machineNow = Date.now;
 
-/** Has `Date.now` of this thread show a wrong time. */
+/** Has `Date.now` of this thread show a wrong time. That does not reach `processClock`, by which a thread renews leases. */
 export function setClock({ offsetMs, stoppedAtMs }: ClockError): void {
   Date.now = () => (stoppedAtMs ?? machineNow()) + offsetMs;
 }
