@@ -27,6 +27,16 @@ export function transferLeader(peer: Replica, target: metapb.Peer, reply: Reply)
   return undefined;
 }
 
+/** Whether the peer has many committed entries yet to apply, as after an absence. As a leader it would serve only after them. */
+export function isBehind(peer: Replica): boolean {
+  return peer.node.commit - peer.appliedIndex > peer.context.config.maxTransferLagEntries;
+}
+
+/** A voter that could serve at once as the leader. */
+export function readySuccessor(peer: Replica): number | undefined {
+  return successorsOf(peer).find(({ id }) => checkTarget(peer, id) === undefined)?.id;
+}
+
 /** The voter that could lead soonest: alive, in no need of a snapshot, not behind in applying, and with most of the log. */
 export function bestSuccessor(peer: Replica): number | undefined {
   let best: ProgressStatus | undefined;

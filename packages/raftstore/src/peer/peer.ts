@@ -39,6 +39,7 @@ import { announceHash, beginComparison } from './consistency-check.ts';
 import { carriesRange, handleNoMember, handleRaftMessage } from './incoming-message.ts';
 import { JoinedWrites } from './joined-writes.ts';
 import { LeaderContact } from './leader-contact.ts';
+import { isBehind } from './leader-transfer.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { askSoonAfterStart, askWhetherMember } from './membership-ask.ts';
 import { OutstandingApply } from './outstanding-apply.ts';
@@ -296,7 +297,7 @@ export class Peer implements AppliedReplica {
   /** A base tick has passed. */
   tick(): void {
     if (this.isDestroying) return;
-    this.node.setReluctant(this.context.diskHealth.isSick || this.context.stopping.isStopping);
+    this.node.setReluctant(this.context.diskHealth.isSick || this.context.stopping.isStopping || isBehind(this));
     // A region that is neither old nor new must not be led from here.
     if (!this.isResuming) this.node.tick();
     this.#followContact();
@@ -363,7 +364,7 @@ export class Peer implements AppliedReplica {
       diskFull: tellsOfFullDisk(this),
       deletesFollow: tellsOfDeletes(this, message),
       isUnanswered: this.leaderContact.tellsOfSilence(message) || undefined,
-      isBehind: this.node.commit - this.appliedIndex > this.context.config.maxTransferLagEntries || undefined,
+      isBehind: isBehind(this) || undefined,
     };
     if (message.type === 'MsgSnap') this.context.snapshots.send(raftMessage);
     else this.context.send(raftMessage);

@@ -1,4 +1,4 @@
-import { areOthersEnough, bestSuccessor, successorAfter } from './leader-transfer.ts';
+import { areOthersEnough, bestSuccessor, isBehind, readySuccessor, successorAfter } from './leader-transfer.ts';
 import type { Replica } from './replica.ts';
 
 /**
@@ -17,6 +17,7 @@ export function stepAside(peer: Replica): void {
     !(peer.context.disk.isFull || peer.isDamaged || peer.node.mustHandOver || isFarFromTarget(peer))
   ) {
     timetable.stepAside.hurry();
+    leaveBacklog(peer);
     return;
   }
   if (!timetable.stepAside.pass()) return;
@@ -38,6 +39,19 @@ function leaveSickDisk(peer: Replica): void {
   if (successor === undefined) return;
   timetable.stepAside.restart();
   timetable.lastSuccessor = successor;
+  peer.node.transferLeader(successor);
+}
+
+/** Raft elects by the log alone, so a new leader may be far behind in applying. A short backlog is applied sooner than handed over. */
+function leaveBacklog(peer: Replica): void {
+  const { backlog } = peer.timetable;
+  if (!peer.isLeader || peer.leadership !== undefined || !isBehind(peer)) {
+    backlog.restart();
+    return;
+  }
+  const successor = backlog.pass() ? readySuccessor(peer) : undefined;
+  if (successor === undefined) return;
+  backlog.restart();
   peer.node.transferLeader(successor);
 }
 

@@ -15,6 +15,8 @@ export class Timetable {
   readonly heartbeat: Countdown;
   /** Offering leadership to the next voter, while this replica cannot use it. */
   readonly stepAside: Countdown;
+  /** Handing leadership on, while this new leader is far behind in applying. */
+  readonly backlog: Countdown;
   /** Whether the scheduler is to be told at the next tick, whenever the region's turn is. */
   isHeartbeatWanted = false;
   /** Whether the last heartbeat named members that are behind: the scheduler waits to hear that they are not. */
@@ -41,6 +43,7 @@ export class Timetable {
     this.heartbeat = new Countdown(heartbeatTicks, 1 + (regionId % heartbeatTicks));
     // The time in which a transfer is given up, and as much again in which leadership is not being transferred.
     this.stepAside = new Countdown(config.electionTicks * 2, 1);
+    this.backlog = new Countdown(config.electionTicks);
   }
 
   /**
