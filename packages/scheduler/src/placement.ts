@@ -128,7 +128,7 @@ export class Placement {
 
   /** Takes in the load and the latencies of a store's heartbeat. */
   observeStore(stats: schedulerpb.StoreStats): void {
-    this.load.observe(stats.storeId, stats.load);
+    this.load.observe(stats.storeId, stats.load, largestOf(stats) > 0);
     this.pace.observe(stats, loadSettingsOf(this.#options.settings()).balanceByLoad && this.load.isLasting);
   }
 

@@ -2,11 +2,12 @@
 //
 // A store reports its CPU time and the counted cost of its replicas. The CPU time is divided among the replicas in proportion to their costs.
 // So whatever the count misses goes with a region to its next store, and a region does not look lighter elsewhere, which would move it to and fro.
-// The rate of CPU time to cost is a median, which a compaction or a snapshot does not change.
+// The rate of CPU time to cost is a median, which a compaction or a snapshot does not change. `copying-stores.ts` deals with long copying.
 import type { metapb, schedulerpb } from '@flotilla/protocol';
 import type { Clock } from '@flotilla/runtime';
 import { loadSettingsOf, type PlacementSettings } from '../settings/placement-settings.ts';
 import type { LoadView } from './cluster-view.ts';
+import { CopyingStores, type Effort } from './copying-stores.ts';
 import { findCut, type LoadCut } from './load-cut.ts';
 import { affordableShareOf, findUnpaidBoundary, type SplitPart } from './split-price.ts';
 
@@ -26,18 +27,15 @@ const warmShare = 0.1;
 const warmWindows = 15;
 /** A replica is settled after this share of the load window. The parts of a split are as old as the whole. */
 const settledShare = 0.75;
-/** A replica is new on its store for so many load windows. */
+/** A replica is new on its store for so many load windows, and a store takes as long to get over its copying. */
 const newWindows = 4;
 /** A lasting load counts as paused, and not as ended, for so many load windows. */
 const pauseWindows = 6;
 /** Samples count for a cut once they cover this share of the load window, and are kept for twice as long. */
 const sampledShare = 0.25;
 
-interface StoreReport {
+interface StoreReport extends Effort {
   readonly atMs: number;
-  readonly rate: number;
-  /** The cores that no listed replica accounts for. */
-  readonly base: number;
   readonly isBusy: boolean;
 }
 
@@ -84,6 +82,7 @@ export class ClusterLoad implements LoadView {
   readonly #settings: () => PlacementSettings;
   readonly #stores = new Map<number, StoreLoad>();
   readonly #regions = new Map<number, RegionLoad>();
+  readonly #copying = new CopyingStores();
   /** When regions were warm last, the earliest first. */
   readonly #warmAtMs = new Map<number, number>();
   #lastingUntilMs = Number.NEGATIVE_INFINITY;
@@ -95,12 +94,13 @@ export class ClusterLoad implements LoadView {
     this.#settings = settings;
   }
 
-  observe(storeId: number, load: schedulerpb.StoreLoad | undefined): void {
+  observe(storeId: number, load: schedulerpb.StoreLoad | undefined, hasSnapshot = false): void {
     if (load === undefined || load.intervalMs === 0) {
       this.#stores.delete(storeId);
       return;
     }
     const nowMs = this.#clock.monotonicMs();
+    this.#copying.observe(storeId, hasSnapshot, nowMs);
     const rate = this.#observeStore(storeId, load, nowMs);
     for (const replica of load.replicas) {
       this.#observeReplica(storeId, replica, (rate * replica.cost) / (1000 * load.intervalMs), load.intervalMs);
@@ -233,23 +233,29 @@ export class ClusterLoad implements LoadView {
     const { busyCores } = loadSettingsOf(this.#settings());
     const micros = 1000 * load.intervalMs;
     const counted = load.cost / micros;
-    const used = load.cpuMicros === undefined ? counted : load.cpuMicros / micros;
+    const listed = (load.cost - load.unlistedCost) / micros;
+    const isCopying = this.#copying.hasCopiedSince(storeId, nowMs - newWindows * this.#windowMs);
+    const mostUsed = isCopying ? this.#copying.mostCoresOf(storeId, listed) : Infinity;
+    const used = load.cpuMicros === undefined ? counted : Math.min(mostUsed, load.cpuMicros / micros);
     const rate = load.cpuMicros === undefined ? 1 : clamp((used - idleCores) / Math.max(counted, 1e-9));
-    const base = Math.max(0, used - (rate * (load.cost - load.unlistedCost)) / micros);
+    const base = Math.max(0, used - rate * listed);
     const isBusy = used > busyCores && rate * counted > busyCores / 2;
     const before = this.#stores.get(storeId);
     const kept = before?.reports.filter(({ atMs }) => nowMs - atMs < this.#windowMs) ?? [];
     const reports = [...kept, { atMs: nowMs, rate, base, isBusy }];
     const isMostlyBusy = 2 * reports.filter((report) => report.isBusy).length > reports.length;
     const busySinceMs = isMostlyBusy ? (before?.busySinceMs ?? nowMs) : undefined;
-    this.#stores.set(storeId, { reports, base: medianOf(reports.map((report) => report.base)), busySinceMs });
+    const medianBase = medianOf(reports.map((report) => report.base));
+    this.#stores.set(storeId, { reports, base: medianBase, busySinceMs });
     // It takes half of the window until most reports show a new load.
     if (isBusy && busySinceMs !== undefined && nowMs - busySinceMs >= this.#windowMs / 2) {
       this.#lastingUntilMs = nowMs + Math.max(this.#windowMs, 2 * load.intervalMs);
     }
     // The rate of a report without work says nothing, and neither does that of a much lighter load, whose batches are smaller.
     const alike = reports.filter((report) => report.isBusy === isBusy);
-    return Math.min(medianOf(alike.map((report) => report.rate)), 1.5 * rate);
+    const medianRate = medianOf(alike.map((report) => report.rate));
+    if (isBusy && isMostlyBusy && !isCopying) this.#copying.noteUsual(storeId, { base: medianBase, rate: medianRate });
+    return Math.min(medianRate, 1.5 * rate);
   }
 
   #observeReplica(storeId: number, reported: schedulerpb.ReplicaLoad, cores: number, intervalMs: number): void {

@@ -304,6 +304,7 @@ export class SimulatedCluster {
         usedSize,
         canMerge: true,
         diskId,
+        applyingSnapCount: this.load?.hasSnapshot(id, this.tick) === true ? 1 : 0,
         load,
       }),
     );

@@ -85,6 +85,14 @@ export class SimulatedLoad {
     return reports;
   }
 
+  hasSnapshot(storeId: number, tick: number): boolean {
+    return this.#ticksSinceCopy(storeId, tick) < (this.#load.snapshotTicks ?? 0);
+  }
+
+  #ticksSinceCopy(storeId: number, tick: number): number {
+    return tick - (this.#copyTicks.get(storeId) ?? Number.NEGATIVE_INFINITY);
+  }
+
   #noteCopies(regionId: number, stores: readonly number[], tick: number): void {
     const former = this.#holders.get(regionId) ?? stores;
     for (const storeId of stores) if (!former.includes(storeId)) this.#copyTicks.set(storeId, tick);
@@ -92,7 +100,7 @@ export class SimulatedLoad {
   }
 
   #copyCoresOf(storeId: number, tick: number): number {
-    const isDigesting = tick - (this.#copyTicks.get(storeId) ?? Number.NEGATIVE_INFINITY) < ticksAfterCopy;
+    const isDigesting = this.#ticksSinceCopy(storeId, tick) < (this.#load.snapshotTicks ?? 0) + ticksAfterCopy;
     return isDigesting ? (this.#load.copyCores ?? 0) : 0;
   }
 

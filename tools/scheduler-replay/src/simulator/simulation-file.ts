@@ -51,6 +51,8 @@ export interface StatedLoad {
   readonly warmUpTicks?: number;
   /** The cores that a store reports beyond its requests for a while after it has got a replica. */
   readonly copyCores?: number;
+  /** That while is so many ticks longer, in which the store reports a snapshot under way. */
+  readonly snapshotTicks?: number;
   /** The same counted work takes this many times the CPU time of a typical processor. `cores` stays as it is. */
   readonly slowness?: number;
   readonly fromTick?: number;
