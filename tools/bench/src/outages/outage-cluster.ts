@@ -1,11 +1,14 @@
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type flotillapb, metapb } from 'flotilla/protocol';
+import { type flotillapb, metapb, schedulerpb } from 'flotilla/protocol';
 import { connectOperators } from '../cluster/flotilla-cluster.ts';
 import { freePorts } from '../cluster/free-ports.ts';
 import { shippedCommand, startShippedNode } from '../cluster/shipped-node.ts';
 import type { Workshop } from '../cluster/workshop.ts';
 import type { WatchedNode } from './footprint.ts';
+
+/** A scheduler that runs no operator for so long has come to rest. */
+const restMs = 120_000;
 
 /** A node by its address, with what the scheduler knows of its store. */
 export interface Member {
@@ -105,12 +108,15 @@ export class OutageCluster {
     }
   }
 
-  /** Resolves when the node at `address` has a replica of half of the data. */
-  async untilHalfFull(address: string): Promise<void> {
+  /** Resolves when the node at `address` has a replica of half of the data. Under a load, the scheduler may come to rest with less. */
+  async untilFilled(address: string): Promise<void> {
+    let movedAtMs = performance.now();
     for (;;) {
       const members = await this.members();
       const all = members.reduce((sum, { ledBytes }) => sum + ledBytes, 0);
-      if (members.some((member) => member.address === address && all > 0 && 2 * member.bytes >= all)) return;
+      const bytes = members.find((member) => member.address === address)?.bytes ?? 0;
+      if (bytes === 0 || (await this.#hasRunningOperator())) movedAtMs = performance.now();
+      if ((all > 0 && 2 * bytes >= all) || performance.now() - movedAtMs >= restMs) return;
       for (const { child } of this.nodes) child.check();
       await sleep(2_000);
     }
@@ -122,5 +128,10 @@ export class OutageCluster {
     const name = `flotilla ${words.join(' ')}`;
     const logPath = this.#workshop.logPath(`${this.#name}-commands`);
     await this.#workshop.start({ name, command: process.execPath, args, logPath, channel: 'none' }).untilSuccess();
+  }
+
+  async #hasRunningOperator(): Promise<boolean> {
+    await using operators = await connectOperators([...this.#running.keys()]);
+    return (await operators.listOperators()).some(({ status }) => status === schedulerpb.OperatorStatus.RUNNING);
   }
 }

@@ -40,7 +40,7 @@ const events: Readonly<Record<string, (cluster: OutageCluster) => Promise<void>>
   async 'a fourth node'(cluster) {
     const address = `127.0.0.1:${(await freePorts(1))[0]}`;
     await cluster.start(address);
-    await cluster.untilHalfFull(address);
+    await cluster.untilFilled(address);
   },
 };
 
