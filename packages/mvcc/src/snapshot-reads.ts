@@ -247,7 +247,8 @@ export class SnapshotReads {
       const error = snapshotRefusal(version, safePoint);
       if (error !== undefined) return Promise.resolve(create({ pairs: [kvrpcpb.KvPair.create({ error })] }));
       const mayBeLocked = now === memory ? locks?.mayBeLocked : undefined;
-      const help = { limits, tombstones: now.tombstones, recorder, isExpired, mayBeLocked, hasHistoryFamily };
+      const { clock } = steps.runtime;
+      const help = { clock, limits, tombstones: now.tombstones, recorder, isExpired, mayBeLocked, hasHistoryFamily };
       return scanRegion(snapshot, request, help);
     };
     let snapshot: RecordSnapshot | undefined;

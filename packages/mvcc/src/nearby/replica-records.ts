@@ -24,7 +24,7 @@ export interface ReplicaReading {
   readonly leaderNowMs: number;
 }
 
-type Store = Pick<RegionSteps, 'hits' | 'limits'>;
+type Store = Pick<RegionSteps, 'hits' | 'limits' | 'runtime'>;
 
 /** One replica's records for one request. Each read resolves with `undefined` if only the leader can answer it, and has to begin in the view's turn. */
 export class ReplicaRecords {
@@ -51,10 +51,11 @@ export class ReplicaRecords {
   }
 
   async scan(given: Partial<kvrpcpb.ScanRequest>): Promise<kvrpcpb.WholeScanResponse | undefined> {
-    const { hits, limits } = this.#store;
+    const { hits, limits, runtime } = this.#store;
     const { version, view } = this.#reading;
     let hasExpired = false;
     const help = {
+      clock: runtime.clock,
       limits,
       // The record of the runs changes in the same command as their keys.
       tombstones: new TombstoneRuns(limits, { ...hits }, savedRunsOf(view)),

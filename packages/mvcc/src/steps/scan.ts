@@ -1,5 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
+import type { Clock } from '@flotilla/runtime';
 import { bytesOfPair, conflictError, lockedError } from '../key-error.ts';
 import type { TransactionLimits } from '../limits.ts';
 import type { RunRecorder, TombstoneRuns } from '../memory/tombstone-runs.ts';
@@ -14,6 +15,7 @@ import { isBlocking, type ReaderView, snapshotRefusal } from './read.ts';
 
 /** What a scan needs of its leader. */
 export interface ScanHelp {
+  readonly clock: Clock;
   readonly limits: TransactionLimits;
   readonly tombstones: TombstoneRuns;
   readonly recorder: RunRecorder | undefined;
@@ -24,6 +26,11 @@ export interface ScanHelp {
   readonly isExpired: (key: Uint8Array, value: Uint8Array) => boolean;
 }
 
+/** Bounds what a scan reads in vain where far larger values follow a long one. */
+const valuesReadTogether = 32;
+/** A scan that may stop does so after this time. On a busy store a whole page could outlast each of the client's attempts. */
+const mostScanMs = 500;
+
 /** Reads the keys of a region in order, as each would be read alone. */
 export async function scanRegion(
   snapshot: RecordSnapshot,
@@ -32,7 +39,7 @@ export async function scanRegion(
 ): Promise<kvrpcpb.WholeScanResponse> {
   const { keysOnly, limit, mayStop } = request;
   if (limit === 0) return kvrpcpb.ScanResponse.create();
-  const { isExpired, limits } = help;
+  const { clock, isExpired, limits } = help;
   const walk = walkOf(snapshot, request, help);
   const pairs: kvrpcpb.KvPair[] = [];
   const end = (fields: Partial<kvrpcpb.ScanResponse>): kvrpcpb.WholeScanResponse => {
@@ -41,24 +48,59 @@ export async function scanRegion(
   };
   let bytes = 0;
   let passed = 0;
+  const mostPassed = mayStop ? limits.keysPerScan : Infinity;
+  const untilMs = mayStop ? clock.monotonicMs() + mostScanMs : Infinity;
+  let lastKey: Uint8Array | undefined;
+  const endIfLate = () =>
+    lastKey !== undefined && clock.monotonicMs() >= untilMs ? end({ pairs, resumeKey: lastKey }) : undefined;
+  /** Returns the response if the key is its last. */
+  const add = ({ key }: WalkedKey, pair: kvrpcpb.KvPair | undefined): kvrpcpb.WholeScanResponse | undefined => {
+    if (pair !== undefined && !isExpired(pair.key, pair.value)) {
+      if (keysOnly) (pair as { value: Uint8Array }).value = noBytes;
+      pairs.push(pair);
+      bytes += bytesOfPair(pair);
+      if (pairs.length >= limit) return end({ pairs });
+      if (bytes >= limits.bytesPerScan) return end({ pairs, isCut: true });
+    }
+    passed += 1;
+    lastKey = key;
+    return passed >= mostPassed ? end({ pairs, resumeKey: key }) : undefined;
+  };
+  /** A long value takes a round trip to another thread. Its neighbours are probably alike, and share the next round trip. */
+  const addLong = async (first: WalkedKey, reading: Promise<kvrpcpb.KvPair>) => {
+    const pair = await reading;
+    const pairBytes = bytesOfPair(pair);
+    let response = add(first, pair);
+    if (response !== undefined) return response;
+    const fitting = (limits.bytesPerScan - bytes) / pairBytes;
+    const group = takeUpTo(walk, Math.min(valuesReadTogether, fitting, limit - pairs.length, mostPassed - passed));
+    const read = await Promise.all(group.map(async (found) => readWalked(snapshot, found, request)));
+    for (const [at, found] of group.entries()) response ??= add(found, read[at]);
+    return response ?? endIfLate();
+  };
   while (walk.needsLoad) {
+    const late = endIfLate();
+    if (late !== undefined) return late;
     // As many deleted keys are expected as were passed so far.
     await walk.load(limit - pairs.length + (passed - pairs.length));
     for (let found = walk.take(); found !== undefined; found = walk.take()) {
       const reading = readWalked(snapshot, found, request);
-      const pair = reading instanceof Promise ? await reading : reading;
-      if (pair !== undefined && !isExpired(pair.key, pair.value)) {
-        if (keysOnly) (pair as { value: Uint8Array }).value = noBytes;
-        pairs.push(pair);
-        bytes += bytesOfPair(pair);
-        if (pairs.length >= limit) return end({ pairs });
-        if (bytes >= limits.bytesPerScan) return end({ pairs, isCut: true });
-      }
-      passed += 1;
-      if (mayStop && passed >= limits.keysPerScan) return end({ pairs, resumeKey: found.key });
+      const response = reading instanceof Promise ? await addLong(found, reading) : add(found, reading);
+      if (response !== undefined) return response;
     }
   }
   return end({ pairs });
+}
+
+/** The next keys, as far as the walk has read them already. */
+function takeUpTo(walk: LiveWalk, count: number): WalkedKey[] {
+  const keys: WalkedKey[] = [];
+  while (keys.length < count) {
+    const found = walk.take();
+    if (found === undefined) break;
+    keys.push(found);
+  }
+  return keys;
 }
 
 function walkOf(

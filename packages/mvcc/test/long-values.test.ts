@@ -1,0 +1,89 @@
+import { kvrpcpb } from '@flotilla/protocol';
+import { clusterKeyOf } from '@flotilla/txn-format';
+import { expect, test } from 'vitest';
+import { defaultTransactionLimits } from '../src/limits.ts';
+import { recordsOfPut } from '../src/records/backup-records.ts';
+import type { RecordSnapshot } from '../src/region-storage.ts';
+import { scanRegion } from '../src/steps/scan.ts';
+
+const none = new Uint8Array(0);
+
+/** Scans keys whose values have these sizes, and counts the reads of long values and the round trips, each of which takes `tripMs`. */
+async function scan(sizes: readonly number[], fields = {}, limits = {}, tripMs = 0) {
+  const writes: { key: Uint8Array; value: Uint8Array }[] = [];
+  const values = new Map<string, Uint8Array>();
+  for (const [at, size] of sizes.entries()) {
+    const key = Buffer.from(String(at).padStart(4, '0'));
+    const put = { key, start: 1n, commit: 2n, value: Buffer.alloc(size, at) };
+    recordsOfPut(clusterKeyOf(key), put, (family, place, value) => {
+      if (family === 'write') writes.push({ key: place, value });
+      else values.set(Buffer.from(place).toString('hex'), value);
+    });
+  }
+  const counts = { reads: 0, roundTrips: 0 };
+  let trip: Promise<void> | undefined;
+  const snapshot: RecordSnapshot = {
+    startKey: none,
+    endKey: none,
+    async get(_family, key) {
+      counts.reads += 1;
+      if (trip === undefined) counts.roundTrips += 1;
+      trip ??= new Promise((resolve) => setImmediate(resolve));
+      await trip;
+      trip = undefined;
+      return values.get(Buffer.from(key).toString('hex'));
+    },
+    getSync: () => undefined,
+    close: async () => {},
+    async scan(_family, { limit, start }) {
+      counts.roundTrips += 1;
+      return writes.filter(({ key }) => Buffer.compare(start, key) <= 0).slice(0, limit);
+    },
+  };
+  const request = kvrpcpb.ScanRequest.create({ version: 9n, limit: 1_024, mayStop: true, ...fields });
+  const clock = { monotonicMs: () => counts.roundTrips * tripMs };
+  const help = { clock, limits: { ...defaultTransactionLimits, ...limits }, isExpired: () => false };
+  const response = await scanRegion(snapshot, request, help as never);
+  expect(response.pairs.map(({ value }) => [value.length, value[0]])).toEqual(
+    sizes.slice(0, response.pairs.length).map((size, at) => [size, at % 256]),
+  );
+  return { ...counts, ...response, count: response.pairs.length };
+}
+
+test('a page of long values does not wait for each of them', async () => {
+  const { count, reads, roundTrips } = await scan(Array(1_100).fill(2_000));
+  expect({ count, reads }).toEqual({ count: 1_024, reads: 1_024 });
+  expect(roundTrips).toBeLessThan(100);
+});
+
+test('long and short values keep their order', async () => {
+  const sizes = Array.from({ length: 200 }, (_, at) => (at % 3 === 0 ? 2_000 : 10));
+  expect(await scan(sizes)).toMatchObject({ count: 200, reads: 67 });
+});
+
+test('no value is read beyond the limits of a page', async () => {
+  const sizes = Array(100).fill(2_000);
+  expect(await scan(sizes, { limit: 5 })).toMatchObject({ count: 5, reads: 5 });
+  expect(await scan(sizes, {}, { bytesPerScan: 9_000 })).toMatchObject({ count: 5, reads: 5, isCut: true });
+  const stopped = await scan(sizes, {}, { keysPerScan: 5 });
+  expect([stopped.reads, Buffer.from(stopped.resumeKey).toString()]).toEqual([5, '0004']);
+});
+
+test('a page ends at its size also where the values grow', async () => {
+  const sizes = [2_000, ...Array(99).fill(100_000)];
+  expect(await scan(sizes, {}, { bytesPerScan: 250_000 })).toMatchObject({ count: 4, isCut: true });
+});
+
+test('a slow page ends early with its last key, unless the scan may not stop', async () => {
+  const sizes = Array(500).fill(2_000);
+  const { count, reads, resumeKey, roundTrips } = await scan(sizes, {}, {}, 100);
+  expect(roundTrips).toBeLessThan(8);
+  expect([reads, Number(Buffer.from(resumeKey).toString())]).toEqual([count, count - 1]);
+  expect(await scan(sizes, { mayStop: false }, {}, 100)).toMatchObject({ count: 500 });
+});
+
+test('a slow page also ends between two reads of short values', async () => {
+  const { count, resumeKey } = await scan(Array(500).fill(10), {}, { firstPageRecords: 8 }, 600);
+  expect(count).toBeLessThan(10);
+  expect(Number(Buffer.from(resumeKey).toString())).toBe(count - 1);
+});
