@@ -122,7 +122,10 @@ export interface RaftStoreConfig {
   readonly maxLeaderMissingMs: number;
   /** A member that its leader has not heard of for so long is reported to the scheduler as down. */
   readonly maxPeerDownMs: number;
-  /** Leadership is not handed to a peer whose log ends further behind, or that has more entries yet to apply: calls would wait too long for it. */
+  /**
+   * Leadership is not handed to a peer whose log ends further behind, or that has more entries yet to apply: calls would wait too long for it.
+   * A peer with more entries to apply also campaigns last, and hands the leadership on if it is elected.
+   */
   readonly maxTransferLagEntries: number;
   /**
    * Takes a change of membership although the voters it leaves may be no quorum; for an operator who knows better. Without

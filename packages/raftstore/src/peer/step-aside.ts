@@ -4,7 +4,8 @@ import type { Replica } from './replica.ts';
 /**
  * Lets a leader that can do nothing hand its leadership to one voter after the other, until one takes it: because its disk is full
  * or sick, its data are damaged, its own removal is next in the log, or the region is being merged into one that has no replica here. A voter on a
- * full disk is passed over, since it would ignore the order to campaign. Called at each tick.
+ * full disk is passed over, since it would ignore the order to campaign. A new leader with a long backlog to apply hands over too, but
+ * only to a voter that has none. Called at each tick.
  */
 export function stepAside(peer: Replica): void {
   const { timetable } = peer;
