@@ -418,8 +418,9 @@ export class TransactionStore {
       request,
       kvrpcpb.ValidateReadsResponse.create,
       async (snapshot, _safePoint, { tombstones }) => {
+        const help = { isExpired, limits: this.#steps.limits, tombstones };
         for (const range of ranges) {
-          const error = await findChange(snapshot, range, request, tombstones, isExpired);
+          const error = await findChange(snapshot, range, request, help);
           if (error !== undefined) return kvrpcpb.ValidateReadsResponse.create({ error });
         }
         const view = this.#steps.withSafePoint(this.#steps.storage.view(contextOf(request)));

@@ -1,19 +1,21 @@
 import { kvrpcpb } from '@flotilla/protocol';
+import { collectionPrefix } from '@flotilla/region';
 import { clusterKeyOf } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
 import { defaultTransactionLimits } from '../src/limits.ts';
 import { recordsOfPut } from '../src/records/backup-records.ts';
+import { encodeMark, isMarkKey } from '../src/records/expiry-mark.ts';
 import type { RecordSnapshot } from '../src/region-storage.ts';
-import { scanRegion } from '../src/steps/scan.ts';
+import { findChange, scanRegion } from '../src/steps/scan.ts';
 
 const none = new Uint8Array(0);
 
-/** Scans keys whose values have these sizes, and counts the reads of long values and the round trips, each of which takes `tripMs`. */
-async function scan(sizes: readonly number[], fields = {}, limits = {}, tripMs = 0) {
+/** A snapshot of keys whose values have these sizes. It counts the reads of long values and the round trips. */
+function snapshotOf(sizes: readonly number[], prefix: Uint8Array = none) {
   const writes: { key: Uint8Array; value: Uint8Array }[] = [];
   const values = new Map<string, Uint8Array>();
   for (const [at, size] of sizes.entries()) {
-    const key = Buffer.from(String(at).padStart(4, '0'));
+    const key = Buffer.concat([prefix, Buffer.from(String(at).padStart(4, '0'))]);
     const put = { key, start: 1n, commit: 2n, value: Buffer.alloc(size, at) };
     recordsOfPut(clusterKeyOf(key), put, (family, place, value) => {
       if (family === 'write') writes.push({ key: place, value });
@@ -40,6 +42,12 @@ async function scan(sizes: readonly number[], fields = {}, limits = {}, tripMs =
       return writes.filter(({ key }) => Buffer.compare(start, key) <= 0).slice(0, limit);
     },
   };
+  return { counts, snapshot };
+}
+
+/** Scans keys whose values have these sizes. Each round trip takes `tripMs`. */
+async function scan(sizes: readonly number[], fields = {}, limits = {}, tripMs = 0) {
+  const { counts, snapshot } = snapshotOf(sizes);
   const request = kvrpcpb.ScanRequest.create({ version: 9n, limit: 1_024, mayStop: true, ...fields });
   const clock = { monotonicMs: () => counts.roundTrips * tripMs };
   const help = { clock, limits: { ...defaultTransactionLimits, ...limits }, isExpired: () => false };
@@ -86,4 +94,26 @@ test('a slow page also ends between two reads of short values', async () => {
   const { count, resumeKey } = await scan(Array(500).fill(10), {}, { firstPageRecords: 8 }, 600);
   expect(count).toBeLessThan(10);
   expect(Number(Buffer.from(resumeKey).toString())).toBe(count - 1);
+});
+
+test('the check of a range that was read finds the first expired entry, and does not wait for each long value', async () => {
+  const prefix = collectionPrefix('sessions');
+  const range = { startKey: prefix, endKey: Buffer.concat([prefix, Buffer.from('1')]) };
+  const check = async (expired: readonly number[]) => {
+    const { counts, snapshot } = snapshotOf(Array(200).fill(2_000), prefix);
+    const marked = {
+      ...snapshot,
+      getSync: (_family: string, key: Uint8Array) => (isMarkKey(key) ? encodeMark(1) : undefined),
+    };
+    const request = { startVersion: 5n, version: 9n, passLocks: [] };
+    const isExpired = (_key: Uint8Array, value: Uint8Array) => expired.includes(value[0] as number);
+    const help = { isExpired, limits: defaultTransactionLimits };
+    const error = await findChange(marked, range, request, help as never);
+    return { ...counts, key: error?.takenKey && Buffer.from(error.takenKey.subarray(-4)).toString() };
+  };
+  const unchanged = await check([]);
+  expect(unchanged).toMatchObject({ key: undefined, reads: 200 });
+  expect(unchanged.roundTrips).toBeLessThan(20);
+  expect(await check([40, 41, 150])).toMatchObject({ key: '0040' });
+  expect(await check([199])).toMatchObject({ key: '0199' });
 });

@@ -29,6 +29,7 @@ const raftstore: { readonly [Name in keyof RaftStoreConfig]?: Choices } = {
   soleReadsPerBurst: { off: 0, tiny: [2, 8] },
   // Long instead of tiny: the reads of a seed are too far apart to share the default's millisecond.
   soleReadBurstMs: { tiny: [60_000] },
+  maxTransferLagEntries: { tiny: [8, 16], isRare: true },
 };
 
 const transaction: {
@@ -54,6 +55,8 @@ const transaction: {
   firstPageRecords: { tiny: [1, 3], loadsDisk: true },
   pageBytes: { tiny: [100, 400], loadsDisk: true },
   keysPerScan: { tiny: [1, 4], loadsDisk: true },
+  scanMs: { tiny: [0, 2], loadsDisk: true, isRare: true },
+  valuesReadTogether: { off: 0, tiny: [1, 2], loadsDisk: true, isRare: true },
   bytesPerScan: { tiny: [1, 400], loadsDisk: true },
   followedRows: { off: 0, tiny: [1, 3], isRare: true },
   commitsPerBlock: { tiny: [1, 2, 6] },

@@ -26,11 +26,6 @@ export interface ScanHelp {
   readonly isExpired: (key: Uint8Array, value: Uint8Array) => boolean;
 }
 
-/** Bounds what a scan reads in vain where far larger values follow a long one. */
-const valuesReadTogether = 32;
-/** A scan that may stop does so after this time. On a busy store a whole page could outlast each of the client's attempts. */
-const mostScanMs = 500;
-
 /** Reads the keys of a region in order, as each would be read alone. */
 export async function scanRegion(
   snapshot: RecordSnapshot,
@@ -49,7 +44,7 @@ export async function scanRegion(
   let bytes = 0;
   let passed = 0;
   const mostPassed = mayStop ? limits.keysPerScan : Infinity;
-  const untilMs = mayStop ? clock.monotonicMs() + mostScanMs : Infinity;
+  const untilMs = mayStop ? clock.monotonicMs() + limits.scanMs : Infinity;
   let lastKey: Uint8Array | undefined;
   const endIfLate = () =>
     lastKey !== undefined && clock.monotonicMs() >= untilMs ? end({ pairs, resumeKey: lastKey }) : undefined;
@@ -73,7 +68,8 @@ export async function scanRegion(
     let response = add(first, pair);
     if (response !== undefined) return response;
     const fitting = (limits.bytesPerScan - bytes) / pairBytes;
-    const group = takeUpTo(walk, Math.min(valuesReadTogether, fitting, limit - pairs.length, mostPassed - passed));
+    const wanted = Math.min(limit - pairs.length, mostPassed - passed);
+    const group = takeUpTo(walk, Math.min(limits.valuesReadTogether, fitting, wanted));
     const read = await Promise.all(group.map(async (found) => readWalked(snapshot, found, request)));
     for (const [at, found] of group.entries()) response ??= add(found, read[at]);
     return response ?? endIfLate();
@@ -147,8 +143,7 @@ export async function findChange(
   snapshot: RecordSnapshot,
   range: kvrpcpb.ReadRange,
   request: Pick<kvrpcpb.ValidateReadsRequest, 'startVersion' | 'version' | 'passLocks'>,
-  tombstones: TombstoneRuns,
-  isExpired: ExpiryCheck,
+  { isExpired, limits, tombstones }: Pick<ScanHelp, 'isExpired' | 'limits' | 'tombstones'>,
 ): Promise<kvrpcpb.KeyError | undefined> {
   const { passLocks, startVersion, version } = request;
   const reader = { version, passLocks: [...passLocks, startVersion] };
@@ -160,16 +155,25 @@ export async function findChange(
     tombstones,
     deletedAt: startVersion,
   });
+  /** Waits only for a long value that may have expired. */
+  const check = (found: WalkedKey): kvrpcpb.KeyError | undefined | Promise<kvrpcpb.KeyError | undefined> => {
+    const { clusterKey, key, lock, picked } = found;
+    const error = changeOf(found, startVersion, reader);
+    if (error !== undefined || lock !== undefined || picked?.write.kind !== 'put' || !isEntryKey(key)) return error;
+    const expiryOf = (value: Uint8Array) => (isExpired(key, value) ? expiredError(key, request) : undefined);
+    if (picked.write.value !== undefined) return expiryOf(picked.write.value);
+    return isLasting(snapshot, found) ? undefined : valueIn(snapshot, clusterKey, picked).then(expiryOf);
+  };
+  const checkWithNeighbours = async (first: Promise<kvrpcpb.KeyError | undefined>) => {
+    const others = takeUpTo(walk, limits.valuesReadTogether).map(async (found) => check(found));
+    return (await Promise.all([first, ...others])).find((error) => error !== undefined);
+  };
   while (walk.needsLoad) {
     await walk.load();
     for (let found = walk.take(); found !== undefined; found = walk.take()) {
-      const error = changeOf(found, startVersion, reader);
+      const checking = check(found);
+      const error = checking instanceof Promise ? await checkWithNeighbours(checking) : checking;
       if (error !== undefined) return error;
-      const { clusterKey, key, lock, picked } = found;
-      if (lock !== undefined || picked?.write.kind !== 'put' || !isEntryKey(key)) continue;
-      if (picked.write.value === undefined && isLasting(snapshot, found)) continue;
-      const value = picked.write.value ?? (await valueIn(snapshot, clusterKey, picked));
-      if (isExpired(key, value)) return expiredError(key, request);
     }
   }
   return undefined;
