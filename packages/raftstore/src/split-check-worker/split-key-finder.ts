@@ -10,8 +10,8 @@ export interface SplitSizes {
 
 /**
  * Finds the keys at which a region is to be parted, from its pairs in key order: each part gets as much as fits into
- * `splitBytes`. The last part takes what remains as long as that does not make it too large, so that a region that is
- * below `maxBytes` is left whole.
+ * `splitBytes`. The last part takes what remains as long as that does not make it too large. A region that is below `maxBytes` is
+ * left whole, since the scheduler would merge its parts again.
  */
 export class SplitKeyFinder {
   readonly #sizes: SplitSizes;
@@ -36,7 +36,7 @@ export class SplitKeyFinder {
 
   /** Whether enough keys are found, and the part behind the last one is large enough to stand alone. */
   get isDone(): boolean {
-    return this.#splitKeys.length >= this.#sizes.maxSplitKeys && !this.#isLastPartSmall;
+    return this.#splitKeys.length >= this.#sizes.maxSplitKeys && !this.#isLastPartSmall && this.#isTooLarge;
   }
 
   /** `bound` is where a region that begins with the pair would begin; pairs that have to stay together have the same. */
@@ -68,7 +68,12 @@ export class SplitKeyFinder {
 
   /** The split keys, once all pairs were added. */
   finish(): Uint8Array[] {
+    if (!this.#isTooLarge) return [];
     return this.#isLastPartSmall ? this.#splitKeys.slice(0, -1) : this.#splitKeys;
+  }
+
+  get #isTooLarge(): boolean {
+    return this.#bytes >= this.#sizes.maxBytes;
   }
 
   get #isLastPartSmall(): boolean {

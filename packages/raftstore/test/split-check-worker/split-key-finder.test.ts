@@ -19,6 +19,12 @@ describe('the keys at which a region is split', () => {
     expect(find(pairs(14), 150, 100)).toEqual([]);
   });
 
+  it('are none just below the limit either, where large pairs leave the first part short', () => {
+    expect(find(pairs(9, 108), 1_000, 600)).toEqual([]);
+    expect(find([30, 80, 30], 150, 100)).toEqual([]);
+    expect(find(pairs(10, 108), 1_000, 600, 1)).toEqual([5]);
+  });
+
   it('fill each part but the last, which is not made too small', () => {
     expect(find(pairs(15), 150, 100)).toEqual([10]);
     expect(find(pairs(24), 150, 100)).toEqual([10]);
