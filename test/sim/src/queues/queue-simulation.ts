@@ -221,11 +221,11 @@ class QueueUsers implements SimulationExtension {
     });
   }
 
-  /** Closes a worker, and then ends its process in order. A handler may await the call. */
+  /** Closes a worker and its client, whose last step reports unrecorded jobs, and then ends the process. A handler may await the call. */
   #close(life: Life | undefined): Promise<void> {
     const worker = life && this.#workers.get(life);
     if (life === undefined || worker === undefined) return Promise.resolve();
-    void life.client.closeQueues()?.then(() => {
+    void life.client.close().then(() => {
       if (!life.isDead) this.#closed.add(life);
       life.die();
     });
