@@ -124,17 +124,18 @@ export class SnapshotHold {
 /** The holds of all clients, those of dead ones among them. */
 export async function readHolds(deps: ClientDependencies): Promise<readonly Hold[]> {
   const holds: Hold[] = [];
-  const limit = 1_024;
-  for (let startKey: Uint8Array = holdPrefix; ; ) {
-    const from = startKey;
-    const build = (context: kvrpcpb.Context) => kvrpcpb.RawScanRequest.create({ context, startKey: from, limit });
-    const { response } = await deps.requests.byClusterKey('holds', from, TinyKv.rawScan, build, {});
+  for (let from: Uint8Array = holdPrefix; from.length > 0 && compareKeys(from, holdEnd) < 0; ) {
+    // Without an end, the store would go on through the region's long values and raw keys.
+    const range = { startKey: from, endKey: holdEnd, limit: 1_024 };
+    const build = (context: kvrpcpb.Context) => kvrpcpb.RawScanRequest.create({ context, ...range });
+    const { region, response } = await deps.requests.byClusterKey('holds', from, TinyKv.rawScan, build, {});
+    // A store of an early release ignores the end.
     const ours = response.kvs.filter(({ key }) => compareKeys(key, holdEnd) < 0);
     for (const { key, value } of ours.filter(isSnapshotHold)) holds.push({ key, ...readSnapshotHold(value) });
     const last = ours.at(-1)?.key;
-    if (last === undefined || ours.length < response.kvs.length) return holds;
-    startKey = successorOf(last);
+    from = last === undefined ? region.endKey : successorOf(last);
   }
+  return holds;
 }
 
 /** Removes the hold of a client that has gone. */

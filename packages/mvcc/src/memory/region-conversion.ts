@@ -31,10 +31,10 @@ export class RegionConversion {
     this.#region = { startKey: view.startKey, endKey: view.endKey, version: view.version };
     this.#end = transactionalRange(view).end;
     this.#features = features;
-    this.#upTo = record.read(view).content;
+    this.#upTo = recordedUpTo(view);
     // A merged neighbour has its record where the converted keys end.
     while (this.#upTo?.length && !this.isDone) {
-      const next: Uint8Array | undefined = record.read({ ...view, startKey: this.#upTo }).content;
+      const next = recordedUpTo({ ...view, startKey: this.#upTo });
       if (next === undefined || compareKeys(next, this.#upTo) <= 0) break;
       this.#upTo = next;
     }
@@ -102,4 +102,10 @@ export class RegionConversion {
     this.#upTo = upTo;
     this.#unconfirmed = mayRecord ? record.changeTo(this.#region, upTo) : undefined;
   }
+}
+
+/** Converted keys end behind the region's start. Any other content is a record of another kind. */
+function recordedUpTo(view: RegionView): Uint8Array | undefined {
+  const { content } = record.read(view);
+  return content?.length && compareKeys(content, transactionalRange(view).start) <= 0 ? undefined : content;
 }

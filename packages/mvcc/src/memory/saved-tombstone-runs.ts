@@ -43,7 +43,7 @@ export class SavedTombstoneRuns {
     this.#limits = limits;
     const { content, state } = record.read(view);
     this.#isDamaged = state === 'damaged';
-    if (state === 'outdated') this.formerRuns = decodeRuns(content);
+    if (state === 'outdated' && areRuns(content)) this.formerRuns = decodeRuns(content);
     if (state !== 'current') return;
     this.formerRuns = undefined;
     this.runs = decodeRuns(content);
@@ -139,6 +139,14 @@ function encodeRuns(runs: readonly TombstoneRun[]): Buffer {
     }
   }
   return bytes;
+}
+
+/** Whether the bytes have the form of `encodeRuns`. */
+function areRuns(bytes: Buffer): boolean {
+  const behindBound = (at: number) => (at + 2 > bytes.length ? Infinity : at + 2 + bytes.readUInt16BE(at));
+  let at = 0;
+  while (at < bytes.length) at = behindBound(behindBound(at + 16));
+  return at === bytes.length;
 }
 
 function decodeRuns(bytes: Buffer): TombstoneRun[] {

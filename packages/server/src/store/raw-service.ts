@@ -145,7 +145,7 @@ async function scanRaw(
 ): Promise<{ readonly key: Uint8Array; readonly value: Uint8Array }[]> {
   const end = endKey.length === 0 ? undefined : endKey;
   let start = startKey;
-  while (end === undefined || Buffer.compare(start, end) < 0) {
+  while (isKeyInRegion(start, snapshot.region) && (end === undefined || Buffer.compare(start, end) < 0)) {
     // With the end, the engine reads nothing beyond the range, where it might meet damage.
     const found = await snapshot.scan(family, start, limit, maxBytes, { end });
     const lastWanted = found.findLastIndex(({ key }) => end === undefined || Buffer.compare(key, end) < 0);
