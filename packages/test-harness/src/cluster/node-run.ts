@@ -15,8 +15,8 @@ export function never(): Promise<never> {
 export class NodeRun {
   /** Called before each effect, and may end the run. */
   onEffect: (() => void) | undefined;
-  /** Hears of a call that has broken an assertion. Its client only sees a failure, and would hide that by another attempt. */
-  onBrokenInvariant: ((error: InvariantError) => void) | undefined;
+  /** Hears of a call that has broken an assertion, or met a mistake in the code. Its client only sees a failure, and would hide that by another attempt. */
+  onBrokenInvariant: ((error: Error) => void) | undefined;
   #isOver = false;
 
   get isOver(): boolean {
@@ -80,7 +80,7 @@ export class NodeRun {
     try {
       return await outcome;
     } catch (error) {
-      if (isOfStore && !this.#isOver && error instanceof InvariantError) this.onBrokenInvariant?.(error);
+      if (isOfStore && !this.#isOver && isMistake(error)) this.onBrokenInvariant?.(error);
       throw error;
     } finally {
       if (!this.step()) await never();
@@ -93,4 +93,9 @@ export class NodeRun {
       if (!this.#isOver) report(error);
     };
   }
+}
+
+/** A store refuses bad input with errors of its own, so the language's errors show a mistake in the store. */
+function isMistake(error: unknown): error is Error {
+  return error instanceof InvariantError || error instanceof TypeError || error instanceof RangeError;
 }
