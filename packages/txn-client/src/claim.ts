@@ -262,7 +262,9 @@ export class Claim {
       // The store may wait for the turn and then for locks, and its answer has to come in time.
       const { lookInMs, overrulesAfterMs } = this.#urgency(time);
       const waitMs = Math.floor(Math.min(maxWaitMs, time.waitLeftMs / 2, patienceLeftMs(), lookInMs));
-      const lockWaitMs = Math.floor(Math.min(waitMs / 2, isNewPart ? firstLockWaitMs : this.#patienceMs));
+      const mostLockWaitMs = isNewPart ? firstLockWaitMs : this.#patienceMs;
+      // Without any wait, this loop would ask a store in the same process again and again.
+      const lockWaitMs = Math.max(1, Math.floor(Math.min(waitMs / 2, mostLockWaitMs)));
       const question = { open, number, waitMs, lockWaitMs, overrulesAfterMs };
       const answer = await this.#ask(stay, question, time).catch(toTransactionError);
       if (answer instanceof Error) {

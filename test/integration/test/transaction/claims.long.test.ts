@@ -342,3 +342,23 @@ test('a claim whose region is split lets its waiting writers go on when its run 
   await cluster.run(ended);
   await cluster.run(written, 200);
 });
+
+test('a claim in the process of its store waits for a lock, and does not ask again at once', async () => {
+  await using own = await TestCluster.start(1, { fastPath: 'embedded' });
+  let claims = 0;
+  const through = intercepting('KvClaimKeys', (send, count) => {
+    claims = count;
+    // The simulated clock stands still while a client asks without a pause.
+    if (claims > 1_000) throw new Error('the claim asks without a pause');
+    return send();
+  });
+  const holder = await own.run(clientOf(own, 'holder').begin());
+  await own.run(holder.getForUpdate('k'));
+  for (const timeoutMs of [210, 333, 480, 777]) {
+    const waiter = own.createTransactionClient(`waiter ${timeoutMs}`, { through });
+    const locking = waiter.transaction((tx) => tx.getForUpdate('k'), { timeoutMs });
+    await expect(own.run(locking)).rejects.toMatchObject({ code: 'lockTimeout' });
+  }
+  expect(claims).toBeGreaterThan(0);
+  expect(claims).toBeLessThan(200);
+});
