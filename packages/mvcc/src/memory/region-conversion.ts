@@ -3,6 +3,7 @@
 //   version of the region (8), the key of the cluster at which the converted keys end
 //
 // The record speaks of keys, so it holds for every version of the region. Without a key it says that the region has the former layout.
+// Saved tombstone runs in its place begin with a timestamp, which sorts before all transactional keys, and so claim no converted key.
 import { compareKeys } from '@flotilla/region';
 import type { ClusterFeatures } from '../cluster-features.ts';
 import { transactionalRange } from '../records/key-walk.ts';
@@ -31,10 +32,10 @@ export class RegionConversion {
     this.#region = { startKey: view.startKey, endKey: view.endKey, version: view.version };
     this.#end = transactionalRange(view).end;
     this.#features = features;
-    this.#upTo = recordedUpTo(view);
+    this.#upTo = record.read(view).content;
     // A merged neighbour has its record where the converted keys end.
     while (this.#upTo?.length && !this.isDone) {
-      const next = recordedUpTo({ ...view, startKey: this.#upTo });
+      const next: Uint8Array | undefined = record.read({ ...view, startKey: this.#upTo }).content;
       if (next === undefined || compareKeys(next, this.#upTo) <= 0) break;
       this.#upTo = next;
     }
@@ -102,10 +103,4 @@ export class RegionConversion {
     this.#upTo = upTo;
     this.#unconfirmed = mayRecord ? record.changeTo(this.#region, upTo) : undefined;
   }
-}
-
-/** Converted keys end behind the region's start. Any other content is a record of another kind. */
-function recordedUpTo(view: RegionView): Uint8Array | undefined {
-  const { content } = record.read(view);
-  return content?.length && compareKeys(content, transactionalRange(view).start) <= 0 ? undefined : content;
 }

@@ -2,7 +2,7 @@
 // 8 bytes, big-endian. The record holds for that version alone: after a split or a merge, other leaders have written to its range.
 //
 // A region may begin at the key of another region's record, unless that region begins at a whole transactional key. So an outdated
-// record may be of another kind, and its reader has to check the content's form.
+// record may be of another kind, and its reader has to expect any content.
 import { DamageError, type StoredFamily } from '@flotilla/engine';
 import { compareKeys, endsAfter, isForTransactions } from '@flotilla/region';
 import { transactionKeyStart } from '@flotilla/txn-format';

@@ -4,8 +4,11 @@ import { expect, test } from 'vitest';
 import { clientOf } from './text-client.ts';
 
 const bytesOf = (text: string) => Buffer.from(text, 'latin1');
-/** The keys of the first region's own records. */
-const recordKeys = ['t\0\xff', 't\0\xff\0', 't\0\xff\0\xff'];
+/** The starts of two regions, and the keys of their own records. The second start is no whole transactional key. */
+const records = [
+  ...['t\0\xff', 't\0\xff\0', 't\0\xff\0\xff'].map((key) => ({ key, first: '' })),
+  ...['t\x01\xff\0', 't\x01\xff\0\xff'].map((key) => ({ key, first: 't\x01\xff' })),
+];
 
 async function start(options: TestClusterOptions = {}) {
   const cluster = await TestCluster.start(1, options);
@@ -22,20 +25,22 @@ async function start(options: TestClusterOptions = {}) {
       return cluster.run(db.collect(0));
     },
     async merge() {
-      const [source, target] = regions();
+      const before = regions();
+      const [source, target] = before.slice(-2);
       const leader = cluster.leader(source!.id)!;
       const header = { ...headerOf(source!), peer: cluster.orders.peerOn(source!.id, leader) };
       await cluster.execute(leader, mergeCommand(header, target!));
-      await cluster.until('the regions have merged', () => regions().length === 1);
+      await cluster.until('the regions have merged', () => regions().length < before.length);
     },
     [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
   };
 }
 
-test.each(recordKeys)('a region that begins at the record %j of another one serves, and merges again', async (key) => {
+test.each(records)('a region that begins at a record of another serves and merges: %j', async ({ first, key }) => {
   const transactionLimits = { minKeysPerSavedRange: 1, minKeysPerDeadRange: 1, deletionsPerSurvey: 1 };
   await using one = await start({ transactionLimits });
   const { cluster, db } = one;
+  if (first !== '') await cluster.orders.split(bytesOf(first));
   for (const value of ['old', 'new']) await one.put('a', value);
   await one.collect();
   await cluster.orders.split(bytesOf(key));
