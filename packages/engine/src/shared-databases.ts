@@ -63,7 +63,9 @@ export function watchThreads(onEnd: (threadId: number) => void): ThreadWatch {
   const channel = new BroadcastChannel(endsChannel);
   channel.onmessage = (event) => onEnd((event as { data: number }).data);
   channel.unref();
-  const receive = (): number | undefined => receiveMessageOnPort(channel as never)?.message;
+  // Deno takes only a port here, and reports the ends in their turn.
+  const receive = (): number | undefined =>
+    'deno' in process.versions ? undefined : receiveMessageOnPort(channel as never)?.message;
   return {
     catchUp: () => {
       for (let ended = receive(); ended !== undefined; ended = receive()) onEnd(ended);
