@@ -37,9 +37,9 @@ export const defaultTransactionLimits = {
   pageBytes: 256 * 1024,
   /** A scan that may stop does so after passing this many keys, whether they are there or deleted. */
   keysPerScan: 4_096,
-  /** It also stops after this time, since on a busy store a whole page could outlast each of the client's attempts. */
+  /** A scan that may stop also does so after this time, since on a busy store a whole page could outlast each of the client's attempts. */
   scanMs: 500,
-  /** The keys after a long value whose values share a round trip to LevelDB's thread. A read that ends among them has read the rest in vain. */
+  /** After a long value, the values of so many further keys are read together, in one round trip to LevelDB's thread. Some may be read in vain. */
   valuesReadTogether: 32,
   /** A scan ends early, and says so, once its pairs are as large as this. */
   bytesPerScan: 4 * mib,

@@ -1,8 +1,8 @@
 // A region keeps a few records about itself at its start, where no version of a key can lie. Each has the region's version in it, as
 // 8 bytes, big-endian. The record holds for that version alone: after a split or a merge, other leaders have written to its range.
 //
-// A region may begin at the key of another region's record, unless that region begins at a whole transactional key. So an outdated
-// record may be of another kind, and its reader has to expect any content.
+// If a region's start is no whole transactional key, a split may make the key of one of its records the start of a new region. So an
+// outdated record may be of another kind, and its reader has to expect any content.
 import { DamageError, type StoredFamily } from '@flotilla/engine';
 import { compareKeys, endsAfter, isForTransactions } from '@flotilla/region';
 import { transactionKeyStart } from '@flotilla/txn-format';
