@@ -60,6 +60,7 @@ export interface RaftStoreConfig {
   readonly storeHeartbeatIntervalMs: number;
   /** Multiplies the costs that heartbeats report, so that a few simulated calls can stand for many; 0 reports no load. */
   readonly loadScale?: number;
+  /** How often useless snapshot files are collected, and deletions of data that have failed are tried again. */
   readonly snapshotGcIntervalMs: number;
   /** The files of a snapshot that has not been sent or installed for this long are collected, although the log still reaches back to it. */
   readonly sentSnapshotMaxAgeMs: number;

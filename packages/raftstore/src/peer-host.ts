@@ -10,6 +10,7 @@ import { createAwaitingPeer, createLoadedPeer, createReplicatedPeer } from './pe
 import type { PeerMessage, RaftWorkerMessage } from './raft-worker/message.ts';
 import type { RaftWorker } from './raft-worker/raft-worker.ts';
 import { RegionSnapshots } from './region-snapshot.ts';
+import type { RangeDeletions } from './region-worker/range-deletions.ts';
 import { ignoreReply } from './reply.ts';
 import { CopySlots } from './snapshot/copy-slots.ts';
 import { addPart, type PartHost } from './split/new-regions.ts';
@@ -24,6 +25,7 @@ export interface PeerHostOptions {
   readonly applyMailbox: Pick<Mailbox<ApplyMessage>, 'send'>;
   readonly raftWorker: RaftWorker;
   readonly tasks: TaskWorkers;
+  readonly deletions: RangeDeletions;
   readonly pendingVotes: PendingVotes;
 }
 
@@ -38,7 +40,7 @@ export interface PeerHost extends PartHost {
 /** A host without peers, which passes `services` on to those that it will have. */
 export function createPeerHost(services: StoreServices, options: PeerHostOptions): PeerHost {
   const { config, kvEngine, runtime } = services;
-  const { applyMailbox, pendingVotes, raftMailbox, raftWorker, tasks } = options;
+  const { applyMailbox, deletions, pendingVotes, raftMailbox, raftWorker, tasks } = options;
   const { peers } = raftWorker;
   const router = new Router<number, PeerMessage>();
   const openedAtMs = runtime.clock.monotonicMs();
@@ -81,7 +83,8 @@ export function createPeerHost(services: StoreServices, options: PeerHostOptions
     peerOf: (regionId) => peers.get(regionId),
     replacePeer: remove,
 
-    scheduleRegionTask: (task) => tasks.region.schedule(task) === 'accepted',
+    scheduleRegionTask: (task) => deletions.schedule(task),
+    deleteRange: (regionId, range) => deletions.delete(regionId, range),
     scheduleLogGc: (task) => tasks.logGc.schedule(task) === 'accepted',
     scheduleSplitCheck: (task) => tasks.splitCheck.schedule(task) === 'accepted',
     isSplitCheckIdle: () => tasks.splitCheck.pending === 0,
@@ -156,8 +159,5 @@ function cleanUpAfter(host: PeerHost, { isMerged, region, regionId }: Peer): voi
   if (!isInitialized(region) || isMerged) return;
   host.consistency.dropData(region);
   host.feeds.regions.add({ type: 'destroyed', region });
-  const { startKey, endKey } = region;
-  const isScheduled = host.scheduleRegionTask({ type: 'destroy', regionId, startKey, endKey });
-  // Data that no region owns are never read, and go when a region with their range is taken in or the store starts.
-  if (!isScheduled) host.logger.warn('the data of a destroyed region were left behind', { regionId });
+  host.deleteRange(regionId, region);
 }

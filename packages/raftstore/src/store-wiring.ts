@@ -29,6 +29,7 @@ import type { AnsweredMessage, RaftWorkerMessage } from './raft-worker/message.t
 import { RaftWorker } from './raft-worker/raft-worker.ts';
 import { RecentLatencies } from './recent-latencies.ts';
 import { failed, regionNotFound, serverIsBusy } from './region-error.ts';
+import { RangeDeletions } from './region-worker/range-deletions.ts';
 import { replyOnce } from './reply.ts';
 import type { SchedulerMessage } from './scheduler-worker/message.ts';
 import { SchedulerWorker } from './scheduler-worker/scheduler-worker.ts';
@@ -95,6 +96,7 @@ export class StoreWiring {
   readonly host: PeerHost;
   readonly flow: FlowControl;
   readonly #backlog: BacklogGate;
+  readonly #deletions: RangeDeletions;
   readonly #options: StoreWiringOptions;
   readonly #storeId: number;
   readonly #startTimeMs: number;
@@ -143,6 +145,7 @@ export class StoreWiring {
     this.applyWorker = this.#createApplyWorker();
     this.snapshots = this.#createSnapshotManager();
     this.tasks = this.#spawnTasks();
+    this.#deletions = new RangeDeletions((task) => this.tasks.region.schedule(task) === 'accepted', logger);
     this.schedulerWorker = new SchedulerWorker({
       client: options.schedulerClient,
       lineage: options.lineage,
@@ -415,6 +418,8 @@ export class StoreWiring {
       send: (message) => this.host.send(message),
       wantRange: (regionId) => this.host.router.sendControl(regionId, { type: 'rangeContested' }),
       gcSnapshots: (regionId, keys) => this.host.router.sendControl(regionId, { type: 'gcSnapshot', keys }),
+      retryDeletions: () =>
+        this.#deletions.retry(({ startKey, endKey }) => this.host.regions.overlapping(startKey, endKey).length > 0),
       regionWorkerStats: () => this.tasks.region.stats,
       disk: this.disk,
       storeHeartbeat: () => this.schedulerMailbox.send({ type: 'storeHeartbeat', stats: this.#storeStats() }),
@@ -439,6 +444,7 @@ export class StoreWiring {
       createTaskLife: this.#options.createTaskLife,
       onSplitCheckResult: (result) => this.raftWorker.tell(result.regionId, { type: 'splitCheckDone', result }),
       onRegionResult: (result) => this.damage.screen(result),
+      onRegionTaskEnd: (task, failure) => this.#deletions.settle(task, failure),
     });
   }
 
@@ -514,6 +520,7 @@ export class StoreWiring {
       applyMailbox: this.#backlog,
       raftWorker: this.raftWorker,
       tasks: this.tasks,
+      deletions: this.#deletions,
       pendingVotes: this.#pendingVotes,
     });
   }

@@ -32,6 +32,8 @@ export interface TaskWorkersOptions {
   /** Gives each handler of an inline worker a life of its own. */
   readonly createTaskLife?: ((worker: string) => HandlerLife) | undefined;
   readonly onRegionResult: (result: RegionTaskResult) => void;
+  /** Takes each region task that has ended while the worker is open, with the cause if the task was given up. */
+  readonly onRegionTaskEnd: (task: RegionTask, failure?: string) => void;
   readonly onSplitCheckResult: (result: SplitCheckResult) => void;
 }
 
@@ -51,7 +53,7 @@ const threadIdleMs = 15_000;
 /** Spawns the workers; a task that fails for good comes back as a `failed` result, or is logged where nobody waits for it. */
 export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
   const { mode, runtime, logger, kvEngine, logStore, directory, directoryPath, onRegionResult } = options;
-  const { onSplitCheckResult } = options;
+  const { onRegionTaskEnd, onSplitCheckResult } = options;
   const { capacity, deadlineMs, maxSnapshotBytesPerSecond } = options;
   const idleMs = mode === 'thread' ? threadIdleMs : undefined;
   const shared = { capacity, deadlineMs, idleMs, timers: runtime.timers, logger };
@@ -80,9 +82,13 @@ export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
     {
       ...shared,
       name: 'region',
-      onResult: onRegionResult,
+      onResult: (result, task) => {
+        onRegionTaskEnd(task);
+        onRegionResult(result);
+      },
       onFailure: ({ task, code, cause }) => {
         const message = cause instanceof Error ? cause.message : String(cause ?? code);
+        if (code !== 'workerClosed') onRegionTaskEnd(task, message);
         onRegionResult({
           type: 'failed',
           regionId: task.regionId,

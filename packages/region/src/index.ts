@@ -23,6 +23,7 @@ export {
   compareKeys,
   endsAfter,
   hasPrefix,
+  intersectionOf,
   isKeyInRegion,
   isStrictlyWithin,
   type KeyRange,

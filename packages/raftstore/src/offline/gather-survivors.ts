@@ -2,7 +2,7 @@
 // is that with the highest last term, and then the longest. Where different regions cover a key, the later version wins.
 import { dataRanges, type Engine, RaftLogStore } from '@flotilla/engine';
 import { metapb } from '@flotilla/protocol';
-import { compareKeys, epochOf, type KeyRange, RegionTree } from '@flotilla/region';
+import { compareKeys, epochOf, intersectionOf, type KeyRange, RegionTree } from '@flotilla/region';
 import { initialIndex, initialTerm } from '../initial-state.ts';
 import { gapsBetween } from '../unowned-data.ts';
 import type { ReplayedRegion } from './replay-logs.ts';
@@ -52,7 +52,7 @@ export function planGathering(survivors: readonly Survivor[]): GatheredRange[] {
     const others = taken.overlapping(region.startKey, region.endKey).map(({ range }) => range);
     const holders = (logs.get(region.id) ?? []).map((log) => log.survivor.storeId);
     const doubt = others.length > 0 ? 'its replica is older than those of its neighbours' : doubtOf(replayed, holders);
-    for (const part of gapsBetween(others).flatMap((gap) => intersection(gap, region))) {
+    for (const part of gapsBetween(others).flatMap((gap) => intersectionOf(gap, region) ?? [])) {
       const range = { ...part, source: { storeId: survivor.storeId, regionId: region.id }, doubt };
       taken.replace({ region: metapb.Region.create({ id: taken.size + 1, ...part }), range });
     }
@@ -119,12 +119,4 @@ function doubtOf({ doubt, isMerging, shapes }: ReplayedRegion, holders: readonly
     }
   }
   return undefined;
-}
-
-function intersection(left: KeyRange, right: KeyRange): KeyRange[] {
-  const startKey = compareKeys(left.startKey, right.startKey) > 0 ? left.startKey : right.startKey;
-  const isLeftFirst =
-    right.endKey.length === 0 || (left.endKey.length > 0 && compareKeys(left.endKey, right.endKey) < 0);
-  const endKey = isLeftFirst ? left.endKey : right.endKey;
-  return endKey.length === 0 || compareKeys(startKey, endKey) < 0 ? [{ startKey, endKey }] : [];
 }

@@ -1,7 +1,7 @@
 import type { Mailbox } from '@flotilla/actor';
 import type { Engine, RaftLogStore } from '@flotilla/engine';
 import type { metapb, raft_cmdpb, raft_serverpb } from '@flotilla/protocol';
-import type { RegionTree } from '@flotilla/region';
+import type { KeyRange, RegionTree } from '@flotilla/region';
 import type { Logger, Runtime } from '@flotilla/runtime';
 import type { ApplyMessage } from '../apply/message.ts';
 import type { ChangeFeeds } from '../change-feeds.ts';
@@ -85,7 +85,9 @@ export interface PeerContext extends StoreServices {
   quietTicks(): number;
   send(message: raft_serverpb.RaftMessage): void;
   apply(message: ApplyMessage): void;
-  scheduleRegionTask(task: RegionTask): boolean;
+  scheduleRegionTask(task: Exclude<RegionTask, { type: 'destroy' }>): boolean;
+  /** Has the region worker delete the data of a range that no region of this store owns any more. */
+  deleteRange(regionId: number, range: KeyRange): void;
   scheduleLogGc(task: LogGcTask): boolean;
   scheduleSplitCheck(task: SplitCheckTask): boolean;
   /** Gives a command to this store's peer of another region. `reply` is not called if there is no such peer, or its mailbox is full. */

@@ -141,9 +141,7 @@ export function abandonInstall(peer: AppliedReplica): void {
   const { region, step } = install;
   // The peer's own range is deleted once its tombstone is durable.
   if (step === 'drain' || step === 'begin' || (peer.isInitialized && covers(peer.region, region))) return;
-  if (context.scheduleRegionTask({ type: 'destroy', regionId, startKey: region.startKey, endKey: region.endKey }))
-    return;
-  peer.logger.warn('the data of a snapshot that was given up were left behind');
+  context.deleteRange(regionId, region);
 }
 
 function begin(peer: AppliedReplica, install: SnapshotInstall): void {

@@ -4,6 +4,7 @@ import { epochOf, isSameEpoch } from '@flotilla/region';
 import { confStateOf } from '../conf-state.ts';
 import type { RegionTask, RegionTaskResult } from '../region-worker/message.ts';
 
+type Generate = Extract<RegionTask, { type: 'generate' }>;
 type Generated = Extract<RegionTaskResult, { type: 'generated' }>;
 
 /** The peer's state that a request for a snapshot depends on. */
@@ -23,14 +24,14 @@ export class SnapshotSource {
   /** The members that needed a snapshot and have not caught up since. The log is kept for them: see `catching-up.ts`. */
   catchingUp: number[] = [];
   readonly #regionId: number;
-  readonly #schedule: (task: RegionTask) => boolean;
+  readonly #schedule: (task: Generate) => boolean;
   readonly #isDisputed: () => boolean;
   #isGenerating = false;
   #snapshot: Snapshot | undefined;
   #epoch: metapb.RegionEpoch = { confVer: 0, version: 0 };
 
   /** While `isDisputed` says that the replica's data may be wrong, there is no snapshot. */
-  constructor(regionId: number, schedule: (task: RegionTask) => boolean, isDisputed: () => boolean = () => false) {
+  constructor(regionId: number, schedule: (task: Generate) => boolean, isDisputed: () => boolean = () => false) {
     this.#regionId = regionId;
     this.#schedule = schedule;
     this.#isDisputed = isDisputed;

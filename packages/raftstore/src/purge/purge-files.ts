@@ -81,7 +81,7 @@ async function unownedData(parts: PurgeParts): Promise<Obstacle> {
   )) {
     for (const family of storedFamilies) {
       const pairs = await parts.kvEngine.scan({ ...dataRange(family, startKey, endKey), limit: 1 });
-      if (pairs.length > 0) return 'the data of a replica that has left are still there; a restart deletes them';
+      if (pairs.length > 0) return 'the data of a replica that has left have not been deleted yet';
     }
   }
   return undefined;

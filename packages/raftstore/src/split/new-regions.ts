@@ -49,7 +49,7 @@ function isPlaceholder(existing: Peer, meta: metapb.Peer): boolean {
 
 /** Undoes the state that the apply worker wrote for a superseded new region, and deletes the data that no region owns now. */
 function skipNewRegion(host: PartHost, part: NewPart, meta: metapb.Peer, existing: Peer | undefined): void {
-  const { id: regionId, startKey, endKey } = part.region;
+  const regionId = part.region.id;
   host.logger.info('a new region is left out: this store has, or had, a later peer of it', {
     regionId,
     peerId: meta.id,
@@ -60,7 +60,5 @@ function skipNewRegion(host: PartHost, part: NewPart, meta: metapb.Peer, existin
   }
   // A snapshot on its way in deletes what it finds.
   if (existing?.isInitialized === true || existing?.install !== undefined) return;
-  if (!host.scheduleRegionTask({ type: 'destroy', regionId, startKey, endKey })) {
-    host.logger.warn('the data of a region that was left out were left behind', { regionId });
-  }
+  host.deleteRange(regionId, part.region);
 }

@@ -30,6 +30,7 @@ export interface StoreWorkerOptions {
   /** Tells a region's peer that another region wants a part of its range. */
   readonly wantRange: (regionId: number) => void;
   readonly gcSnapshots: (regionId: number, keys: readonly SnapshotKey[]) => void;
+  readonly retryDeletions: () => void;
   readonly regionWorkerStats: () => TaskWorkerStats;
   readonly storeHeartbeat: () => void;
   readonly disk: DiskWatch;
@@ -127,6 +128,7 @@ export class StoreWorker implements ActorHandler<StoreMessage> {
         this.#options.storeHeartbeat();
         return;
       case 'snapshotGc':
+        this.#options.retryDeletions();
         return this.#gcSnapshots();
       default:
         unreachable(tick, 'store tick');
