@@ -73,9 +73,9 @@ async function overtake(context: FaultContext): Promise<void> {
 async function handOver({ cluster, plan }: FaultContext): Promise<void> {
   const region = cluster.scheduler.mustRegion(clusterKeyOf(Buffer.from(key)));
   const leader = cluster.leader(region.id);
-  const successor = region.peers.find(
-    ({ role, storeId }) => role === metapb.PeerRole.Voter && storeId !== leader?.storeId,
-  );
+  // An order for a store that is lost for good would never end, and would keep the region from its repair.
+  const others = new Set(cluster.nodes.filter((node) => node !== leader).map(({ storeId }) => storeId));
+  const successor = region.peers.find(({ role, storeId }) => role === metapb.PeerRole.Voter && others.has(storeId));
   if (successor === undefined || !cluster.scheduler.isSettled(region.id)) return;
   cluster.scheduler.transferLeader(region.id, successor);
   for (let waits = 0; waits < 100 && cluster.leader(region.id)?.storeId !== successor.storeId; waits += 1)
