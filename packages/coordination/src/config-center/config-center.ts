@@ -12,7 +12,7 @@ import { type ConfigDiff, diffVersions } from './config-diff.ts';
 import { ConfigLayout } from './config-layout.ts';
 import type { ConfigCallOptions, ConfigSetOptions, ConfigWriteOptions } from './config-options.ts';
 import { ConfigRecords, safeValueBytes, type WriteNote } from './config-record.ts';
-import { type ConfigSchemaRule, ConfigSchemas } from './config-schema.ts';
+import { type ConfigSchemaRule, ConfigSchemas, checkSchema } from './config-schema.ts';
 import type { ConfigValue, ConfigVersion } from './config-value.ts';
 import { BackendConfigWatch, type ConfigWatch, type ConfigWatchOptions } from './config-watch.ts';
 import { type ConfigWrite, operationsPerWrite, type WriteContext, writeConfig } from './config-write.ts';
@@ -114,6 +114,7 @@ export class ConfigCenter {
   /** One key with values of a type; `set` checks by this schema too. */
   typed<T>(key: string, schema: ZodType<T>): TypedConfig<T> {
     checkText('key', key);
+    checkSchema(schema);
     return new TypedConfig(this, key, schema, (signal) => {
       const { backend, layout } = this.#parts;
       const items = valueItems((kv) => this.#decode(kv));

@@ -19,6 +19,7 @@ export class ConfigSchemas {
   readonly #rules: ConfigSchemaRule[] = [];
 
   add(rule: ConfigSchemaRule): void {
+    checkSchema(rule.schema);
     this.#rules.unshift(rule);
   }
 
@@ -38,6 +39,11 @@ export class ConfigSchemas {
     }
     return longest;
   }
+}
+
+/** @throws {ValidationError} for anything but a schema of zod. */
+export function checkSchema(schema: ZodType): void {
+  if (typeof schema?.safeParse !== 'function') throw new ValidationError('schema: must be a schema of zod');
 }
 
 /**

@@ -245,3 +245,12 @@ async function changesUntilEnd(watch: AsyncIterable<ConfigChange>) {
   }
   return changes;
 }
+
+test('a schema that is not of zod is refused where it is given', async () => {
+  const { backend, centerOn } = await build();
+  const center = centerOn(backend);
+  for (const schema of [{ '~standard': { validate: (value: unknown) => ({ value }) } }, undefined] as never[]) {
+    expect(() => center.typed('a', schema)).toThrow('schema: must be a schema of zod');
+    expect(() => center.addSchema({ key: 'a', schema })).toThrow('schema: must be a schema of zod');
+  }
+});
