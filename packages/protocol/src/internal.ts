@@ -1,1 +1,8 @@
-export { physicalAt, physicalInStretch, physicalMsIn, physicalPartOf, timeOfPhysical } from './timestamp-time.ts';
+export {
+  earliestTimeOfPhysical,
+  physicalAt,
+  physicalInStretch,
+  physicalMsIn,
+  physicalPartOf,
+  timeOfPhysical,
+} from './timestamp-time.ts';

@@ -115,6 +115,20 @@ export function physicalAt(history: LeadHistory, timeMs: number, isAgo = false):
   return Math.min(shownMs, lastPhysicalMs);
 }
 
+/**
+ * A time that is not after the moment at which a physical part was reached. It is earlier than what the clock showed then, if the clock
+ * has been corrected since.
+ */
+export function earliestTimeOfPhysical(history: LeadHistory, physicalMs: number): number {
+  let timeMs = timeOfPhysical(history, physicalMs);
+  for (const { previousTick, setBackMs, timeMs: fromMs, unknownFromMs } of history) {
+    if (previousTick < physicalMs) continue;
+    // A step between two runs looks smaller by the pause between them, so the size of a step counts only where nothing else is known.
+    timeMs = Math.min(fromMs, unknownFromMs > 0 ? Math.min(timeMs, unknownFromMs) : timeMs - setBackMs);
+  }
+  return timeMs;
+}
+
 /** What the clock showed when a physical part was reached. */
 export function timeOfPhysical(history: LeadHistory, physicalMs: number): number {
   const stretch = history.findLast(({ previousTick }) => previousTick < physicalMs);

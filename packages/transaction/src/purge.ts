@@ -9,7 +9,7 @@ import type { StoreChannels } from '@flotilla/client';
 import { refusedError } from '@flotilla/client/internal';
 import { IndexKeeper } from '@flotilla/collection';
 import { flotillapb, type kvrpcpb, type MethodDefinition, metapb } from '@flotilla/protocol';
-import { physicalPartOf, timeOfPhysical } from '@flotilla/protocol/internal';
+import { earliestTimeOfPhysical, physicalPartOf, timeOfPhysical } from '@flotilla/protocol/internal';
 import { maxHeldMs, overlap } from '@flotilla/region';
 import { assert, hasCode, keepProcessAlive, poll, retry, retryPolicies } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
@@ -44,6 +44,8 @@ export interface PurgeOptions {
 export interface PurgeResult {
   /** What collections and transactions have deleted or overwritten before this Unix time is gone. */
   readonly beforeMs: number;
+  /** Whether the database's clock has been corrected within the lifetime, so that `beforeMs` may be far too early. */
+  readonly wasClockWrong: boolean;
   readonly lifetimeMs: number;
   /** Whether a transaction or a snapshot has kept versions that are past their lifetime. */
   readonly isHeldBack: boolean;
@@ -101,8 +103,10 @@ async function runSteps(parts: Parts, options: PurgeOptions): Promise<PurgeResul
   options.onRewriting?.();
   // The stores are listed again, since one that has joined meanwhile may have been given erased data.
   const { length: stores } = await onAllStores(parts, (store) => purgeFiles(parts, store, { id, regions }));
-  const beforeMs = timeOfPhysical((await schedulerClient.getLeadHistory?.(signal)) ?? [], physicalPartOf(upTo));
-  return { beforeMs, lifetimeMs, isHeldBack: upTo < due, stores };
+  const history = (await schedulerClient.getLeadHistory?.(signal)) ?? [];
+  const beforeMs = earliestTimeOfPhysical(history, physicalPartOf(upTo));
+  const wasClockWrong = beforeMs < timeOfPhysical(history, physicalPartOf(upTo));
+  return { beforeMs, wasClockWrong, lifetimeMs, isHeldBack: upTo < due, stores };
 }
 
 async function purgeRegion(parts: Parts, key: Uint8Array, upTo: bigint): Promise<flotillapb.PurgedRegion> {

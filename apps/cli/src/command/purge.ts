@@ -6,7 +6,7 @@ import { shortDuration } from '../load/progress.ts';
 export async function purge(context: CommandContext): Promise<number> {
   const { interrupt: signal, options, terminal } = context;
   const onRewriting = (): void => terminal.writeError('old versions are collected; rewriting the files\n');
-  const { beforeMs, isHeldBack, lifetimeMs, stores } = await withConnection(context, (connection) =>
+  const { beforeMs, isHeldBack, lifetimeMs, stores, wasClockWrong } = await withConnection(context, (connection) =>
     connection.purge({ signal, onRewriting: options.json ? undefined : onRewriting }),
   );
   const before = new Date(beforeMs).toISOString();
@@ -15,6 +15,11 @@ export async function purge(context: CommandContext): Promise<number> {
       `only what was erased before ${before} is purged: a transaction or a snapshot still reads later versions`,
       exitCode.notDone,
       { hint: 'run the command again a minute after that reader has ended' },
+    );
+  }
+  if (wasClockWrong) {
+    terminal.writeError(
+      "the database's clock has been corrected lately, so the time may be far too early; let the database run for the lifetime of old versions, and purge again\n",
     );
   }
   const lines = [

@@ -1,3 +1,5 @@
+import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
+import { SchedulerCore } from '@flotilla/scheduler';
 import { TestCluster, type TestNode } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
 import { type PurgeOptions, purge } from '@flotilla/transaction/internal';
@@ -49,6 +51,55 @@ test('a purge removes what is past its lifetime from data, logs and snapshots, a
   expect(Buffer.from((await cluster.run(past.get('a')))!).toString()).toBe('the recent one');
   await cluster.run(client.close());
 });
+
+test.each([
+  { aheadMs: 3_600_000, wrongMs: 12_000, pauseMs: undefined },
+  { aheadMs: 3_600_000, wrongMs: 12_000, pauseMs: 60_000 },
+  { aheadMs: 15_000, wrongMs: 40_000, pauseMs: undefined },
+])(
+  'a purge names no time after a value that stays, if the clock was $aheadMs ms ahead (pause of the scheduler: $pauseMs)',
+  async ({ aheadMs, pauseMs, wrongMs }) => {
+    await using cluster = await TestCluster.start(1);
+    const runtime = cluster.world.createRuntime('oracle');
+    const engine = new MemoryEngine(new MemoryDisk());
+    const open = () => cluster.run(SchedulerCore.open({ engine, runtime, looksAfterRegions: false }));
+    await cluster.sleep(100_000);
+    let core = await open();
+    Object.assign(cluster.scheduler, { allocateTimestamps: (count: number) => core.timestamps.allocate(count) });
+    const purgeNow = () => {
+      const options = cluster.transactionClientOptions('purger');
+      options.schedulerClient.getLeadHistory = async () => core.timestamps.leadHistory;
+      return cluster.run(purge(options, { lifetimeMs }), 300_000);
+    };
+    const client = cluster.createTransactionClient('user');
+    const put = (value: string) => cluster.run(client.transaction(async (tx) => tx.put('key', value)));
+    await put('the secret');
+    runtime.clock.jumpWall(aheadMs);
+    await cluster.run(core.timestamps.allocate());
+    await cluster.sleep(wrongMs);
+    await put('another value');
+    const erasedAtMs = cluster.clock.clock.wallMs();
+    await cluster.sleep(2_000);
+    if (pauseMs !== undefined) {
+      await cluster.run(core.close());
+      await cluster.sleep(pauseMs);
+    }
+    runtime.clock.jumpWall(-aheadMs);
+    if (pauseMs !== undefined) core = await open();
+
+    const early = await purgeNow();
+    expect(await placesIn(cluster, 'the secret')).toEqual(['data']);
+    expect(early.beforeMs).toBeLessThan(erasedAtMs);
+    expect(early.wasClockWrong).toBe(true);
+
+    await cluster.sleep(2 * lifetimeMs);
+    const late = await purgeNow();
+    expect(await placesIn(cluster, 'the secret')).toEqual([]);
+    expect(late.beforeMs).toBeGreaterThan(erasedAtMs);
+    expect(late.wasClockWrong).toBe(false);
+    await cluster.run(client.close());
+  },
+);
 
 test('a purge tells that an open transaction has kept versions', async () => {
   await using cluster = await TestCluster.start(1);
