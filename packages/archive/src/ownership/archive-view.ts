@@ -35,8 +35,19 @@ const maxEmptyChains = 64;
  * @throws {BackupError} what the target fails with.
  */
 export async function viewArchive(files: ArchiveFiles, archives: readonly KnownArchive[]): Promise<ArchiveView> {
+  const expected = archives.find((known) => known.url === files.url);
+  const view = await viewOnce(files, archives, expected);
+  const showsLoss = !view.isEmpty && (view.tip?.sequence !== view.last || view.last < (expected?.sequence ?? 0));
+  // Files also look lost if their mount goes between two requests. A writer that believed it would leave a gap.
+  return showsLoss ? viewOnce(files, archives, expected) : view;
+}
+
+async function viewOnce(
+  files: ArchiveFiles,
+  archives: readonly KnownArchive[],
+  expected: KnownArchive | undefined,
+): Promise<ArchiveView> {
   const { url } = files;
-  const expected = archives.find((known) => known.url === url);
   const { hasFullBackups, sequences } = await tailOf(files, expected).catch((error: unknown) => {
     if (!isMissingPlace(error)) throw error;
     return { hasFullBackups: false, sequences: [] };

@@ -127,10 +127,7 @@ export class BackupSchedule {
     } catch (error) {
       // The manifest may be there although its upload seemed to fail. Otherwise the parts go now, or with the next old files.
       this.#shelf.own.delete(name);
-      await files
-        .fullBackups()
-        .then((names) => (names.includes(name) ? undefined : removeParts(files, name)))
-        .catch(() => {});
+      await removeParts(files, name).catch(() => {});
       throw error;
     } finally {
       log.isBackingUp = false;

@@ -63,9 +63,12 @@ export async function removeLeftovers(
   }
 }
 
-/** Removes the parts of a full backup. */
+/** Removes the parts of a full backup, unless the backup has a manifest. */
 export async function removeParts(files: ArchiveFiles, name: string): Promise<void> {
-  await runBounded(await files.partsOf(name), removalsAtOnce, (part) => files.remove(part));
+  const parts = await files.partsOf(name);
+  // An earlier listing may have missed the manifest, since a place without its mount looks empty.
+  if (parts.length === 0 || (await files.has(manifestFileOf(name)))) return;
+  await runBounded(parts, removalsAtOnce, (part) => files.remove(part));
 }
 
 /** The latest whole backup that serves the earliest time that is kept. */
