@@ -44,7 +44,7 @@ describe('a deletion that the region worker gives up', () => {
     const { id, peers } = cluster.region;
     cluster.scheduler.removePeer(id, peers.find((one) => one.storeId === node.storeId)!);
     await cluster.until('the peer is gone', () => node.store!.status().length === 0);
-    return { cluster, node, worker: () => node.store!.metrics().workers.region! };
+    return { cluster, node, worker: () => node.store!.metrics().workers['region']! };
   }
 
   it('is repeated while the store runs', async () => {
