@@ -23,7 +23,6 @@ export {
   compareKeys,
   endsAfter,
   hasPrefix,
-  intersectionOf,
   isKeyInRegion,
   isStrictlyWithin,
   type KeyRange,

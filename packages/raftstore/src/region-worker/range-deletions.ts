@@ -1,4 +1,5 @@
-import { intersectionOf, type KeyRange } from '@flotilla/region';
+import type { KeyRange } from '@flotilla/region';
+import { intersectionOf } from '@flotilla/region/internal';
 import { assert, type Logger } from '@flotilla/runtime';
 import { gapsBetween } from '../unowned-data.ts';
 import type { RegionTask } from './message.ts';
