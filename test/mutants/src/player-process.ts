@@ -68,7 +68,9 @@ export class PlayerProcess {
     });
     await new Promise<void>((resolve, reject) => {
       child.once('message', () => resolve());
-      child.once('close', () => reject(new Error(`the player did not start:\n${complaint}`)));
+      child.once('close', () =>
+        reject(new Error(this.#isStopped ? 'stopped' : `the player did not start:\n${complaint}`)),
+      );
     });
     child.removeAllListeners('close');
     return child;
