@@ -136,7 +136,7 @@ export const logMutants: readonly Mutant[] = [
   {
     id: 'overwritten-tail-kept',
     description: 'a shorter log that replaces a longer one leaves the end of that on disk',
-    profile: 'ambush',
+    profile: 'scenes',
     edits: [
       {
         module: 'engine/raft-log-store',

@@ -77,7 +77,7 @@ export const readMutants: readonly Mutant[] = [
   {
     id: 'lease-after-transfer',
     description: 'a lease counts again once a transfer is given up, though the other peer may still campaign',
-    profile: 'leases',
+    profile: 'scenes',
     edits: [
       {
         module: 'raft/node/transfer',

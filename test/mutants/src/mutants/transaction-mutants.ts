@@ -73,7 +73,7 @@ export const transactionMutants: readonly Mutant[] = [
   {
     id: 'first-lock-unseen-by-scans',
     description: 'a scan misses the lock of a key that was never written',
-    profile,
+    profile: 'scenes',
     edits: [{ module: 'mvcc/records/key-records', find: 'this.#versions.putHead(changes);', replace: ';' }],
   },
   {
@@ -92,7 +92,7 @@ export const transactionMutants: readonly Mutant[] = [
     id: 'garbage-due-too-early',
     description:
       'a replaced version is listed as garbage from its own commit on, and not from the one that replaces it',
-    profile: 'everything',
+    profile: 'scenes',
     edits: [{ module: 'mvcc/records/key-versions', find: 'due: commit, at,', replace: 'due: at, at,' }],
   },
   {

@@ -1,5 +1,4 @@
 // Scenes in which a writer or a reader of an index knows too little, or a build loses its caller.
-import type { StoreChannels } from '@flotilla/client';
 import { type kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
@@ -8,6 +7,7 @@ import { clusterKeyOf } from '@flotilla/transaction';
 import { TxnAnswers } from '../txn-answers.ts';
 import { Life } from '../txn-life.ts';
 import { ViolationError } from '../violation-error.ts';
+import { withAttempts } from './attempts.ts';
 import { keysOf, requireEqual, type Scene, type Setting } from './scene.ts';
 
 interface User {
@@ -71,18 +71,13 @@ export const lookupAcrossRegions: Scene = {
     await cluster.run(users.createIndex('team', { on: 'team' }));
     const rowsPrefix = Buffer.from(indexRowsPrefix('users'));
     const rows: Uint8Array[] = [];
-    const through = (inner: StoreChannels): StoreChannels => ({
-      async attempt(storeId, method, ...rest) {
-        const outcome = await inner.attempt(storeId, method, ...rest);
-        if (outcome.type === 'answered' && method.path === tinykvpb.TinyKv.kvScan.path) {
-          const { pairs } = outcome.response as kvrpcpb.ScanResponse;
-          rows.push(...pairs.map(({ key }) => key).filter((key) => Buffer.from(key).indexOf(rowsPrefix) === 0));
-        }
-        return outcome;
-      },
-      stream: (storeId, method, request) => inner.stream(storeId, method, request),
-      doubt: (storeId) => inner.doubt(storeId),
-      close: () => inner.close(),
+    const through = withAttempts((inner) => async (storeId, method, ...rest) => {
+      const outcome = await inner.attempt(storeId, method, ...rest);
+      if (outcome.type === 'answered' && method.path === tinykvpb.TinyKv.kvScan.path) {
+        const { pairs } = outcome.response as kvrpcpb.ScanResponse;
+        rows.push(...pairs.map(({ key }) => key).filter((key) => Buffer.from(key).indexOf(rowsPrefix) === 0));
+      }
+      return outcome;
     });
     const index = connect(cluster, 'the reader', { through }).users.by('team');
     await cluster.run(keysOf(index.scan(user.team)));

@@ -6,10 +6,12 @@ import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure, ViolationError } from '../violation-error.ts';
 import { abandonedBuild, lookupAcrossRegions, writerBehindSplit, writerOfFormerIndexes } from './index-scenes.ts';
 import { formerVotersCutOff } from './joint-scene.ts';
+import { campaignAfterAbandonedTransfer, restartAfterShorterLog } from './leader-scenes.ts';
 import { openingsAloneAndServed } from './openings-scene.ts';
 import { batchBeyondAnswer, scanOverOverwrittenKey } from './read-scenes.ts';
 import { loneRelay } from './relay-scene.ts';
 import type { Scene } from './scene.ts';
+import { collectionBeforeOverwrite, scanOverFirstLocks } from './version-scenes.ts';
 
 /** Seeds take these in turn. A new scene goes to the end, so that the first seeds keep theirs. */
 export const scenes: readonly Scene[] = [
@@ -22,6 +24,10 @@ export const scenes: readonly Scene[] = [
   scanOverOverwrittenKey,
   loneRelay,
   openingsAloneAndServed,
+  restartAfterShorterLog,
+  campaignAfterAbandonedTransfer,
+  collectionBeforeOverwrite,
+  scanOverFirstLocks,
 ];
 
 /** The scene that a seed of the profile `scenes` plays. */
