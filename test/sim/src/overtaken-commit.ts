@@ -1,9 +1,9 @@
 // A commit that a read overtakes, across a change of leader. The faults of a seed hardly ever bring this about: any later read on the new
 // leader's store, of whichever key, hides a leader that has forgotten the reads of its predecessor.
-import type { StoreChannels } from '@flotilla/client';
 import { metapb, tinykvpb } from '@flotilla/protocol';
 import { assert } from '@flotilla/runtime';
 import { clusterKeyOf, TransactionError } from '@flotilla/transaction';
+import { withAttempts } from './attempts.ts';
 import type { FaultContext } from './fault-context.ts';
 import type { SimulationExtension } from './simulation.ts';
 import { ViolationError } from './violation-error.ts';
@@ -43,17 +43,12 @@ async function overtake(context: FaultContext): Promise<void> {
     };
     return { readAgain };
   };
-  const through = (inner: StoreChannels): StoreChannels => ({
-    async attempt(storeId, method, ...rest) {
-      if (method.path === tinykvpb.TinyKv.kvPrewrite.path) {
-        overtaking ??= readAndHandOver();
-        await overtaking.catch(() => undefined);
-      }
-      return inner.attempt(storeId, method, ...rest);
-    },
-    stream: (storeId, method, request) => inner.stream(storeId, method, request),
-    doubt: (storeId) => inner.doubt(storeId),
-    close: () => inner.close(),
+  const through = withAttempts((inner) => async (storeId, method, ...rest) => {
+    if (method.path === tinykvpb.TinyKv.kvPrewrite.path) {
+      overtaking ??= readAndHandOver();
+      await overtaking.catch(() => undefined);
+    }
+    return inner.attempt(storeId, method, ...rest);
   });
   // A timestamp that the new leader fetches lies after the read anyway. One that the writer has fetched does not.
   const leaderTimestamps = plan.seed % 2 === 0;

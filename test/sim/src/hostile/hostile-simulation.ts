@@ -12,6 +12,7 @@ import {
   queueCollectionPrefix,
   type WholeTransactionClient,
 } from '@flotilla/transaction';
+import { withAttempts } from '../attempts.ts';
 import { CollectionUsers, drawCollectionsPlan, itemsName } from '../collections/collection-simulation.ts';
 import type { FaultContext } from '../fault-context.ts';
 import { drawPlan, type SimulationPlan } from '../plan.ts';
@@ -55,7 +56,7 @@ class Neighbours implements SimulationExtension {
   readonly #honest = new CollectionUsers({
     planOf: (cluster, number) => ({
       admit: number === 1 ? userOf(cluster, itemsName) : undefined,
-      through: (channels) => this.#tapped(channels),
+      through: withAttempts((inner) => this.#tapped(inner)),
     }),
     maxReshapingMs: 0,
   });
@@ -202,18 +203,13 @@ class Neighbours implements SimulationExtension {
   }
 
   /** Tells the hostile user the keys and timestamps of an honest client's writes, which is more than a real user learns. */
-  #tapped(inner: StoreChannels): StoreChannels {
-    return {
-      attempt: (storeId, method, request, ...rest) => {
-        const sent = request as Partial<kvrpcpb.PrewriteRequest & kvrpcpb.WriteEntryRequest>;
-        const key = sent.mutations?.at(-1)?.key ?? sent.key;
-        const start = sent.startVersion ?? sent.nameTs ?? sent.startTs;
-        if (key !== undefined && start !== undefined) this.#overheard.push({ key, start });
-        return inner.attempt(storeId, method, request, ...rest);
-      },
-      stream: (storeId, method, request) => inner.stream(storeId, method, request),
-      doubt: (storeId) => inner.doubt(storeId),
-      close: () => inner.close(),
+  #tapped(inner: StoreChannels): StoreChannels['attempt'] {
+    return (storeId, method, request, ...rest) => {
+      const sent = request as Partial<kvrpcpb.PrewriteRequest & kvrpcpb.WriteEntryRequest>;
+      const key = sent.mutations?.at(-1)?.key ?? sent.key;
+      const start = sent.startVersion ?? sent.nameTs ?? sent.startTs;
+      if (key !== undefined && start !== undefined) this.#overheard.push({ key, start });
+      return inner.attempt(storeId, method, request, ...rest);
     };
   }
 }

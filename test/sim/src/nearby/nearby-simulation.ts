@@ -4,6 +4,7 @@ import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import type { Random, SimulatedRuntime } from '@flotilla/runtime';
 import { cancelOrders, type TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
+import { withAttempts } from '../attempts.ts';
 import { CollectionRegions } from '../collections/collection-regions.ts';
 import { drawCollectionsPlan } from '../collections/collection-simulation.ts';
 import type { FaultContext } from '../fault-context.ts';
@@ -118,7 +119,7 @@ class NearbyUsers implements SimulationExtension {
     const name = `nearby user ${this.#clients.length + 1}`;
     const runtime = cluster.world.createRuntime(name);
     const config = { timeoutMs, requestTimeoutMs: 2_000, scanPagePairs: 4, lockTtlMs: 750 };
-    const through = this.#clients.length < 2 ? undefined : (inner: StoreChannels) => this.#besideLaggard(inner);
+    const through = this.#clients.length < 2 ? undefined : withAttempts((inner) => this.#besideLaggard(inner));
     const client = cluster.createTransactionClient(name, { runtime, config, routing: { retryMaxMs: 500 }, through });
     this.#clients.push({ name, client, runtime });
     return { name, client };
@@ -158,16 +159,11 @@ class NearbyUsers implements SimulationExtension {
   }
 
   /** A client whose nearby reads reach only the laggard's store, while there is one. Most clients would soon avoid that store. */
-  #besideLaggard(inner: StoreChannels): StoreChannels {
-    return {
-      attempt: async (storeId, method, ...rest) => {
-        const isElsewhere = storeId !== (this.#laggard?.storeId ?? storeId);
-        if (!isElsewhere || method.path !== kvReadNearby.path) return inner.attempt(storeId, method, ...rest);
-        return { type: 'notSent', cause: new Error('the link is cut') };
-      },
-      stream: (storeId, method, request) => inner.stream(storeId, method, request),
-      doubt: (storeId) => inner.doubt(storeId),
-      close: () => inner.close(),
+  #besideLaggard(inner: StoreChannels): StoreChannels['attempt'] {
+    return async (storeId, method, ...rest) => {
+      const isElsewhere = storeId !== (this.#laggard?.storeId ?? storeId);
+      if (!isElsewhere || method.path !== kvReadNearby.path) return inner.attempt(storeId, method, ...rest);
+      return { type: 'notSent', cause: new Error('the link is cut') };
     };
   }
 

@@ -4,10 +4,10 @@ import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import type { TestCluster, TransactionClientPlan } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
+import { withAttempts } from '../attempts.ts';
 import { TxnAnswers } from '../txn-answers.ts';
 import { Life } from '../txn-life.ts';
 import { ViolationError } from '../violation-error.ts';
-import { withAttempts } from './attempts.ts';
 import { keysOf, requireEqual, type Scene, type Setting } from './scene.ts';
 
 interface User {

@@ -3,7 +3,7 @@ import { tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { clusterKeyOf } from '@flotilla/transaction';
-import { withAttempts } from './attempts.ts';
+import { withAttempts } from '../attempts.ts';
 import { keysOf, requireEqual, type Scene } from './scene.ts';
 
 /** The version is older than the safe point, but the commit that replaces it is not. */
