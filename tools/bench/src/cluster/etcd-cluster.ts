@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import type { Timers } from '@flotilla/runtime';
+import { findFreePorts } from '@flotilla/test-harness';
 import type { Child, ChildPlan } from './child.ts';
-import { freePorts } from './free-ports.ts';
 import type { Workshop } from './workshop.ts';
 
 /** Where `etcd` is on the path; `undefined` when it is not. */
@@ -50,7 +50,7 @@ export interface MemberAddresses {
 
 /** Names three members after their program, and finds free ports for them. */
 export async function planMembers(program: string): Promise<MemberAddresses[]> {
-  const ports = await freePorts(6);
+  const ports = await findFreePorts(6);
   return [0, 1, 2].map((index) => ({
     name: `${program}-${index + 1}`,
     client: `127.0.0.1:${ports[index]}`,

@@ -1,11 +1,11 @@
 import type { Timers } from '@flotilla/runtime';
+import { findFreePorts } from '@flotilla/test-harness';
 import { flotillapb, metapb } from 'flotilla/protocol';
 import { createSystemRuntime, silentLogger } from 'flotilla/runtime';
 import { OperatorClient, SchedulerError } from 'flotilla/scheduler-client';
 import { withCertificates } from 'flotilla/security';
 import { clusterKeyOf } from 'flotilla/transaction';
 import { type Child, ownProcess } from './child.ts';
-import { freePorts } from './free-ports.ts';
 import { keyOf } from './load.ts';
 import { startShippedNode } from './shipped-node.ts';
 import type { Workshop } from './workshop.ts';
@@ -51,7 +51,7 @@ export async function startFlotilla(
   options: FlotillaClusterOptions,
 ): Promise<FlotillaCluster> {
   const { certs, firstPort, keys = 0, regions = 0 } = options;
-  const ports = firstPort === undefined ? await freePorts(3) : [firstPort, firstPort + 1, firstPort + 2];
+  const ports = firstPort === undefined ? await findFreePorts(3) : [firstPort, firstPort + 1, firstPort + 2];
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
   const schedulerAddress = addresses[0] as string;
   const nodes: Child[] = [];

@@ -10,6 +10,9 @@ const clusterSystems = ['etcd', 'grpc', 'tls', 'embedded'] as const;
  */
 export type SystemName = (typeof clusterSystems)[number] | 'etcdClient' | 'collection';
 
+/** A size that no region of a benchmark reaches. */
+export const unreachedRegionBytes = 1e12;
+
 /** The operations that clients can run. */
 export const operations = ['put', 'get'] as const;
 /** The operations that etcd's client can run. */

@@ -4,8 +4,9 @@ import * as https from 'node:https';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { findFreePorts } from '@flotilla/test-harness';
 import { type Child, ownPrograms } from './child.ts';
-import { freePorts } from './free-ports.ts';
+import { unreachedRegionBytes } from './options.ts';
 import type { Workshop } from './workshop.ts';
 
 /** How a `flotilla-node` differs from one with default settings. */
@@ -28,9 +29,6 @@ export interface NodePlan {
   readonly programs?: string | undefined;
 }
 
-/** A size that no region of a benchmark reaches. */
-export const unreachedRegionBytes = 1e12;
-
 /** The path of a command as the package `flotilla` ships it. */
 export function shippedCommand(
   name: 'flotilla' | 'flotilla-node' | 'flotilla-etcd',
@@ -51,7 +49,7 @@ export async function startShippedNode(
   onSpawn?: (node: Child) => void,
 ): Promise<Child> {
   const { certs, name, nodeArgs = [], regionBytes } = plan;
-  const probes = plan.http ?? `127.0.0.1:${(await freePorts(1))[0]}`;
+  const probes = plan.http ?? `127.0.0.1:${(await findFreePorts(1))[0]}`;
   const size = String(unreachedRegionBytes);
   const args = [
     ...[...nodeArgs, shippedCommand('flotilla-node', plan.programs), '--data-dir', workshop.directoryOf(name)],

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../cluster/free-ports.ts';
+import { findFreePorts } from '@flotilla/test-harness';
 import { UsageError } from '../cluster/options.ts';
 import { readProcessUsage } from '../cluster/process-usage.ts';
 import { shippedCommand } from '../cluster/shipped-node.ts';
@@ -55,7 +55,7 @@ export async function measureConsole(
       scheduler.once('message', (address) => resolve(String(address)));
       scheduler.once('exit', () => reject(new Error('the scheduler has ended')));
     });
-    const [port = 0] = await freePorts(1);
+    const [port = 0] = await findFreePorts(1);
     const node = startNode(join(directory, 'node'), schedulerAddress, port, nodeArgs);
     children.push(node);
     const url = `http://127.0.0.1:${port}`;

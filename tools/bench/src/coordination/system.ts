@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { type CoordinationBackend, openEmbeddedCoordination, openEtcdBackend } from '@flotilla/coordination';
 import type { Runtime } from '@flotilla/runtime';
+import { findFreePorts } from '@flotilla/test-harness';
 import type { Child } from '../cluster/child.ts';
-import { freePorts } from '../cluster/free-ports.ts';
 import type { Workshop } from '../cluster/workshop.ts';
 
 /** The systems under test, each with one node. */
@@ -28,7 +28,7 @@ export async function openSystem(
     return { backend, server: undefined, close: () => backend.close() };
   }
   if (etcdCommand === undefined) throw new Error('etcd is not installed');
-  const [client, peer] = await freePorts(2);
+  const [client, peer] = await findFreePorts(2);
   const server = workshop.start({
     name,
     command: etcdCommand,

@@ -1,4 +1,4 @@
-import { freePorts } from '../cluster/free-ports.ts';
+import { findFreePorts } from '@flotilla/test-harness';
 import { UsageError } from '../cluster/options.ts';
 import { measurePollDelays, type PollSizes } from './poll-delays.ts';
 import { postRequest, RawClient } from './raw-client.ts';
@@ -40,7 +40,7 @@ export async function measureDiscovery(
   sizes: DiscoverySizes,
   nodeArgs: readonly string[] = [],
 ): Promise<void> {
-  const [port = 0, otherPort = 0] = await freePorts(2);
+  const [port = 0, otherPort = 0] = await findFreePorts(2);
   const node = new RegistryProcess(port, [], nodeArgs);
   const nodes = [node];
   const giveUp = (): void => {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { hostOf, portOf } from '@flotilla/runtime';
-import { freePorts } from '../cluster/free-ports.ts';
+import { findFreePorts } from '@flotilla/test-harness';
 
 /** Where a server listens, and where everybody else reaches it. */
 export interface DelayedPort {
@@ -21,7 +21,7 @@ export class DelayedLinks implements Disposable {
 
   /** Finds free ports for so many servers, and opens a proxy before each. */
   async plan(count: number): Promise<DelayedPort[]> {
-    const addresses = (await freePorts(2 * count)).map((port) => `127.0.0.1:${port}`);
+    const addresses = (await findFreePorts(2 * count)).map((port) => `127.0.0.1:${port}`);
     const ports = addresses.slice(count).map((delayed, at) => ({ direct: addresses[at] as string, delayed }));
     for (const { delayed, direct } of ports) await this.#open(delayed, direct);
     return ports;

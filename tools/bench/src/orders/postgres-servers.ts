@@ -4,8 +4,8 @@ import { chmodSync, chownSync, existsSync, readdirSync, writeFileSync } from 'no
 import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { findFreePorts } from '@flotilla/test-harness';
 import type { Child } from '../cluster/child.ts';
-import { freePorts } from '../cluster/free-ports.ts';
 import type { Workshop } from '../cluster/workshop.ts';
 import type { PostgresLogin } from './sql-connections.ts';
 
@@ -48,7 +48,7 @@ export async function startPostgres(
   standbys: number,
 ): Promise<PostgresServers> {
   const home = workshop.directoryOf(name);
-  const ports = await freePorts(1 + standbys);
+  const ports = await findFreePorts(1 + standbys);
   const login = { port: ports[0] as number, user: 'bench', password: randomUUID() };
   const passwordFile = join(home, 'password');
   writeFileSync(passwordFile, login.password, { mode: 0o600 });

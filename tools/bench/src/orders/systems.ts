@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { findFreePorts } from '@flotilla/test-harness';
 import type { Child } from '../cluster/child.ts';
-import { freePorts } from '../cluster/free-ports.ts';
 import type { TerminalsPlan, TerminalsResult } from '../cluster/message.ts';
 import { startShippedNode } from '../cluster/shipped-node.ts';
 import type { ClusterBenchParts } from '../cluster/system.ts';
@@ -83,7 +83,7 @@ export async function startSystems(
 }
 
 async function startNodes(workshop: Workshop, regionBytes: number | undefined): Promise<Site> {
-  const all = (await freePorts(2 * nodeCount)).map((port) => `127.0.0.1:${port}`);
+  const all = (await findFreePorts(2 * nodeCount)).map((port) => `127.0.0.1:${port}`);
   const [addresses, metrics] = [all.slice(0, nodeCount), all.slice(nodeCount)];
   const start = (listen: string, at: number) =>
     startShippedNode(workshop, {

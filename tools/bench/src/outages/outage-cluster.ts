@@ -1,8 +1,8 @@
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { findFreePorts } from '@flotilla/test-harness';
 import { type flotillapb, metapb, schedulerpb } from 'flotilla/protocol';
 import { connectOperators } from '../cluster/flotilla-cluster.ts';
-import { freePorts } from '../cluster/free-ports.ts';
 import { shippedCommand, startShippedNode } from '../cluster/shipped-node.ts';
 import type { Workshop } from '../cluster/workshop.ts';
 import type { WatchedNode } from './footprint.ts';
@@ -38,7 +38,7 @@ export class OutageCluster {
 
   /** `programs` is the directory whose `flotilla` is started; see `programsWithReleaseOf`. */
   static async found(name: string, workshop: Workshop, programs?: string): Promise<OutageCluster> {
-    const founders = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+    const founders = (await findFreePorts(3)).map((port) => `127.0.0.1:${port}`);
     const cluster = new OutageCluster(name, founders, workshop, programs);
     await Promise.all(founders.map((address) => cluster.start(address)));
     // The nodes share one disk, so balancing by free space could not tell them apart.

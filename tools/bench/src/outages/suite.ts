@@ -1,7 +1,7 @@
 import { cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { findFreePorts } from '@flotilla/test-harness';
 import { connect } from 'flotilla';
-import { freePorts } from '../cluster/free-ports.ts';
 import { whole } from '../cluster/report.ts';
 import { runInWorkshop } from '../cluster/workshop-run.ts';
 import { programsWithReleaseOf } from '../overview/other-release.ts';
@@ -38,7 +38,7 @@ const events: Readonly<Record<string, (cluster: OutageCluster) => Promise<void>>
     await cluster.untilCaughtUp(address);
   },
   async 'a fourth node'(cluster) {
-    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const address = `127.0.0.1:${(await findFreePorts(1))[0]}`;
     await cluster.start(address);
     await cluster.untilFilled(address);
   },

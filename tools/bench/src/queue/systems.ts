@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { findFreePorts } from '@flotilla/test-harness';
 import { connect, type Database, open } from 'flotilla';
 import type { Child } from '../cluster/child.ts';
-import { freePorts } from '../cluster/free-ports.ts';
 import { startSoleNode } from '../cluster/sole-node.ts';
 import type { Workshop } from '../cluster/workshop.ts';
 
@@ -71,7 +71,7 @@ function queueOver(name: string, clients: readonly Database[]): BenchQueue {
 export async function startBullMq(workshop: Workshop, project: string): Promise<BenchQueue | undefined> {
   const command = 'redis-server';
   if (spawnSync(command, ['--version']).status !== 0) return undefined;
-  const [port] = await freePorts(1);
+  const [port] = await findFreePorts(1);
   const settings = { bind: '127.0.0.1', port, dir: workshop.directoryOf('redis'), save: '' };
   const args = Object.entries({ ...settings, appendonly: 'yes', appendfsync: 'always' }).flatMap(([name, setting]) => [
     `--${name}`,

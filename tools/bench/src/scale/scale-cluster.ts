@@ -1,7 +1,7 @@
 import type { Timers } from '@flotilla/runtime';
+import { findFreePorts } from '@flotilla/test-harness';
 import { connect, type Database } from 'flotilla';
 import type { Child } from '../cluster/child.ts';
-import { freePorts } from '../cluster/free-ports.ts';
 import { shippedCommand } from '../cluster/shipped-node.ts';
 import type { ClusterBenchParts } from '../cluster/system.ts';
 
@@ -36,7 +36,7 @@ const mostOpenCalls = 2000;
 /** Starts the nodes by the command that a user runs, and waits until every region has three replicas. */
 export async function startScaleCluster(count: number, { timers, workshop }: ClusterBenchParts): Promise<ScaleCluster> {
   const script = shippedCommand('flotilla-node');
-  const addresses = (await freePorts(count)).map((port) => `127.0.0.1:${port}`);
+  const addresses = (await findFreePorts(count)).map((port) => `127.0.0.1:${port}`);
   const founders = addresses.slice(0, 3);
   const nodes = addresses.map((address, index) => {
     const name = `node-${index + 1}`;

@@ -4,8 +4,8 @@ import { routeGrpcLogs } from 'flotilla/server';
 import { defaultStorageNodeConfig, startStorageNode } from 'flotilla/storage-node';
 import { FlotillaStore } from '../flotilla-store.ts';
 import { fill, runLoad } from '../load.ts';
+import { unreachedRegionBytes } from '../options.ts';
 import { serveRequests } from '../serve-requests.ts';
-import { unreachedRegionBytes } from '../shipped-node.ts';
 
 // `embedding-program.js DATA_DIRECTORY ADDRESS splits|fixed`: a program that holds the first node of a cluster, with default settings, and
 // loads that node through a client inside. With `fixed`, regions never split by size.
