@@ -639,6 +639,7 @@ export class SchedulerCore {
         stores: this.#stores.all(),
         regions: this.#regions.scan(noKey, noKey, Number.MAX_SAFE_INTEGER).map(({ region }) => region),
         members: this.#members,
+        isLearnerStore: (other) => this.#roster.roleOf(other) === 'learner',
         lostAfterMs: this.#config.storeDisconnectedAfterMs,
       }),
     );

@@ -16,6 +16,8 @@ export interface RemovalFacts {
   readonly stores: readonly StoreView[];
   readonly regions: readonly metapb.Region[];
   readonly members: MemberPlaces | undefined;
+  /** Whether a store was added as a learner, whose replicas the scheduler does not promote by itself. */
+  readonly isLearnerStore: (store: metapb.Store) => boolean;
   /** A store that has not reported to this scheduler for so long counts as lost. */
   readonly lostAfterMs: number;
 }
@@ -24,7 +26,7 @@ const { Offline, Up } = metapb.StoreState;
 
 /** Why a store cannot be removed now, judged against each raft group that it has a part in; `undefined` if it can. */
 export function obstacleToRemoval(store: metapb.Store, facts: RemovalFacts): string | undefined {
-  const { lostAfterMs, members, regions, stores } = facts;
+  const { isLearnerStore, lostAfterMs, members, regions, stores } = facts;
   const answering = stores
     .filter(({ silentMs, startedMs }) => (silentMs ?? startedMs) <= lostAfterMs)
     .map((view) => view.store);
@@ -39,8 +41,9 @@ export function obstacleToRemoval(store: metapb.Store, facts: RemovalFacts): str
     if (!isMajority(voters, answers)) {
       return `region ${id} has no majority without ${lost}; start what is down, or see \`flotilla recover --help\``;
     }
+    // A store to which the region is just moving counts too: its replica is a learner, which is promoted once it has caught up.
     const hasSuccessor = answering.some(
-      (other) => other.state === Up && !peers.some(({ storeId }) => storeId === other.id),
+      (other) => other.state === Up && !isLearnerStore(other) && !voters.some(({ storeId }) => storeId === other.id),
     );
     const staying = voters.filter(({ storeId }) => storeId !== store.id);
     if (!hasSuccessor && !isMajority(staying, answers)) {

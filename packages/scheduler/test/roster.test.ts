@@ -129,6 +129,16 @@ test('a learner gets the data, and a vote only once it has caught up and is prom
   expect(cluster.steps()).toMatchObject([{ type: 'promoteLearner', peer: { storeId: 2 } }]);
 });
 
+test('a member that was added as a learner cannot take a region from its sole voter', async () => {
+  const cluster = await clusterOf([1]);
+  await cluster.add(2, { isLearner: true });
+  for (const id of [2, 3]) await cluster.start(member(id));
+  await cluster.world.advance(500);
+  for (const storeId of [1, 2]) cluster.core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId }));
+  cluster.report([voter(1), learner(2)]);
+  await expect(cluster.core.retireStore(1)).rejects.toThrow('no other store that answers could take region 100');
+});
+
 test('a learner does not take the place of a voter that joins beside it', async () => {
   const cluster = await clusterOf([1]);
   await cluster.add(2, { isLearner: true });

@@ -67,6 +67,23 @@ test('a removal is refused where a region would be left without a majority', asy
   expect((await core.retireStore(3))?.state).toBe(Offline);
 });
 
+test('the store of a sole voter can be removed while its region is moving to the only other store', async () => {
+  const core = await threeStores([]);
+  await core.retireStore(3);
+  const learner = { ...peer(202, 2), role: metapb.PeerRole.Learner };
+  core.regionHeartbeat(report(region({ peers: [peer(101, 1), learner], confVer: 9 })));
+  expect((await core.retireStore(1))?.state).toBe(Offline);
+  const plan = checkRegion(core.getRegionById(100)!, core.placement.view());
+  expect(plan?.steps).toMatchObject([{ type: 'promoteLearner', peer: { storeId: 2 } }]);
+});
+
+test('a learner on a silent store does not allow the removal of the sole voter', async () => {
+  const core = await threeStores([2, 3]);
+  const learner = { ...peer(202, 2), role: metapb.PeerRole.Learner };
+  core.regionHeartbeat(report(region({ peers: [peer(101, 1), learner], confVer: 9 })));
+  await expect(core.retireStore(1)).rejects.toThrow('no other store that answers could take region 100');
+});
+
 test('a removal in a region that has lost its majority names the way out', async () => {
   await expect((await threeStores([2, 3])).retireStore(3)).rejects.toThrow(/no majority.*flotilla recover/);
 });
