@@ -5,18 +5,19 @@ import type { ConfState, HardState, Message } from './message.ts';
 import { draftMessage } from './message-draft.ts';
 import { isLocalType, isResponseType, isStorageThread } from './message-kind.ts';
 import { isTermPlausible, isWellFormed } from './message-shape.ts';
+import { hasUnappliedConfChange } from './node/election.ts';
 import { heartbeat } from './node/leader.ts';
 import { applyConfChange } from './node/membership-change.ts';
 import { type RaftDeps, RaftState, type Role } from './node/raft-state.ts';
 import { acceptRead, beginReadRound, draftReadRequest, mayUseLease, readContext } from './node/reading.ts';
 import { type Ready, ReadyBuilder } from './node/ready.ts';
-import { announceCommit, sendDueAppends } from './node/replication.ts';
+import { announceCommit, hasCommittedInTerm, sendDueAppends } from './node/replication.ts';
 import { step, tick } from './node/step.ts';
 import { becomeFollower } from './node/transition.ts';
 import type { ProposeOutcome, ReadOutcome, StepOutcome } from './outcome.ts';
 import { type BasicStatus, basicStatusOf, type Status, statusOf } from './status.ts';
 import type { RaftStorage } from './storage.ts';
-import { membershipOf } from './tracker/membership.ts';
+import { isJoint, membershipOf } from './tracker/membership.ts';
 
 /** The outcome of a snapshot that a leader sent. */
 export type SnapshotStatus = 'finished' | 'failed';
@@ -102,6 +103,16 @@ export class RawNode {
   /** Whether a change of membership may be in the log and not applied: until it is, this leader takes no other. */
   get hasPendingConfChange(): boolean {
     return this.#raft.pendingConfIndex > this.#raft.log.applied;
+  }
+
+  /**
+   * Whether the present leader may still count the votes of an earlier membership: a change is under way, or the leader has committed
+   * nothing in its term and so may not know that the last change is committed. A voter that stops meanwhile can take the quorum with it.
+   */
+  get isMembershipUnsettled(): boolean {
+    const raft = this.#raft;
+    const isChanging = this.hasPendingConfChange || isJoint(raft.tracker.membership);
+    return this.hasLeader && (isChanging || !hasCommittedInTerm(raft) || hasUnappliedConfChange(raft));
   }
 
   /** Whether this node leads with its own removal next in the log: nothing is committed until it has handed leadership over. */

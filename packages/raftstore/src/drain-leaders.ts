@@ -19,17 +19,18 @@ export interface DrainOptions {
 
 /**
  * Hands the leadership of each region to a peer that is alive. Resolves when none is left to hand over and the successors are elected, or on abort.
- * An election may need this store's vote, and this store's callers have to learn where to go.
+ * An election may need this store's vote, as may the end of a membership change, and this store's callers have to learn where to go.
  */
 export async function drainLeaders(options: DrainOptions): Promise<void> {
   const { config, signal } = options;
   const handed = new Set<Peer>();
-  const isElecting = (): boolean => [...handed].some((peer) => !peer.isDestroying && !peer.node.hasLeader);
+  const isNeeded = (): boolean =>
+    [...handed].some(({ isDestroying, node }) => !isDestroying && (!node.hasLeader || node.isMembershipUnsettled));
   // Counted in ticks as elections are, so that a busy machine has more time. Elections that outlast it have lost their quorum.
   let electionTicksLeft = 0;
   while (!signal.aborted) {
     if (askSuccessors(options, handed)) electionTicksLeft = config.electionTicks;
-    else if (electionTicksLeft === 0 || !isElecting()) return;
+    else if (electionTicksLeft === 0 || !isNeeded()) return;
     if ((await nextEvent(options)) === 'tick') electionTicksLeft -= 1;
   }
 }

@@ -106,7 +106,7 @@ function campaign(raft: RaftState, type: 'MsgVote' | 'MsgPreVote', reason: Campa
 }
 
 /** A node that campaigns under an outdated configuration could be elected by a quorum that no longer is one. */
-function hasUnappliedConfChange(raft: RaftState): boolean {
+export function hasUnappliedConfChange(raft: RaftState): boolean {
   const { log } = raft;
   let low = log.applied + 1;
   const end = log.committed + 1;

@@ -114,7 +114,7 @@ export function advanceCommit(raft: RaftState): boolean {
   return true;
 }
 
-/** Whether this leader knows the commit index: it has committed an entry of its own term. */
+/** Whether this node has seen an entry of the present term committed. Only then does the term's leader know the commit index. */
 export function hasCommittedInTerm(raft: RaftState): boolean {
   return raft.log.matchesTerm(raft.log.committed, raft.term);
 }

@@ -154,6 +154,11 @@ export class MemberRaft {
     return !this.#isStopped && (transferee !== 0 || (!hasLeader && this.#electionTicksLeft > 0));
   }
 
+  /** Whether the leader may still count the votes of an earlier membership, in which this member may be indispensable. */
+  get isMembershipUnsettled(): boolean {
+    return !this.#isStopped && this.#node.isMembershipUnsettled;
+  }
+
   status(): Status {
     return this.#node.status();
   }

@@ -65,6 +65,8 @@ const stuckMs = 1_000;
 const leadStepMs = 10_000;
 /** The longest that calls wait here for the next leader. */
 const successionMs = memberTiming.tickIntervalMs * memberTiming.electionTicks;
+/** The longest that a member that stops waits for changes of the members to end. */
+const settlingMs = 3_000;
 const defaultDiskStallMs = 1_000;
 
 /**
@@ -99,6 +101,8 @@ export class SchedulerMember {
   #ending: Promise<unknown> = Promise.resolve();
   /** The wait for the next leader, which all calls share. */
   #succession: Promise<void> | undefined;
+  /** What is left of `settlingMs`. A stop hands over twice: while the port still serves, and in `close`. */
+  #settlingLeftMs = settlingMs;
 
   private constructor(options: SchedulerMemberOptions, log: MemberLog, members: MemberTable) {
     this.#options = options;
@@ -365,8 +369,12 @@ export class SchedulerMember {
     if (this.#failure === undefined) this.#cores.complete();
   }
 
-  /** Asks another member to lead, if this one does. Resolves when that member is elected, which may need this one's vote, or is not in time, or when `signal` aborts. */
+  /**
+   * Lets a change of the members end, and asks another member to lead if this one does. Resolves when the others no longer need this
+   * member's vote for either, or are not in time, or when `signal` aborts.
+   */
   async handOver(signal?: AbortSignal): Promise<void> {
+    if (this.#raft.isMembershipUnsettled) await this.#letMembershipSettle(signal);
     const { progress, role } = this.#raft.status();
     const alive = progress.filter((each) => each.id !== this.#memberId && !each.isLearner && isAlive(each));
     // A member that has only just stopped still counts as alive.
@@ -379,6 +387,15 @@ export class SchedulerMember {
       { policy: retryPolicies.inProcess },
       () => signal?.aborted === true || !this.#raft.isChangingLeader,
     );
+    await this.#letMembershipSettle(signal);
+  }
+
+  async #letMembershipSettle(signal: AbortSignal | undefined): Promise<void> {
+    const { runtime } = this.#options;
+    const beganMs = runtime.clock.monotonicMs();
+    const plan = { policy: retryPolicies.inProcess, timeoutMs: this.#settlingLeftMs };
+    await poll(runtime, plan, () => signal?.aborted === true || !this.#raft.isMembershipUnsettled);
+    this.#settlingLeftMs -= runtime.clock.monotonicMs() - beganMs;
   }
 
   /** The heir gets the release of the timestamps with the log, and so gives out its own without a wait. */

@@ -1,0 +1,55 @@
+import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
+import { SimulatedWorld } from '@flotilla/runtime';
+import { expect, test } from 'vitest';
+import { type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
+import { answer } from './fixtures.ts';
+
+/** A sole voter and two learners, which it is about to promote together. Deliveries may overtake each other, as streams do. */
+async function startGrowing(seed: number, maxSyncMs: number) {
+  const world = new SimulatedWorld(seed);
+  const { random, timers } = world.createRuntime('world');
+  const members: SchedulerMember[] = [];
+  const disks = [new MemoryDisk(), new MemoryDisk(), new MemoryDisk()];
+  const network: MemberNetwork = {
+    async send(address, clusterId, messages) {
+      await timers.sleep(random.integer(1, 11));
+      members[Number.parseInt(address.slice(1), 10)]?.receive(clusterId, messages);
+      return true;
+    },
+  };
+  for (const [at, disk] of disks.entries()) {
+    const address = `m${at}:1`;
+    const invitation = members[0] && (await answer(world, members[0].addMember('m', address, false)));
+    const own = { name: 'm', address, engine: new MemoryEngine(disk), runtime: world.createRuntime(address) };
+    members.push(await SchedulerMember.open({ ...own, network, invitation }));
+    await answer(world, members[0]!.whenLeading());
+  }
+  for (const disk of disks)
+    disk.faults = { sync: () => timers.sleep(random.integer(0, maxSyncMs)).then(() => undefined) };
+  const seesThreeVoters = (member: SchedulerMember) => member.describeMembers().every(({ isVoter }) => isVoter);
+  expect(await world.runUntil(() => members.some(seesThreeVoters), 10_000)).toBe(true);
+  return { disks, members, random, timers, world };
+}
+
+test.each([5, 50, 300])(
+  'two of three voters go on when the first stops just after their promotion, with syncs of up to %d ms',
+  async (maxSyncMs) => {
+    for (let seed = 1; seed <= 40; seed += 1) {
+      const { members, random, world } = await startGrowing(seed, maxSyncMs);
+      const [first, ...others] = members;
+      await world.advance(random.integer(0, 2 * maxSyncMs + 20));
+      await answer(world, first!.close());
+      const serves = () => others.some(({ core }) => core !== undefined);
+      expect(await world.runUntil(serves, 10_000), `seed ${seed}`).toBe(true);
+      for (const member of others) await answer(world, member.close());
+    }
+  },
+);
+
+test('a member stops although a change of the members cannot end', async () => {
+  const { disks, members, timers, world } = await startGrowing(1, 50);
+  for (const disk of disks.slice(1)) disk.faults = { sync: () => timers.sleep(1e9).then(() => undefined) };
+  const beganMs = world.nowMs;
+  await answer(world, members[0]!.close());
+  expect(world.nowMs - beganMs).toBeLessThan(5_000);
+});
