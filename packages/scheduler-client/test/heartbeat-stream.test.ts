@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
+import { Metadata, status } from '@grpc/grpc-js';
 import { beforeEach, expect, test } from 'vitest';
 import { testGrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';
 import { type HeartbeatConnection, HeartbeatStream } from '../src/remote/heartbeat-stream.ts';
@@ -93,6 +94,25 @@ test('a lost stream is opened again after a pause that grows, told of once, and 
   streams.at(-1)!.emit('data', schedulerpb.RegionHeartbeatResponse.create({ regionId: 1 }));
   expect(answers.map(({ regionId }) => regionId)).toEqual([1]);
   expect(logger.lines.map((line) => line.level)).toEqual(['warn', 'info']);
+});
+
+test.each([
+  [2, []],
+  [3, ['warn', 'info']],
+])('a hand-over is no cause for a warning, but a third loss is: %d losses log %j', async (losses, levels) => {
+  const metadata = new Metadata();
+  metadata.set('flotilla-scheduler-leader', 'two:1');
+  const redirect = Object.assign(new Error('this is not the leading member'), { code: status.UNAVAILABLE, metadata });
+  send(1);
+  for (let round = 0; round < losses; round += 1) {
+    const lost = streams.at(-1)!;
+    if (round === 0) lost.emit('end');
+    else lost.emit('error', redirect);
+    send(1);
+    expect(await world.runUntil(() => streams.at(-1) !== lost, 21)).toBe(true);
+  }
+  streams.at(-1)!.emit('data', schedulerpb.RegionHeartbeatResponse.create({ regionId: 1 }));
+  expect(logger.lines.map((line) => line.level)).toEqual(levels);
 });
 
 test('without anything to send a lost stream stays closed', async () => {

@@ -2,6 +2,7 @@ import { schedulerpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
+import { memberRefusal } from '../leader-hint.ts';
 import type { GrpcSchedulerClientConfig } from './grpc-client-config.ts';
 import type { SchedulerConnection } from './scheduler-connection.ts';
 
@@ -9,6 +10,9 @@ import type { SchedulerConnection } from './scheduler-connection.ts';
 export type HeartbeatConnection = Pick<SchedulerConnection, 'openStream' | 'rotate' | 'endpoint'>;
 
 type Stream = ClientDuplexStream<schedulerpb.RegionHeartbeatRequest, schedulerpb.RegionHeartbeatResponse>;
+
+/** A hand-over costs so many streams: the former leader ends one, and another member names the new leader. */
+const lossesOfHandOver = 2;
 
 /** Heartbeats sent and lost since the client was made. */
 export interface HeartbeatCounts {
@@ -35,6 +39,7 @@ export class HeartbeatStream {
   #endpoint = '';
   #isBlocked = false;
   #failures = 0;
+  #hasWarned = false;
   #pause: { cancel(): void } | undefined;
   #isClosed = false;
 
@@ -115,8 +120,9 @@ export class HeartbeatStream {
 
   #take(answer: schedulerpb.RegionHeartbeatResponse): void {
     if (this.#isClosed) return;
-    if (this.#failures > 0) {
-      this.#failures = 0;
+    this.#failures = 0;
+    if (this.#hasWarned) {
+      this.#hasWarned = false;
       this.#runtime.logger.info('region heartbeats reach the scheduler again', { endpoint: this.#connection.endpoint });
     }
     if (answer.header?.error !== undefined) {
@@ -134,7 +140,9 @@ export class HeartbeatStream {
     this.#isBlocked = false;
     this.#failures += 1;
     stream.cancel();
-    if (this.#failures === 1) {
+    const isOrderly = error === undefined || memberRefusal(error)?.leader !== undefined;
+    if (!this.#hasWarned && (!isOrderly || this.#failures > lossesOfHandOver)) {
+      this.#hasWarned = true;
       const fields = { endpoint: this.#connection.endpoint, reason: error?.message ?? 'ended by the scheduler' };
       this.#runtime.logger.warn('region heartbeats do not reach the scheduler; trying again', fields);
     }
