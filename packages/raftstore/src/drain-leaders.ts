@@ -18,7 +18,7 @@ export interface DrainOptions {
 }
 
 /**
- * Hands the leadership of each region to a peer that is alive. Resolves when none is left to hand over and the successors are elected, or on abort.
+ * Hands the leadership of each region to a peer that is alive. Resolves when none is left to hand over and the successors no longer need this store, or on abort.
  * An election may need this store's vote, as may the end of a membership change, and this store's callers have to learn where to go.
  */
 export async function drainLeaders(options: DrainOptions): Promise<void> {

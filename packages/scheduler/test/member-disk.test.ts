@@ -1,32 +1,18 @@
-import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { type Invitation, type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
 import { answer } from './fixtures.ts';
+import { openThreeMembers } from './simulated-members.ts';
 
 /** Three members without nodes, of which the first leads, under steady requests for timestamps. */
 async function startMembers() {
   const world = new SimulatedWorld(3);
   const { timers } = world.createRuntime('world');
-  const members: SchedulerMember[] = [];
-  const disks = [new MemoryDisk(), new MemoryDisk(), new MemoryDisk()];
-  const engines = disks.map((disk) => new MemoryEngine(disk));
   const sick = new Set<number>();
-  const network: MemberNetwork = {
-    async send(address, clusterId, messages) {
-      await timers.sleep(1);
-      members[Number.parseInt(address.slice(1), 10)]?.receive(clusterId, messages);
-      return true;
-    },
-  };
-  for (const [at, engine] of engines.entries()) {
-    const address = `m${at}:1`;
-    const [first] = members;
-    const invitation: Invitation | undefined = first && (await answer(world, first.addMember('m', address, false)));
-    const own = { name: 'm', address, engine, runtime: world.createRuntime(address) };
-    members.push(await SchedulerMember.open({ ...own, network, invitation, isDiskSick: () => sick.has(at) }));
-    await world.advance(500);
-  }
+  const { disks, engines, members } = await openThreeMembers(world, {
+    travel: () => timers.sleep(1),
+    afterEach: () => world.advance(500),
+    isDiskSick: (at) => sick.has(at),
+  });
   await world.runUntil(() => members[0]?.describeMembers().every(({ isVoter }) => isVoter) === true, 10_000);
   const leader = (): number => members.findIndex(({ core }) => core !== undefined);
   timers.every(100, () => members[leader()]?.core?.timestamps.allocate().catch(() => {}));

@@ -1,29 +1,17 @@
-import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
+import type { SchedulerMember } from '../src/member/scheduler-member.ts';
 import { answer } from './fixtures.ts';
+import { openThreeMembers } from './simulated-members.ts';
 
-/** A sole voter and two learners, which it is about to promote together. Deliveries may overtake each other, as streams do. */
+/** Three members, of which one has just learned that the first has promoted the two others. Deliveries may overtake each other, as streams do. */
 async function startGrowing(seed: number, maxSyncMs: number) {
   const world = new SimulatedWorld(seed);
   const { random, timers } = world.createRuntime('world');
-  const members: SchedulerMember[] = [];
-  const disks = [new MemoryDisk(), new MemoryDisk(), new MemoryDisk()];
-  const network: MemberNetwork = {
-    async send(address, clusterId, messages) {
-      await timers.sleep(random.integer(1, 11));
-      members[Number.parseInt(address.slice(1), 10)]?.receive(clusterId, messages);
-      return true;
-    },
-  };
-  for (const [at, disk] of disks.entries()) {
-    const address = `m${at}:1`;
-    const invitation = members[0] && (await answer(world, members[0].addMember('m', address, false)));
-    const own = { name: 'm', address, engine: new MemoryEngine(disk), runtime: world.createRuntime(address) };
-    members.push(await SchedulerMember.open({ ...own, network, invitation }));
-    await answer(world, members[0]!.whenLeading());
-  }
+  const { disks, members } = await openThreeMembers(world, {
+    travel: () => timers.sleep(random.integer(1, 11)),
+    afterEach: (first) => answer(world, first.whenLeading()),
+  });
   for (const disk of disks)
     disk.faults = { sync: () => timers.sleep(random.integer(0, maxSyncMs)).then(() => undefined) };
   const seesThreeVoters = (member: SchedulerMember) => member.describeMembers().every(({ isVoter }) => isVoter);

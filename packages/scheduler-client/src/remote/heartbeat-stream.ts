@@ -11,7 +11,7 @@ export type HeartbeatConnection = Pick<SchedulerConnection, 'openStream' | 'rota
 
 type Stream = ClientDuplexStream<schedulerpb.RegionHeartbeatRequest, schedulerpb.RegionHeartbeatResponse>;
 
-/** A hand-over costs so many streams: the former leader ends one, and another member names the new leader. */
+/** The streams that a hand-over ends: the former leader closes one, and a follower refuses the next and names the new leader. */
 const lossesOfHandOver = 2;
 
 /** Heartbeats sent and lost since the client was made. */

@@ -1,0 +1,36 @@
+import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
+import type { SimulatedWorld } from '@flotilla/runtime';
+import { type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
+import { answer } from './fixtures.ts';
+
+interface MembersPlan {
+  /** Resolves when a delivery arrives. */
+  readonly travel: () => Promise<void>;
+  /** Runs after each member is opened. The first member has to lead by its end. */
+  readonly afterEach: (first: SchedulerMember) => Promise<unknown>;
+  readonly isDiskSick?: (at: number) => boolean;
+}
+
+/** Opens three members without nodes, of which the first invites the others. */
+export async function openThreeMembers(world: SimulatedWorld, { afterEach, isDiskSick, travel }: MembersPlan) {
+  const members: SchedulerMember[] = [];
+  const disks = [new MemoryDisk(), new MemoryDisk(), new MemoryDisk()];
+  const engines = disks.map((disk) => new MemoryEngine(disk));
+  const network: MemberNetwork = {
+    async send(address, clusterId, messages) {
+      await travel();
+      members[Number.parseInt(address.slice(1), 10)]?.receive(clusterId, messages);
+      return true;
+    },
+  };
+  for (const [at, engine] of engines.entries()) {
+    const address = `m${at}:1`;
+    const invitation = members[0] && (await answer(world, members[0].addMember('m', address, false)));
+    const own = { name: 'm', address, engine, runtime: world.createRuntime(address) };
+    members.push(
+      await SchedulerMember.open({ ...own, network, invitation, isDiskSick: () => isDiskSick?.(at) === true }),
+    );
+    await afterEach(members[0]!);
+  }
+  return { disks, engines, members };
+}
