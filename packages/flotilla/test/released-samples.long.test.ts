@@ -48,6 +48,17 @@ test.for(['embedded', 'node'])(
   },
 );
 
+test.for(['embedded', 'archive'])('what 406656b0 has left as %s reads as it did then', async (source, context) => {
+  const sample = join(samples, '406656b0.tgz');
+  if (!existsSync(sample)) return context.skip('the samples of released builds are not beside the checkout');
+  const root = await temporaryDirectory();
+  await run('tar', ['xzf', sample, '-C', root]);
+  const directory = join(root, source === 'embedded' ? source : 'restored');
+  if (source === 'archive') await restore(join(root, source), directory);
+  const { stdout } = await run(process.execPath, [join(samples, 'read-raw-changes.mjs'), directory], { cwd: checkout });
+  expect(stdout).toBe(await readFile(join(root, `expected-${source}.txt`), 'utf8'));
+});
+
 /** Starts a node on a directory, and resolves with its address. */
 async function serve(directory: string): Promise<string> {
   const [listen = '', http = '', scheduler = ''] = (await findFreePorts(3)).map((port) => `127.0.0.1:${port}`);

@@ -75,4 +75,5 @@ export const exceptions: Readonly<Record<ReleaseNumber, readonly Exception[]>> =
   '0.4': [],
   '0.5': [],
   '0.6': [],
+  '0.7': [],
 };

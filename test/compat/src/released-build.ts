@@ -16,6 +16,7 @@ const commits = {
   '0.4': 'd2b40c51',
   '0.5': '8b411967',
   '0.6': '22e9f9a6',
+  '0.7': '406656b0',
 } as const;
 
 /** The number of a release. */

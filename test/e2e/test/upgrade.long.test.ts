@@ -173,6 +173,7 @@ test.for(testedReleases)(
     const releasedFlotilla = (...args: readonly string[]) => run(released.get('flotilla')!, cluster, args);
     const hasCollections = isAtLeast(number, '0.3');
     const hasFormat5 = isAtLeast(number, '0.4');
+    const hasEarlierVersion = !isAtLeast(number, '0.7');
     const orders: string[] = [];
     const backup = join(cluster.directory, 'backup');
     for (const member of [0, 1, 2, 'scheduler'] as const) {
@@ -188,7 +189,7 @@ test.for(testedReleases)(
       // Nodes of the first release know nothing of backups.
       const hasOldNodes = number === releaseNumbers[0] && (member === 0 || member === 1);
       expect((await flotilla(cluster, 'status')).code).toBe(0);
-      if (member === 1) {
+      if (member === 1 && hasEarlierVersion) {
         const glance = async () => (await fetch(`http://${cluster.planOf(member).http}/api/glance`)).json();
         const left = expect.stringContaining(`at ${cluster.planOf(2).listen}, which runs release`);
         await expect
@@ -244,7 +245,7 @@ test.for(testedReleases)(
     const limits = await coordinator.configCenter().get('app/limits');
     expect(limits?.value).toBe(String(load.versions));
 
-    if (number === releaseNumbers.at(-1)) {
+    if (number === '0.6') {
       // The way back is closed, and the attempt does no harm.
       await cluster.stop(0);
       current.node = released.get('flotilla-node')!;
@@ -262,6 +263,7 @@ const waysBack = [
   ['0.4', { version: 4, format: 5 }],
   ['0.5', { version: 5, format: 5 }],
   ['0.6', { version: 6, format: 5 }],
+  ['0.7', { version: 7, format: 5 }],
 ] as const;
 
 test.for(waysBack.filter(([number]) => testedReleases.includes(number)))(
@@ -309,7 +311,8 @@ test.for(waysBack.filter(([number]) => testedReleases.includes(number)))(
     const { clusterVersion } = JSON.parse(await outputOf(flotilla(cluster, 'status', '--json')));
     expect(clusterVersion.version).toBe(version);
     const holders = clusterVersion.heldBackBy.map(({ address }: { address: string }) => address);
-    expect(holders.sort()).toEqual([cluster.planOf(1).listen, cluster.planOf(2).listen].sort());
+    const earlier = number === '0.7' ? [] : [cluster.planOf(1).listen, cluster.planOf(2).listen];
+    expect(holders.sort()).toEqual(earlier.sort());
     if (number === '0.3') {
       const [, named = ''] = (await createIndex()).errors.split('still has older nodes: ');
       expect(cluster.plans.map(({ listen }) => named.includes(listen))).toEqual([false, true, true]);
