@@ -16,7 +16,7 @@ export async function connectCluster(
 ): Promise<ClusterConnection> {
   const { scheduler, timeoutMs } = options;
   const config = { connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs };
-  const target = { endpoints: scheduler.split(','), runtime, config, prefersFrames: true };
+  const target = { endpoints: scheduler.split(','), runtime, config };
   const schedulerClient = await GrpcSchedulerClient.connect({ ...target, signal }).catch((cause: unknown) => {
     throw isSchedulerError(cause, 'unavailable') ? noSchedulerError(options, cause) : cause;
   });

@@ -30,7 +30,7 @@ export function connectionOver(
 ): ClusterConnection {
   const { runtime, schedulerClient } = reach;
   const clientParts = { ...reach, config: { requestTimeoutMs: timeoutMs } };
-  const client = createRawClient({ ...clientParts, prefersFrames: true });
+  const client = createRawClient(clientParts);
   // Many writes at once travel best over the streams of gRPC, and a cut is taken with streams.
   let bulk: RawClient | undefined;
   const bulkClient = (): RawClient => {

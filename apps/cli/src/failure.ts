@@ -115,9 +115,7 @@ function withCauses(error: Error): string {
   // An error of the scheduler's client has put its cause into plain words.
   const causeOf = ({ cause, name }: Error): unknown => (name === 'SchedulerError' ? undefined : cause);
   for (let cause = causeOf(error); cause instanceof Error; cause = causeOf(cause)) {
-    // grpc-js puts the number and the name of the status before what a server said.
-    const said = cause.message.replace(/^\d+ [A-Z_]+: /, '');
-    if (!message.includes(said)) message += `: ${said}`;
+    if (!message.includes(cause.message)) message += `: ${cause.message}`;
   }
   return message;
 }

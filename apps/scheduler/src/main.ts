@@ -2,7 +2,6 @@ import { createRequire } from 'node:module';
 import { answerCommandLine, exitCode, stopOnRequest } from '@flotilla/program';
 import { logStopRequest, ProgramOutput } from '@flotilla/program/internal';
 import { createSystemRuntime, type Logger } from '@flotilla/runtime';
-import { routeGrpcLogs } from '@flotilla/server';
 import type { SchedulerAppConfig } from './config.ts';
 import { schedulerProgram } from './scheduler-program.ts';
 import { type SchedulerServer, startSchedulerServer } from './scheduler-server.ts';
@@ -30,7 +29,6 @@ async function main(): Promise<void> {
     return;
   }
   const output = new ProgramOutput(process, config);
-  routeGrpcLogs(output.logger);
   await run(config, output);
 }
 

@@ -165,7 +165,7 @@ export class ClusterLook {
     signal.throwIfAborted();
     const timeoutMs = this.#answerTimeoutMs;
     this.#operators ??= await OperatorClient.connect({
-      ...{ endpoints: currentEndpoints(this.#link), runtime, signal, prefersFrames: true },
+      ...{ endpoints: currentEndpoints(this.#link), runtime, signal },
       config: {
         connectTimeoutMs: timeoutMs,
         requestTimeoutMs: 2 * timeoutMs,
@@ -174,7 +174,7 @@ export class ClusterLook {
       },
     });
     const config = { attemptTimeoutMs: timeoutMs, connectTimeoutMs: timeoutMs, keepaliveTimeMs: 90_000 };
-    this.#client ??= createRawClient({ schedulerClient, runtime, config, prefersFrames: true });
+    this.#client ??= createRawClient({ schedulerClient, runtime, config });
     const client = this.#client;
     const askStores = () => client.storeReports({ signal });
     const { clusterId } = schedulerClient;

@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { type CommandLine, OptionsError, portOf, readCommandLine, stopOnRequest } from '@flotilla/program';
 import { logStopRequest, ProgramOutput } from '@flotilla/program/internal';
 import { createSystemRuntime } from '@flotilla/runtime';
-import { routeGrpcLogs } from '@flotilla/server';
 import { CommanderError } from 'commander';
 import { bannerOf } from './banner.ts';
 import type { StorageNodeConfig } from './config.ts';
@@ -65,7 +64,6 @@ if (printConfig) {
 const output = new ProgramOutput(process, config, etcd?.logOutput === 'stderr' ? 'stderr' : 'stdout');
 const { logger } = output;
 for (const warning of etcd?.warnings ?? []) logger.warn(warning);
-routeGrpcLogs(logger);
 const runtime = createSystemRuntime({ logger });
 const notifySocket = process.platform === 'linux' ? process.env['NOTIFY_SOCKET'] : undefined;
 // Made before the node has connections and threads; see `loadCLibrary`.

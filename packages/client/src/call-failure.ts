@@ -1,5 +1,5 @@
 import { grpcStatus as status } from '@flotilla/rpc';
-import { type StatusError, wasNeverProcessed } from '@flotilla/rpc/client';
+import type { CallFailure } from '@flotilla/rpc/internal';
 import {
   type ClientError,
   DamagedDataError,
@@ -33,21 +33,19 @@ export function reasonOf(cause: unknown): string {
 }
 
 /** The consequence of a call's failure for its request. */
-export function failedOutcome(error: StatusError | null): AttemptFailure {
+export function failedOutcome(failure: CallFailure): AttemptFailure {
+  if (failure.type !== 'refused') return failure;
+  const { cause } = failure;
   // A store of another cluster, at an address that was ours: the next attempt asks where ours is now.
-  if (error?.code === status.FAILED_PRECONDITION) return { type: 'notSent', cause: error };
-  if (error !== null && wasNeverProcessed(error)) return { type: 'notSent', cause: error };
-  if (error !== null && isRefusal(error.code)) {
-    return { type: 'refused', isInvalid: error.code === status.INVALID_ARGUMENT, cause: error };
-  }
-  return { type: 'broken', cause: error ?? new Error('the store sent an empty answer') };
+  if (cause.code === status.FAILED_PRECONDITION) return { type: 'notSent', cause };
+  if (isRefusal(cause.code)) return { type: 'refused', isInvalid: cause.code === status.INVALID_ARGUMENT, cause };
+  return { type: 'broken', cause };
 }
 
 /** The error for a call that a store has refused. */
 export function refusedError(name: string, outcome: Extract<AttemptFailure, { type: 'refused' }>): ClientError {
   const { cause } = outcome;
   const { code, details } = cause as { readonly code?: unknown; readonly details?: unknown };
-  // grpc-js puts the number and the name of the status before what the server said.
   const said = typeof details === 'string' ? details : cause.message;
   const text = `${name}: ${said}`;
   if (outcome.isInvalid) return new InvalidArgumentError(text, outcome);

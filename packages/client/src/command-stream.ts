@@ -1,16 +1,13 @@
-import { asBuffer, commandMethods, type flotillapb, type MethodDefinition } from '@flotilla/protocol';
-import { type Runtime, TransientMap } from '@flotilla/runtime';
-import { type Client, type Metadata, status } from '@grpc/grpc-js';
+import { asBuffer, commandMethods, commandOpening, flotillapb, type MethodDefinition } from '@flotilla/protocol';
+import { grpcStatus } from '@flotilla/rpc';
+import { type BatchStream, type CallFailure, type Connection, statusError } from '@flotilla/rpc/internal';
+import { type Runtime, type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import { failedOutcome } from './call-failure.ts';
-import { type CommandLink, type CommandLinkEvents, openGrpcCommandLink } from './command-link.ts';
 import type { AttemptFailure, AttemptOutcome, CommandOutcome, OpenCommands } from './store-channels.ts';
 
-/** Opens a connection that is cheaper than gRPC; resolves with `undefined` when the store does not know it. */
-export type OpenOwnLink = (events: CommandLinkEvents, signal: AbortSignal) => Promise<CommandLink | undefined>;
-
-/** What commands have to wait for before they are written; see `Links.whenSure`. */
-type WhenSure = () => Promise<unknown> | undefined;
+/** Carries commands to one store, and their answers back. */
+type CommandLink = BatchStream<flotillapb.CommandBatch>;
 
 /** A command that waits for its answer. */
 export interface PendingCommand extends flotillapb.Command {
@@ -23,26 +20,26 @@ export interface PendingCommand extends flotillapb.Command {
 const methodOfPath = new Map([...commandMethods].map(([number, { path }]) => [path, number]));
 
 const closed: AttemptFailure = { type: 'broken', cause: new Error('the client was closed') };
+const ended: AttemptFailure = { type: 'broken', cause: new Error('the store has ended the stream') };
 /** Commands of one turn of the event loop leave as messages of about this size. */
 const batchBytes = 1024 * 1024;
 
 /**
  * Requests to one store over one stream: those of one turn of the event loop leave in one message, which costs a small part of
- * what a call each would. The stream is opened when it is first needed, and again after a failure: at first over gRPC, and as soon as
- * the store has accepted one, over a connection of its own. With a server that does not offer the stream, nothing is sent on it again.
+ * what a call each would. The stream is opened when it is first needed, and again after a failure. With a server that does not offer the
+ * stream, nothing is sent on it again.
  */
 export class CommandStream implements OpenCommands<PendingCommand> {
-  readonly #client: Client;
-  readonly #metadata: Metadata;
-  readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
-  readonly #openOwn: OpenOwnLink | undefined;
-  readonly #whenSure: WhenSure | undefined;
+  readonly #connection: Pick<Connection, 'address' | 'batches'>;
+  readonly #runtime: Pick<Runtime, 'clock' | 'links' | 'timers'>;
+  readonly #connectTimeoutMs: number;
   /** In the order of sending. */
   readonly #pending = new TransientMap<number, PendingCommand>();
-  readonly #closing = new AbortController();
   #queue: PendingCommand[] = [];
   #link: CommandLink | undefined;
-  #isImproving = false;
+  #isOpening = false;
+  /** Runs while commands wait for the stream that is being opened. */
+  #patience: TimerHandle | undefined;
   #lastId = 0;
   #isFlushDue = false;
   #isBlocked = false;
@@ -51,17 +48,13 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   #isClosed = false;
 
   constructor(
-    client: Client,
-    metadata: Metadata,
-    runtime: Pick<Runtime, 'clock' | 'timers'>,
-    openOwn?: OpenOwnLink,
-    whenSure?: WhenSure,
+    connection: Pick<Connection, 'address' | 'batches'>,
+    runtime: Pick<Runtime, 'clock' | 'links' | 'timers'>,
+    connectTimeoutMs: number,
   ) {
-    this.#client = client;
-    this.#metadata = metadata;
+    this.#connection = connection;
     this.#runtime = runtime;
-    this.#openOwn = openOwn;
-    this.#whenSure = whenSure;
+    this.#connectTimeoutMs = connectTimeoutMs;
   }
 
   /** Whether commands leave at once. */
@@ -117,27 +110,18 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   /** Takes nothing more; what is under way is still answered. */
   end(): void {
     this.#isClosed = true;
-    this.#closing.abort(new Error('the stream was ended'));
-    this.#flush();
+    if (this.#link !== undefined) this.#flush();
     this.#link?.end();
-    if (!this.#isHeld) return;
-    for (const { id, settle } of this.#queue.splice(0)) {
-      if (this.#pending.delete(id)) settle({ type: 'notSent', cause: this.#closing.signal.reason });
-    }
-  }
-
-  /** Sends further commands on a new stream; what is under way is still answered. */
-  renew(): void {
-    this.#leave(this.#link);
+    this.#refuseQueued(new Error('the stream was ended'));
   }
 
   /** Ends the stream at once. */
   close(): void {
     this.#isClosed = true;
-    this.#closing.abort(new Error('the client was closed'));
+    this.#refuseQueued(closed.cause);
     const links = new Set([this.#link, ...this.#pending.values().map(({ link }) => link)]);
     for (const link of links) this.#fail(link, closed);
-    for (const link of links) link?.close();
+    for (const link of links) link?.cancel();
   }
 
   #scheduleFlush(): void {
@@ -151,7 +135,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
 
   #flush(): void {
     if (this.#queue.length === 0 || this.#isHeld) return;
-    const sure = this.#whenSure?.();
+    const sure = this.#runtime.links?.whenSure?.(this.#connection.address);
     this.#isHeld = sure !== undefined;
     if (!this.#isHeld) this.#write();
     void sure?.then(() => {
@@ -163,7 +147,11 @@ export class CommandStream implements OpenCommands<PendingCommand> {
 
   #write(): void {
     if (this.#queue.length === 0 || this.#isBlocked) return;
-    const link = this.#link ?? this.#open();
+    const link = this.#link;
+    if (link === undefined) {
+      this.#awaitLink();
+      return;
+    }
     let commands: PendingCommand[] = [];
     let bytes = 0;
     let taken = 0;
@@ -184,56 +172,54 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     if (commands.length > 0) this.#isBlocked = !link.write({ commands });
   }
 
-  #open(): CommandLink {
-    const link: CommandLink = openGrpcCommandLink(
-      this.#client,
-      this.#metadata,
-      this.#eventsOf(() => link),
-    );
-    this.#link = link;
-    void this.#improve();
-    return link;
+  /** Commands give up a slow store before its handshakes do, so that another store can serve them. */
+  #awaitLink(): void {
+    const timeoutMs = this.#connectTimeoutMs;
+    this.#patience ??= this.#runtime.timers.after(timeoutMs, () => {
+      this.#refuseQueued(new Error(`no connection to ${this.#connection.address} within ${timeoutMs} ms`));
+    });
+    if (!this.#isOpening) void this.#open();
   }
 
-  /** Switches to a connection without gRPC once one is established. If none can be made, the current link is used until it ends. */
-  async #improve(): Promise<void> {
-    if (this.#openOwn === undefined || this.#isImproving) return;
-    this.#isImproving = true;
-    let own: CommandLink | undefined;
+  async #open(): Promise<void> {
+    this.#isOpening = true;
+    let link: CommandLink | undefined;
     try {
-      own = await this.#openOwn(
-        this.#eventsOf(() => own),
-        this.#closing.signal,
-      );
-    } catch {
-      // It may be busy, or gone.
-    }
-    this.#isImproving = false;
-    if (own === undefined) return;
-    if (this.#isClosed || this.#isUnsupported) {
-      own.close();
+      link = await this.#connection.batches(flotillapb.Commands.run, commandOpening, {
+        onMessage: ({ answers, isDraining }) => {
+          for (const answer of answers) this.#settle(answer);
+          if (isDraining) this.#leave(link);
+        },
+        onDrain: () => {
+          if (this.#link !== link) return;
+          this.#isBlocked = false;
+          this.#flush();
+        },
+        onRetired: () => this.#leave(link),
+        onEnd: (failure) => this.#fail(link, outcomeOf(failure)),
+      });
+    } catch (cause) {
+      this.#isOpening = false;
+      this.#refuseQueued(cause);
       return;
     }
-    const former = this.#link;
-    this.#link = own;
-    this.#isBlocked = false;
-    former?.end();
+    this.#isOpening = false;
+    this.#stopPatience();
+    if (this.#isClosed) link.cancel();
+    else this.#link = link;
     this.#flush();
   }
 
-  #eventsOf(link: () => CommandLink | undefined): CommandLinkEvents {
-    return {
-      onAnswers: ({ answers, isDraining }) => {
-        for (const answer of answers) this.#settle(answer);
-        if (isDraining) this.#leave(link());
-      },
-      onDrain: () => {
-        if (this.#link !== link()) return;
-        this.#isBlocked = false;
-        this.#flush();
-      },
-      onEnd: (failure) => this.#fail(link(), failure),
-    };
+  #stopPatience(): void {
+    this.#patience?.cancel();
+    this.#patience = undefined;
+  }
+
+  /** Ends the commands that have not been written. */
+  #refuseQueued(cause: unknown): void {
+    this.#stopPatience();
+    for (const { id, settle } of this.#queue.splice(0))
+      if (this.#pending.delete(id)) settle({ type: 'notSent', cause });
   }
 
   /** Sends nothing more on that link; what was sent is still answered there. */
@@ -249,7 +235,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     const pending = this.#pending.get(id);
     if (pending === undefined) return;
     this.#pending.delete(id);
-    pending.settle(code === status.OK ? { type: 'answered', response } : refusal(code, details));
+    pending.settle(code === grpcStatus.OK ? { type: 'answered', response } : refusal(code, details));
   }
 
   /** A link is over, and with it the commands that were sent on it and have no answer. */
@@ -283,8 +269,16 @@ function decoded<Response>(
   }
 }
 
+/** What the end of a stream means for its commands without an answer: `unsupported` when the store takes none this way. */
+function outcomeOf(failure: CallFailure | undefined): AttemptFailure | 'unsupported' {
+  if (failure === undefined) return ended;
+  return failure.type === 'refused' && failure.cause.code === grpcStatus.UNIMPLEMENTED
+    ? 'unsupported'
+    : failedOutcome(failure);
+}
+
 /** A store that is shutting down says that it has not begun with a command. */
-function refusal(code: status, details: string): AttemptOutcome<never> {
-  const cause = Object.assign(new Error(details), { code, details });
-  return code === status.UNAVAILABLE ? { type: 'notSent', cause } : failedOutcome(cause);
+function refusal(code: number, details: string): AttemptOutcome<never> {
+  const cause = statusError(code, details);
+  return code === grpcStatus.UNAVAILABLE ? { type: 'notSent', cause } : failedOutcome({ type: 'refused', cause });
 }

@@ -1,10 +1,12 @@
 import { flotillapb } from '@flotilla/protocol';
+import { grpcStatus } from '@flotilla/rpc';
+import { type CallFailure, type Connection, type OpenStream, statusError } from '@flotilla/rpc/internal';
 import type { Timers } from '@flotilla/runtime';
-import { type Client, type ClientDuplexStream, type Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { failedOutcome } from './call-failure.ts';
 import type { StoreStream, StreamEvent } from './store-channels.ts';
 
-type Call = ClientDuplexStream<flotillapb.FollowBatch, flotillapb.FollowedBatch>;
+/** The stream, from the moment that it is asked for. */
+type Call = { open?: OpenStream<flotillapb.FollowBatch> };
 type Piece = flotillapb.MachinePiece;
 type End = Exclude<StreamEvent<never>, { type: 'message' }>;
 
@@ -53,8 +55,7 @@ class Follower {
  * failure. Each reader asks for pieces one by one, so that what is not read waits with the store.
  */
 export class FollowStream {
-  readonly #client: Client;
-  readonly #metadata: Metadata;
+  readonly #connection: Pick<Connection, 'stream'>;
   readonly #timers: Timers;
   readonly #followers = new Map<number, Follower>();
   #queue: flotillapb.Follow[] = [];
@@ -64,9 +65,8 @@ export class FollowStream {
   #isBlocked = false;
   #isUnsupported = false;
 
-  constructor(client: Client, metadata: Metadata, timers: Timers) {
-    this.#client = client;
-    this.#metadata = metadata;
+  constructor(connection: Pick<Connection, 'stream'>, timers: Timers) {
+    this.#connection = connection;
     this.#timers = timers;
   }
 
@@ -109,7 +109,7 @@ export class FollowStream {
   close(): void {
     const call = this.#call;
     this.#fail(call, undefined);
-    call?.cancel();
+    call?.open?.cancel();
   }
 
   #say(follow: flotillapb.Follow): void {
@@ -129,26 +129,36 @@ export class FollowStream {
       return;
     }
     this.#call ??= this.#open();
+    const { open } = this.#call;
+    if (open === undefined) return;
     const follows = this.#queue;
     this.#queue = [];
     for (let start = 0; start < follows.length; start += batchFollows) {
-      this.#isBlocked = !this.#call.write({ follows: follows.slice(start, start + batchFollows) });
+      this.#isBlocked = !open.write({ follows: follows.slice(start, start + batchFollows) });
     }
   }
 
   #open(): Call {
-    const { path, requestSerialize, responseDeserialize } = flotillapb.Machines.follow;
-    const call: Call = this.#client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, this.#metadata);
-    call.on('data', ({ followed }: flotillapb.FollowedBatch) => {
-      for (const one of followed) this.#take(one);
+    const call: Call = {};
+    const opening = this.#connection.stream(flotillapb.Machines.follow, {
+      onMessage: ({ followed }) => {
+        for (const one of followed) this.#take(one);
+      },
+      onDrain: () => {
+        this.#isBlocked = false;
+        this.#flush();
+      },
+      onRetired: () => this.close(),
+      onEnd: (failure) => this.#fail(call, failure),
     });
-    call.on('drain', () => {
-      if (this.#call !== call) return;
-      this.#isBlocked = false;
-      this.#flush();
-    });
-    call.on('error', (error: ServiceError) => this.#fail(call, error));
-    call.on('end', () => this.#fail(call, undefined));
+    opening.then(
+      (open) => {
+        call.open = open;
+        if (this.#call === call) this.#flush();
+        else open.cancel();
+      },
+      (cause: unknown) => this.#fail(call, { type: 'notSent', cause }),
+    );
     return call;
   }
 
@@ -161,19 +171,19 @@ export class FollowStream {
     }
     this.#followers.delete(id);
     follower.finish(
-      code === status.OK ? { type: 'ended' } : endOf(Object.assign(new Error(details), { code, details })),
+      code === grpcStatus.OK ? { type: 'ended' } : endOf({ type: 'refused', cause: statusError(code, details) }),
     );
   }
 
-  #fail(over: Call | undefined, error: ServiceError | undefined): void {
+  #fail(over: Call | undefined, failure: CallFailure | undefined): void {
     if (this.#call !== over) return;
     this.#call = undefined;
     this.#isBlocked = false;
     this.#queue = [];
-    if (error?.code === status.UNIMPLEMENTED) this.#isUnsupported = true;
+    if (failure?.type === 'refused' && failure.cause.code === grpcStatus.UNIMPLEMENTED) this.#isUnsupported = true;
     const end = this.#isUnsupported
       ? ({ type: 'unsupported' } as const)
-      : ({ type: 'broken', cause: error ?? new Error('the stream has ended') } as const);
+      : ({ type: 'broken', cause: failure?.cause ?? new Error('the stream has ended') } as const);
     const all = [...this.#followers.values()];
     this.#followers.clear();
     for (const follower of all) follower.finish(end);
@@ -184,7 +194,7 @@ export class FollowStream {
 const batchFollows = 512;
 
 /** Maps a stream's error to the event for its reader. A refusal stays a refusal; after any other error another store may serve. */
-export function endOf(error: Error & { readonly code: status; readonly details: string }): End {
-  const outcome = failedOutcome(error);
-  return outcome.type === 'refused' ? outcome : { type: 'broken', cause: error };
+export function endOf(failure: CallFailure): End {
+  const outcome = failedOutcome(failure);
+  return outcome.type === 'refused' ? outcome : { type: 'broken', cause: failure.cause };
 }

@@ -11,12 +11,9 @@ export interface FramedStoreChannelsOptions {
   readonly config?: Partial<RawClientConfig> | undefined;
 }
 
-/**
- * The way to stores for programs that end soon: single requests go over frames, since gRPC takes more time to load than such a program needs
- * for all of them. Streams, and a store that cannot be asked over frames, are left to gRPC.
- */
+/** The way to stores for a caller that has no client, and knows no more of the scheduler than where the stores are. */
 export class FramedStoreChannels extends GrpcStoreChannels {
   constructor({ config, runtime, schedulerClient }: FramedStoreChannelsOptions) {
-    super(schedulerClient, resolveRawClientConfig(config), runtime, undefined, true);
+    super(schedulerClient, resolveRawClientConfig(config), runtime);
   }
 }

@@ -1,9 +1,8 @@
 import { flotillapb, type MethodDefinition, metapb } from '@flotilla/protocol';
-import { Connection, type FramePreference } from '@flotilla/rpc/client';
+import { Connection } from '@flotilla/rpc/internal';
 import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { failedOutcome } from './call-failure.ts';
-import { openOwnCommandLink } from './command-link.ts';
 import { CommandStream } from './command-stream.ts';
 import type { RawClientConfig } from './config.ts';
 import { FollowStream } from './follow-stream.ts';
@@ -12,20 +11,14 @@ import { attemptLocally, type LocalStore, streamLocally } from './local-store.ts
 import { SharedStoreStream } from './shared-store-stream.ts';
 import type { AttemptOutcome, StoreChannels, StoreStream } from './store-channels.ts';
 
-/** The streams that share a store's gRPC connection. */
-interface Streams {
-  /** Carries most requests. */
-  readonly commands: CommandStream;
-  /** Carries the subscriptions to machines. */
-  readonly follows: FollowStream;
-}
-
 interface Channel {
   readonly connection: Connection;
   /** The cluster that the connection names. */
   readonly clusterId: number;
-  /** Made at their first use, since they load gRPC. */
-  streams: Streams | undefined;
+  /** Carries most requests. */
+  readonly commands: CommandStream;
+  /** Carries the subscriptions to machines. */
+  readonly follows: FollowStream;
 }
 
 /** The stores of a list that have not been looked up since. */
@@ -43,7 +36,6 @@ export class GrpcStoreChannels implements StoreChannels {
   readonly #config: RawClientConfig;
   readonly #runtime: Runtime;
   readonly #local: LocalStore | undefined;
-  readonly #prefersFrames: FramePreference;
   readonly #channels = new Map<number, Channel>();
   readonly #resolving = new Map<number, Promise<Channel>>();
   /** Stores whose address is asked for again before the next attempt. */
@@ -57,13 +49,11 @@ export class GrpcStoreChannels implements StoreChannels {
     config: RawClientConfig,
     runtime: Runtime,
     local?: LocalStore,
-    prefersFrames: FramePreference = false,
   ) {
     this.#scheduler = scheduler;
     this.#config = config;
     this.#runtime = { ...runtime, links: runtime.links ?? scheduler.links };
     this.#local = local;
-    this.#prefersFrames = prefersFrames;
   }
 
   get connectionChanges(): number {
@@ -83,20 +73,16 @@ export class GrpcStoreChannels implements StoreChannels {
     }
     let channel: Channel;
     try {
-      channel = this.#connected(storeId) ?? (await this.#reach(storeId, signal, 'single'));
+      channel = this.#known(storeId) ?? (await this.#find(storeId, signal));
     } catch (cause) {
       this.doubt(storeId);
       return { type: 'notSent', cause };
     }
-    const { connection } = channel;
     const limits = { signal, timeoutMs };
-    const streamed = connection.usesFrames
-      ? undefined
-      : this.#streamsOf(channel).commands.send(method, request, limits);
-    let outcome = streamed === undefined ? undefined : await streamed;
+    let outcome = await channel.commands.send(method, request, limits);
     if (outcome === undefined || outcome === 'unsupported') {
-      const single = await connection.call(method, request, { ...limits, connectSignal: signal });
-      outcome = single.type === 'refused' ? failedOutcome(single.cause) : (single as AttemptOutcome<Response>);
+      const single = await channel.connection.call(method, request, limits);
+      outcome = single.type === 'answered' ? single : failedOutcome(single);
     }
     if (outcome.type !== 'answered') this.doubt(storeId);
     return outcome;
@@ -114,20 +100,20 @@ export class GrpcStoreChannels implements StoreChannels {
       new GrpcStoreStream({
         method,
         request,
-        connect: async (signal) => (await this.#reach(storeId, signal, 'stream')).connection.grpc,
+        connect: async (signal) => (await this.#find(storeId, signal)).connection,
         onLost,
       });
     if (method.path !== flotillapb.Machines.subscribe.path) return openAlone();
     return new SharedStoreStream({
       request: request as flotillapb.MachineSubscribeRequest,
-      connect: async (signal) => this.#streamsOf(await this.#reach(storeId, signal, 'stream')).follows,
+      connect: async (signal) => (await this.#find(storeId, signal)).follows,
       openAlone: openAlone as () => StoreStream<flotillapb.MachinePiece>,
       onLost,
     }) as StoreStream<unknown> as StoreStream<Response>;
   }
 
   commandsTo(storeId: number): CommandStream | undefined {
-    const commands = this.#doubted.has(storeId) ? undefined : this.#channels.get(storeId)?.streams?.commands;
+    const commands = this.#doubted.has(storeId) ? undefined : this.#channels.get(storeId)?.commands;
     return commands?.isOpen === true ? commands : undefined;
   }
 
@@ -151,38 +137,29 @@ export class GrpcStoreChannels implements StoreChannels {
   #drop(storeId: number): void {
     const channel = this.#channels.get(storeId);
     this.#channels.delete(storeId);
-    channel?.streams?.commands.close();
-    channel?.streams?.follows.close();
+    channel?.commands.close();
+    channel?.follows.close();
     channel?.connection.end();
   }
 
-  /** The connection to a store, if it stands. */
-  #connected(storeId: number): Channel | undefined {
+  /** The channel to a store, unless its address has to be looked up. */
+  #known(storeId: number): Channel | undefined {
     const channel = this.#doubted.has(storeId) ? undefined : this.#channels.get(storeId);
-    return channel !== undefined && (channel.connection.usesFrames || channel.connection.grpc.isReady)
-      ? channel
-      : undefined;
+    return channel === undefined || this.#isSilent(channel) ? undefined : channel;
   }
 
-  /** Makes a connection to a store, or waits for the one that is being made. */
-  async #reach(storeId: number, signal: AbortSignal, use: 'single' | 'stream'): Promise<Channel> {
-    const address = this.#channels.get(storeId)?.connection.address;
-    if (address !== undefined && this.#runtime.links?.wayTo(address).type === 'none') {
+  #isSilent({ connection }: Channel): boolean {
+    return this.#runtime.links?.wayTo(connection.address).type === 'none';
+  }
+
+  async #find(storeId: number, signal: AbortSignal): Promise<Channel> {
+    const former = this.#channels.get(storeId);
+    if (former !== undefined && this.#isSilent(former)) {
       // The store may have moved. But the scheduler may be silent with it, and another store can serve meanwhile.
       this.#resolveOnce(storeId).catch(() => {});
-      throw new Error(`${address} does not answer`);
+      throw new Error(`${former.connection.address} does not answer`);
     }
-    const known = this.#doubted.has(storeId) ? undefined : this.#channels.get(storeId);
-    const channel = known ?? (await untilAborted(this.#resolveOnce(storeId), signal));
-    const { connection } = channel;
-    if ((use === 'single' && connection.usesFrames) || connection.grpc.isReady) return channel;
-    const connecting = connection.ready().catch((error: unknown) => {
-      // The next attempt begins afresh and looks the name up again: the store may have come back elsewhere behind it.
-      if (this.#channels.get(storeId) === channel && !connection.isHandshaking) this.#open(storeId, connection.address);
-      throw error;
-    });
-    await untilAborted(connecting, signal);
-    return channel;
+    return this.#known(storeId) ?? untilAborted(this.#resolveOnce(storeId), signal);
   }
 
   #resolveOnce(storeId: number): Promise<Channel> {
@@ -220,55 +197,22 @@ export class GrpcStoreChannels implements StoreChannels {
   /** Opens a channel that replaces the one to the store's old address; calls under way on the old one end by themselves. */
   #open(storeId: number, address: string): Channel {
     const former = this.#channels.get(storeId);
-    former?.streams?.commands.end();
+    former?.commands.end();
     former?.connection.end();
-    const { connectTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs, retryInitialMs, retryMaxMs } = this.#config;
-    const channelOptions = {
-      'grpc.initial_reconnect_backoff_ms': Math.max(100, retryInitialMs),
-      'grpc.max_reconnect_backoff_ms': Math.max(100, retryMaxMs),
-      // Retries are ours alone: only we know which requests may be repeated.
-      'grpc.enable_retries': 0,
-    };
+    const { connectTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs } = this.#config;
     const { clusterId } = this.#scheduler;
     const patience = { connectTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs };
     const onChange = (event: 'connected' | 'lost'): void => {
       // A client's first connections replace none.
       if (event === 'lost' || this.#connectionChanges > 0) this.#connectionChanges += 1;
-      // With a login the commands stay on gRPC, where a stream would remain on a connection that its server has retired.
-      if (event === 'lost' && this.#runtime.certificates?.place.login !== undefined) channel.streams?.commands.renew();
     };
-    const connection = new Connection(
-      { address, clusterId, ...patience, channelOptions, onChange, runtime: this.#runtime },
-      {
-        prefersFrames: former === undefined && this.#prefersFrames,
-        onRerouted: () => {
-          channel.streams?.commands.end();
-          channel.streams?.follows.close();
-          channel.streams = undefined;
-        },
-      },
-    );
-    const channel: Channel = { connection, clusterId, streams: undefined };
+    if (former !== undefined) onChange('lost');
+    const runtime = this.#runtime;
+    const connection = new Connection({ address, clusterId, ...patience, onChange, runtime });
+    const commands = new CommandStream(connection, runtime, connectTimeoutMs);
+    const channel: Channel = { connection, clusterId, commands, follows: new FollowStream(connection, runtime.timers) };
     this.#channels.set(storeId, channel);
     return channel;
-  }
-
-  #streamsOf(channel: Channel): Streams {
-    if (channel.streams !== undefined) return channel.streams;
-    const { address, grpc } = channel.connection;
-    const { links, timers } = this.#runtime;
-    const own = { address, clusterId: this.#scheduler.clusterId, config: this.#config, runtime: this.#runtime };
-    channel.streams = {
-      commands: new CommandStream(
-        grpc.client,
-        grpc.headers,
-        this.#runtime,
-        (events, signal) => openOwnCommandLink({ ...own, signal }, events),
-        () => links?.whenSure?.(address),
-      ),
-      follows: new FollowStream(grpc.client, grpc.headers, timers),
-    };
-    return channel.streams;
   }
 
   /** Looks a store up at the scheduler. A stalled scheduler is not waited for long, since another peer may answer. */

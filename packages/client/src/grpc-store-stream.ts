@@ -1,6 +1,5 @@
 import type { MethodDefinition } from '@flotilla/protocol';
-import type { GrpcChannel } from '@flotilla/rpc/client';
-import { type ClientReadableStream, type ServiceError, status } from '@grpc/grpc-js';
+import type { Connection, OpenStream, StreamEvents } from '@flotilla/rpc/internal';
 import { endOf } from './follow-stream.ts';
 import type { StoreStream, StreamEvent } from './store-channels.ts';
 
@@ -8,8 +7,8 @@ import type { StoreStream, StreamEvent } from './store-channels.ts';
 export interface GrpcStoreStreamOptions<Request, Response> {
   readonly method: MethodDefinition<Request, Response>;
   readonly request: Request;
-  /** Gives the connection, once it stands. */
-  readonly connect: (signal: AbortSignal) => Promise<GrpcChannel>;
+  /** Gives the connection to the store. */
+  readonly connect: (signal: AbortSignal) => Promise<Pick<Connection, 'stream'>>;
   /** Called when the store could not be reached, or was lost. */
   readonly onLost: () => void;
 }
@@ -20,7 +19,7 @@ type End = Exclude<StreamEvent<never>, { type: 'message' }>;
 export class GrpcStoreStream<Request, Response> implements StoreStream<Response> {
   readonly #options: GrpcStoreStreamOptions<Request, Response>;
   readonly #closing = new AbortController();
-  #call: ClientReadableStream<Response> | undefined;
+  #call: OpenStream<Request> | undefined;
   #messages: Response[] = [];
   #end: End | undefined;
   #waiting: (() => void) | undefined;
@@ -45,48 +44,35 @@ export class GrpcStoreStream<Request, Response> implements StoreStream<Response>
   close(): void {
     this.#messages = [];
     this.#closing.abort(new Error('the stream was closed'));
-    this.#call?.cancel();
+    this.#end = undefined;
     this.#finish({ type: 'broken', cause: this.#closing.signal.reason });
   }
 
   async #open(): Promise<void> {
     const { connect, method, onLost, request } = this.#options;
     const { signal } = this.#closing;
-    let channel: GrpcChannel;
+    const events: StreamEvents<Response> = {
+      onMessage: (message) => {
+        this.#messages.push(message);
+        this.#call?.pause();
+        this.#wake();
+      },
+      onEnd: (failure) => {
+        if (failure !== undefined && !signal.aborted) onLost();
+        this.#finish(failure === undefined ? { type: 'ended' } : endOf(failure));
+      },
+    };
     try {
-      channel = await connect(signal);
+      this.#call = await (await connect(signal)).stream(method, events, { signal });
+      this.#call.write(request);
+      this.#call.end();
     } catch (cause) {
-      if (!signal.aborted) onLost();
-      this.#finish({ type: 'broken', cause });
-      return;
+      events.onEnd({ type: 'notSent', cause });
     }
-    if (signal.aborted) return;
-    const { path, requestSerialize, responseDeserialize } = method;
-    const call = channel.client.makeServerStreamRequest(
-      path,
-      requestSerialize,
-      responseDeserialize,
-      request,
-      channel.headers,
-    );
-    this.#call = call;
-    call.on('data', (message: Response) => {
-      if (signal.aborted) return;
-      this.#messages.push(message);
-      call.pause();
-      this.#wake();
-    });
-    call.on('error', (error: ServiceError) => {
-      if (!signal.aborted && error.code !== status.CANCELLED) onLost();
-      this.#finish(endOf(error));
-    });
-    call.on('end', () => this.#finish({ type: 'ended' }));
-    if (this.#waiting === undefined) call.pause();
   }
 
-  /** The first end counts: grpc-js tells of an error after it has told of the end of the data. */
   #finish(end: End): void {
-    if (this.#end === undefined || (this.#end.type === 'ended' && end.type !== 'ended')) this.#end = end;
+    this.#end ??= end;
     this.#wake();
   }
 

@@ -22,7 +22,7 @@ import { writeMany } from './write-many.ts';
 /** The dependencies of a client. */
 export interface RawClientOptions extends ClusterReach {
   readonly config?: Partial<RawClientConfig>;
-  /** @deprecated The same as `prefersFrames: 'atFirst'`. */
+  /** @deprecated Has no effect: every connection begins with frames. */
   readonly beginsOverFrames?: boolean | undefined;
 }
 
@@ -92,16 +92,11 @@ class RoutingRawClient implements RawClient {
   readonly #parts: StoreCallParts;
 
   constructor(options: RawClientOptions) {
-    const {
-      beginsOverFrames,
-      prefersFrames = beginsOverFrames === true && 'atFirst',
-      runtime,
-      schedulerClient,
-    } = options;
+    const { runtime, schedulerClient } = options;
     const config = resolveRawClientConfig(options.config);
     this.#config = config;
     this.#space = new KeySpace(config.keyPrefix);
-    this.#routing = createRouting({ ...options, prefersFrames, config });
+    this.#routing = createRouting({ ...options, config });
     const { caller, channels, directory } = this.#routing;
     this.#batcher = new RegionBatcher({ caller, directory, config });
     this.#parts = { schedulerClient, channels, config, runtime };

@@ -1,5 +1,4 @@
 // What every client is made of: how requests find the stores that lead their keys' regions.
-import type { FramePreference } from '@flotilla/rpc/client';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { RawClientConfig } from './config.ts';
@@ -24,11 +23,11 @@ export interface ClusterReach {
   readonly runtime: Runtime;
   /** A store of this process: what it leads is read and written there without a connection. */
   readonly localStore?: LocalStore | undefined;
-  /** How stores are reached: over gRPC unless given. Closed with the client. */
+  /** How stores are reached: over the network unless given. Closed with the client. */
   readonly channels?: StoreChannels | undefined;
-  /** Which single calls go over frames, so that a program that ends soon does not load gRPC. Defaults to none. */
-  readonly prefersFrames?: FramePreference | undefined;
-  /** Routes that are shared with other clients; they stand for the three options above. The caller closes them. */
+  /** @deprecated Has no effect: every connection begins with frames. */
+  readonly prefersFrames?: boolean | 'atFirst' | undefined;
+  /** Routes that are shared with other clients; they stand for `localStore` and `channels`. The caller closes them. */
   readonly routes?: Routes | undefined;
   /** Hears of each call that has to wait for the client's earlier calls. */
   readonly onCallWaits?: (() => void) | undefined;
@@ -59,8 +58,8 @@ export interface Routing {
 
 /** Creates channels for requests that concern a single store. The caller closes them. */
 export function createStoreChannels(options: Omit<RoutingOptions, 'channels' | 'routes'>): StoreChannels {
-  const { config, localStore, prefersFrames, runtime, schedulerClient } = options;
-  return new GrpcStoreChannels(schedulerClient, config, runtime, localStore, prefersFrames);
+  const { config, localStore, runtime, schedulerClient } = options;
+  return new GrpcStoreChannels(schedulerClient, config, runtime, localStore);
 }
 
 /** Creates routes, which connect to a store when it is first asked. The caller closes them. */

@@ -7,7 +7,7 @@ type Piece = flotillapb.MachinePiece;
 /** The dependencies of a subscription over a shared stream. */
 export interface SharedStoreStreamOptions {
   readonly request: flotillapb.MachineSubscribeRequest;
-  /** Gives the stream that the store's subscriptions share, once the connection stands. */
+  /** Gives the stream that the store's subscriptions share. */
   readonly connect: (signal: AbortSignal) => Promise<FollowStream>;
   /** Subscribes over a stream of its own, for servers of a version without the shared one. */
   readonly openAlone: () => StoreStream<Piece>;

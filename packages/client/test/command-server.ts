@@ -1,6 +1,7 @@
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { Connection } from '@flotilla/rpc/internal';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { Client, credentials, Metadata, Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
+import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
 import { CommandStream } from '../src/command-stream.ts';
 import { bytes } from './test-client.ts';
@@ -28,8 +29,9 @@ export async function start(offersCommands = true, whenSure?: () => Promise<unkn
       error === null ? resolve(bound) : reject(error),
     );
   });
-  const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
-  const stream = new CommandStream(client, new Metadata(), runtime, undefined, whenSure);
+  const patience = { connectTimeoutMs: 60_000, keepaliveTimeMs: 60_000, keepaliveTimeoutMs: 60_000 };
+  const client = new Connection({ address: `127.0.0.1:${port}`, clusterId: 1, ...patience, runtime });
+  const stream = new CommandStream(client, { ...runtime, links: { whenSure } as never }, patience.connectTimeoutMs);
   onTestFinished(() => {
     stream.close();
     client.close();

@@ -1,8 +1,8 @@
-import dns from 'node:dns';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { resolveTestNames } from '../../test-harness/test/moving-name.ts';
 import { createRawClient, defaultRawClientConfig } from '../src/index.ts';
 import { createRoutes, prepareRoutes } from '../src/routing.ts';
 import { bytes, startTestCluster } from './test-client.ts';
@@ -17,12 +17,11 @@ it('reaches stores directly, whatever proxy the environment names for the intern
 
 it('finds a store that comes back elsewhere behind its name, while nobody answers where it was', async () => {
   let address = '127.0.0.1';
-  const lookup = vi.spyOn(dns.promises, 'lookup').mockImplementation((async () => [{ address, family: 4 }]) as never);
+  resolveTestNames(() => address);
   // Takes connections and says nothing, as a network does where nobody is.
   const silent = createServer(() => {});
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => {
-    lookup.mockRestore();
     silent.close();
   });
   const { port } = silent.address() as AddressInfo;

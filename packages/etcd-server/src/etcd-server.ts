@@ -6,6 +6,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { AccessList, Audit, type TrustedSites } from '@flotilla/security';
 import type { MeasuredStore, PortNeighbour } from '@flotilla/server';
+import { sharingConnections } from '@flotilla/server/internal';
 import { measureSpace } from './database-space.ts';
 import { renderMetrics } from './etcd-metrics.ts';
 import { clusterVersionOf, defaultEtcdVersion } from './etcd-version.ts';
@@ -118,7 +119,7 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
     http: (socket, connected) => http.accept(socket, connected),
     metrics: (socket, connected) => metrics.accept(socket, connected),
   });
-  return {
+  const neighbour: PortNeighbour = {
     servesPath: (path) => paths.some((start) => path.startsWith(start)),
     serveHttp2: (socket, identity) => grpc.accept(socket, { identity }),
     serveHttp1: (socket, identity) => http.accept(socket, { identity }),
@@ -135,6 +136,7 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
       await machine.close();
     },
   };
+  return sharingConnections(neighbour, (session, identity) => grpc.callsOf(session, { identity }));
 }
 
 function createServices(

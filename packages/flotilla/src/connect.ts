@@ -17,9 +17,6 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The program may end after a few calls, and then need not load gRPC. */
-const prefersFrames = 'atFirst';
-
 const checkOptions = optionCheck<ConnectOptions>('connect', { certs: true, user: true, timeoutMs: true, signal: true });
 
 /**
@@ -43,7 +40,6 @@ export async function connect(
   const runtime = { ...world, certificates };
   const schedulerClient = await GrpcSchedulerClient.connect({
     endpoints,
-    prefersFrames,
     runtime,
     config: {
       connectTimeoutMs: timeoutMs,
@@ -59,5 +55,5 @@ export async function connect(
     certificates?.close();
     await schedulerClient.close();
   };
-  return databaseOver({ runtime, schedulerClient, prefersFrames }, { timeoutMs, schedulers: endpoints, close });
+  return databaseOver({ runtime, schedulerClient }, { timeoutMs, schedulers: endpoints, close });
 }

@@ -70,7 +70,6 @@ export async function untilReady(parts: ReadyParts, options: ReadyOptions): Prom
       endpoints,
       runtime: linkedRuntime(cluster),
       signal,
-      prefersFrames: true,
     });
     return operators;
   };

@@ -6,6 +6,12 @@ export const commandOpening: Uint8Array = Buffer.from('FLOTILLA-COMMANDS/1\n');
 
 /**
  * The first bytes of a connection that carries calls of any service of the port without gRPC: frames of `Call` one way,
- * of `CommandAnswer` the other. The caller may name cluster 0 while it does not know which one it has reached.
+ * of `CallAnswer` the other. The caller may name cluster 0 while it does not know which one it has reached.
  */
 export const callOpening: Uint8Array = Buffer.from('FLOTILLA-CALLS/1\n');
+
+/**
+ * The same as `callOpening`, with a server whose answers have trailers and tell whether a call was begun. Releases up to 0.7 do not know this
+ * opening, so their callers fall back to gRPC, which tells both.
+ */
+export const wholeCallOpening: Uint8Array = Buffer.from('FLOTILLA-CALLS/2\n');

@@ -1,3 +1,4 @@
+export { wholeCallOpening } from './command-opening.ts';
 export {
   earliestTimeOfPhysical,
   physicalAt,

@@ -1,228 +1,285 @@
-import type { MethodDefinition } from '@flotilla/protocol';
-import { Deadline, untilAborted, type Way } from '@flotilla/runtime';
-import { FramedCalls } from './frame/framed-calls.ts';
-import { type CallOutcome, type ConnectionOptions, GrpcChannel, type SingleCallOptions } from './grpc/grpc-channel.ts';
-import { grpcStatus } from './grpc/grpc-status.ts';
+// A call has two carriers. Frames cost least, and only Flotilla's nodes know them. gRPC serves everything else: a node of an earlier
+// release, a proxy, a caller with a login, and the streams that have no protocol of frames.
+//
+// Invariants:
+// - `#framesOrGrpc` alone chooses between the two. Each new connection begins with frames, so an upgraded server gets them again.
+// - The choice is made before a request is written, so no request is sent twice for it.
+// - One connection for single calls, and one of gRPC, is being made at a time. A caller that gives up does not end the attempt: a busy server
+//   takes few connections in a second, and a new one would queue behind the first.
+import { type CodedMethod, encodeFrame } from '@flotilla/protocol';
+import { wholeCallOpening } from '@flotilla/protocol/internal';
+import { Deadline, poll, type Runtime, retryPolicies, untilAborted, type Way } from '@flotilla/runtime';
+import { tokenHeader } from '@flotilla/security';
+import type { CallLimits, CallOutcome, OpenStream, StreamEvents } from './call-outcome.ts';
+import { CallChannel } from './frame/call-channel.ts';
+import { type FramedConnection, type FramedConnectionEvents, openFrames } from './frame/framed-connection.ts';
+import { clusterIdHeader } from './grpc/cluster-name.ts';
+import { type CalledMethod, GrpcClient } from './grpc/grpc-client.ts';
+import { openGrpc } from './grpc/open-grpc.ts';
+import { maxReceivedBytes } from './limits.ts';
+import type { LinkedOptions } from './linked-connection.ts';
+import { Redialled, type Standing } from './redialled.ts';
 
-/** Whether a connection uses frames. `atFirst` is for a client that cannot know whether its program will end soon. */
-export type FramePreference = boolean | 'atFirst';
+/** The address of a server, and how long to wait for it. */
+export interface ConnectionOptions {
+  /** `host:port`. */
+  readonly address: string;
+  /** The cluster that calls name, so that a server of another cluster refuses them. */
+  readonly clusterId: number | undefined;
+  /** How long a caller waits for a connection. The handshakes of a busy server may take ten times as long, for later callers. */
+  readonly connectTimeoutMs: number;
+  /** How often the server is asked for a sign of life, and how long the sign may take. */
+  readonly keepaliveTimeMs: number;
+  readonly keepaliveTimeoutMs: number;
+  /** Hears whenever one of the connections to the server comes to stand or is lost. */
+  readonly onChange?: ((event: 'connected' | 'lost') => void) | undefined;
+  readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
+}
 
-/** With `atFirst`, frames carry this many calls, within this time. */
-const firstCalls = 16;
-const firstMs = 2_000;
+/** The limits of one call. `timeoutMs` includes the wait for a connection. */
+export interface ConnectionCallOptions extends CallLimits {
+  /** Tries to connect again and again within the timeout, instead of failing at once. */
+  readonly waitForReady?: boolean | undefined;
+}
+
+/** A stream of batches, whose reader never makes the server wait. */
+export type BatchStream<Request> = Omit<OpenStream<Request>, 'pause' | 'resume'>;
 
 /** The longest that a failed connection waits for its link to find another way. */
 const examinationMs = 1_000;
 
-/** How a `Connection` behaves. */
-export interface ConnectionBehaviour {
-  readonly prefersFrames?: FramePreference;
-  /** Called when the way to the server has changed or the connection is retired, just before the gRPC side is replaced. Streams have to be opened again. */
-  readonly onRerouted?: () => void;
-}
-
-/** The limits of one call over a `Connection`. */
-export interface ConnectionCallOptions extends SingleCallOptions {
-  /**
-   * Makes a call over gRPC first wait for its connection, until this signal aborts or `connectTimeoutMs` have passed. So a server that is
-   * silent from the start gives `notSent` rather than `broken`.
-   */
-  readonly connectSignal?: AbortSignal;
-  /** Leaves frames aside. */
-  readonly overGrpc?: boolean;
-}
-
-/**
- * Single calls to one server. This class alone chooses their transport.
- *
- * A connection that prefers frames uses them until they fail once, and gRPC from then on. Frames cost less for each call, and a short-lived
- * program needs more time to load gRPC than for all its calls. gRPC is what earlier versions, proxies and logins understand.
- */
+/** Calls and streams to one server of the cluster. Connections are made when they are needed, and again after a loss. */
 export class Connection {
   readonly #options: ConnectionOptions;
-  #frames: FramedCalls | undefined;
-  #grpc: GrpcChannel | undefined;
-  #isClosed = false;
-  #framedCallsLeft: number;
-  #framedUnderWay = 0;
-  readonly #framesEndMs: number;
-  readonly #onRerouted: (() => void) | undefined;
+  /** The token of a login, which only gRPC carries. */
+  readonly #login: string | undefined;
+  readonly #ending = new AbortController();
   readonly #unfollow: (() => void) | undefined;
+  /** Carries single calls. */
+  readonly #calls = new Redialled(() => this.#openCalls());
+  readonly #grpc = new Redialled(() => this.#openGrpc());
+  /** What is open, also if it takes nothing new. */
+  readonly #open = new Set<{ retire(): void; close(): void }>();
 
-  constructor(options: ConnectionOptions, { onRerouted, prefersFrames = false }: ConnectionBehaviour = {}) {
+  constructor(options: ConnectionOptions) {
     this.#options = options;
-    const framesMs = prefersFrames === 'atFirst' ? firstMs : Number.POSITIVE_INFINITY;
-    this.#framesEndMs = options.runtime.clock.monotonicMs() + framesMs;
-    this.#framedCallsLeft = prefersFrames === 'atFirst' ? firstCalls : Number.POSITIVE_INFINITY;
-    if (prefersFrames) this.resumeFrames();
-    this.#onRerouted = onRerouted;
-    this.#unfollow = options.runtime.links?.follow(options.address, () => this.#replaceGrpc());
+    this.#login = options.runtime.certificates?.place.login;
+    this.#unfollow = options.runtime.links?.follow(options.address, () => {
+      // Without another way, the link cuts the connections, and their callers see a loss.
+      if (this.#way?.type !== 'none') for (const each of [...this.#open]) each.retire();
+    });
   }
 
   get address(): string {
     return this.#options.address;
   }
 
-  /** Whether the next call goes over frames. */
+  /** Whether single calls have a connection of frames. */
   get usesFrames(): boolean {
-    return (
-      this.#frames !== undefined &&
-      this.#framedCallsLeft > 0 &&
-      this.#options.runtime.clock.monotonicMs() < this.#framesEndMs
-    );
-  }
-
-  /** Whether the gRPC side waits for a server that may only be busy. Its owner must not replace it then; `handshakeMs` says why. */
-  get isHandshaking(): boolean {
-    return this.#grpc?.isHandshaking === true;
-  }
-
-  /** The gRPC side, which also carries streams. The first use loads grpc-js. */
-  get grpc(): GrpcChannel {
-    this.#retireFrames();
-    if (this.#grpc !== undefined) return this.#grpc;
-    const grpc: GrpcChannel = new GrpcChannel(this.#options, () => {
-      if (this.#grpc === grpc && !this.#isClosed) this.#replaceGrpc();
-    });
-    this.#grpc = grpc;
-    return grpc;
-  }
-
-  #replaceGrpc(): void {
-    this.#onRerouted?.();
-    this.#grpc?.end();
-    this.#grpc = undefined;
-  }
-
-  /** Resolves when the gRPC side stands, by another way if the present one fails. Rejects as soon as it cannot be made. */
-  async ready(): Promise<void> {
-    const way = this.#way;
-    try {
-      await this.grpc.ready();
-    } catch (error) {
-      if (!(await this.#findsOtherWay(way, undefined))) throw error;
-      await this.grpc.ready();
-    }
+    return this.#calls.standing instanceof CallChannel;
   }
 
   /** Sends a call at most once, by another way if it could not leave by the present one. Never rejects. */
-  async call<Request, Response>(
-    method: MethodDefinition<Request, Response>,
+  call<Request, Response>(
+    method: CalledMethod<Request, Response>,
     request: Request,
     options: ConnectionCallOptions,
   ): Promise<CallOutcome<Response>> {
-    const { runtime } = this.#options;
-    const sure = runtime.links?.whenSure?.(this.address);
-    if (sure !== undefined) {
-      const { signal, timeoutMs = this.#options.connectTimeoutMs } = options;
-      using deadline = new Deadline(runtime, { signal, timeoutMs });
-      try {
-        await untilAborted(sure, deadline.signal);
-      } catch (cause) {
-        return { type: 'notSent', cause };
-      }
-    }
-    const way = this.#way;
-    const outcome = await this.#send(method, request, options);
-    if (outcome.type !== 'notSent' || !(await this.#findsOtherWay(way, options.signal))) return outcome;
-    return this.#send(method, request, options);
+    const sure = this.#options.runtime.links?.whenSure?.(this.address);
+    // Asking for the way keeps the link watched.
+    const carrier = sure === undefined && this.#way?.type !== 'none' ? this.#calls.standing : undefined;
+    return carrier?.call(method, request, options) ?? this.#connectAndCall(method, request, options, sure);
   }
 
-  /** Asking for the way also keeps the link watched. */
+  /**
+   * Opens a stream of gRPC. The limits hold for the whole stream.
+   *
+   * @throws when no connection could be made; nothing was sent then.
+   */
+  async stream<Request, Response>(
+    method: CalledMethod<Request, Response>,
+    events: StreamEvents<Response>,
+    limits: CallLimits = {},
+  ): Promise<OpenStream<Request>> {
+    using deadline = new Deadline(this.#options.runtime, limits);
+    const grpc = await this.#reach(this.#grpc, deadline);
+    return grpc.open(method, events, { ...limits, timeoutMs: limits.timeoutMs && Math.ceil(deadline.remainingMs) });
+  }
+
+  /**
+   * Opens a stream of batches: on a connection of frames that begins with `opening`, or else as the method's stream of gRPC. This waits for
+   * as long as the handshakes may take.
+   *
+   * @throws when no connection could be made; nothing was sent then.
+   */
+  async batches<Request, Response>(
+    method: CodedMethod<Request, Response>,
+    opening: Uint8Array,
+    events: StreamEvents<Response>,
+  ): Promise<BatchStream<Request>> {
+    const carrier = await this.#framesOrGrpc(() => this.#openFramedBatches(method, opening, events));
+    return carrier instanceof GrpcClient ? carrier.open(method, events) : carrier;
+  }
+
+  /** Gives up the connections of a server that has gone silent. The next call looks the name up again. */
+  renew(): void {
+    this.#calls.standing?.end();
+    this.#grpc.standing?.end();
+  }
+
+  /** Takes no more calls. Calls and streams that are under way end by themselves. */
+  end(): void {
+    this.#ending.abort(new Error('the client was closed'));
+    this.#unfollow?.();
+    this.renew();
+  }
+
+  /** Takes no more calls, and breaks off the calls and streams that are under way. */
+  close(): void {
+    this.end();
+    for (const each of [...this.#open]) each.close();
+  }
+
   get #way(): Way | undefined {
     return this.#options.runtime.links?.wayTo(this.address);
   }
 
-  async #findsOtherWay(failed: Way | undefined, signal: AbortSignal | undefined): Promise<boolean> {
+  async #framesOrGrpc<Framed>(openFramed: () => Promise<Framed | undefined>): Promise<Framed | GrpcClient> {
+    return (this.#login === undefined ? await openFramed() : undefined) ?? this.#grpc.get();
+  }
+
+  async #connectAndCall<Request, Response>(
+    method: CalledMethod<Request, Response>,
+    request: Request,
+    { signal, timeoutMs, waitForReady = false }: ConnectionCallOptions,
+    sure: Promise<unknown> | undefined,
+  ): Promise<CallOutcome<Response>> {
+    const { connectTimeoutMs, runtime } = this.#options;
+    const timeout = (limitMs: number): Error => new Error(`no connection to ${this.address} within ${limitMs} ms`);
+    const limits = { signal, timeoutMs: timeoutMs ?? connectTimeoutMs, others: [this.#ending.signal] };
+    using deadline = new Deadline(runtime, limits, { timeout });
+    let failure: unknown;
+    const connect = (): Promise<CallChannel | GrpcClient | undefined> =>
+      this.#reach(this.#calls, deadline).catch((error: unknown) => {
+        if (error !== deadline.ended) failure = error;
+        if (!waitForReady) throw error;
+        return undefined;
+      });
+    try {
+      if (sure !== undefined) await untilAborted(sure, deadline.signal);
+      const carrier = await poll(runtime, { policy: retryPolicies.change, signal: deadline.signal }, connect);
+      return carrier.call(method, request, { signal, timeoutMs: timeoutMs && Math.ceil(deadline.remainingMs) });
+    } catch (cause) {
+      return { type: 'notSent', cause: failure ?? cause };
+    }
+  }
+
+  /** Resolves with an open connection, made by another way if the present one fails. */
+  async #reach<Carrier extends Standing>(carriers: Redialled<Carrier>, deadline: Deadline): Promise<Carrier> {
+    const { connectTimeoutMs, runtime } = this.#options;
+    const timeout = (): Error => new Error(`no connection to ${this.address} within ${connectTimeoutMs} ms`);
+    const connect = async (): Promise<Carrier> => {
+      using patience = new Deadline(runtime, { signal: deadline.signal, timeoutMs: connectTimeoutMs }, { timeout });
+      return await untilAborted(carriers.get(), patience.signal);
+    };
+    const way = this.#way;
+    try {
+      return await connect();
+    } catch (error) {
+      if (!(await this.#findsOtherWay(way, deadline.signal))) throw error;
+      return await connect();
+    }
+  }
+
+  async #findsOtherWay(failed: Way | undefined, signal: AbortSignal): Promise<boolean> {
     const { runtime } = this.#options;
-    if (runtime.links === undefined || this.#isClosed || signal?.aborted === true) return false;
+    const { signal: ending } = this.#ending;
+    if (runtime.links === undefined || ending.aborted || signal.aborted) return false;
     if (this.#way === failed) {
-      using deadline = new Deadline(runtime, { signal, timeoutMs: examinationMs });
+      using deadline = new Deadline(runtime, { signal, timeoutMs: examinationMs, others: [ending] });
       await untilAborted(runtime.links.examine(this.address), deadline.signal).catch(() => {});
     }
-    return !this.#isClosed && this.#way !== failed && this.#way?.type !== 'none';
+    return !ending.aborted && this.#way !== failed && this.#way?.type !== 'none';
   }
 
-  async #send<Request, Response>(
-    method: MethodDefinition<Request, Response>,
-    request: Request,
-    options: ConnectionCallOptions,
-  ): Promise<CallOutcome<Response>> {
-    const isFramed = this.usesFrames && options.overGrpc !== true;
-    const framed = isFramed ? await this.#callOverFrames(method, request, options) : undefined;
-    if (framed?.type === 'answered') return framed;
-    if (framed?.type === 'refused') {
-      const { code, details } = framed;
-      // Such a status may name a better server in its trailers, which only gRPC carries.
-      if (code === grpcStatus.UNAVAILABLE) this.#leaveFrames();
-      return { type: 'refused', cause: Object.assign(new Error(details), { code, details }) };
-    }
-    if (framed !== undefined && options.signal?.aborted !== true) this.#leaveFrames();
-    if (framed?.type === 'broken') return framed;
-    // A server that has been silent would keep the caller waiting for as long again.
-    if (framed !== undefined && this.#options.runtime.clock.monotonicMs() >= this.#framesEndMs) return framed;
-    if (this.#isClosed) return { type: 'notSent', cause: new Error('the client was closed') };
-    if (options.signal?.aborted === true) return { type: 'notSent', cause: options.signal.reason };
-    const { grpc } = this;
-    try {
-      if (options.connectSignal !== undefined && !grpc.isReady) await untilAborted(grpc.ready(), options.connectSignal);
-    } catch (cause) {
-      return { type: 'notSent', cause };
-    }
-    return grpc.call(method, request, options);
+  get #linked(): LinkedOptions {
+    const { address, connectTimeoutMs, runtime } = this.#options;
+    return { address, connectTimeoutMs, runtime, signal: this.#ending.signal };
   }
 
-  /**
-   * Gives up a gRPC connection that could not be made, so that the next call looks the name up again. The server may have come back
-   * elsewhere behind its name, and grpc-js would go on trying the old place for as long as the system lets it.
-   */
-  renew(): void {
-    if (this.#grpc === undefined || this.#grpc.isReady || this.isHandshaking) return;
-    this.#grpc.end();
-    this.#grpc = undefined;
+  #openFrames(opening: Uint8Array, events: FramedConnectionEvents): Promise<FramedConnection | undefined> {
+    const { clusterId = 0, keepaliveTimeMs, keepaliveTimeoutMs } = this.#options;
+    const greeting = { opening, clusterId, maxFrameBytes: maxReceivedBytes, keepaliveTimeMs, keepaliveTimeoutMs };
+    return openFrames({ ...this.#linked, ...greeting }, events);
   }
 
-  /** Has calls go over frames again after those have failed. */
-  resumeFrames(): void {
-    if (this.#isClosed) return;
-    const keepaliveTimeoutMs = Math.min(this.#options.keepaliveTimeoutMs, this.#options.connectTimeoutMs);
-    this.#frames ??= new FramedCalls({ ...this.#options, keepaliveTimeoutMs });
+  #openCalls(): Promise<CallChannel | GrpcClient> {
+    return this.#framesOrGrpc(async () => {
+      let connection: FramedConnection | undefined;
+      const connect = async (events: FramedConnectionEvents): Promise<FramedConnection | undefined> => {
+        connection = await this.#openFrames(wholeCallOpening, events);
+        return connection;
+      };
+      const channel = await CallChannel.open(connect, { isWeak: true, timers: this.#options.runtime.timers });
+      if (channel !== undefined && connection !== undefined)
+        this.#keep(
+          connection,
+          () => channel.end(),
+          () => channel.close(),
+        );
+      return channel;
+    });
   }
 
-  /** Takes no more calls. Those under way over gRPC end by themselves. */
-  end(): void {
-    this.#isClosed = true;
-    this.#unfollow?.();
-    this.#leaveFrames();
-    this.#grpc?.end();
+  async #openFramedBatches<Request, Response>(
+    { request, response, responseStream }: CodedMethod<Request, Response>,
+    opening: Uint8Array,
+    events: StreamEvents<Response>,
+  ): Promise<BatchStream<Request> | undefined> {
+    const onRetired = (): void => events.onRetired?.();
+    const connection = await this.#openFrames(opening, {
+      // A server that has no answers sends a frame only to retire the connection.
+      onFrame: responseStream ? (payload) => events.onMessage?.(response.decode(payload)) : onRetired,
+      onDrain: () => events.onDrain?.(),
+      onRetired,
+      onEnd: (cause) => events.onEnd(cause === undefined ? undefined : { type: 'broken', cause }),
+    });
+    if (connection === undefined) return undefined;
+    this.#keep(connection, onRetired, () => connection.breakOff(this.#ending.signal.reason));
+    return {
+      write: (batch) => connection.write(encodeFrame(request, batch)),
+      end: () => connection.end(),
+      cancel: () => connection.close(),
+    };
   }
 
-  /** Takes no more calls, and breaks off those under way. */
-  close(): void {
-    this.end();
-    this.#grpc?.close();
+  async #openGrpc(): Promise<GrpcClient> {
+    const { clusterId, keepaliveTimeMs, keepaliveTimeoutMs } = this.#options;
+    const headers = {
+      ...(clusterId === undefined ? {} : { [clusterIdHeader]: String(clusterId) }),
+      ...(this.#login === undefined ? {} : { [tokenHeader]: this.#login }),
+    };
+    const probes = { everyMs: keepaliveTimeMs, patienceMs: keepaliveTimeoutMs };
+    const grpc = await openGrpc({ ...this.#linked, headers, maxMessageBytes: maxReceivedBytes, probes });
+    this.#keep(
+      grpc,
+      () => grpc.retire(),
+      () => grpc.close(),
+    );
+    return grpc;
   }
 
-  async #callOverFrames<Request, Response>(
-    method: MethodDefinition<Request, Response>,
-    request: Request,
-    options: SingleCallOptions,
-  ) {
-    this.#framedCallsLeft -= 1;
-    this.#framedUnderWay += 1;
-    const outcome = await this.#frames?.call(method, request, options);
-    this.#framedUnderWay -= 1;
-    this.#retireFrames();
-    return outcome;
-  }
-
-  /** Closes frames whose time is over, once no call waits for an answer there. */
-  #retireFrames(): void {
-    if (this.#framedUnderWay === 0 && !this.usesFrames) this.#leaveFrames();
-  }
-
-  #leaveFrames(): void {
-    this.#frames?.close();
-    this.#frames = undefined;
+  /** Keeps a new connection until it has closed, and reports both. */
+  #keep(connection: { whenClosed(callback: () => void): void }, retire: () => void, close: () => void): void {
+    const { signal } = this.#ending;
+    if (signal.aborted) close();
+    signal.throwIfAborted();
+    const kept = { retire, close };
+    this.#open.add(kept);
+    this.#options.onChange?.('connected');
+    connection.whenClosed(() => {
+      this.#open.delete(kept);
+      if (!signal.aborted) this.#options.onChange?.('lost');
+    });
   }
 }

@@ -17,14 +17,21 @@ export type RequestErrorCode =
 /** A call that ends with a status rather than with an answer. Its message goes to the caller as it is. */
 export class RequestError extends FlotillaError {
   readonly code: RequestErrorCode;
-  /** Trailers, which reach callers over gRPC only. */
+  /** Trailers as grpc-js has them. */
   readonly metadata: Metadata | undefined;
+  /** The same without grpc-js. */
+  readonly trailers?: CallStatus['trailers'];
 
-  constructor(code: RequestErrorCode, message: string, options?: ErrorOptions & { readonly metadata?: Metadata }) {
+  constructor(
+    code: RequestErrorCode,
+    message: string,
+    options?: ErrorOptions & { readonly metadata?: Metadata } & Pick<CallStatus, 'trailers'>,
+  ) {
     super(message, options);
     this.name = 'RequestError';
     this.code = code;
     this.metadata = options?.metadata;
+    this.trailers = options?.trailers;
   }
 }
 
@@ -32,6 +39,8 @@ export class RequestError extends FlotillaError {
 export interface CallStatus {
   readonly code: number;
   readonly details: string;
+  /** Further fields that the caller gets with the status. */
+  readonly trailers?: Readonly<Record<string, string>> | undefined;
 }
 
 const statusOfCode: Readonly<Record<RequestErrorCode, number>> = {
@@ -49,8 +58,8 @@ const statusOfCode: Readonly<Record<RequestErrorCode, number>> = {
 /** The gRPC status that tells a caller of `error`; an error that nobody foresaw is `INTERNAL` with its code, if it has one. */
 export function statusOf(error: unknown): CallStatus {
   if (error instanceof RequestError) {
-    const { code, message, metadata } = error;
-    return { code: statusOfCode[code], details: message, ...(metadata === undefined ? {} : { metadata }) };
+    const { code, message, metadata, trailers } = error;
+    return { code: statusOfCode[code], details: message, ...(metadata && { metadata }), ...(trailers && { trailers }) };
   }
   if (error instanceof Error && hasCode(error, 'engineCorrupted'))
     return { code: status.DATA_LOSS, details: error.message };

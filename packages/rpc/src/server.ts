@@ -2,7 +2,6 @@ export { AnswerBudget, PacedCalls } from './answer-budget.ts';
 export { createCallProtocol } from './frame/call-protocol.ts';
 export { createFramedProtocol, type FramedProtocol } from './frame/framed-protocol.ts';
 export { checkCluster, clusterHeaders, requireCluster } from './grpc/cluster-header.ts';
-export { GrpcConnection } from './grpc/grpc-connection.ts';
 export { routeGrpcLogs } from './grpc/grpc-logging.ts';
 export { FrameError, FrameReader, frameOf } from './grpc/grpc-message.ts';
 export {
@@ -25,13 +24,14 @@ export { HeaderDecoder } from './http2/header-decoder.ts';
 export { HeaderError } from './http2/hpack-reader.ts';
 export { decodeHuffman } from './http2/hpack-text.ts';
 export { Http2Connection } from './http2/http2-connection.ts';
-export { http2Error } from './http2/http2-frame.ts';
-export { Http2Openings, http2Preface } from './http2/http2-opening.ts';
+export { http2Error, http2Preface } from './http2/http2-frame.ts';
+export { Http2Openings } from './http2/http2-opening.ts';
 export type { Http2Stream } from './http2/http2-stream.ts';
 export { openListeningPort } from './port/listening-port.ts';
 export { type PortProtocol, recognise } from './port/port-protocol.ts';
 export { createRelayProtocol } from './port/relay-protocol.ts';
 export { RecentCallers, recentCallersOf } from './recent-callers.ts';
+export { GrpcConnection } from './released/grpc-connection.ts';
 export {
   type Call,
   type CallStream,

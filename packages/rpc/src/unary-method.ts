@@ -9,7 +9,7 @@ export interface UnaryCall {
   readonly admit: <Request>(request: Request) => Request;
 }
 
-/** How a single call has failed. The trailers reach callers over gRPC only. */
+/** How a single call has failed. */
 export interface UnaryFailure extends CallStatus {
   readonly metadata?: Metadata;
 }

@@ -3,6 +3,7 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect, type Incoming
 import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { createSystemTimers } from '@flotilla/runtime';
+import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
 import { Http2Connection } from '../src/http2/http2-connection.ts';
@@ -325,4 +326,34 @@ test('a large answer is framed as the socket takes it, so that a later small ans
   await ended;
   expect(await bytesBefore).toBeLessThan(4 * 1024 * 1024);
   expect(Buffer.concat(chunks).equals(Buffer.concat(pieces))).toBe(true);
+});
+
+test('any series of headers that nghttp2 has compressed is read as it was written, and comes back as trailers', async () => {
+  const { port, errors } = await listen((stream) => {
+    const own = stream.headers.fields.filter(([name]) => name.startsWith('x-'));
+    stream.finish({ code: 0, message: '', trailers: Object.fromEntries(own) });
+  });
+  // Few names and values, so that fields come again, and long values, which push others out of the table.
+  const value = fc.oneof(
+    fc.constantFrom('a', 'b'),
+    fc.stringMatching(/^[!-~]{1,40}$/),
+    fc.nat(5_000).map((length) => 'v'.repeat(length + 1)),
+  );
+  const fields = fc.dictionary(fc.stringMatching(/^x-[a-f]{1,2}$/), value, { maxKeys: 8 });
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(fields, { maxLength: 30 }),
+      fc.constantFrom(0, 100, 4_096),
+      async (series, headerTableSize) => {
+        const client = connectTo(port, { headerTableSize });
+        for (const sent of series) {
+          const { trailers } = await answerOf(client.request({ ...request, ...sent }).end());
+          expect(Object.entries(trailers).filter(([name]) => name.startsWith('x-'))).toEqual(Object.entries(sent));
+        }
+        client.destroy();
+      },
+    ),
+    { numRuns: 40 },
+  );
+  expect(errors.filter(({ name }) => name !== 'Error')).toEqual([]);
 });

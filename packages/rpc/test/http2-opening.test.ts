@@ -5,8 +5,8 @@ import { buffer } from 'node:stream/consumers';
 import { createSystemTimers } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { Http2Connection } from '../src/http2/http2-connection.ts';
-import { frameOf, frameType, goAwayFrame } from '../src/http2/http2-frame.ts';
-import { Http2Openings, http2Preface } from '../src/http2/http2-opening.ts';
+import { frameOf, frameType, goAwayFrame, http2Preface } from '../src/http2/http2-frame.ts';
+import { Http2Openings } from '../src/http2/http2-opening.ts';
 import { firstRequestMs } from '../src/limits.ts';
 
 const settings = frameOf(frameType.settings, 0, 0, Buffer.alloc(0));

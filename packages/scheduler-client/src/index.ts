@@ -34,7 +34,6 @@ export { type Finding, type FindingKind, findingText, isProblem } from './health
 export { type RegionTally, tallyRegions } from './health/region-tally.ts';
 export { describeCores, describeHotSpot } from './hot-spot.ts';
 export { type InProcessScheduler, InProcessSchedulerClient } from './in-process-scheduler-client.ts';
-export { leaderHint } from './leader-hint.ts';
 export {
   ClusterLocations,
   type LocatedProcess,
@@ -72,6 +71,7 @@ export {
   unreportedRegion,
 } from './operator/region-report.ts';
 export { RegionMirror } from './region-mirror.ts';
+export { leaderHint } from './released.ts';
 export { isUnimplemented, unlessUnimplemented } from './remote/earlier-version.ts';
 export {
   defaultGrpcSchedulerClientConfig,

@@ -1,15 +1,13 @@
+import type { StatusError } from '@flotilla/rpc/internal';
 import { isDialable } from '@flotilla/runtime';
-import { Metadata, type ServiceError } from '@grpc/grpc-js';
 
-/** The metadata by which a member of the scheduler that does not lead refuses a call: where the leading one is, if it knows. */
+/** The trailer by which a member of the scheduler that does not lead refuses a call: where the leading one is, if it knows. */
 const refusalKey = 'flotilla-scheduler-leader';
 const unknownLeader = 'unknown';
 
-/** The metadata of a refusal by a member that does not lead; `leader` is a host:port. */
-export function leaderHint(leader: string | undefined): Metadata {
-  const metadata = new Metadata();
-  metadata.set(refusalKey, leader ?? unknownLeader);
-  return metadata;
+/** The trailers of a refusal by a member that does not lead; `leader` is a host:port. */
+export function leaderTrailers(leader: string | undefined): Readonly<Record<string, string>> {
+  return { [refusalKey]: leader ?? unknownLeader };
 }
 
 /** A refusal by a member that is not the leader. The call had no effect. */
@@ -21,8 +19,8 @@ export interface MemberRefusal {
 /** Reads the refusal out of an error, or out of its cause; undefined when the call failed in another way. */
 export function memberRefusal(error: unknown): MemberRefusal | undefined {
   if (!(error instanceof Error)) return undefined;
-  // The metadata are those of a server that may be anything.
-  const [leader] = (error as Partial<ServiceError>).metadata?.get(refusalKey) ?? [];
+  // The trailers are those of a server that may be anything.
+  const leader = (error as Partial<StatusError>).trailers?.[refusalKey];
   if (typeof leader !== 'string') return error.cause === undefined ? undefined : memberRefusal(error.cause);
   return { leader: isDialable(leader) ? leader : undefined };
 }

@@ -1,11 +1,11 @@
-import dns from 'node:dns';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { firstValueFrom } from 'rxjs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { resolveTestNames } from '../../test-harness/test/moving-name.ts';
 import { until } from '../../test-harness/test/until.ts';
-import { leaderHint } from '../src/leader-hint.ts';
+import { leaderTrailers } from '../src/leader-hint.ts';
 import { resolveGrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';
 import { GrpcSchedulerClient } from '../src/remote/grpc-scheduler-client.ts';
 import { SchedulerConnection } from '../src/remote/scheduler-connection.ts';
@@ -25,7 +25,7 @@ describe('connecting', () => {
 
   test('asks a scheduler that knows no frames over gRPC', async () => {
     const { address } = await new FakeScheduler().on(Scheduler.allocID, 'allocID', () => ({ id: 5 })).start();
-    const client = await GrpcSchedulerClient.connect({ endpoints: [address], runtime, prefersFrames: true });
+    const client = await GrpcSchedulerClient.connect({ endpoints: [address], runtime });
     onTestFinished(() => client.close());
     expect([client.clusterId, await client.allocId()]).toEqual([clusterId, 5]);
   });
@@ -64,12 +64,11 @@ describe('the way to a scheduler', () => {
 
   test('is found again when the scheduler comes back elsewhere behind its name and nobody answers where it was', async () => {
     let address = '127.0.0.1';
-    const lookup = vi.spyOn(dns.promises, 'lookup').mockImplementation((async () => [{ address, family: 4 }]) as never);
+    resolveTestNames(() => address);
     // Takes connections and says nothing, as a network does where nobody is.
     const silent = createServer(() => {});
     await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
     onTestFinished(() => {
-      lookup.mockRestore();
       silent.close();
     });
     const { port } = silent.address() as AddressInfo;
@@ -261,7 +260,7 @@ test('a call goes at once to the leader that a refusal names, but pauses where m
   await connection.repeat(undefined, async () => {
     events.push('attempt');
     if (hints.length === 0) return;
-    const cause = Object.assign(new Error('refused'), { metadata: leaderHint(hints.shift()) });
+    const cause = Object.assign(new Error('refused'), { trailers: leaderTrailers(hints.shift()) });
     throw new SchedulerError('unavailable', 'this member does not lead', { cause });
   });
   expect(events).toEqual(['attempt', 'attempt', 'pause 1', 'attempt', 'pause 2', 'attempt', 'attempt']);

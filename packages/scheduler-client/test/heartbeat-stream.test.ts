@@ -1,17 +1,27 @@
-import { EventEmitter } from 'node:events';
 import { metapb, schedulerpb } from '@flotilla/protocol';
+import { grpcStatus } from '@flotilla/rpc';
+import { type StreamEvents, statusError } from '@flotilla/rpc/internal';
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
-import { Metadata, status } from '@grpc/grpc-js';
 import { beforeEach, expect, test } from 'vitest';
 import { testGrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';
 import { type HeartbeatConnection, HeartbeatStream } from '../src/remote/heartbeat-stream.ts';
 
 /** The client's side of a stream; what was written is kept. */
-class FakeStream extends EventEmitter {
+class FakeStream {
   readonly written: schedulerpb.RegionHeartbeatRequest[] = [];
   /** Messages that it takes before it asks to wait. */
   room = Number.POSITIVE_INFINITY;
   isCancelled = false;
+  hasEnded = false;
+  readonly events: Required<StreamEvents<schedulerpb.RegionHeartbeatResponse>>;
+
+  constructor(events: FakeStream['events']) {
+    this.events = events;
+  }
+
+  end(): void {
+    this.hasEnded = true;
+  }
 
   write(message: schedulerpb.RegionHeartbeatRequest): boolean {
     this.written.push(message);
@@ -45,8 +55,8 @@ beforeEach(() => {
   const connection = {
     endpoint: 'one:1',
     rotate: () => {},
-    openStream: () => {
-      const stream = new FakeStream();
+    openStream: async (_method, events) => {
+      const stream = new FakeStream(events);
       stream.room = nextRoom;
       streams.push(stream);
       return stream;
@@ -58,40 +68,40 @@ beforeEach(() => {
   );
 });
 
-function send(id: number, version = 1): void {
+/** Resolves when a stream that the heartbeat needs has opened. */
+async function send(id: number, version = 1): Promise<void> {
   const region = metapb.Region.create({ id, regionEpoch: { version, confVer: 1 } });
   heartbeats.send(schedulerpb.RegionHeartbeatRequest.create({ region }));
 }
 
-test('no stream is opened before there is something to send', () => {
+test('no stream is opened before there is something to send', async () => {
   expect(streams).toHaveLength(0);
-  send(1);
+  await send(1);
   expect(streams.map((stream) => stream.reports)).toEqual([['1@1']]);
 });
 
-test('what waits for a slow stream is the latest of each region, in order, and bounded', () => {
+test('what waits for a slow stream is the latest of each region, in order, and bounded', async () => {
   nextRoom = 1;
-  send(50);
-  for (const version of [1, 2]) for (let id = 1; id <= 9; id += 1) send(id, version);
+  await send(50);
+  for (const version of [1, 2]) for (let id = 1; id <= 9; id += 1) await send(id, version);
   expect(streams[0]?.reports).toEqual(['50@1']);
   expect(heartbeats.counts).toEqual({ sent: 1, dropped: 2, refused: 0 });
   streams[0]!.room = 100;
-  streams[0]!.emit('drain');
+  streams[0]!.events.onDrain();
   expect(streams[0]?.reports.slice(1)).toEqual(['1@2', '2@2', '3@2', '4@2', '5@2', '6@2', '7@2', '8@2']);
 });
 
 test('a lost stream is opened again after a pause that grows, told of once, and so is the recovery', async () => {
-  send(1);
+  await send(1);
   for (let round = 0; round < 4; round += 1) {
     const lost = streams.at(-1)!;
-    lost.emit('error', new Error('gone'));
-    lost.emit('end');
-    send(1);
+    lost.events.onEnd({ type: 'broken', cause: new Error('gone') });
+    await send(1);
     expect(streams.at(-1)).toBe(lost);
     expect(await world.runUntil(() => streams.at(-1) !== lost, 21)).toBe(true);
   }
-  expect(streams.map((stream) => stream.isCancelled)).toEqual([true, true, true, true, false]);
-  streams.at(-1)!.emit('data', schedulerpb.RegionHeartbeatResponse.create({ regionId: 1 }));
+  expect(streams).toHaveLength(5);
+  streams.at(-1)!.events.onMessage(schedulerpb.RegionHeartbeatResponse.create({ regionId: 1 }));
   expect(answers.map(({ regionId }) => regionId)).toEqual([1]);
   expect(logger.lines.map((line) => line.level)).toEqual(['warn', 'info']);
 });
@@ -100,45 +110,61 @@ test.each([
   [2, []],
   [3, ['warn', 'info']],
 ])('a hand-over is no cause for a warning, but a third loss is: %d losses log %j', async (losses, levels) => {
-  const metadata = new Metadata();
-  metadata.set('flotilla-scheduler-leader', 'two:1');
-  const redirect = Object.assign(new Error('this is not the leading member'), { code: status.UNAVAILABLE, metadata });
-  send(1);
+  const trailers = { 'flotilla-scheduler-leader': 'two:1' };
+  const redirect = statusError(grpcStatus.UNAVAILABLE, 'this is not the leading member', trailers);
+  await send(1);
   for (let round = 0; round < losses; round += 1) {
     const lost = streams.at(-1)!;
-    if (round === 0) lost.emit('end');
-    else lost.emit('error', redirect);
-    send(1);
+    if (round === 0) lost.events.onEnd(undefined);
+    else lost.events.onEnd({ type: 'refused', cause: redirect });
+    await send(1);
     expect(await world.runUntil(() => streams.at(-1) !== lost, 21)).toBe(true);
   }
-  streams.at(-1)!.emit('data', schedulerpb.RegionHeartbeatResponse.create({ regionId: 1 }));
+  streams.at(-1)!.events.onMessage(schedulerpb.RegionHeartbeatResponse.create({ regionId: 1 }));
   expect(logger.lines.map((line) => line.level)).toEqual(levels);
 });
 
 test('without anything to send a lost stream stays closed', async () => {
-  send(1);
-  streams[0]!.emit('end');
+  await send(1);
+  streams[0]!.events.onEnd(undefined);
   await world.runUntilIdle();
   expect(streams).toHaveLength(1);
-  send(2);
+  await send(2);
   expect(streams[1]?.reports).toEqual(['2@1']);
 });
 
-test('a refused heartbeat is counted and not handed on', () => {
-  send(1);
+test('a refused heartbeat is counted and not handed on', async () => {
+  await send(1);
   const error = { type: schedulerpb.ErrorType.UNKNOWN, message: 'staleEpoch' };
-  streams[0]!.emit('data', schedulerpb.RegionHeartbeatResponse.create({ header: { clusterId: 1, error } }));
+  streams[0]!.events.onMessage(schedulerpb.RegionHeartbeatResponse.create({ header: { clusterId: 1, error } }));
   expect(answers).toEqual([]);
   expect(heartbeats.counts.refused).toBe(1);
 });
 
 test('closing ends the stream and what it was waiting for', async () => {
-  send(1);
-  streams[0]!.emit('end');
-  send(2);
+  await send(1);
+  streams[0]!.events.onEnd(undefined);
+  await send(2);
   heartbeats.close();
   heartbeats.close();
   await world.runUntilIdle();
-  send(3);
+  await send(3);
   expect(streams).toHaveLength(1);
+});
+
+test('heartbeats leave a retired stream, and go on over the next one without a warning', async () => {
+  await send(1);
+  streams[0]!.events.onRetired();
+  await send(2);
+  expect([streams[0]?.hasEnded, streams[0]?.reports]).toEqual([true, ['1@1']]);
+  streams[0]!.events.onEnd(undefined);
+  await world.runUntilIdle();
+  expect([streams[1]?.reports, logger.lines]).toEqual([['2@1'], []]);
+});
+
+test('a stream that opens after the client has closed is cancelled', async () => {
+  const sent = send(1);
+  heartbeats.close();
+  await sent;
+  expect([streams[0]?.isCancelled, streams[0]?.reports]).toEqual([true, []]);
 });

@@ -9,18 +9,28 @@ import { TrustWatch } from './trust-watch.ts';
 /** The part of the runtime that determines how connections are made. */
 export type Connecting = Pick<Runtime, 'certificates' | 'links'>;
 
-/** A direct connection to a port of the cluster for protocols that are not gRPC; `readyEvent` is emitted when it can be used. */
+/** A direct connection to a port of the cluster; `readyEvent` is emitted when it can be used. */
 export function openSocket(
   {
     host,
     port,
     allowHalfOpen = false,
-  }: { readonly host: string; readonly port: number; readonly allowHalfOpen?: boolean },
+    protocols,
+  }: {
+    readonly host: string;
+    readonly port: number;
+    readonly allowHalfOpen?: boolean;
+    /** The application protocols that TLS offers. */
+    readonly protocols?: string[] | undefined;
+  },
   { certificates }: Connecting,
 ): { readonly socket: Socket; readonly readyEvent: 'connect' | 'secureConnect' } {
   if (certificates === undefined)
     return { socket: connectInClear({ host, port, allowHalfOpen, noDelay: true }), readyEvent: 'connect' };
-  const socket = connectSecurely({ ...{ port, allowHalfOpen }, ...tlsOptionsOf(host, certificates) });
+  const socket = connectSecurely({
+    ...{ port, allowHalfOpen, ALPNProtocols: protocols },
+    ...tlsOptionsOf(host, certificates),
+  });
   socket.setNoDelay(true);
   followServer(socket, certificates);
   return { socket, readyEvent: 'secureConnect' };
@@ -35,13 +45,23 @@ export interface Dialled {
 }
 
 /** Connects to an address of the cluster, directly or through the node at `via`. Either side may end its half of the connection first. */
-export function dial(address: string, via: string | undefined, { certificates }: Connecting): Dialled {
+export function dial(
+  address: string,
+  via: string | undefined,
+  { certificates }: Connecting,
+  protocols?: string[],
+): Dialled {
   const first = via ?? address;
-  const place = { host: hostOf(first), port: portOf(first), allowHalfOpen: true };
+  const place = {
+    host: hostOf(first),
+    port: portOf(first),
+    allowHalfOpen: true,
+    protocols: via === undefined ? protocols : undefined,
+  };
   const { readyEvent, socket: transport } = openSocket(place, { certificates });
   const relay = async (): Promise<Socket> => {
     await askToRelay(transport, address);
-    return encrypt(transport, address, certificates);
+    return encrypt(transport, address, certificates, protocols);
   };
   const ready = whenReady(transport, readyEvent);
   return { transport, connected: via === undefined ? ready : ready.then(relay) };

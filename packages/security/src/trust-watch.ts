@@ -106,7 +106,7 @@ export class TrustWatch {
 
   #retire(socket: TLSSocket, { certificate }: Peer, reason: string): void {
     this.#listener?.(socket, certificate, reason);
-    // With this code grpc-js ends the calls as unavailable, and not as an internal error.
+    // With this code a program's client of grpc-js ends the calls as unavailable, and not as an internal error.
     const error = Object.assign(new Error(reason), { code: 'ETIMEDOUT' });
     this.#timers.after(graceMs, () => socket.on('error', () => {}).destroy(error));
     const listeners = retirements.get(socket) ?? [];

@@ -1,18 +1,14 @@
-import type { Socket } from 'node:net';
+import { wholeCallOpening } from '@flotilla/protocol/internal';
 import { type ListenAddress, parseListenAddress } from '@flotilla/rpc';
 import type { GrpcService, PortProtocol } from '@flotilla/rpc/server';
-import {
-  createCallProtocol,
-  createRelayProtocol,
-  Http2Openings,
-  http2Preface,
-  openListeningPort,
-} from '@flotilla/rpc/server';
+import { createCallProtocol, createRelayProtocol, http2Preface, openListeningPort } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
-import { AccessList, type Identity } from '@flotilla/security';
+import { AccessList } from '@flotilla/security';
 import { CallGuard } from './access/call-guard.ts';
 import type { ServerConfig } from './config.ts';
-import { OfferedMethods, peerOf } from './offered-methods.ts';
+import { GrpcFront } from './grpc-front.ts';
+import { OfferedMethods } from './offered-methods.ts';
+import type { PortNeighbour } from './port-neighbour.ts';
 import type { ClusterAddresses } from './transport/cluster-addresses.ts';
 
 /** A gRPC server that listens. */
@@ -34,18 +30,6 @@ export interface ServedOnPort {
   /** Protocols beside HTTP/2, recognised by the first bytes of a connection. */
   readonly protocols?: readonly PortProtocol[] | undefined;
   readonly neighbour?: PortNeighbour | undefined;
-}
-
-/** Another server on the same port, which takes the connections that are not for the gRPC server. */
-export interface PortNeighbour {
-  /** Whether an HTTP/2 connection is this server's, by the path of its first request. */
-  servesPath(path: string): boolean;
-  /** On a port with certificates, `identity` is the client's. */
-  serveHttp2(socket: Socket, identity?: Identity): void;
-  /** Takes connections that are neither HTTP/2 nor one of the port's other protocols. */
-  serveHttp1(socket: Socket, identity?: Identity): void;
-  /** Ends what it serves; resolves once that is done. */
-  close(): Promise<void>;
 }
 
 /** The options of `startGrpcServer`. */
@@ -75,27 +59,17 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   const wanted = parseListenAddress(options.listen);
   const access = runtime.certificates === undefined ? undefined : (options.access ?? new AccessList());
   const guard = new CallGuard({ access, logger: runtime.logger, nowMs: () => runtime.clock.wallMs() });
-  const methods = new OfferedMethods(guard, config);
-  let neighbour: PortNeighbour | undefined;
-  let isWhole = options.awaitsMore !== true;
-  const openings = new Http2Openings(runtime.timers);
+  const methods = new OfferedMethods(guard, config, runtime.clock);
+  const front = new GrpcFront(methods, config, runtime);
+  front.isWhole = options.awaitsMore !== true;
   const http2: PortProtocol = {
     name: 'HTTP/2',
     opening: http2Preface,
-    serve: (socket, identity) => {
-      const peer = peerOf(socket, identity);
-      openings.open(socket, (opened, path) => {
-        if (path !== undefined && neighbour?.servesPath(path) === true) {
-          const refusal = peer.sparePlace?.refusal();
-          if (refusal === undefined) neighbour.serveHttp2(opened, identity);
-          else openings.turnAway(opened, refusal);
-        } else if (isWhole || methods.has(path)) methods.serveGrpc(opened, peer);
-        else openings.turnAway(opened, 'the server is still starting');
-      });
-    },
+    serve: (socket, identity) => front.accept(socket, identity),
+    shutDown: (timeoutMs, signal) => front.shutDown(timeoutMs, signal),
   };
-  const methodsFor = methods.overFrames.bind(methods);
-  const protocols = [http2, createCallProtocol({ config, runtime, methodsFor, isWhole: () => isWhole })];
+  const calls = { config, runtime, methodsFor: methods.overFrames.bind(methods), isWhole: () => front.isWhole };
+  const protocols = [http2, createCallProtocol(calls), createCallProtocol({ ...calls, opening: wholeCallOpening })];
   const { clusterAddresses } = options;
   if (clusterAddresses !== undefined) {
     protocols.push(createRelayProtocol({ isOfCluster: (address) => clusterAddresses.includes(address), runtime }));
@@ -103,15 +77,15 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   const serve = (more: ServedOnPort): void => {
     for (const service of more.services) methods.add(service);
     protocols.push(...(more.protocols ?? []));
-    neighbour = more.neighbour ?? neighbour;
+    front.neighbour = more.neighbour ?? front.neighbour;
   };
   serve(options);
   const port = await openListeningPort({
     address: wanted,
     protocols,
     serveOther: (socket, identity) => {
-      if (neighbour === undefined) socket.destroy();
-      else neighbour.serveHttp1(socket, identity);
+      if (front.neighbour === undefined) socket.destroy();
+      else front.neighbour.serveHttp1(socket, identity);
     },
     runtime,
   });
@@ -120,15 +94,13 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     address: port.address,
     serveMore(more) {
       serve(more);
-      isWhole = true;
+      front.isWhole = true;
     },
     close({ signal } = {}) {
       closing ??= (async () => {
         port.close();
-        openings.close();
         const [, ...outcomes] = await Promise.all([
-          neighbour?.close(),
-          methods.shutDown(runtime.timers, signal),
+          front.neighbour?.close(),
           ...protocols.map((protocol) => protocol.shutDown?.(config.shutdownTimeoutMs, signal)),
         ]);
         return outcomes.includes('cutOff') ? 'cutOff' : 'ended';

@@ -40,7 +40,6 @@ export {
 export {
   type GrpcServer,
   type GrpcServerOptions,
-  type PortNeighbour,
   type ServedOnPort,
   startGrpcServer,
 } from './grpc-server.ts';
@@ -63,6 +62,7 @@ export { type Samples, ScrapedMetrics } from './metrics/scraped-metrics.ts';
 export { histogramValuesOf } from './metrics/store-histogram.ts';
 export { type MeasuredStore, registerStoreMetrics } from './metrics/store-metrics.ts';
 export { registerTransactionMetrics } from './metrics/transaction-metrics.ts';
+export type { PortNeighbour } from './port-neighbour.ts';
 export { GrpcMemberNetwork } from './scheduler/member-network.ts';
 export {
   discardMember,

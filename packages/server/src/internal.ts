@@ -1,2 +1,3 @@
 export { type Predecessors, sessionFileName } from './local-node/session-file.ts';
 export { UpkeepFile, upkeepFileName } from './local-node/upkeep-file.ts';
+export { sharingConnections } from './port-neighbour.ts';

@@ -15,12 +15,14 @@ async function start() {
   const core = await SchedulerCore.open({ engine: new MemoryEngine(), runtime, config: testSchedulerConfig });
   const context = { logger: silentLogger, maxRequestBytes: 65_536, nowMs: () => 0, observe: () => {} };
   const service = createSchedulerService({ core, context, member: { name: 'one', clientUrls: [] } });
-  const frames: { calls: number; fault?: status | 'silence' | undefined } = { calls: 0 };
+  const frames: { calls: number; fault?: status | 'silence' | undefined; isOnce?: boolean } = { calls: 0 };
   const { allocTimestamps: serve } = service.implementation;
   const allocTimestamps: handleUnaryCall<Buffer, unknown> = (call, callback) => {
     frames.calls += 1;
-    if (frames.fault === undefined) (serve as typeof allocTimestamps)(call, callback);
-    else if (frames.fault !== 'silence') callback({ code: frames.fault });
+    const { fault } = frames;
+    if (frames.isOnce) frames.fault = undefined;
+    if (fault === undefined) (serve as typeof allocTimestamps)(call, callback);
+    else if (fault !== 'silence') callback({ code: fault });
   };
   const services = [{ ...service, implementation: { ...service.implementation, allocTimestamps } }];
   const server = await startGrpcServer({ services, listen: '127.0.0.1:0', config: testServerConfig, runtime });
@@ -49,11 +51,9 @@ test.each([status.UNAVAILABLE, 'silence'] as const)(
   async (fault) => {
     const { askUntil, frames, next } = await start();
     await askUntil(10);
-    frames.fault = fault;
+    Object.assign(frames, { fault, isOnce: true });
     await next();
-    await next();
-    expect(frames.calls).toBe(11);
-    frames.fault = undefined;
+    expect(frames.calls).toBe(12);
     await askUntil(20);
   },
 );

@@ -125,8 +125,8 @@ it('cuts off what has not ended in time', async () => {
     isRunning = true;
     return new Promise(() => {});
   };
-  const answer = call(TinyKv.rawPut, put);
+  const answer = call(TinyKv.rawPut, put).catch((error: unknown) => error);
   await until(() => isRunning);
   expect(await server.close()).toBe('cutOff');
-  await expect(answer).rejects.toMatchObject({ code: status.UNAVAILABLE });
+  expect(await answer).toMatchObject({ code: status.UNAVAILABLE });
 });

@@ -284,16 +284,16 @@ it('does not read ahead of a receiver that stores slowly', async () => {
 });
 
 it.each([
-  ['tooManySnapshots', 'RESOURCE_EXHAUSTED'],
-  ['malformedSnapshot', 'INVALID_ARGUMENT'],
-])('learns that the receiver answers %s', async (code, text) => {
+  ['tooManySnapshots', status.RESOURCE_EXHAUSTED],
+  ['malformedSnapshot', status.INVALID_ARGUMENT],
+])('learns that the receiver answers %s', async (code, statusCode) => {
   const { store, target } = await startStore();
   store.receiveFailure = Object.assign(new Error('no'), { code });
   const { transport } = createTransport({ resolve: async () => target });
   await expect(transport.sendSnapshot(messageTo(2, 4), endless(), new AbortController().signal)).rejects.toMatchObject({
     name: 'SnapshotSendError',
     code: 'rejected',
-    message: expect.stringContaining(text),
+    cause: { code: statusCode },
   });
 });
 

@@ -11,11 +11,15 @@ test('a connection to a member that stays silent outlasts its deliveries, and is
   const sockets: Socket[] = [];
   const silent = createServer((socket) => sockets.push(socket.on('error', () => {})));
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
-  const { clock } = createSystemRuntime({ logger: silentLogger });
-  let nowMs = 0;
-  // A clock that is behind shortens the deadline of a delivery.
-  const behind = { monotonicMs: () => nowMs, wallMs: () => clock.wallMs() - 2_300 };
-  const network = new GrpcMemberNetwork({ clock: behind });
+  const { clock, timers } = createSystemRuntime({ logger: silentLogger });
+  // Deliveries give up soon, and the test ends the time of the handshakes.
+  const handshakes: (() => void)[] = [];
+  const after = (delayMs: number, callback: () => void) => {
+    if (delayMs < 19_000) return timers.after(delayMs / 10, callback);
+    handshakes.push(callback);
+    return { cancel() {} };
+  };
+  const network = new GrpcMemberNetwork({ clock, timers: { ...timers, after } });
   onTestFinished(() => {
     network.close();
     for (const socket of sockets) socket.destroy();
@@ -29,7 +33,7 @@ test('a connection to a member that stays silent outlasts its deliveries, and is
     for (let delivery = 0; delivery < 3; delivery += 1) await fail();
     expect([before > 0, sockets.length]).toEqual([true, before]);
   });
-  nowMs = 20_000;
+  for (const end of handshakes) end();
   await eventually(async () => {
     await fail();
     expect(sockets.length).toBeGreaterThan(before);
@@ -37,7 +41,7 @@ test('a connection to a member that stays silent outlasts its deliveries, and is
 });
 
 test.each([
-  ['this version', true, ['stream', 'whole', 'whole']],
+  ['this version', true, ['whole', 'whole', 'whole']],
   ['an earlier version', false, ['stream', 'stream', 'stream']],
 ])('each delivery reaches a member of %s once, by the cheapest call that it has', async (_, hasWhole, expected) => {
   const runtime = createSystemRuntime({ logger: silentLogger });

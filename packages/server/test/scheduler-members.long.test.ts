@@ -176,7 +176,7 @@ describe('a leader whose lease has lapsed', () => {
   async function startUnsure() {
     const { address, member } = await start();
     await member.whenLeading();
-    const options = { endpoints: [address], runtime, prefersFrames: true, config: { backoffMaxMs: 50 } };
+    const options = { endpoints: [address], runtime, config: { backoffMaxMs: 50 } };
     const [client, people] = [await GrpcSchedulerClient.connect(options), await OperatorClient.connect(options)];
     closing.push(client, people);
     await client.bootstrap(metapb.Store.create({ id: 1000 }), firstRegion);

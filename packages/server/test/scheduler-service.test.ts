@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { type MethodDefinition, metapb, schedulerpb } from '@flotilla/protocol';
+import { GrpcClient } from '@flotilla/rpc/internal';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { SchedulerCore, testSchedulerConfig } from '@flotilla/scheduler';
 import {
@@ -13,6 +14,7 @@ import { schedulerClientCompliance } from '@flotilla/scheduler-client/compliance
 import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { grpcProxy } from '../../test-harness/test/grpc-proxy.ts';
 import { testServerConfig } from '../src/config.ts';
 import { type GrpcServer, startGrpcServer } from '../src/grpc-server.ts';
 import { createSchedulerService } from '../src/scheduler/scheduler-service.ts';
@@ -43,12 +45,11 @@ function address(): string {
 
 async function connect(
   config: Partial<GrpcSchedulerClientConfig> = {},
-  prefersFrames = false,
+  carrier: 'frames' | 'gRPC' = 'frames',
 ): Promise<GrpcSchedulerClient> {
   const client = await GrpcSchedulerClient.connect({
-    endpoints: [address()],
+    endpoints: [carrier === 'frames' ? address() : await grpcProxy(address())],
     runtime,
-    prefersFrames,
     config: { ...testGrpcSchedulerClientConfig, ...config },
   });
   clients.push(client);
@@ -90,11 +91,11 @@ afterEach(async () => {
 describe('GrpcSchedulerClient and the service as a SchedulerClient', () => {
   for (const { name, run } of schedulerClientCompliance) {
     test.each([
-      [name, false],
-      [`${name}, over frames`, true],
-    ])('%s', async (_name, prefersFrames) => {
+      [name, 'gRPC'],
+      [`${name}, over frames`, 'frames'],
+    ] as const)('%s', async (_name, carrier) => {
       await run({
-        connect: () => connect({}, prefersFrames),
+        connect: () => connect({}, carrier),
         order: async (regionId, ...steps) => expect(await core.addOperator(regionId, ...steps)).toBe('accepted'),
       });
     });
@@ -123,23 +124,19 @@ describe('the scheduler goes and comes back', () => {
     expect((await client.getRegion(new Uint8Array(0)))?.leader).toEqual(region.peers[0]);
   });
 
-  test("a node's routine calls move to frames, and other calls do not; after a restart all go on", async () => {
+  test("a node's calls go over frames, also after a restart", async () => {
     const first = await connect();
     await first.bootstrap(store, region);
     const options = { endpoints: [address()], runtime, config: testGrpcSchedulerClientConfig };
     const client = GrpcSchedulerClient.resume(options, first.clusterId);
     clients.push(client);
-    const overGrpc = vi.spyOn(Client.prototype, 'makeUnaryRequest');
+    const overGrpc = vi.spyOn(GrpcClient.prototype, 'call');
     onTestFinished(() => overGrpc.mockRestore());
-    const paths = () => overGrpc.mock.calls.map(([path]) => path).filter((path) => path !== Scheduler.getMembers.path);
-    await client.getAllStores();
-    overGrpc.mockClear();
     await client.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 1 }));
-    expect(await client.getAllStores()).toMatchObject([{ id: 1 }]);
     await client.allocId();
-    expect(paths()).toEqual([Scheduler.allocID.path]);
     await restart();
     expect(await client.getAllStores()).toMatchObject([{ id: 1 }]);
+    expect(overGrpc).not.toHaveBeenCalled();
   });
 
   test('while it is gone, calls end with unavailable and what waits is one heartbeat a region, bounded', async () => {

@@ -71,9 +71,9 @@ test('connect, a get and close load neither gRPC nor the engine', async () => {
     const db = await connect('${cluster.schedulerAddress}');
     await db.get('a');
     await db.close();`;
-  // The first run may wait for the cluster's first leader. The second stops the clock, since frames are used for two seconds only.
+  // The first run may wait for the cluster's first leader.
   await run(program);
-  const { bytes, modules, packages } = await run(`performance.now = () => 0;${program}`);
+  const { bytes, modules, packages } = await run(program);
   expect(packages).toEqual(['flotilla', 'rxjs']);
   expect(modules).toBeLessThanOrEqual(50);
   expect(bytes).toBeLessThanOrEqual(2_730_000);

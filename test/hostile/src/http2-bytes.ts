@@ -20,6 +20,11 @@ export function grpcHeaders(path: string, first = 0): Buffer {
     ':authority': 'localhost',
     'content-type': 'application/grpc',
   };
+  return hpackFields(fields, first);
+}
+
+/** Short fields as HPACK literals. */
+export function hpackFields(fields: object, first = 0): Buffer {
   const text = (value: string): Buffer => Buffer.concat([Buffer.of(value.length), Buffer.from(value)]);
   return Buffer.concat(Object.entries(fields).flatMap(([name, value]) => [Buffer.of(first), text(name), text(value)]));
 }

@@ -69,7 +69,7 @@ export const knownCircles: Readonly<Record<string, readonly (readonly string[])[
       'split',
     ],
   ],
-  'packages/rpc/src': [['frame', 'grpc', 'request-error.ts', 'unary-method.ts']],
+  'packages/rpc/src': [['grpc', 'request-error.ts', 'unary-method.ts']],
   'packages/scheduler/src': [['balance', 'checker', 'operator', 'settings', 'view']],
   'tools/bench/src': [['cluster', 'large']],
 };

@@ -58,6 +58,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
     'runtime',
     'security',
     'protocol',
+    'rpc',
     'actor',
     'engine',
     'region',

@@ -12,13 +12,17 @@ const suppliedForms: Readonly<Record<string, readonly string[]>> = {
   'packages/txn-client/src/transaction-run.ts': ['Reservation'],
 };
 
-/** Old forms: the product takes nothing from a `released.ts`, neither directly nor through a package's index. */
+/** Old forms: the product takes nothing from a `released.ts` or a folder `released`, neither directly nor through a package's entry. */
 export const oldFormsRule: Rule = {
   name: 'old forms',
   check(tree) {
     const isOldForm = oldFormsIn(tree);
     return tree.files
-      .filter(({ path }) => /^(packages|apps)\/(?!test-harness\/)[^/]+\/src\/(?!(index|released)\.ts$)/.test(path))
+      .filter(({ path }) =>
+        /^(packages|apps)\/(?!test-harness\/)[^/]+\/src\/(?!(index|released|client|server|grpc)\.ts$|released\/)/.test(
+          path,
+        ),
+      )
       .flatMap(({ path, text }) =>
         bindingsOf(text)
           .filter((binding) => isOldForm(binding) && !suppliedForms[path]?.includes(binding.name))
@@ -48,10 +52,16 @@ function bindingsOf(text: string): Binding[] {
 }
 
 function oldFormsIn({ files, packages }: Tree): (binding: Binding) => boolean {
-  const indexOf = (directory: string) => files.find(({ path }) => path === `${directory}/src/index.ts`)?.text ?? '';
-  const exported = new Map(packages.map(({ name, directory }) => [name, bindingsOf(indexOf(directory))]));
+  const textOf = (path: string) => files.find((file) => file.path === path)?.text ?? '';
+  const entries = packages.flatMap(({ name, directory }) =>
+    ['index', 'client', 'server', 'grpc'].map((entry) => {
+      const specifier = entry === 'index' ? name : `${name}/${entry}`;
+      return [specifier, bindingsOf(textOf(`${directory}/src/${entry}.ts`))] as const;
+    }),
+  );
+  const exported = new Map(entries);
   return function isOldForm({ name, specifier }): boolean {
     const origin = exported.get(specifier)?.find(({ alias }) => alias === name);
-    return origin === undefined ? specifier.endsWith('/released.ts') : isOldForm(origin);
+    return origin === undefined ? /\/released(\.ts$|\/)/.test(specifier) : isOldForm(origin);
   };
 }

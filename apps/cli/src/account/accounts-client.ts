@@ -2,9 +2,9 @@ import type { CodedMethod } from '@flotilla/protocol';
 import { askByAnyWay } from '@flotilla/rpc/client';
 import type { Runtime } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
-import { type CallFailure, callOnce } from '@flotilla/security/grpc';
 import { type CommandContext, CommandError } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
+import { type CallFailure, callOnce, type Outcome } from './call-once.ts';
 import { logIn } from './log-in.ts';
 
 const grpcCode = {
@@ -74,13 +74,8 @@ export class AccountsClient {
   async call<Request, Response>(method: CodedMethod<Request, Response>, request: Partial<Request>): Promise<Response> {
     let failure: CallFailure | undefined;
     for (const address of this.#addresses) {
-      const ask = (): Promise<Outcome<Response>> => {
-        const options = { deadline: this.#runtime.clock.wallMs() + this.#timeoutMs, login: this.#login };
-        return callOnce(address, this.#runtime, method, method.request.create(request), options).then(
-          (response) => ({ response }),
-          (failure: CallFailure) => ({ failure }),
-        );
-      };
+      const options = { timeoutMs: this.#timeoutMs, login: this.#login };
+      const ask = () => callOnce(address, this.#runtime, method, method.request.create(request), options);
       const outcome = await askByAnyWay({ address, ask, isAnswer }, this.#runtime);
       if ('response' in outcome) return outcome.response;
       failure = outcome.failure;
@@ -89,8 +84,6 @@ export class AccountsClient {
     throw errorOf(failure);
   }
 }
-
-type Outcome<Response> = { readonly response: Response } | { readonly failure: CallFailure };
 
 function isAnswer(outcome: Outcome<unknown>): boolean {
   return 'response' in outcome || outcome.failure.code !== grpcCode.unavailable;

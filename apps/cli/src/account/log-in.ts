@@ -1,11 +1,11 @@
 import { etcdserverpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { Deadline, type Runtime } from '@flotilla/runtime';
 import { findUser, usersIn, withCertificates } from '@flotilla/security';
-import { type CallFailure, callOnce } from '@flotilla/security/grpc';
 import { CommandError, type GlobalOptions } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { readPassword } from '../password.ts';
 import type { Terminal } from '../terminal.ts';
+import { type CallFailure, callOnce } from './call-once.ts';
 
 const { Auth } = etcdserverpb;
 const unimplemented = 12;
@@ -37,14 +37,13 @@ export async function logIn(
 ): Promise<string> {
   const source = { file: userPasswordFile, option: '--user-password-file' };
   const password = await readPassword(name, source, terminal);
-  const deadline = runtime.clock.wallMs() + timeoutMs;
+  const deadline = new Deadline(runtime, { timeoutMs });
   let failure: CallFailure | undefined;
   for (const address of scheduler.split(',')) {
-    try {
-      return (await callOnce(address, runtime, Auth.authenticate, { name, password }, { deadline })).token;
-    } catch (error) {
-      failure = error as CallFailure;
-    }
+    const limits = { timeoutMs: deadline.remainingMs };
+    const outcome = await callOnce(address, runtime, Auth.authenticate, { name, password }, limits);
+    if ('response' in outcome) return outcome.response.token;
+    failure = outcome.failure;
   }
   const isScheduler = failure?.code === unimplemented;
   const reason = isScheduler ? 'that is a scheduler' : (failure?.details ?? '').replace(/^etcdserver: /, '');

@@ -32,8 +32,8 @@ export interface ClusterCoordinationOptions {
   /** Gives up connecting. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * For a program that ends soon and does little meanwhile, such as a command: calls go over frames where they can, and leases are renewed in
-   * this thread. Loading gRPC, and another thread, would take most of such a program's time.
+   * For a program that ends soon and does little meanwhile, such as a command: leases are renewed in this thread. Starting another
+   * thread would take most of such a program's time.
    */
   readonly isShortLived?: boolean | undefined;
 }
@@ -113,14 +113,13 @@ export async function connectEmbedded(options: ClusterCoordinationOptions): Prom
     schedulerClient = await GrpcSchedulerClient.connect({
       endpoints: schedulers,
       runtime,
-      prefersFrames: isShortLived,
       ...(signal === undefined ? {} : { signal }),
     });
   } catch (cause) {
     const code = signal?.aborted === true ? 'cancelled' : 'unavailable';
     throw new BackendError(code, `no scheduler could be reached at ${schedulers.join(', ')}`, { cause });
   }
-  const reach = { schedulerClient, runtime, prefersFrames: isShortLived };
+  const reach = { schedulerClient, runtime };
   const name = `embedded at ${schedulers.join(', ')}`;
   const location = (): BackendLocation =>
     isShortLived ? { type: 'here' } : clusterLocation(schedulerClient.endpoints ?? schedulers, runtime, timeoutMs);

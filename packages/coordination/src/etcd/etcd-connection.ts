@@ -1,16 +1,16 @@
+import type { GrpcClient } from '@flotilla/rpc/internal';
 import { Deadline, pauseAfter, type Runtime, retryPolicies, untilAborted } from '@flotilla/runtime';
-import type { Client } from '@grpc/grpc-js';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
-import { callMetadata, type EtcdCall, type WatchCall, watchCall } from './etcd-call.ts';
+import { callHeaders, type EtcdCall, type OpenWatch, watchCall } from './etcd-call.ts';
 import { EndpointError, EtcdEndpoint } from './etcd-endpoint.ts';
 import { type EtcdFailure, etcdFailure } from './etcd-failure.ts';
 import type { EtcdSettings } from './etcd-options.ts';
 import { EtcdTokens } from './etcd-tokens.ts';
 
-/** A watch's stream that is open on an endpoint. */
+/** An endpoint that is connected for a watch's stream. */
 export interface EtcdStream {
-  readonly call: WatchCall;
+  readonly open: OpenWatch;
   readonly endpoint: EtcdEndpoint;
   readonly token: string | undefined;
 }
@@ -63,7 +63,7 @@ export class EtcdConnection {
     try {
       const token = await untilAborted(this.#tokens.get(), scope.signal);
       const client = await endpoint.connect(this.settings.dialTimeoutMs, scope.signal);
-      return { call: watchCall(client, callMetadata(token)), endpoint, token };
+      return { open: watchCall(client, { headers: callHeaders(token) }), endpoint, token };
     } catch (error) {
       if (scope.endedBy === 'timeout') endpoint.unanswered();
       if (scope.endedBy !== undefined) throw endError(scope, error);
@@ -134,7 +134,7 @@ export class EtcdConnection {
     scope: Deadline,
     tokenOf: () => Promise<string | undefined>,
   ): Promise<Attempt<Response>> {
-    let client: Client;
+    let client: GrpcClient;
     let token: string | undefined;
     try {
       token = await tokenOf();
@@ -146,27 +146,24 @@ export class EtcdConnection {
       if (error instanceof BackendError) return { type: 'refused', error };
       throw error;
     }
-    const pending = call.start(client, callMetadata(token, call.leaderless));
-    try {
-      const response = await this.#inTime(call, pending.response, scope);
-      endpoint.heard();
-      return { type: 'answered', response };
-    } catch (error) {
-      pending.cancel();
-      if (error instanceof EndpointError || scope.endedBy === 'timeout') endpoint.unanswered();
-      if (scope.endedBy === undefined) return { ...etcdFailure(error), token };
-      // It was sent: the server may carry out what nobody waits for any more.
-      return { type: 'over', error: call.repeatable ? endError(scope) : outcomeUnknown(endError(scope)) };
-    }
-  }
-
-  /** The response, unless the scope ends, or the share of its time that one attempt gets. */
-  async #inTime<Response>(call: EtcdCall<Response>, response: Promise<Response>, scope: Deadline): Promise<Response> {
-    if (!call.repeatable || this.#endpoints.length === 1) return untilAborted(response, scope.signal);
-    const limits = { timeoutMs: Math.max(scope.remainingMs / 2, shortestAttemptMs), signal: scope.signal };
+    // An attempt that may be repeated elsewhere gets only a share of the time.
+    const isShared = call.repeatable && this.#endpoints.length > 1;
+    const limits = { timeoutMs: isShared ? Math.max(scope.remainingMs / 2, shortestAttemptMs) : undefined };
     const timeout = () => new EndpointError('the endpoint did not answer within its share of the timeout');
-    using attempt = new Deadline(this.runtime, limits, { timeout });
-    return await untilAborted(response, attempt.signal);
+    using attempt = new Deadline(this.runtime, { ...limits, signal: scope.signal }, { timeout });
+    const outcome = await call.start(client, { headers: callHeaders(token, call.leaderless), signal: attempt.signal });
+    if (outcome.type === 'answered') {
+      endpoint.heard();
+      return outcome;
+    }
+    if (attempt.endedBy === 'timeout' || scope.endedBy === 'timeout') endpoint.unanswered();
+    if (outcome.type === 'notSent')
+      return scope.endedBy === undefined
+        ? { type: 'notTaken', error: unreachable(outcome.cause) }
+        : { type: 'over', error: undefined };
+    if (scope.endedBy === undefined) return { ...etcdFailure(outcome.cause), token };
+    // It was sent: the server may carry out what nobody waits for any more.
+    return { type: 'over', error: call.repeatable ? endError(scope) : outcomeUnknown(endError(scope)) };
   }
 
   /** The first endpoint that has not failed, or else the one whose failure is longest ago. */

@@ -1,8 +1,6 @@
-import { createElapsedClock, Deadline, type Runtime, systemClock, untilAborted } from '@flotilla/runtime';
-import { HandshakeTime } from '@flotilla/security';
-import { createGrpcClient } from '@flotilla/security/grpc';
-import { pingOverGrpc } from '@flotilla/security/internal/grpc-client';
-import { type Client, connectivityState } from '@grpc/grpc-js';
+import { grpcStatus } from '@flotilla/rpc';
+import { type GrpcClient, openGrpc, Redialled } from '@flotilla/rpc/internal';
+import { createElapsedClock, Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { EtcdSettings } from './etcd-options.ts';
 
 /** An endpoint that could not be reached; nothing was sent. */
@@ -12,40 +10,34 @@ export class EndpointError extends Error {
 
 /** A connection that has been silent for this long, as during a freeze of the process, has to answer a ping before it gets a request. */
 const trustedMs = 6_000;
-/** No server has this method, so that each refuses it at once. */
-const pingPath = '/etcdserverpb.Maintenance/Ping';
+const same = (bytes: Buffer): Buffer => bytes;
+/** No server has this method, so that each refuses it at once. etcd ends a connection that sends too many of HTTP/2's own pings. */
+const ping = { path: '/etcdserverpb.Maintenance/Ping', requestSerialize: same, responseDeserialize: same };
+/** Above the five seconds between pings that etcd allows a client; both together say when a silent peer is given up. */
+const probes = { everyMs: 6_000, patienceMs: 3_000 };
 
 /** One member's address, and the connection to it. */
 export class EtcdEndpoint {
   readonly address: string;
   /** When it last failed, by the monotonic clock; 0 when it did not, or has worked since. */
   failedAtMs = 0;
-  /** Made when it is first used. */
-  #client: Client | undefined;
+  readonly #clients = new Redialled(() => this.#dial());
+  readonly #closing = new AbortController();
   readonly #runtime: Runtime;
   readonly #settings: EtcdSettings;
-  readonly #handshake: HandshakeTime;
   /** When the server last answered, or was last connected to anew. */
   #heardAtMs: number;
   /** On some hosts only the wall clock runs during a freeze. */
   readonly #elapsedMs: () => number;
   #trustedUntilMs = 0;
   #check: Promise<void> | undefined;
-  #isClosed = false;
-  /** Resolves when the channel's state changes; all waiters share one listener. */
-  #change: Promise<void> | undefined;
 
   constructor(address: string, settings: EtcdSettings, runtime: Runtime) {
     this.address = address;
     this.#settings = settings;
     this.#runtime = runtime;
-    this.#handshake = new HandshakeTime(runtime.clock, settings.dialTimeoutMs);
     this.#heardAtMs = runtime.clock.monotonicMs();
     this.#elapsedMs = createElapsedClock(runtime.clock);
-  }
-
-  get #isReady(): boolean {
-    return this.#client?.getChannel().getConnectivityState(false) === connectivityState.READY;
   }
 
   markFailed(): void {
@@ -60,15 +52,13 @@ export class EtcdEndpoint {
   }
 
   /**
-   * Records a timeout. After a long enough silence the connection is replaced, because short calls leave gRPC's own pings no time to find
-   * that it is dead. Pending calls on the old connection go on. A connection that still has time for its handshakes stays.
+   * Records a timeout. After a long enough silence the connection is replaced, because short calls leave the connection's own pings no time to find
+   * that it is dead. Pending calls on the old connection go on. A connection that is being made stays.
    */
   unanswered(): void {
     this.markFailed();
     const nowMs = this.#runtime.clock.monotonicMs();
-    if (this.#isClosed || nowMs - this.#heardAtMs < this.#settings.dialTimeoutMs) return;
-    if (this.#client !== undefined && !this.#isReady && this.#handshake.isRunning) return;
-    this.#leave();
+    if (nowMs - this.#heardAtMs >= this.#settings.dialTimeoutMs) this.#leave(this.#clients.standing);
   }
 
   #trust(): void {
@@ -76,65 +66,54 @@ export class EtcdEndpoint {
   }
 
   /** A new connection takes up to three round trips, so the ping has a third of the time for one. */
-  async #makeSure(client: Client): Promise<void> {
-    const deadline = systemClock.wallMs() + this.#settings.dialTimeoutMs / 3;
-    if (await pingOverGrpc(client, pingPath, { deadline })) this.#trust();
-    else if (this.#client === client) this.#leave();
+  async #makeSure(client: GrpcClient): Promise<void> {
+    const outcome = await client.call(ping, Buffer.alloc(0), { timeoutMs: this.#settings.dialTimeoutMs / 3 });
+    if (outcome.type === 'refused' && outcome.cause.code === grpcStatus.UNIMPLEMENTED) this.#trust();
+    else this.#leave(client);
     this.#check = undefined;
   }
 
-  #leave(): void {
+  #leave(client: GrpcClient | undefined): void {
     this.#heardAtMs = this.#runtime.clock.monotonicMs();
-    this.#change = undefined;
-    this.#client?.close();
-    this.#client = undefined;
+    client?.end();
   }
 
   /**
-   * A client whose channel is connected.
+   * A client that is connected.
    *
    * @throws {EndpointError} When the server refuses, cannot be found, or takes longer than `timeoutMs`.
    */
-  async connect(timeoutMs: number, signal: AbortSignal): Promise<Client> {
+  async connect(timeoutMs: number, signal: AbortSignal): Promise<GrpcClient> {
     using dialing = new Deadline(this.#runtime, { timeoutMs, signal });
-    if (this.#client !== undefined && this.#elapsedMs() > this.#trustedUntilMs && this.#isReady) {
-      this.#check ??= this.#makeSure(this.#client);
-    }
+    const { standing } = this.#clients;
+    if (standing !== undefined && this.#elapsedMs() > this.#trustedUntilMs) this.#check ??= this.#makeSure(standing);
     if (this.#check !== undefined) await untilAborted(this.#check, signal);
-    for (;;) {
+    try {
       signal.throwIfAborted();
-      if (this.#isClosed) throw new EndpointError(`the connection to ${this.address} is closed`);
-      const { channelOptions, credentials } = this.#settings;
-      this.#client ??= createGrpcClient(this.address, credentials, channelOptions, (socket) => {
-        this.#handshake.begin(socket);
-        this.#trust();
-      });
-      const client = this.#client;
-      const state = client.getChannel().getConnectivityState(true);
-      if (state === connectivityState.READY) return client;
-      if (state === connectivityState.TRANSIENT_FAILURE || state === connectivityState.SHUTDOWN) {
-        throw new EndpointError(`${this.address} cannot be reached`);
-      }
-      if (dialing.endedBy === 'timeout') {
-        this.unanswered();
-        throw new EndpointError(`${this.address} did not accept the connection within ${Math.round(timeoutMs)} ms`);
-      }
-      await untilAborted(this.#nextChange(client, state), dialing.signal).catch(() => undefined);
+      return this.#clients.standing ?? (await untilAborted(this.#clients.get(), dialing.signal));
+    } catch (cause) {
+      signal.throwIfAborted();
+      if (this.#closing.signal.aborted) throw new EndpointError(`the connection to ${this.address} is closed`);
+      if (dialing.endedBy !== 'timeout') throw new EndpointError(`${this.address} cannot be reached`, { cause });
+      this.markFailed();
+      throw new EndpointError(`${this.address} did not accept the connection within ${Math.round(timeoutMs)} ms`);
     }
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#client?.close();
+    this.#closing.abort();
+    this.#clients.standing?.end();
   }
 
-  #nextChange(client: Client, state: connectivityState): Promise<void> {
-    this.#change ??= new Promise<void>((resolve) => {
-      client.getChannel().watchConnectivityState(state, Number.POSITIVE_INFINITY, () => {
-        this.#change = undefined;
-        resolve();
-      });
-    });
-    return this.#change;
+  async #dial(): Promise<GrpcClient> {
+    const { dialTimeoutMs: connectTimeoutMs, tls } = this.#settings;
+    // etcd is no part of the cluster whose certificates and links the runtime may have.
+    const runtime = { clock: this.#runtime.clock, timers: this.#runtime.timers };
+    const limits = { connectTimeoutMs, maxMessageBytes: 2 ** 31 - 1, probes, signal: this.#closing.signal };
+    const client = await openGrpc({ address: this.address, tls, ...limits, runtime });
+    if (this.#closing.signal.aborted) client.close();
+    this.#heardAtMs = runtime.clock.monotonicMs();
+    this.#trust();
+    return client;
   }
 }

@@ -1,4 +1,5 @@
-import { type ServiceError, status } from '@grpc/grpc-js';
+import { grpcStatus as status } from '@flotilla/rpc';
+import type { StatusError } from '@flotilla/rpc/internal';
 import { BackendError, type BackendErrorCode } from '../backend/backend-error.ts';
 
 /** The consequence of a failed call for the server. */
@@ -37,8 +38,6 @@ const verdictByText: readonly (readonly [string, Verdict])[] = [
   ['etcdserver: rpc not supported for learner', ['notTaken', 'unavailable']],
   ['etcdserver: too many requests', ['notTaken', 'unavailable']],
   ['message larger than max', ['refused', 'invalidArgument']],
-  // The channel's own, before anything is sent.
-  ['No connection established', ['notTaken', 'unavailable']],
 ];
 
 function verdictOfStatus(code: number): Verdict | undefined {
@@ -77,6 +76,6 @@ export function watchRefusal(reason: string): EtcdFailure {
 }
 
 function serviceErrorOf(error: unknown): { readonly code: number; readonly details: string } {
-  const { code, details, message } = error as Partial<ServiceError>;
+  const { code, details, message } = error as Partial<StatusError>;
   return { code: typeof code === 'number' ? code : status.UNKNOWN, details: details ?? message ?? String(error) };
 }

@@ -1,5 +1,6 @@
+import { isIP } from 'node:net';
+import { type ConnectionOptions, checkServerIdentity, createSecureContext } from 'node:tls';
 import { type Runtime, wholeNumberViolations } from '@flotilla/runtime';
-import { type ChannelCredentials, type ChannelOptions, credentials } from '@grpc/grpc-js';
 import { BackendError } from '../backend/backend-error.ts';
 
 /** Certificates as PEM text. */
@@ -37,8 +38,8 @@ export interface EtcdSettings {
   /** `host:port` each. */
   readonly addresses: readonly string[];
   readonly user: { readonly name: string; readonly password: string } | undefined;
-  readonly credentials: ChannelCredentials;
-  readonly channelOptions: ChannelOptions;
+  /** Set if connections are encrypted. */
+  readonly tls: ConnectionOptions | undefined;
   readonly dialTimeoutMs: number;
   readonly requestTimeoutMs: number;
 }
@@ -60,22 +61,7 @@ export function etcdSettings(location: EtcdLocation): EtcdSettings {
   return {
     addresses: endpoints.map((endpoint) => endpoint.address),
     user: username === undefined || password === undefined ? undefined : { name: username, password },
-    credentials: tls === undefined && secure === 0 ? credentials.createInsecure() : secureCredentials(tls ?? {}),
-    channelOptions: {
-      // Above the five seconds between pings that etcd allows a client; both together say when a silent peer is given up.
-      'grpc.keepalive_time_ms': 6000,
-      'grpc.keepalive_timeout_ms': 3000,
-      'grpc.initial_reconnect_backoff_ms': 100,
-      'grpc.max_reconnect_backoff_ms': 1000,
-      'grpc.max_receive_message_length': -1,
-      // Else channels with equal options share their connections in the whole process, and a dead one could not be replaced.
-      'grpc.use_local_subchannel_pool': 1,
-      'grpc.enable_retries': 0,
-      'grpc.enable_http_proxy': 0,
-      // A member may come back elsewhere behind its name.
-      'grpc.dns_min_time_between_resolutions_ms': 500,
-      ...(tls?.serverName === undefined ? {} : { 'grpc.ssl_target_name_override': tls.serverName }),
-    },
+    tls: tls === undefined && secure === 0 ? undefined : tlsOptionsOf(tls ?? {}),
     dialTimeoutMs,
     requestTimeoutMs,
   };
@@ -88,11 +74,18 @@ function parseEndpoint(endpoint: string): { readonly address: string; readonly s
   return { address: match[2] as string, secure: match[1] === 'https://' };
 }
 
-function secureCredentials(tls: EtcdTls): ChannelCredentials {
-  if ((tls.cert === undefined) !== (tls.key === undefined)) throw invalid('tls: give cert and key, or neither');
-  const bytes = (pem: string | undefined): Buffer | null => (pem === undefined ? null : Buffer.from(pem));
+function tlsOptionsOf({ ca, cert, key, serverName }: EtcdTls): ConnectionOptions {
+  if ((cert === undefined) !== (key === undefined)) throw invalid('tls: give cert and key, or neither');
+  const name: ConnectionOptions =
+    serverName === undefined
+      ? {}
+      : {
+          // TLS sends only names of hosts to the server, and no addresses.
+          ...(isIP(serverName) === 0 ? { servername: serverName } : {}),
+          checkServerIdentity: (_host, certificate) => checkServerIdentity(serverName, certificate),
+        };
   try {
-    return credentials.createSsl(bytes(tls.ca), bytes(tls.key), bytes(tls.cert));
+    return { secureContext: createSecureContext({ ca, cert, key }), ...name };
   } catch (error) {
     throw new BackendError('invalidArgument', 'tls: the certificates cannot be read', { cause: error });
   }

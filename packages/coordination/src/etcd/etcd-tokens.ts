@@ -47,15 +47,12 @@ function authenticateCall(name: string, password: string): EtcdCall<string | und
   const call = unaryCall(etcdserverpb.Auth.authenticate, { name, password }, { repeatable: true });
   return {
     ...call,
-    start: (client, metadata) => {
-      const pending = call.start(client, metadata);
-      return { response: pending.response.then((answer) => answer.token, tokenless), cancel: pending.cancel };
+    async start(client, options) {
+      const outcome = await call.start(client, options);
+      if (outcome.type === 'answered') return { type: 'answered', response: outcome.response.token };
+      // A server that has authentication turned off needs no token.
+      const isOff = outcome.type === 'refused' && outcome.cause.details.includes('authentication is not enabled');
+      return isOff ? { type: 'answered', response: undefined } : outcome;
     },
   };
-}
-
-/** A server that has authentication turned off needs no token. */
-function tokenless(error: unknown): undefined {
-  if (String((error as Error).message).includes('etcdserver: authentication is not enabled')) return undefined;
-  throw error;
 }

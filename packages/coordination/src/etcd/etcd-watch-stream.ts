@@ -1,4 +1,6 @@
 import { etcdserverpb } from '@flotilla/protocol';
+import { grpcStatus } from '@flotilla/rpc';
+import { type OpenStream, statusError } from '@flotilla/rpc/internal';
 import { type Runtime, whenAborted } from '@flotilla/runtime';
 import type { EtcdStream } from './etcd-connection.ts';
 
@@ -13,7 +15,7 @@ export type Received = etcdserverpb.WatchResponse | 'nothing' | 'woken';
  * holds the server back.
  */
 export class EtcdWatchStream {
-  readonly #stream: EtcdStream;
+  readonly #stream: OpenStream<etcdserverpb.WatchRequest> | undefined;
   readonly #runtime: Runtime;
   readonly #responses: etcdserverpb.WatchResponse[] = [];
   #ended: { readonly error: unknown } | undefined;
@@ -21,19 +23,24 @@ export class EtcdWatchStream {
   #wake: () => void = () => undefined;
 
   constructor(stream: EtcdStream, runtime: Runtime) {
-    this.#stream = stream;
     this.#runtime = runtime;
-    stream.call.on('data', (response: etcdserverpb.WatchResponse) => {
-      this.#responses.push(response);
-      if (this.#responses.length >= roomForResponses) stream.call.pause();
-      this.#wake();
-    });
-    stream.call.on('error', (error) => this.#end(error));
-    stream.call.on('end', () => this.#end({ code: 14, details: 'the server ended the watch stream' }));
+    try {
+      this.#stream = stream.open({
+        onMessage: (response) => {
+          this.#responses.push(response);
+          if (this.#responses.length >= roomForResponses) this.#stream?.pause();
+          this.#wake();
+        },
+        onEnd: (failure) =>
+          this.#end(failure?.cause ?? statusError(grpcStatus.UNAVAILABLE, 'the server ended the watch stream')),
+      });
+    } catch (error) {
+      this.#end(error);
+    }
   }
 
   send(request: Partial<etcdserverpb.WatchRequest>): void {
-    if (this.#ended === undefined) this.#stream.call.write(etcdserverpb.WatchRequest.create(request));
+    if (this.#ended === undefined) this.#stream?.write(etcdserverpb.WatchRequest.create(request));
   }
 
   /** Has the `receive` that is under way, or else the next one, come back with `woken`. */
@@ -60,13 +67,13 @@ export class EtcdWatchStream {
       if (this.#ended !== undefined) throw this.#ended.error;
       return 'nothing';
     }
-    if (this.#responses.length === 0) this.#stream.call.resume();
+    if (this.#responses.length === 0) this.#stream?.resume();
     return response;
   }
 
   close(): void {
     this.#ended ??= { error: new Error('the stream is closed') };
-    this.#stream.call.cancel();
+    this.#stream?.cancel();
   }
 
   #end(error: unknown): void {

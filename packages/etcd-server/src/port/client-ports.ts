@@ -1,8 +1,9 @@
 import type { Socket } from 'node:net';
-import { descriptorBudget, formatListenAddress, parseListenAddress } from '@flotilla/rpc';
-import { Http2Openings, http2Preface, openListeningPort } from '@flotilla/rpc/server';
+import { formatListenAddress, parseListenAddress } from '@flotilla/rpc';
+import { refuseHttp2 } from '@flotilla/rpc/internal/server';
+import { http2Preface, openListeningPort } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
-import { CertificateError, refuseHttp1, refuseHttp2, tlsOpening } from '@flotilla/security';
+import { CertificateError, refuseHttp1, tlsOpening } from '@flotilla/security';
 import type { ConnectedClient } from '../front/connected-client.ts';
 import { type ClientCertificates, ClientTls } from './client-tls.ts';
 
@@ -36,7 +37,6 @@ export class ClientPorts {
   readonly metricsUrls: string[] = [];
   readonly #runtime: Runtime;
   readonly #tls: ClientTls | undefined;
-  readonly #openings: Http2Openings;
   readonly #ports: { close(): void }[] = [];
   #fronts: ClientFronts | undefined;
 
@@ -45,7 +45,6 @@ export class ClientPorts {
     const { certificates: _certificates, ...plain } = runtime;
     this.#runtime = plain;
     this.#tls = tls;
-    this.#openings = new Http2Openings(runtime.timers);
   }
 
   /** @throws {CertificateError}, or a {ServerError} when an address cannot be listened on. */
@@ -70,7 +69,6 @@ export class ClientPorts {
   close(): void {
     this.#fronts = undefined;
     for (const port of this.#ports.splice(0)) port.close();
-    this.#openings.close();
   }
 
   async #listen(url: string, http2Front: 'grpc' | undefined, http1Front: 'http' | 'metrics'): Promise<string> {
@@ -79,15 +77,7 @@ export class ClientPorts {
       if (front === undefined || this.#fronts === undefined) socket.destroy();
       else this.#fronts[front](socket, client);
     };
-    const serveHttp2: Serve = (socket, client) => {
-      if (this.#fronts === undefined) return void socket.destroy();
-      const place = descriptorBudget().sparePlaceOf(socket);
-      this.#openings.open(socket, (opened) => {
-        const refusal = place?.refusal();
-        if (refusal === undefined) handTo(http2Front, opened, client);
-        else this.#openings.turnAway(opened, refusal);
-      });
-    };
+    const serveHttp2: Serve = (socket, client) => handTo(http2Front, socket, client);
     const serveHttp1: Serve = (socket, client) => handTo(http1Front, socket, client);
     const port = await openListeningPort({
       address: parseListenAddress(address),
@@ -105,7 +95,7 @@ export class ClientPorts {
     });
     const reason = 'this address uses TLS: connect with https://';
     const { protocols, serveOther } = inClear(
-      (socket) => refuseHttp2(socket, reason),
+      (socket) => refuseHttp2(socket, reason, this.#runtime.timers),
       (socket) => refuseHttp1(socket, reason),
     );
     return { protocols: [{ name: 'TLS', opening: tlsOpening, serve }, ...protocols], serveOther };

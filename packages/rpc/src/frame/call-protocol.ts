@@ -6,11 +6,11 @@ import { onRetired } from '@flotilla/security/internal';
 import { PacedCalls } from '../answer-budget.ts';
 import { decodeRequest } from '../grpc/grpc-service.ts';
 import { grpcStatus } from '../grpc/grpc-status.ts';
+import { endOfFailure } from '../grpc/handler-call.ts';
 import { maxAnswerBytes } from '../limits.ts';
 import type { PortProtocol } from '../port/port-protocol.ts';
-import type { CallStatus } from '../request-error.ts';
-import type { BoundMethod } from '../unary-method.ts';
-import { retirementId } from './framed-calls.ts';
+import type { BoundMethod, UnaryFailure } from '../unary-method.ts';
+import { retirementId } from './call-channel.ts';
 import { createFramedProtocol } from './framed-protocol.ts';
 
 /** The limits and the methods of a port's single calls. */
@@ -23,22 +23,24 @@ export interface CallProtocolOptions {
   readonly isWhole: () => boolean;
   /** See `FramedProtocolOptions.isLocal`. */
   readonly isLocal?: boolean | undefined;
+  /** Defaults to `callOpening`. With any other, a refusal tells whether the call was begun. */
+  readonly opening?: Uint8Array | undefined;
 }
 
-type Answer = Partial<flotillapb.CommandAnswer>;
+type Answer = Partial<flotillapb.CallAnswer>;
 
-/**
- * Serves a port's single calls over frames: a short-lived caller, such as the command line, needs more time to load gRPC than for all its
- * calls.
- */
+/** Serves a port's single calls over frames. */
 export function createCallProtocol(options: CallProtocolOptions): PortProtocol {
-  const { config, isLocal, isWhole, methodsFor, runtime } = options;
+  const { config, isLocal, isWhole, methodsFor, opening = callOpening, runtime } = options;
+  const unbegun = (id: number, details: string): Answer => {
+    return { id, code: grpcStatus.FAILED_PRECONDITION, details, isUnbegun: opening !== callOpening };
+  };
   let underWay = 0;
   let isDraining = false;
   let drained = (): void => {};
   const protocol = createFramedProtocol({
     name: 'calls',
-    opening: callOpening,
+    opening,
     clusterId: undefined,
     isLocal,
     maxMessageBytes: config.maxMessageBytes,
@@ -61,14 +63,14 @@ export function createCallProtocol(options: CallProtocolOptions): PortProtocol {
             socket.cork();
             realNextTick(() => socket.uncork());
           }
-          socket.write(encodeFrame(flotillapb.CommandAnswer, flotillapb.CommandAnswer.create(answer)));
+          socket.write(encodeFrame(flotillapb.CallAnswer, flotillapb.CallAnswer.create(answer)));
           adjustFlow();
         }
         if (isDraining && underWay === 0) drained();
         return answer.response?.length ?? 0;
       };
       onRetired(socket, () =>
-        socket.write(encodeFrame(flotillapb.CommandAnswer, flotillapb.CommandAnswer.create({ id: retirementId }))),
+        socket.write(encodeFrame(flotillapb.CallAnswer, flotillapb.CallAnswer.create({ id: retirementId }))),
       );
       socket.on('close', () => paced.resume());
       socket.on('drain', () => {
@@ -81,9 +83,8 @@ export function createCallProtocol(options: CallProtocolOptions): PortProtocol {
         open += 1;
         underWay += 1;
         adjustFlow();
-        if (isDraining) end({ id, code: grpcStatus.FAILED_PRECONDITION, details: 'the server is shutting down' });
-        else if (method === undefined && !isWhole())
-          end({ id, code: grpcStatus.FAILED_PRECONDITION, details: 'the server is still starting' });
+        if (isDraining) end(unbegun(id, 'the server is shutting down'));
+        else if (method === undefined && !isWhole()) end(unbegun(id, 'the server is still starting'));
         else if (method === undefined)
           end({ id, code: grpcStatus.UNIMPLEMENTED, details: `${path}: not offered here` });
         else {
@@ -120,6 +121,7 @@ function answerOf(response: Uint8Array): Answer {
   return { code: grpcStatus.RESOURCE_EXHAUSTED, details };
 }
 
-function refusalOf({ code, details }: CallStatus): Answer {
-  return { code, details };
+function refusalOf(failure: UnaryFailure): Answer {
+  const { code, message: details, trailers = {} } = endOfFailure(failure);
+  return { code, details, trailers: Object.entries(trailers).map(([key, value]) => ({ key, value: String(value) })) };
 }

@@ -1,7 +1,8 @@
 import type { Socket } from 'node:net';
-import { asBuffer, callOpening, encodeFrame, flotillapb, type MethodDefinition } from '@flotilla/protocol';
-import { hostOf, onceAborted, portOf, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
+import { callOpening, type MethodDefinition } from '@flotilla/protocol';
+import { hostOf, portOf, type Runtime, untilAborted } from '@flotilla/runtime';
 import { maxReceivedBytes } from '../limits.ts';
+import { CallChannel } from './call-channel.ts';
 import {
   type FramedConnection,
   type FramedConnectionEvents,
@@ -51,21 +52,18 @@ export interface FramedCallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** No call has this id, which is not 0 because an empty frame is a sign of life. An answer with it asks the caller to make its next calls over a new connection; releases up to 0.6 ignore it. */
-export const retirementId = Number.MAX_SAFE_INTEGER;
-
-type Settle = (outcome: FramedOutcome<Uint8Array>) => void;
-
-/** Calls to one server over a connection of frames. One that cannot be made, or is lost, is not made again; a retired one is. */
+/**
+ * Calls to one server over frames alone, as the processes of a shared directory make them. A connection that cannot be made, or is lost, is
+ * not made again; a retired one is.
+ */
 export class FramedCalls {
   readonly #options: FramedCallsOptions | LocalCallsOptions;
   readonly #closing = new AbortController();
-  readonly #waiting = new Map<number, { readonly settle: Settle; readonly connection: FramedConnection }>();
-  #connecting: Promise<FramedConnection | undefined> | undefined;
-  /** A retired connection, which still answers the calls that it has. */
-  #former: FramedConnection | undefined;
-  #lostBy: unknown;
-  #lastId = 0;
+  #connecting: Promise<CallChannel | undefined> | undefined;
+  /** The latest connection, and the one before it, which may still answer calls. */
+  #channels: CallChannel[] = [];
+  /** Stays set after an attempt that has failed. */
+  #isConnecting = false;
 
   constructor(options: FramedCallsOptions | LocalCallsOptions) {
     this.#options = options;
@@ -73,68 +71,49 @@ export class FramedCalls {
 
   /** Makes a call once. Never rejects. */
   async call<Request, Response>(
-    { path, requestSerialize, responseDeserialize }: MethodDefinition<Request, Response>,
+    method: MethodDefinition<Request, Response>,
     request: Request,
-    { signal, timeoutMs }: FramedCallOptions,
+    options: FramedCallOptions,
   ): Promise<FramedOutcome<Response>> {
-    // A login comes with calls of gRPC.
     if ('address' in this.#options && this.#options.runtime.certificates?.place.login !== undefined) {
       return { type: 'notSent', cause: new Error('a login is sent over gRPC') };
     }
-    let connection: FramedConnection | undefined;
+    let channel: CallChannel | undefined;
     try {
+      this.#closing.signal.throwIfAborted();
+      if (this.#channels[0]?.isRetired === true && !this.#isConnecting) this.#connecting = undefined;
       this.#connecting ??= this.#connect();
       // All calls share the connection, so the signal ends only this caller's wait.
-      connection = await untilAborted(this.#connecting, signal);
+      channel = await untilAborted(this.#connecting, options.signal);
     } catch (cause) {
       return { type: 'notSent', cause };
     }
-    if (connection === undefined) return { type: 'notSent', cause: new Error('the server knows no calls over frames') };
-    if (this.#lostBy !== undefined) return { type: 'notSent', cause: this.#lostBy };
-    if (signal?.aborted === true) return { type: 'notSent', cause: signal.reason };
-    const outcome = await this.#ask(connection, path, requestSerialize(request), { signal, timeoutMs });
-    if (outcome.type !== 'answered') return outcome;
-    try {
-      return { type: 'answered', response: responseDeserialize(asBuffer(outcome.response)) };
-    } catch (cause) {
-      return { type: 'broken', cause };
-    }
+    if (channel === undefined) return { type: 'notSent', cause: new Error('the server knows no calls over frames') };
+    const outcome = await channel.call(method, request, options);
+    if (outcome.type !== 'refused') return outcome;
+    return { type: 'refused', code: outcome.cause.code, details: outcome.cause.details };
   }
 
   /** Ends the connection; what is under way is `broken`. */
   close(): void {
-    const reason = new Error('the client was closed');
-    this.#closing.abort(reason);
-    void this.#connecting?.then(
-      (connection) => connection?.close(),
-      () => {},
-    );
-    this.#former?.close();
-    this.#lose(reason);
+    this.#closing.abort(new Error('the client was closed'));
+    for (const channel of this.#channels) channel.close();
   }
 
-  async #connect(): Promise<FramedConnection | undefined> {
-    let isRetired = false;
-    const onRetired = (): void => {
-      if (isRetired || this.#closing.signal.aborted) return;
-      isRetired = true;
-      this.#former = connection;
-      this.#connecting = undefined;
-    };
-    const connection: FramedConnection | undefined = await this.#open({
-      onFrame: (payload) => {
-        const answer = flotillapb.CommandAnswer.decode(payload);
-        if (answer.id === retirementId) onRetired();
-        else this.#take(answer);
-      },
-      onDrain: () => {},
-      onRetired,
-      onEnd: (cause = new Error('the server has ended the connection')) => {
-        if (!isRetired && 'address' in this.#options && !this.#closing.signal.aborted) this.#options.onChange?.('lost');
-        this.#lose(cause, isRetired ? connection : undefined);
-      },
+  async #connect(): Promise<CallChannel | undefined> {
+    const options = this.#options;
+    const onLost = (): void => ('address' in options ? options.onChange?.('lost') : undefined);
+    this.#isConnecting = true;
+    const channel = await CallChannel.open((events) => this.#open(events), {
+      ...options.runtime,
+      isWeak: false,
+      onLost,
     });
-    return connection;
+    if (channel === undefined) return undefined;
+    if (this.#closing.signal.aborted) channel.close();
+    this.#channels = [channel, ...this.#channels.slice(0, 1)];
+    this.#isConnecting = false;
+    return channel;
   }
 
   #open(events: FramedConnectionEvents): Promise<FramedConnection | undefined> {
@@ -154,43 +133,5 @@ export class FramedCalls {
       { ...common, ...place, isPatient, keepaliveTimeMs, keepaliveTimeoutMs, runtime },
       events,
     );
-  }
-
-  #ask(
-    connection: FramedConnection,
-    path: string,
-    request: Uint8Array,
-    { signal, timeoutMs }: FramedCallOptions,
-  ): Promise<FramedOutcome<Uint8Array>> {
-    return new Promise((resolve) => {
-      this.#lastId += 1;
-      const id = this.#lastId;
-      let timer: TimerHandle | undefined;
-      const settle: Settle = (outcome) => {
-        this.#waiting.delete(id);
-        timer?.cancel();
-        signal?.removeEventListener('abort', giveUp);
-        resolve(outcome);
-      };
-      const giveUp = (): void => {
-        settle({ type: 'broken', cause: signal?.reason ?? new Error(`no answer in ${timeoutMs} ms`) });
-      };
-      this.#waiting.set(id, { settle, connection });
-      onceAborted(signal, giveUp);
-      if (timeoutMs !== undefined) timer = this.#options.runtime.timers.after(timeoutMs, giveUp);
-      connection.write(encodeFrame(flotillapb.Call, { id, path, request }));
-    });
-  }
-
-  #take({ id, code, details, response }: flotillapb.CommandAnswer): void {
-    this.#waiting.get(id)?.settle(code === 0 ? { type: 'answered', response } : { type: 'refused', code, details });
-  }
-
-  /** Ends the calls of a retired connection, or else all calls. */
-  #lose(cause: unknown, retired?: FramedConnection): void {
-    if (retired === undefined) this.#lostBy ??= cause;
-    for (const { connection, settle } of [...this.#waiting.values()]) {
-      if (connection === (retired ?? connection)) settle({ type: 'broken', cause });
-    }
   }
 }

@@ -1,7 +1,9 @@
 import type { Socket } from 'node:net';
-import { Deadline, directWay, type Runtime, untilAborted, whenAborted } from '@flotilla/runtime';
-import { dial, handshakeMs } from '@flotilla/security';
-import { onRetired } from '@flotilla/security/internal';
+import { type Runtime, type TimerHandle, whenAborted } from '@flotilla/runtime';
+import { handshakeMs } from '@flotilla/security';
+import { statusError } from '../call-outcome.ts';
+import { grpcStatus } from '../grpc/grpc-status.ts';
+import { type LinkedOptions, openLinked } from '../linked-connection.ts';
 import { formatListenAddress } from '../port/listen-address.ts';
 import { emptyFrame, FrameReader, textFrame } from './frame.ts';
 
@@ -47,44 +49,26 @@ const maxReasonBytes = 4_096;
  *
  * @throws when nobody can be reached, the other side refuses, or the signal aborts.
  */
-export async function openFramedConnection(
+export function openFramedConnection(
   options: FramedConnectionOptions,
   events: FramedConnectionEvents,
 ): Promise<FramedConnection | undefined> {
-  const { isPatient = false, keepaliveTimeoutMs, runtime, signal } = options;
-  const address = formatListenAddress(options);
-  const way = runtime.links?.wayTo(address) ?? directWay;
-  if (way.type === 'none') throw new Error(`${address} does not answer`);
-  const timeout = (): Error => new Error('the server did not answer');
-  using deadline = new Deadline(runtime, { signal, timeoutMs: Math.max(keepaliveTimeoutMs, handshakeMs) }, { timeout });
-  const { connected, transport } = dial(address, way.type === 'relayed' ? way.via : undefined, runtime);
-  let onGreeted!: (socket: Socket) => void;
-  const greeted = new Promise<Socket>((resolve) => {
-    onGreeted = resolve;
+  const { isPatient = false, keepaliveTimeoutMs } = options;
+  const handshakeTimeoutMs = Math.max(keepaliveTimeoutMs, isPatient ? handshakeMs : 0);
+  const limits = { connectTimeoutMs: keepaliveTimeoutMs, handshakeTimeoutMs };
+  return openFrames({ ...options, ...limits, address: formatListenAddress(options) }, events);
+}
+
+/** Does what `openFramedConnection` does, within limits of the caller's own. */
+export function openFrames(
+  options: GreetingOptions & LinkedOptions,
+  events: FramedConnectionEvents,
+): Promise<FramedConnection | undefined> {
+  return openLinked(options, {
+    shake: (socket, signal) => greet(socket, { ...options, signal }, events),
+    ask: (_connection, socket) => askForSign(socket, options.runtime),
+    onRetired: () => events.onRetired?.(),
   });
-  const ask = async (): Promise<boolean> => askForSign(await greeted, runtime);
-  runtime.links?.track(address, way, transport, ask);
-  const timer = runtime.timers.after(keepaliveTimeoutMs, () => {
-    if (!isPatient || transport.connecting) deadline.end(timeout());
-  });
-  try {
-    const socket = await untilAborted(connected, deadline.signal);
-    if (socket !== transport) runtime.links?.track(address, way, socket, ask);
-    // A connection that its link has cut says nothing of the server's version.
-    const isCut = (): boolean => (runtime.links?.wayTo(address) ?? way) !== way;
-    const connection = await greet(socket, { ...options, signal: deadline.signal }, events);
-    if (connection === undefined && isCut()) throw new Error(`${address} has stopped answering`);
-    // The caller has the connection by the next turn.
-    const tell = (): void => runtime.timers.defer(() => socket.destroyed || events.onRetired?.());
-    if (connection !== undefined) for (const each of new Set([transport, socket])) onRetired(each, tell);
-    onGreeted(socket);
-    return connection;
-  } catch (error) {
-    transport.destroy();
-    throw error;
-  } finally {
-    timer.cancel();
-  }
 }
 
 /** Any bytes are a sign, because a server with unsent answers adds no other. */
@@ -143,7 +127,8 @@ export function greet(
       const reasonBytes = Math.min(header.readUInt32BE(opening.length), maxReasonBytes);
       if (reasonBytes > 0) {
         const reason = header.subarray(reasonAt, reasonAt + reasonBytes);
-        if (reason.length === reasonBytes) fail(new Error(`the store refuses: ${reason.toString()}`));
+        if (reason.length === reasonBytes)
+          fail(statusError(grpcStatus.FAILED_PRECONDITION, `the store refuses: ${reason.toString()}`));
         return;
       }
       socket.pause();
@@ -160,16 +145,17 @@ export class FramedConnection {
   readonly #socket: Socket;
   readonly #options: GreetingOptions;
   readonly #events: FramedConnectionEvents;
+  readonly #whenClosed: (() => void)[] = [];
   #isClosed = false;
   #lastHeardMs: number;
-  #keepalive: { cancel(): void } | undefined;
+  #keepalive: TimerHandle | undefined;
 
   constructor(socket: Socket, options: GreetingOptions, events: FramedConnectionEvents) {
     this.#socket = socket;
     this.#options = options;
     this.#events = events;
     this.#lastHeardMs = options.runtime.clock.monotonicMs();
-    if (Number.isFinite(options.keepaliveTimeMs)) this.#keepalive = this.#askLater();
+    if (Number.isFinite(options.keepaliveTimeMs)) this.#askLater();
     const frames = new FrameReader(options.maxFrameBytes);
     socket.on('data', (chunk) => {
       this.#lastHeardMs = options.runtime.clock.monotonicMs();
@@ -204,6 +190,24 @@ export class FramedConnection {
     this.#isClosed = true;
     this.#keepalive?.cancel();
     this.#socket.destroy();
+    for (const callback of this.#whenClosed.splice(0)) callback();
+  }
+
+  /** Ends the connection at once, and tells its listener. */
+  breakOff(cause: unknown): void {
+    this.#end(cause);
+  }
+
+  /** Calls back once the connection has ended in any way, before its listener hears of that. */
+  whenClosed(callback: () => void): void {
+    if (this.#isClosed) callback();
+    else this.#whenClosed.push(callback);
+  }
+
+  /** Says whether the connection alone keeps the process alive, as it does at first. */
+  keepProcessAlive(keeps: boolean): void {
+    if (keeps) this.#socket.ref();
+    else this.#socket.unref();
   }
 
   #end(cause: unknown): void {
@@ -213,19 +217,24 @@ export class FramedConnection {
   }
 
   /** Asks the other side for a sign from time to time, and gives it up when none comes. */
-  #askLater(): { cancel(): void } {
+  #askLater(): void {
     const { keepaliveTimeMs, keepaliveTimeoutMs, runtime } = this.#options;
-    return runtime.timers.after(keepaliveTimeMs, () => {
+    this.#arm(keepaliveTimeMs, () => {
       const askedAtMs = runtime.clock.monotonicMs();
       if (!this.#socket.writableEnded) this.#socket.write(emptyFrame);
-      this.#keepalive = runtime.timers.after(keepaliveTimeoutMs, () => {
+      this.#arm(keepaliveTimeoutMs, () => {
         // After a pause of this process the answer may be there and not read yet.
         runtime.timers.defer(() => {
           if (this.#isClosed) return;
-          if (this.#lastHeardMs >= askedAtMs) this.#keepalive = this.#askLater();
+          if (this.#lastHeardMs >= askedAtMs) this.#askLater();
           else this.#end(new Error(`nothing was heard for ${keepaliveTimeoutMs} ms`));
         });
       });
     });
+  }
+
+  #arm(delayMs: number, callback: () => void): void {
+    this.#keepalive = this.#options.runtime.timers.after(delayMs, callback);
+    this.#keepalive.keepAlive?.(false);
   }
 }

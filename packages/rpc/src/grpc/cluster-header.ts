@@ -1,8 +1,7 @@
 import { Metadata } from '@grpc/grpc-js';
 import { RequestError } from '../request-error.ts';
-
-/** The request header in which a caller names its cluster, as a decimal number. */
-const clusterIdHeader = 'flotilla-cluster-id';
+import type { CallHeaders } from './call-headers.ts';
+import { clusterIdHeader } from './cluster-name.ts';
 
 /** Request headers that name the caller's cluster. */
 export function clusterHeaders(clusterId: number): Metadata {
@@ -12,7 +11,7 @@ export function clusterHeaders(clusterId: number): Metadata {
 }
 
 /** The cluster that request headers name, if any. */
-export function namedClusterOf(headers: Metadata): string | undefined {
+export function namedClusterOf(headers: CallHeaders): string | undefined {
   return headers.get(clusterIdHeader)[0]?.toString();
 }
 
@@ -21,7 +20,7 @@ export function namedClusterOf(headers: Metadata): string | undefined {
  *
  * @throws {RequestError} with code `failedPrecondition`.
  */
-export function checkCluster(headers: Metadata, clusterId: number): void {
+export function checkCluster(headers: CallHeaders, clusterId: number): void {
   checkNamedCluster(namedClusterOf(headers), clusterId);
 }
 
@@ -38,7 +37,7 @@ export function checkNamedCluster(named: string | undefined, clusterId: number):
  *
  * @throws {RequestError} with code `failedPrecondition`.
  */
-export function requireCluster(headers: Metadata, clusterId: number): void {
+export function requireCluster(headers: CallHeaders, clusterId: number): void {
   checkCluster(headers, clusterId);
   if (headers.get(clusterIdHeader).length > 0) return;
   throw new RequestError(

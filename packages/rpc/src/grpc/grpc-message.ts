@@ -23,14 +23,23 @@ export class FrameError extends Error {
   }
 }
 
+const compressed = new WeakSet<Buffer>();
+
+/** Whether a message of a `FrameReader` is compressed. */
+export function isCompressed(message: Buffer): boolean {
+  return compressed.has(message);
+}
+
 /** Puts messages together again from a stream of bytes. */
 export class FrameReader {
   readonly #maxBytes: number;
+  readonly #highestFlag: number;
   #chunks: Buffer[] = [];
   #length = 0;
 
-  constructor(maxBytes: number) {
+  constructor(maxBytes: number, takesCompressed = false) {
     this.#maxBytes = maxBytes;
+    this.#highestFlag = takesCompressed ? 1 : 0;
   }
 
   /** Whether a part of a message has come, and its rest has not. */
@@ -46,11 +55,13 @@ export class FrameReader {
     while (this.#length >= prefixBytes) {
       const header = this.#join(prefixBytes);
       const size = header.readUInt32BE(1);
-      if (header[0] !== 0) throw new FrameError('compressed', size);
+      if ((header[0] as number) > this.#highestFlag) throw new FrameError('compressed', size);
       if (size > this.#maxBytes) throw new FrameError('tooLarge', size);
       if (this.#length < prefixBytes + size) break;
       const whole = this.#join(prefixBytes + size);
-      messages.push(whole.subarray(prefixBytes, prefixBytes + size));
+      const message = whole.subarray(prefixBytes, prefixBytes + size);
+      if (header[0] === 1) compressed.add(message);
+      messages.push(message);
       this.#length -= prefixBytes + size;
       this.#chunks = this.#length === 0 ? [] : [whole.subarray(prefixBytes + size), ...this.#chunks.slice(1)];
     }

@@ -8,8 +8,9 @@ import type {
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { isInternal, RequestError, statusOf } from '../request-error.ts';
-import type { UnaryAnswer } from '../unary-method.ts';
+import type { UnaryAnswer, UnaryFailure } from '../unary-method.ts';
 import { checkNamedCluster, namedClusterOf, requireCluster } from './cluster-header.ts';
+import { failureFor, headersOf } from './handler-call.ts';
 
 /** A service that a gRPC server can serve. */
 export interface GrpcService {
@@ -94,9 +95,12 @@ const answers = new WeakMap<object, UnaryAnswer>();
  * without grpc-js's objects.
  */
 export function unaryHandlerOf<Response>(answer: UnaryAnswer<Response>): handleUnaryCall<Buffer, Response> {
-  const handler: handleUnaryCall<Buffer, Response> = ({ metadata, request }, callback) => {
-    const call = { namedCluster: namedClusterOf(metadata), admit: <Request>(decoded: Request) => decoded };
-    answer(request, call).then((response) => callback(null, response), callback);
+  const handler: handleUnaryCall<Buffer, Response> = (served, callback) => {
+    const call = { namedCluster: namedClusterOf(headersOf(served)), admit: <Request>(decoded: Request) => decoded };
+    answer(served.request, call).then(
+      (response) => callback(null, response),
+      (failure: UnaryFailure) => callback(failureFor(served, failure)),
+    );
   };
   answers.set(handler, answer);
   return handler;
@@ -145,7 +149,7 @@ export function serveClientStream<Request, Response>(
     call.on('error', () => {});
     const requests = requestStream(call);
     const answer = async (): Promise<Response> => {
-      if (clusterId !== undefined) requireCluster(call.metadata, clusterId);
+      if (clusterId !== undefined) requireCluster(headersOf(call), clusterId);
       return handler(requests);
     };
     answer().then(
@@ -159,7 +163,7 @@ export function serveClientStream<Request, Response>(
         );
         observe(method.path, status.code, nowMs() - startMs);
         if (!call.cancelled) logUnforeseen(logger, method.path, error);
-        callback(status);
+        callback(failureFor(call, status));
       },
     );
   };

@@ -10,3 +10,9 @@ export function timeoutMsOf(header: string | undefined): number | undefined {
   const ms = Math.ceil(Number(header.slice(0, -1)) * (unitMs[header.slice(-1)] as number));
   return ms > longestMs ? undefined : ms;
 }
+
+/** The header `grpc-timeout` for a number of milliseconds. The header has at most eight digits. */
+export function timeoutHeaderOf(timeoutMs: number): string {
+  const ms = Math.max(1, Math.ceil(timeoutMs));
+  return ms < 1e8 ? `${ms}m` : `${Math.min(Math.ceil(ms / 1_000), 1e8 - 1)}S`;
+}

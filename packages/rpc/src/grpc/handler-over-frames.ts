@@ -3,28 +3,33 @@ import { Metadata, type MethodDefinition, type ServerUnaryCall, type sendUnaryDa
 import { statusOf } from '../request-error.ts';
 import type { BoundMethod } from '../unary-method.ts';
 import { clusterHeaders } from './cluster-header.ts';
-import { grpcStatus } from './grpc-status.ts';
+import { endOfFailure } from './handler-call.ts';
 
 /** Lets a handler that a program has written for grpc-js answer over frames. It gets the parts of a call that such handlers read. */
 export function handlerOverFrames(
-  { responseSerialize }: MethodDefinition<unknown, unknown>,
+  { path, requestDeserialize, responseSerialize }: MethodDefinition<unknown, unknown>,
   handler: (call: ServerUnaryCall<unknown, unknown>, callback: sendUnaryData<unknown>) => void,
   from: string,
 ): BoundMethod {
+  const facts = { getPeer: () => from, getPath: () => path, getDeadline: () => Number.POSITIVE_INFINITY };
   return {
     isPaced: false,
-    answer: (request, { namedCluster }) =>
+    answer: (bytes, { namedCluster }) =>
       new Promise((resolve, reject) => {
-        const metadata = namedCluster === undefined ? new Metadata() : clusterHeaders(Number(namedCluster));
-        const call = Object.assign(new EventEmitter(), { request, metadata, getPeer: () => from, cancelled: false });
+        const respond: sendUnaryData<unknown> = (error, response, trailers) => {
+          if (error) {
+            const { code, message: details } = endOfFailure(error);
+            reject({ code, details, metadata: trailers ?? error.metadata });
+          } else
+            Promise.resolve(response)
+              .then(responseSerialize)
+              .then(resolve, (cause) => reject(statusOf(cause)));
+        };
         try {
-          handler(call as unknown as ServerUnaryCall<unknown, unknown>, (error, response) => {
-            if (error !== null) reject({ code: error.code ?? grpcStatus.UNKNOWN, details: error.details ?? '' });
-            else
-              Promise.resolve(response)
-                .then(responseSerialize)
-                .then(resolve, (cause) => reject(statusOf(cause)));
-          });
+          const metadata = namedCluster === undefined ? new Metadata() : clusterHeaders(Number(namedCluster));
+          const parts = { request: requestDeserialize(bytes), metadata, cancelled: false, sendMetadata: () => {} };
+          const call = Object.assign(new EventEmitter(), facts, parts);
+          handler(call as unknown as ServerUnaryCall<unknown, unknown>, respond);
         } catch (error) {
           reject(statusOf(error));
         }

@@ -1,4 +1,4 @@
-// The rules of RFC 9113, 6 that a client's frame has to follow whatever the state of the connection is.
+// The rules of RFC 9113, 6 that a frame has to follow whatever the state of the connection is.
 import {
   type FrameHeader,
   frameFlag,
@@ -9,7 +9,7 @@ import {
   setting,
 } from './http2-frame.ts';
 
-/** A protocol violation by the client that ends the connection, with the HTTP/2 error code to send. */
+/** A protocol violation by the peer that ends the connection, with the HTTP/2 error code to send. */
 export class ProtocolError extends Error {
   readonly code: number;
 
@@ -48,8 +48,7 @@ const rules: Readonly<Record<number, FrameRule>> = {
 export function checkFrameHeader(header: FrameHeader): void {
   const { length, stream, type } = header;
   if (length > maxPayloadBytes) throw new ProtocolError(http2Error.frameSize, `a frame has ${length} bytes`);
-  if (type === frameType.pushPromise)
-    throw new ProtocolError(http2Error.protocol, 'a client must not send PUSH_PROMISE');
+  if (type === frameType.pushPromise) throw new ProtocolError(http2Error.protocol, 'PUSH_PROMISE is not allowed');
   const rule = rules[type];
   if (rule === undefined) return;
   if (rule.hasStream === (stream === 0)) {

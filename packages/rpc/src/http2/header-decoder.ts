@@ -27,7 +27,7 @@ const mostRemembered = 64;
 const mostRememberedBytes = 4_096;
 
 /**
- * Reads the headers of a connection's requests (HPACK, RFC 7541). A client sends the same bytes for most of its requests; as long as
+ * Reads the headers that come over a connection (HPACK, RFC 7541). A peer sends the same bytes for most of its requests or answers; as long as
  * the table does not change, these mean the same, and are looked up.
  */
 export class HeaderDecoder {

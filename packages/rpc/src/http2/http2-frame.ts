@@ -1,3 +1,7 @@
+/** The first bytes of every HTTP/2 connection. */
+export const http2Preface: Uint8Array = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+/** The size of an HPACK table, unless settings say otherwise. */
+export const defaultTableBytes = 4_096;
 /** Every frame begins with its length, type, flags and stream: RFC 9113, 4.1. */
 export const frameHeaderBytes = 9;
 /** The longest payload that both sides take without being asked. */
@@ -39,6 +43,7 @@ export const http2Error = {
   streamClosed: 5,
   frameSize: 6,
   refusedStream: 7,
+  cancel: 8,
   compression: 9,
   enhanceYourCalm: 11,
 } as const;
@@ -83,6 +88,16 @@ export function numberFrame(type: number, stream: number, value: number): Buffer
   const payload = Buffer.alloc(4);
   payload.writeUInt32BE(value, 0);
   return frameOf(type, 0, stream, payload);
+}
+
+/** A SETTINGS frame. */
+export function settingsFrame(settings: readonly (readonly [name: number, value: number])[]): Buffer {
+  const payload = Buffer.alloc(6 * settings.length);
+  for (const [position, [name, value]] of settings.entries()) {
+    payload.writeUInt16BE(name, 6 * position);
+    payload.writeUInt32BE(value, 6 * position + 2);
+  }
+  return frameOf(frameType.settings, 0, 0, payload);
 }
 
 /** The frame that announces the end of a connection. No stream after `lastStream` has been begun. */

@@ -1,3 +1,5 @@
+// For a port that a program shares with an HTTP/2 server of its own, which takes whole connections. Flotilla's programs have no such port.
+//
 // An HTTP/2 connection is held until its first request, because two things need that request. Which server a connection is for shows in
 // the path alone. And Go's etcd client may write an endpoint as a URL into `:authority`, which Node's HTTP/2 resets as an error of the
 // protocol before any of our code runs: slashes there become dots, at the same length, so that the table of headers stays right.
@@ -19,12 +21,10 @@ import {
   frameType,
   goAwayFrame,
   http2Error,
+  http2Preface,
   readFrameHeader,
 } from './http2-frame.ts';
 import { withoutAcknowledgements } from './without-acknowledgements.ts';
-
-/** The first bytes of every HTTP/2 connection. */
-export const http2Preface: Uint8Array = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
 /** A client may send no more than this before the server lets it, and leave no more than this unread. */
 const mostOpeningBytes = 256 * 1024;

@@ -1,8 +1,10 @@
 const pseudoHeaders = new Set([':method', ':scheme', ':path', ':authority']);
 const connectionHeaders = new Set(['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade']);
 
-/** A request's headers by their names; of a name that comes twice, the last value. */
+/** A block of headers by their names; of a name that comes twice, the last value. A client reads an answer's headers into one too. */
 export class RequestHeaders {
+  /** All fields, in their order. */
+  readonly fields: (readonly [name: string, value: string])[] = [];
   readonly #values = new Map<string, string>();
   #hasRegular = false;
   #isMalformed = false;
@@ -11,7 +13,7 @@ export class RequestHeaders {
     return this.#values.get(name);
   }
 
-  /** Whether the headers break RFC 9113, 8.2 or 8.3. */
+  /** Whether the headers of a request break RFC 9113, 8.2 or 8.3. */
   get isMalformed(): boolean {
     return this.#isMalformed || !(this.get(':method') && this.get(':scheme') && this.get(':path'));
   }
@@ -26,5 +28,6 @@ export class RequestHeaders {
     }
     this.#isMalformed ||= /[\0\r\n]/.test(value);
     this.#values.set(name, value);
+    this.fields.push([name, value]);
   }
 }

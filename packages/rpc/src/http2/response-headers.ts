@@ -1,8 +1,9 @@
+import { emptyTable, literal } from './hpack-writer.ts';
+
 /** Names of HPACK's static table that answers need, by their number: RFC 7541, appendix A. */
 const contentType = 31;
 const staticFields = 61;
 const status200 = Buffer.of(0x88);
-const emptyTable = Buffer.of(0x20);
 const httpStatus = 8;
 /** Characters of a status message. Encoded, it then fits one frame, and the 8 KiB of headers that gRPC's C library accepts. */
 const longestMessage = 800;
@@ -33,8 +34,9 @@ export class ResponseHeaderWriter {
   }
 
   /** The headers that refuse a request which is no call of gRPC. */
-  refusal(status: number): Buffer {
-    return this.#plain(literal(httpStatus, String(status)));
+  refusal(status: number, hasText: boolean): Buffer {
+    const type = hasText ? [literal(contentType, 'text/plain; charset=utf-8')] : [];
+    return this.#plain(Buffer.concat([literal(httpStatus, String(status)), ...type]));
   }
 
   /** The trailers of a successful response. */
@@ -67,29 +69,6 @@ const laterOk = Buffer.of(0x80 | (staticFields + 2), 0x80 | (staticFields + 1));
 
 function statusFields(code: number, message: string): Buffer {
   return Buffer.concat([literal('grpc-status', String(code)), literal('grpc-message', message)]);
-}
-
-/** A field written out, with a name of its own or of the static table. */
-function literal(name: string | number, value: string, isRemembered = false): Buffer {
-  const prefix = isRemembered ? 6 : 4;
-  const kind = isRemembered ? 0x40 : 0;
-  const start = typeof name === 'number' ? integer(kind, prefix, name) : Buffer.concat([Buffer.of(kind), text(name)]);
-  return Buffer.concat([start, text(value)]);
-}
-
-function text(value: string): Buffer {
-  const bytes = Buffer.from(value, 'latin1');
-  return Buffer.concat([integer(0, 7, bytes.length), bytes]);
-}
-
-/** A number in the last `prefix` bits of a byte, and in more bytes where it is larger: RFC 7541, 5.1. */
-function integer(kind: number, prefix: number, value: number): Buffer {
-  const most = 2 ** prefix - 1;
-  if (value < most) return Buffer.of(kind | value);
-  const bytes = [kind | most];
-  let rest = value - most;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes.push((rest % 128) | 0x80);
-  return Buffer.from([...bytes, rest]);
 }
 
 /** Everything but printable ASCII, and the percent sign, as gRPC wants a message in a header. */

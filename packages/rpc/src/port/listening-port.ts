@@ -7,15 +7,15 @@ import {
   describeIdentity,
   type Identity,
   refuseHttp1,
-  refuseHttp2,
   SecureConnections,
   tlsOpening,
 } from '@flotilla/security';
-import { http2Preface } from '../http2/http2-opening.ts';
+import { http2Preface } from '../http2/http2-frame.ts';
 import { firstRequestMs } from '../limits.ts';
 import { descriptorBudget, endsOf } from './descriptor-budget.ts';
 import { formatListenAddress, type ListenAddress } from './listen-address.ts';
 import { type PortProtocol, recognise } from './port-protocol.ts';
+import { refuseHttp2 } from './refuse-http2.ts';
 import { relayedOpening } from './relay-protocol.ts';
 import { listenError } from './server-error.ts';
 
@@ -188,7 +188,8 @@ class Reception {
       socket.once('close', () => this.#refused.delete(socket));
       answer(socket, reason);
     };
-    const http2: PortProtocol = { name: 'HTTP/2', opening: http2Preface, serve: refuse(refuseHttp2) };
+    const serve = refuse((socket) => refuseHttp2(socket, reason, this.#options.runtime.timers));
+    const http2: PortProtocol = { name: 'HTTP/2', opening: http2Preface, serve };
     return { protocols: [http2], serveOther: refuse(refuseHttp1) };
   }
 

@@ -1,6 +1,5 @@
 import { flotillapb, type LeadHistory, type MethodDefinition, type metapb, schedulerpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import type { FramePreference } from '@flotilla/rpc/client';
 import type { Links, Runtime } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
 import type { BootstrapOutcome, RegionWithLeader, RosterFields, SchedulerClient } from '../scheduler-client.ts';
@@ -15,8 +14,8 @@ import {
 } from './grpc-client-config.ts';
 import { type HeartbeatCounts, HeartbeatStream } from './heartbeat-stream.ts';
 import { learnClusterId } from './learn-cluster-id.ts';
-import { type CallOptions, SchedulerConnection } from './scheduler-connection.ts';
-import { TimestampStream } from './timestamp-stream.ts';
+import { SchedulerConnection } from './scheduler-connection.ts';
+import { TimestampCalls } from './timestamp-calls.ts';
 
 /** Options of `GrpcSchedulerClient.connect`. */
 export interface GrpcSchedulerClientOptions {
@@ -26,12 +25,9 @@ export interface GrpcSchedulerClientOptions {
   readonly config?: Partial<GrpcSchedulerClientConfig>;
   /** Gives up connecting. */
   readonly signal?: AbortSignal;
-  /**
-   * Makes calls over frames for as long as these are answered, and over gRPC after that. For programs that end soon: gRPC takes more time to
-   * load than such a program needs for all its calls. With `atFirst`, only the first few calls go over frames.
-   */
-  readonly prefersFrames?: FramePreference | undefined;
-  /** @deprecated The same as `prefersFrames: 'atFirst'`. */
+  /** @deprecated Has no effect: every connection begins with frames. */
+  readonly prefersFrames?: boolean | 'atFirst' | undefined;
+  /** @deprecated Has no effect. */
   readonly beginsOverFrames?: boolean | undefined;
   /**
    * Whether the client is a node's, whose endpoints may be stale. Any other client refuses endpoints of different clusters, and goes on with the
@@ -45,26 +41,24 @@ export interface GrpcSchedulerClientOptions {
 /** A request without its header, which the client adds. */
 type Body<Request> = Partial<Omit<Request, 'header'>>;
 
-const routine = { isRoutine: true };
-
 /** Regions in one answer to a scan; longer scans take several calls. */
 const regionsPerPage = 1024;
 
 /**
- * A client to schedulers over gRPC. Each attempt has a deadline; calls that may be repeated without harm are repeated,
+ * A client to schedulers in other processes. Each attempt has a deadline; calls that may be repeated without harm are repeated,
  * with growing pauses, while no scheduler can be reached. A bootstrap is not repeated before its outcome is looked up.
  */
 export class GrpcSchedulerClient implements SchedulerClient {
   readonly #connection: SchedulerConnection;
   readonly #heartbeats: HeartbeatStream;
-  readonly #timestamps: TimestampStream;
+  readonly #timestamps: TimestampCalls;
   readonly #responses = new Subject<schedulerpb.RegionHeartbeatResponse>();
   readonly #runtime: Runtime;
 
   private constructor(connection: SchedulerConnection, runtime: Runtime, config: ResolvedClientConfig) {
     this.#connection = connection;
     this.#runtime = runtime;
-    this.#timestamps = new TimestampStream(connection, runtime, config);
+    this.#timestamps = new TimestampCalls(connection, config);
     this.#heartbeats = new HeartbeatStream(connection, runtime, config, (answer) => this.#responses.next(answer));
   }
 
@@ -75,10 +69,9 @@ export class GrpcSchedulerClient implements SchedulerClient {
    * @throws {GrpcSchedulerClientConfigError} when the configuration cannot be used.
    */
   static async connect(options: GrpcSchedulerClientOptions): Promise<GrpcSchedulerClient> {
-    const { beginsOverFrames, endpoints, runtime, signal } = options;
-    const prefersFrames = options.prefersFrames ?? (beginsOverFrames === true && 'atFirst');
+    const { endpoints, runtime, signal } = options;
     const config = resolveGrpcSchedulerClientConfig(options.config);
-    const connection = new SchedulerConnection(endpoints, runtime, config, { prefersFrames });
+    const connection = new SchedulerConnection(endpoints, runtime, config);
     try {
       await learnClusterId(connection, runtime, config, signal, options.isOfNode !== true, options.onUnreached);
       return new GrpcSchedulerClient(connection, runtime, config);
@@ -97,7 +90,7 @@ export class GrpcSchedulerClient implements SchedulerClient {
   static resume(options: GrpcSchedulerClientOptions, clusterId: number): GrpcSchedulerClient {
     const { endpoints, runtime } = options;
     const config = resolveGrpcSchedulerClientConfig(options.config);
-    const connection = new SchedulerConnection(endpoints, runtime, config, { framesForRoutine: true });
+    const connection = new SchedulerConnection(endpoints, runtime, config);
     connection.followMembers(clusterId);
     return new GrpcSchedulerClient(connection, runtime, config);
   }
@@ -195,12 +188,12 @@ export class GrpcSchedulerClient implements SchedulerClient {
 
   async getAllStores(signal?: AbortSignal): Promise<readonly metapb.Store[]> {
     const request = { excludeTombstoneStores: false };
-    return (await this.#ask(schedulerpb.Scheduler.getAllStores, request, signal, routine)).stores;
+    return (await this.#ask(schedulerpb.Scheduler.getAllStores, request, signal)).stores;
   }
 
   roster(fields: RosterFields, signal?: AbortSignal): Promise<schedulerpb.RosterResponse> {
     const request = schedulerpb.RosterRequest.create({ ...fields, header: { clusterId: this.clusterId } });
-    return this.#ask(schedulerpb.Scheduler.roster, request, signal, fields.change ? {} : routine);
+    return this.#ask(schedulerpb.Scheduler.roster, request, signal);
   }
 
   async getRegion(key: Uint8Array, signal?: AbortSignal): Promise<RegionWithLeader | undefined> {
@@ -250,7 +243,7 @@ export class GrpcSchedulerClient implements SchedulerClient {
   }
 
   async storeHeartbeat(stats: schedulerpb.StoreStats, signal?: AbortSignal): Promise<void> {
-    await this.#ask(schedulerpb.Scheduler.storeHeartbeat, { stats }, signal, routine);
+    await this.#ask(schedulerpb.Scheduler.storeHeartbeat, { stats }, signal);
   }
 
   regionHeartbeat(heartbeat: schedulerpb.RegionHeartbeatRequest): void {
@@ -269,10 +262,9 @@ export class GrpcSchedulerClient implements SchedulerClient {
     method: MethodDefinition<Request, Response>,
     body: Body<Request>,
     signal: AbortSignal | undefined,
-    options: Pick<CallOptions, 'isRoutine'> = {},
   ): Promise<Response> {
     const request = { header: { clusterId: this.clusterId }, ...body } as Request;
-    return this.#connection.callRepeatedly(method, request, { ...options, signal, clusterId: this.clusterId });
+    return this.#connection.callRepeatedly(method, request, { signal, clusterId: this.clusterId });
   }
 
   #bootstrapRequest(store: metapb.Store, region: metapb.Region): schedulerpb.BootstrapRequest {

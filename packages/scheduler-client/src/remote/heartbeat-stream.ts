@@ -1,7 +1,7 @@
 import { schedulerpb } from '@flotilla/protocol';
+import type { OpenStream } from '@flotilla/rpc/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/runtime';
-import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { memberRefusal } from '../leader-hint.ts';
 import type { GrpcSchedulerClientConfig } from './grpc-client-config.ts';
 import type { SchedulerConnection } from './scheduler-connection.ts';
@@ -9,7 +9,13 @@ import type { SchedulerConnection } from './scheduler-connection.ts';
 /** The part of a connection that opens heartbeat streams. */
 export type HeartbeatConnection = Pick<SchedulerConnection, 'openStream' | 'rotate' | 'endpoint'>;
 
-type Stream = ClientDuplexStream<schedulerpb.RegionHeartbeatRequest, schedulerpb.RegionHeartbeatResponse>;
+/** A stream, from the moment that it is asked for. */
+interface Stream {
+  readonly endpoint: string;
+  open: OpenStream<schedulerpb.RegionHeartbeatRequest> | undefined;
+  /** Whether heartbeats have to wait. */
+  isBlocked: boolean;
+}
 
 /** The streams that a hand-over ends: the former leader closes one, and a follower refuses the next and names the new leader. */
 const lossesOfHandOver = 2;
@@ -35,9 +41,6 @@ export class HeartbeatStream {
   readonly #waiting = new Map<number, schedulerpb.RegionHeartbeatRequest>();
   readonly #counts = { sent: 0, dropped: 0, refused: 0 };
   #stream: Stream | undefined;
-  /** Where the stream leads. */
-  #endpoint = '';
-  #isBlocked = false;
   #failures = 0;
   #hasWarned = false;
   #pause: { cancel(): void } | undefined;
@@ -78,43 +81,53 @@ export class HeartbeatStream {
     this.#isClosed = true;
     this.#pause?.cancel();
     this.#waiting.clear();
-    this.#stream?.cancel();
+    this.#stream?.open?.cancel();
     this.#stream = undefined;
   }
 
   /** Drops the stream to a member that calls have left. A member that hangs would never end the stream itself. */
   #followEndpoint(): void {
     const stream = this.#stream;
-    if (stream === undefined || this.#endpoint === this.#connection.endpoint) return;
+    if (stream === undefined || stream.endpoint === this.#connection.endpoint) return;
     this.#stream = undefined;
-    this.#isBlocked = false;
-    stream.cancel();
+    stream.open?.cancel();
   }
 
   #pump(): void {
-    if (this.#isBlocked || this.#pause !== undefined || this.#isClosed) return;
+    if (this.#pause !== undefined || this.#isClosed) return;
     for (const [regionId, heartbeat] of this.#waiting) {
       this.#stream ??= this.#open();
+      const stream = this.#stream;
+      if (stream.open === undefined || stream.isBlocked) return;
       this.#waiting.delete(regionId);
       this.#counts.sent += 1;
-      if (!this.#stream.write(heartbeat)) {
-        this.#isBlocked = true;
-        return;
-      }
+      stream.isBlocked = !stream.open.write(heartbeat);
     }
   }
 
   #open(): Stream {
-    this.#endpoint = this.#connection.endpoint;
-    const stream: Stream = this.#connection.openStream(schedulerpb.Scheduler.regionHeartbeat);
-    stream.on('drain', () => {
-      if (this.#stream !== stream) return;
-      this.#isBlocked = false;
-      this.#pump();
+    const stream: Stream = { endpoint: this.#connection.endpoint, open: undefined, isBlocked: false };
+    const opening = this.#connection.openStream(schedulerpb.Scheduler.regionHeartbeat, {
+      onMessage: (answer) => this.#take(answer),
+      onDrain: () => {
+        stream.isBlocked = false;
+        this.#pump();
+      },
+      // The scheduler answers what it has, and then ends the stream in order.
+      onRetired: () => {
+        stream.open?.end();
+        stream.open = undefined;
+      },
+      onEnd: (failure) => this.#lose(stream, failure?.cause as Error | undefined),
     });
-    stream.on('data', (answer: schedulerpb.RegionHeartbeatResponse) => this.#take(answer));
-    stream.on('error', (error: Error) => this.#lose(stream, error));
-    stream.on('end', () => this.#lose(stream, undefined));
+    opening.then(
+      (open) => {
+        if (this.#stream === stream) stream.open = open;
+        else open.cancel();
+        this.#pump();
+      },
+      (error: Error) => this.#lose(stream, error),
+    );
     return stream;
   }
 
@@ -137,16 +150,14 @@ export class HeartbeatStream {
   #lose(stream: Stream, error: Error | undefined): void {
     if (this.#stream !== stream || this.#isClosed) return;
     this.#stream = undefined;
-    this.#isBlocked = false;
     this.#failures += 1;
-    stream.cancel();
     const isOrderly = error === undefined || memberRefusal(error)?.leader !== undefined;
     if (!this.#hasWarned && (!isOrderly || this.#failures > lossesOfHandOver)) {
       this.#hasWarned = true;
       const fields = { endpoint: this.#connection.endpoint, reason: error?.message ?? 'ended by the scheduler' };
       this.#runtime.logger.warn('region heartbeats do not reach the scheduler; trying again', fields);
     }
-    this.#connection.rotate(this.#endpoint, error);
+    this.#connection.rotate(stream.endpoint, error);
     const delayMs = backoffMs(this.#failures, this.#config, this.#runtime.random);
     this.#pause = this.#runtime.timers.after(delayMs, () => {
       this.#pause = undefined;

@@ -133,7 +133,7 @@ class MemberQuestions implements Disposable {
 
   constructor(endpoints: readonly string[], runtime: Runtime, signal: AbortSignal | undefined) {
     const config = resolveGrpcSchedulerClientConfig({ requestTimeoutMs: 1_500 });
-    this.#connection = new SchedulerConnection(endpoints, runtime, config, { prefersFrames: true });
+    this.#connection = new SchedulerConnection(endpoints, runtime, config);
     this.#runtime = { ...runtime, links: this.#connection.links };
     this.#open = new Deadline(runtime, { signal });
   }

@@ -13,7 +13,7 @@ export interface OperatorClientOptions {
   readonly runtime: Runtime;
   readonly config?: Partial<GrpcSchedulerClientConfig>;
   readonly signal?: AbortSignal;
-  /** Whether calls travel as frames where the scheduler takes them, which spares a short program the loading of gRPC. */
+  /** @deprecated Has no effect: every connection begins with frames. */
   readonly prefersFrames?: boolean | undefined;
   /** As that of `GrpcSchedulerClient.connect`. */
   readonly onUnreached?: ((error: SchedulerError) => void) | undefined;
@@ -49,9 +49,9 @@ export class OperatorClient implements AsyncDisposable {
 
   /** @throws {SchedulerError} with code `unavailable`, `cancelled`, or `invalidArgument` for an endpoint that is none. */
   static async connect(options: OperatorClientOptions): Promise<OperatorClient> {
-    const { endpoints, prefersFrames, runtime, signal } = options;
+    const { endpoints, runtime, signal } = options;
     const config = resolveGrpcSchedulerClientConfig(options.config);
-    const connection = new SchedulerConnection(endpoints, runtime, config, { prefersFrames });
+    const connection = new SchedulerConnection(endpoints, runtime, config);
     try {
       const clusterId = await learnClusterId(connection, runtime, config, signal, false, options.onUnreached);
       return new OperatorClient(connection, clusterId);
@@ -74,7 +74,6 @@ export class OperatorClient implements AsyncDisposable {
     });
     const { operator } = await this.#connection.call(flotillapb.Operators.orderOperator, request, {
       signal,
-      overGrpc: true,
       clusterId: this.clusterId,
     });
     if (operator === undefined) throw new SchedulerError('unknown', 'OrderOperator: the answer names no operator');
@@ -135,7 +134,7 @@ export class OperatorClient implements AsyncDisposable {
    */
   async changeScheduler(fields: SchedulerChangeFields, signal?: AbortSignal): Promise<void> {
     const request = flotillapb.ChangeSchedulerRequest.create({ header: this.#header, ...fields });
-    const options = { signal, clusterId: this.clusterId, overGrpc: true };
+    const options = { signal, clusterId: this.clusterId };
     await this.#connection.call(flotillapb.Scheduling.changeScheduler, request, options);
   }
 

@@ -1,14 +1,14 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
-import { Connection, type FramePreference, LinkWatcher } from '@flotilla/rpc/client';
+import { LinkWatcher } from '@flotilla/rpc/client';
+import { Connection, type OpenStream, type StreamEvents } from '@flotilla/rpc/internal';
 import { Deadline, type Links, pauseAfter, type Runtime, retryPolicies } from '@flotilla/runtime';
-import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { memberRefusal } from '../leader-hint.ts';
 import { memberAddress } from '../member-address.ts';
 import { cancelledError, isSchedulerError, refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
 import type { ResolvedClientConfig } from './grpc-client-config.ts';
 import { followMembers } from './member-refresh.ts';
 import { type MemberList, SchedulerEndpoints } from './scheduler-endpoints.ts';
-import { fromServiceError, isOfOtherCluster, refuseHeaderError, unavailableAt } from './wire-error.ts';
+import { errorOfFailure, isOfOtherCluster, refuseHeaderError } from './wire-error.ts';
 
 /** Every answer of the scheduler begins with a header. */
 interface Answer {
@@ -22,21 +22,6 @@ export interface CallOptions {
   readonly clusterId: number | undefined;
   /** Waits, within the deadline, for a connection that is being made again, instead of failing at once. */
   readonly waitForReady?: boolean;
-  /** Leaves frames aside. Only the trailers of gRPC tell that a refused call had no effect, which a call needs that must not run twice. */
-  readonly overGrpc?: boolean;
-  /** Whether the call is made every few seconds, for as long as a node runs. It must do no harm when it is repeated. */
-  readonly isRoutine?: boolean;
-}
-
-/** Which calls go over frames. */
-export interface SchedulerTransport {
-  /** That of each member's `Connection`. */
-  readonly prefersFrames?: FramePreference | undefined;
-  /**
-   * Sends routine calls, and no others, over frames to a member that has answered one over gRPC. gRPC needs several times the CPU for a
-   * call, which is felt in an idle node.
-   */
-  readonly framesForRoutine?: boolean;
 }
 
 /** How one request is sent to one address. */
@@ -49,9 +34,6 @@ interface SendOptions extends Omit<CallOptions, 'clusterId'> {
 /** How often the member list is refreshed, unless the configuration says otherwise. */
 const defaultMemberRefreshMs = 5000;
 
-/** How often routine calls try frames with a member. They always fail with a scheduler that knows only gRPC. */
-const framesRetryMs = 30_000;
-
 /**
  * Calls to the scheduler of one cluster, which may have several members, of which one leads. Calls go to the leader until it is
  * unreachable or names a successor. The member list is learned from the members, and refreshed in the background.
@@ -63,31 +45,19 @@ export class SchedulerConnection {
   readonly #endpoints: SchedulerEndpoints;
   /** By endpoint. */
   readonly #connections = new Map<string, Connection>();
-  readonly #prefersFrames: FramePreference;
-  readonly #framesForRoutine: boolean;
-  /** By endpoint. */
-  readonly #framesRetryAtMs = new Map<string, number>();
   readonly #runtime: Runtime;
   readonly #config: ResolvedClientConfig;
   readonly #closing = new AbortController();
-  #underWay = 0;
   /** The cluster that is followed, and behind it those that it has taken the place of. */
   #clusterIds: readonly number[] = [];
 
   /** @throws {SchedulerError} with code `invalidArgument` when an endpoint is not `host:port`. */
-  constructor(
-    endpoints: readonly string[],
-    runtime: Runtime,
-    config: ResolvedClientConfig,
-    { framesForRoutine = false, prefersFrames = false }: SchedulerTransport = {},
-  ) {
+  constructor(endpoints: readonly string[], runtime: Runtime, config: ResolvedClientConfig) {
     this.#endpoints = new SchedulerEndpoints(endpoints);
     this.links = runtime.links ?? new LinkWatcher({ relays: () => this.#endpoints.candidates, runtime });
     this.#ownLinks = this.links === runtime.links ? undefined : (this.links as LinkWatcher);
     this.#runtime = { ...runtime, links: this.links };
     this.#config = config;
-    this.#prefersFrames = prefersFrames;
-    this.#framesForRoutine = framesForRoutine;
   }
 
   /** The endpoint in use. */
@@ -164,7 +134,6 @@ export class SchedulerConnection {
       address,
       signal,
       isRefresh: true,
-      isRoutine: true,
     }).catch(() => undefined);
   }
 
@@ -244,22 +213,19 @@ export class SchedulerConnection {
     }
   }
 
-  /** Opens the stream of region heartbeats. */
-  openStream<Request, Response>(method: MethodDefinition<Request, Response>): ClientDuplexStream<Request, Response> {
-    const { client, headers } = this.#connectionTo(this.endpoint).grpc;
-    return client.makeBidiStreamRequest(method.path, method.requestSerialize, method.responseDeserialize, headers);
+  /** Opens a stream to the endpoint in use. Rejects when no connection could be made. */
+  openStream<Request, Response>(
+    method: MethodDefinition<Request, Response>,
+    events: StreamEvents<Response>,
+  ): Promise<OpenStream<Request>> {
+    return this.#connectionTo(this.endpoint).stream(method, events);
   }
 
   /** Opens a further connection to one member. The caller closes it. */
-  connect(address: string, prefersFrames: FramePreference): Connection {
-    const { backoffInitialMs, backoffMaxMs, keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs } = this.#config;
-    const channelOptions = {
-      'grpc.initial_reconnect_backoff_ms': backoffInitialMs,
-      'grpc.max_reconnect_backoff_ms': backoffMaxMs,
-    };
+  connect(address: string): Connection {
+    const { keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs } = this.#config;
     const patience = { connectTimeoutMs: requestTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs };
-    const options = { address, clusterId: undefined, ...patience, channelOptions, runtime: this.#runtime };
-    return new Connection(options, { prefersFrames });
+    return new Connection({ address, clusterId: undefined, ...patience, runtime: this.#runtime });
   }
 
   /** Fails the pending calls with `closed`. */
@@ -304,49 +270,21 @@ export class SchedulerConnection {
     request: Request,
     options: SendOptions,
   ): Promise<Response> {
-    const { address, isRefresh = false, isRoutine = false, signal } = options;
-    const overGrpc = options.overGrpc === true || (this.#framesForRoutine && !isRoutine);
+    const { address, isRefresh = false, signal } = options;
     if (this.isClosed) throw this.#stopError(signal, undefined);
-    const connection = this.#connectionTo(address);
     // Where there are other members, the next one is asked rather than waited for a connection.
     const waitForReady = options.waitForReady === true && !this.#endpoints.hasSeveral;
-    const wasFramed = connection.usesFrames && !overGrpc;
-    this.#underWay += 1;
-    const outcome = await connection.call(method, request, {
-      overGrpc,
-      signal,
-      timeoutMs: this.#timeoutMs(options),
-      waitForReady,
-    });
-    this.#underWay -= 1;
-    if (outcome.type === 'answered') {
-      if (isRoutine && !wasFramed) this.#tryFrames(connection);
-      return outcome.response;
-    }
-    // Frames tell less of a refusal: they name no leader, and have another status for a server that starts or stops.
-    if (this.#framesForRoutine && wasFramed && outcome.type === 'refused') {
-      return this.#send(method, request, { ...options, overGrpc: true });
-    }
-    const { cause } = outcome;
-    if (this.isClosed || signal?.aborted === true) throw this.#stopError(signal, cause);
-    const failure =
-      outcome.type === 'refused' ? fromServiceError(outcome.cause, address) : unavailableAt(address, cause);
-    if (failure.code !== 'unavailable') throw failure;
-    if (!isRefresh || this.#underWay === 0) connection.renew();
-    // Over frames a member cannot name the leader, so it is asked once more, over gRPC.
-    if (!isRefresh && !(wasFramed && outcome.type === 'refused')) this.rotate(address, cause);
+    const limits = { signal, timeoutMs: this.#timeoutMs(options), waitForReady };
+    const outcome = await this.#connectionTo(address).call(method, request, limits);
+    if (outcome.type === 'answered') return outcome.response;
+    if (this.isClosed || signal?.aborted === true) throw this.#stopError(signal, outcome.cause);
+    const failure = errorOfFailure(outcome, address);
+    if (failure.code === 'unavailable' && !isRefresh) this.rotate(address, outcome.cause);
     throw failure;
   }
 
-  #tryFrames(connection: Connection): void {
-    const nowMs = this.#runtime.clock.monotonicMs();
-    if (!this.#framesForRoutine || nowMs < (this.#framesRetryAtMs.get(connection.address) ?? nowMs)) return;
-    this.#framesRetryAtMs.set(connection.address, nowMs + framesRetryMs);
-    connection.resumeFrames();
-  }
-
   #connectionTo(address: string): Connection {
-    const connection = this.#connections.get(address) ?? this.connect(address, this.#prefersFrames);
+    const connection = this.#connections.get(address) ?? this.connect(address);
     this.#connections.set(address, connection);
     return connection;
   }

@@ -1,6 +1,6 @@
 import { schedulerpb } from '@flotilla/protocol';
 import { grpcStatus as status } from '@flotilla/rpc';
-import type { StatusError } from '@flotilla/rpc/client';
+import type { CallFailure, StatusError } from '@flotilla/rpc/internal';
 import { SchedulerError, type SchedulerErrorCode } from '../scheduler-error.ts';
 
 /**
@@ -27,8 +27,10 @@ export function isOfOtherCluster(
   return header !== undefined && clusterId !== undefined && header.clusterId !== 0 && header.clusterId !== clusterId;
 }
 
-/** Converts the error of a gRPC call into a `SchedulerError`. */
-export function fromServiceError(error: StatusError, address: string): SchedulerError {
+/** Converts the failure of a call into a `SchedulerError`. */
+export function errorOfFailure(failure: CallFailure, address: string): SchedulerError {
+  if (failure.type !== 'refused') return unavailableAt(address, failure.cause);
+  const error = failure.cause;
   const message = error.details || error.message;
   switch (error.code) {
     case status.UNAVAILABLE:
@@ -50,11 +52,11 @@ export function fromServiceError(error: StatusError, address: string): Scheduler
 /** How failures of the transport begin or end, and what they mean to a user. */
 const transportFailures: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED/, 'the connection was refused'],
-  [/ENOTFOUND|EAI_AGAIN|^Name resolution failed/, 'its host name cannot be resolved'],
+  [/ENOTFOUND|EAI_AGAIN/, 'its host name cannot be resolved'],
   [/EHOSTUNREACH|ENETUNREACH/, 'there is no route to its host'],
-  [/ECONNRESET|EPIPE|^Connection dropped|^Received RST_STREAM|^Call cancelled/, 'the connection was lost'],
-  [/ETIMEDOUT|^Deadline exceeded/, 'the call has timed out'],
-  [/^No connection established/, 'no connection could be made'],
+  [/ECONNRESET|EPIPE|^the connection was lost|^the stream was reset/, 'the connection was lost'],
+  [/ETIMEDOUT|^no answer in/, 'the call has timed out'],
+  [/^no connection to/, 'no connection could be made'],
 ];
 
 /** The error for a call that the scheduler at `address` has not served. The transport's own words stay in the cause. */

@@ -1,7 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert, createSystemRuntime } from '@flotilla/runtime';
 import { withCertificates } from '@flotilla/security';
-import { setLogger } from '@grpc/grpc-js';
 import { SchedulerThreadHandler } from './handler.ts';
 import type { FromSchedulerThread, SchedulerThreadData, ToSchedulerThread } from './message.ts';
 import { createThreadLogger } from './thread-logger.ts';
@@ -11,9 +10,6 @@ const port = parentPort;
 const data = workerData as SchedulerThreadData;
 const post = (message: FromSchedulerThread): void => port.postMessage(message);
 const logger = createThreadLogger(data.logLevel, post);
-// What matters of it also reaches us as an error.
-const debug = (...parts: readonly unknown[]): void => logger.debug('grpc', { text: parts.map(String).join(' ') });
-setLogger({ error: debug, info: debug, debug });
 
 const runtime = await withCertificates(createSystemRuntime({ logger }), data.certificates);
 const handler = new SchedulerThreadHandler({ data, runtime, post });

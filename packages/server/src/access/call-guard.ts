@@ -1,5 +1,6 @@
 import type { MethodDefinition } from '@flotilla/protocol';
 import { RequestError, type SparePlace, statusOf } from '@flotilla/rpc';
+import { headersOf } from '@flotilla/rpc/internal/server';
 import { type BoundMethod, decodeRequest, type UnaryAnswer } from '@flotilla/rpc/server';
 import type { Logger } from '@flotilla/runtime';
 import { type AccessList, Audit, describeIdentity, hashOfKey, type Identity, tokenHeader } from '@flotilla/security';
@@ -111,7 +112,7 @@ export class CallGuard {
     const known = guardedCalls.get(path)?.method;
     return (call, callback) => {
       try {
-        const caller = this.#begin(path, peer, call.metadata.get(tokenHeader)[0]?.toString());
+        const caller = this.#begin(path, peer, headersOf(call).get(tokenHeader)[0]?.toString());
         if (caller !== undefined) noteCaller(call, caller);
         if (known !== undefined && !responseStream && 'request' in call && Buffer.isBuffer(call.request)) {
           const request = decodeRequest(known.requestDeserialize, call.request);

@@ -1,6 +1,6 @@
 import { flotillapb } from '@flotilla/protocol';
 import { grpcStatus } from '@flotilla/rpc';
-import { Connection } from '@flotilla/rpc/client';
+import { Connection } from '@flotilla/rpc/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { SurveyAnswer } from '@flotilla/scheduler';
 
@@ -16,21 +16,12 @@ export async function askNode(
   isPatient = false,
 ): Promise<SurveyAnswer> {
   const timeoutMs = isPatient ? patientMs : briefMs;
-  const patience = { isPatient, connectTimeoutMs: briefMs, keepaliveTimeMs: timeoutMs, keepaliveTimeoutMs: timeoutMs };
-  const connection = new Connection(
-    { address, clusterId: undefined, ...patience, channelOptions: {}, runtime },
-    { prefersFrames: true },
-  );
+  const patience = { connectTimeoutMs: timeoutMs, keepaliveTimeMs: timeoutMs, keepaliveTimeoutMs: timeoutMs };
+  const connection = new Connection({ address, clusterId: undefined, ...patience, runtime });
   const outcome = await connection.call(flotillapb.Members.introduce, own, { signal, timeoutMs });
   connection.close();
   if (outcome.type === 'answered') return { type: 'card', card: outcome.response };
   if (outcome.type === 'refused' && outcome.cause.code === grpcStatus.UNIMPLEMENTED) return { type: 'refused' };
-  const { details, message } = outcome.cause as { readonly details?: string; readonly message?: string };
-  return {
-    type: 'silent',
-    reason: (details ?? message ?? 'no reason is known').replace(
-      /^No connection established\. Last error: (Error: )?|\. Resolution note.*| \(\d{4}-.*\)/g,
-      '',
-    ),
-  };
+  const { message = 'no reason is known' } = outcome.cause as { readonly message?: string };
+  return { type: 'silent', reason: message };
 }

@@ -2,7 +2,8 @@ import { type Codec, type MethodDefinition, schedulerpb } from '@flotilla/protoc
 import { RequestError } from '@flotilla/rpc';
 import { type CallContext, type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
 import type { SchedulerCore } from '@flotilla/scheduler';
-import { leaderHint, NotLeadingError, SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
+import { NotLeadingError, SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
+import { leaderTrailers } from '@flotilla/scheduler-client/internal';
 import type { handleUnaryCall } from '@grpc/grpc-js';
 
 /** Every request to the scheduler names the cluster that it is meant for. */
@@ -75,7 +76,7 @@ export function failureHeader(clusterId: number, error: unknown): schedulerpb.Re
   if (!(error instanceof SchedulerError)) throw error;
   if (error.code === 'invalidArgument') throw new RequestError('invalidArgument', error.message, { cause: error });
   if (error instanceof NotLeadingError) {
-    throw new RequestError('unavailable', error.message, { cause: error, metadata: leaderHint(undefined) });
+    throw new RequestError('unavailable', error.message, { cause: error, trailers: leaderTrailers(undefined) });
   }
   if (error.code === 'unavailable') throw new RequestError('unavailable', error.message, { cause: error });
   if (error.code === 'impossible') throw new RequestError('failedPrecondition', error.message, { cause: error });

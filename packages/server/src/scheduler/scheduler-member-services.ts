@@ -1,6 +1,7 @@
 import { asBuffer, flotillapb, type MethodDefinition, type raft_serverpb, schedulerpb } from '@flotilla/protocol';
 import { fromWireMessage, type Message } from '@flotilla/raft';
-import { RequestError } from '@flotilla/rpc';
+import { type CallStatus, grpcStatus, RequestError } from '@flotilla/rpc';
+import { failureFor } from '@flotilla/rpc/internal/server';
 import {
   answerOf,
   type CallContext,
@@ -13,14 +14,9 @@ import {
 } from '@flotilla/rpc/server';
 import { createSystemTimers, Deadline, isDialable, systemClock, untilAborted } from '@flotilla/runtime';
 import type { Ancestry, SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
-import { leaderHint, memberAddress, SchedulerError } from '@flotilla/scheduler-client';
-import {
-  type Metadata,
-  type ServerDuplexStream,
-  type ServerUnaryCall,
-  type sendUnaryData,
-  status,
-} from '@grpc/grpc-js';
+import { memberAddress, SchedulerError } from '@flotilla/scheduler-client';
+import { leaderTrailers } from '@flotilla/scheduler-client/internal';
+import type { ServerDuplexStream, ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';
 import type { Observable } from 'rxjs';
 import { createOperatorService } from './operator-service.ts';
 import { schedulerCalls, undecodedService } from './scheduler-call.ts';
@@ -183,7 +179,7 @@ function refuseBy(
 ) => void {
   return (call, callback) => {
     void leader().then((address) => {
-      const refusal = refusalOf(address);
+      const refusal = failureFor(call, refusalOf(address));
       if (!responseStream) callback(refusal);
       else if (!call.cancelled) call.emit('error', refusal);
     });
@@ -191,12 +187,12 @@ function refuseBy(
   };
 }
 
-function refusalOf(address: string | undefined): { code: status; details: string; metadata: Metadata } {
+function refusalOf(address: string | undefined): CallStatus {
   const details =
     address === undefined
       ? 'no member of the scheduler leads at this moment'
       : `this is not the leading member of the scheduler, which is at ${address}`;
-  return { code: status.UNAVAILABLE, details, metadata: leaderHint(address) };
+  return { code: grpcStatus.UNAVAILABLE, details, trailers: leaderTrailers(address) };
 }
 
 function serveMembers({ context, foundingNodes }: MemberServicesOptions, ask: () => Promise<KnownMembers | undefined>) {

@@ -1,5 +1,6 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
 import { isInternal, statusOf } from '@flotilla/rpc';
+import { failureFor } from '@flotilla/rpc/internal/server';
 import { type CallContext, decodeRequest } from '@flotilla/rpc/server';
 import type { SchedulerCore } from '@flotilla/scheduler';
 import type { handleBidiStreamingCall, ServerDuplexStream } from '@grpc/grpc-js';
@@ -76,7 +77,7 @@ export class SchedulerStreams {
             if (isInternal(status)) {
               this.#context.logger.error('a stream failed', { path: method.path, error });
             }
-            call.emit('error', status);
+            call.emit('error', failureFor(call, status));
           }
         },
       )

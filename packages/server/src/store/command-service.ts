@@ -1,5 +1,6 @@
 import { flotillapb } from '@flotilla/protocol';
 import { RequestError, statusOf } from '@flotilla/rpc';
+import { headersOf } from '@flotilla/rpc/internal/server';
 import { checkCluster, type GrpcService, undecoded } from '@flotilla/rpc/server';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { callerOf } from '../access/caller.ts';
@@ -42,7 +43,7 @@ export function createCommandService(options: TinyKvServiceOptions): GrpcService
         // Without a listener, an error of a stream whose sender has gone would end the process.
         call.on('error', () => {});
         try {
-          checkCluster(call.metadata, store.clusterId);
+          checkCluster(headersOf(call), store.clusterId);
           // Of all statuses, this one tells the caller that nothing was begun.
           if (isDraining) throw new RequestError('failedPrecondition', 'the store is shutting down');
         } catch (error) {

@@ -1,5 +1,6 @@
 import { flotillapb } from '@flotilla/protocol';
 import { isInternal, RequestError, statusOf } from '@flotilla/rpc';
+import { headersOf } from '@flotilla/rpc/internal/server';
 import { type CallContext, checkCluster, decodeRequest } from '@flotilla/rpc/server';
 import type { Timers } from '@flotilla/runtime';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
@@ -35,7 +36,7 @@ export class ServedFollows {
     call.on('error', () => {});
     try {
       const { clusterId } = this.#context;
-      if (clusterId !== undefined) checkCluster(call.metadata, clusterId);
+      if (clusterId !== undefined) checkCluster(headersOf(call), clusterId);
       if (this.#isDraining) throw new RequestError('unavailable', 'the store is shutting down');
     } catch (error) {
       call.emit('error', statusOf(error));

@@ -1,5 +1,6 @@
 import type { MethodDefinition } from '@flotilla/protocol';
 import { isInternal, RequestError, statusOf } from '@flotilla/rpc';
+import { headersOf } from '@flotilla/rpc/internal/server';
 import { type CallContext, checkCluster, decodeRequest } from '@flotilla/rpc/server';
 import type { handleServerStreamingCall, ServerWritableStream } from '@grpc/grpc-js';
 import { type Caller, callerOf } from '../access/caller.ts';
@@ -61,7 +62,7 @@ export class ServedStreams {
 
   async #run<Response>(call: Call<Response>, begin: () => LocalStream<Response>): Promise<void> {
     const { clusterId, maxRequestBytes } = this.#context;
-    if (clusterId !== undefined) checkCluster(call.metadata, clusterId);
+    if (clusterId !== undefined) checkCluster(headersOf(call), clusterId);
     const { length } = call.request;
     if (length > maxRequestBytes) {
       throw new RequestError('invalidArgument', `request: ${length} bytes, the limit is ${maxRequestBytes}`);

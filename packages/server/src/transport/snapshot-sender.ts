@@ -1,9 +1,8 @@
 import { type raft_serverpb, tinykvpb } from '@flotilla/protocol';
-import { clusterHeaders } from '@flotilla/rpc/server';
-import { CodedError, Deadline, onceAborted, type Runtime, untilAborted } from '@flotilla/runtime';
-import type { Client, ClientWritableStream } from '@grpc/grpc-js';
+import type { CallFailure, Connection } from '@flotilla/rpc/internal';
+import { CodedError, Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { TransportConfig } from '../config.ts';
-import { openPeerClient } from './grpc-peer-link.ts';
+import { connectToPeer } from './peer-connection.ts';
 import type { StoreResolver } from './transport-stream.ts';
 
 /** Why a snapshot did not arrive. Nothing of it is kept at the receiver, unless the answer alone was lost. */
@@ -34,19 +33,19 @@ export async function sendSnapshot(
   files: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): Promise<void> {
-  const { config, runtime, clusterId, resolve } = options;
+  const { config, runtime, resolve } = options;
   const storeId = message.toPeer?.storeId ?? 0;
   const timeout = (limitMs: number) =>
     new SnapshotSendError('timeout', `the snapshot was not sent within ${limitMs} ms`);
   using deadline = new Deadline(runtime, { timeoutMs: config.snapshotTimeoutMs, signal }, { timeout });
   const ending = deadline.signal;
-  let client: Client | undefined;
+  let connection: Connection | undefined;
   try {
     ending.throwIfAborted();
     const address = await resolve(storeId, ending);
     if (address === undefined) throw new SnapshotSendError('unknownStore', `store ${storeId} is not known`);
-    client = openPeerClient(address, config, runtime);
-    await stream(client, clusterId, chunksOf(message, files, config.snapshotChunkBytes), ending);
+    connection = connectToPeer(address, options);
+    await stream(connection, chunksOf(message, files, config.snapshotChunkBytes), ending);
   } catch (error) {
     if (error instanceof SnapshotSendError) throw error;
     if (deadline.endedBy === 'timeout') throw deadline.ended;
@@ -54,64 +53,45 @@ export async function sendSnapshot(
     const reason = error instanceof Error ? error.message : String(error);
     throw new SnapshotSendError(code, `store ${storeId} did not take the snapshot: ${reason}`, { cause: error });
   } finally {
-    client?.close();
+    connection?.close();
   }
 }
 
 async function stream(
-  client: Client,
-  clusterId: number,
+  connection: Connection,
   chunks: AsyncIterable<raft_serverpb.SnapshotChunk>,
   signal: AbortSignal,
 ): Promise<void> {
-  signal.throwIfAborted();
-  const { path, requestSerialize, responseDeserialize } = tinykvpb.TinyKv.snapshot;
-  let call: ClientWritableStream<raft_serverpb.SnapshotChunk> | undefined;
-  const answer = new AbortController();
-  const answered = new Promise<void>((resolve, reject) => {
-    call = client.makeClientStreamRequest(
-      path,
-      requestSerialize,
-      responseDeserialize,
-      clusterHeaders(clusterId),
-      (error) => {
-        answer.abort();
-        if (error === null) resolve();
-        else reject(error);
-      },
-    );
+  const ended = new AbortController();
+  let onDrain = (): void => {};
+  let onEnd!: (failure: CallFailure | undefined) => void;
+  const answered = new Promise<CallFailure | undefined>((resolve) => {
+    onEnd = (failure) => {
+      ended.abort();
+      resolve(failure);
+    };
   });
-  // It is awaited below; until then a rejection must not count as unhandled.
-  answered.catch(() => {});
-  const open = call as ClientWritableStream<raft_serverpb.SnapshotChunk> | undefined;
-  if (open === undefined) return;
-  open.on('error', () => {});
-  const cancel = (): void => open.cancel();
-  onceAborted(signal, cancel);
+  const open = await connection.stream(tinykvpb.TinyKv.snapshot, { onDrain: () => onDrain(), onEnd }, { signal });
+  const drained = (): Promise<void> =>
+    new Promise((resolve) => {
+      onDrain = resolve;
+    });
   const iterator = chunks[Symbol.asyncIterator]();
   try {
     // After a refusal there is no use in reading on. `Promise.race` with the answer would keep every chunk in memory until the end.
-    while (!answer.signal.aborted) {
-      const next = await untilAborted(iterator.next(), answer.signal);
+    while (!ended.signal.aborted) {
+      const next = await untilAborted(iterator.next(), ended.signal);
       if (next.done === true) break;
-      if (!open.write(next.value)) await untilAborted(drained(open), answer.signal);
+      if (!open.write(next.value)) await untilAborted(drained(), ended.signal);
     }
     open.end();
   } catch (error) {
-    const isAnswered = answer.signal.aborted;
-    open.cancel();
-    if (!isAnswered) throw error;
+    if (!ended.signal.aborted) throw error;
   } finally {
-    signal.removeEventListener('abort', cancel);
     void iterator.return?.();
   }
-  await answered;
-}
-
-function drained(call: ClientWritableStream<raft_serverpb.SnapshotChunk>): Promise<void> {
-  return new Promise((resolve) => {
-    call.once('drain', resolve);
-  });
+  const failure = await answered;
+  if (failure !== undefined) throw failure.cause;
 }
 
 async function* chunksOf(

@@ -1,10 +1,9 @@
-import { eraftpb, type raft_serverpb } from '@flotilla/protocol';
+import { eraftpb, flotillapb, type raft_serverpb } from '@flotilla/protocol';
+import type { BatchStream, Connection, StreamEvents } from '@flotilla/rpc/internal';
 import { backoffMs, Deadline, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { TransportConfig } from '../config.ts';
-import { openGrpcPeerLink } from './grpc-peer-link.ts';
-import type { PeerLink, PeerLinkEvents } from './peer-link.ts';
-import { openRaftPeerLink } from './raft-peer-link.ts';
-import { isSignOfLife } from './raft-protocol.ts';
+import { connectToPeer } from './peer-connection.ts';
+import { isSignOfLife, raftOpening } from './raft-protocol.ts';
 
 /** Finds the address of a store, `host:port`; `undefined` when no such store exists. */
 export type StoreResolver = (storeId: number, signal: AbortSignal) => Promise<string | undefined>;
@@ -38,6 +37,8 @@ const maxBatchBytes = 256 * 1024;
  */
 const commitNoticeDelayMs = 2;
 
+type Link = BatchStream<flotillapb.RaftMessageBatch>;
+
 const { MsgAppend } = eraftpb.MessageType;
 
 /**
@@ -61,7 +62,8 @@ export class TransportStream {
   /** Whether another message has been queued since the store's last sign of life. */
   #hasTraffic = false;
   #lateFlush: TimerHandle | undefined;
-  #link: PeerLink | undefined;
+  #connection: Connection | undefined;
+  #link: Link | undefined;
   #reconnect: TimerHandle | undefined;
   readonly #closing = new AbortController();
 
@@ -119,7 +121,7 @@ export class TransportStream {
     }
     const link = await this.#openLink(address);
     if (this.#state !== 'connecting') {
-      link?.close();
+      link?.cancel();
       return;
     }
     if (link === undefined) {
@@ -132,20 +134,18 @@ export class TransportStream {
     this.#flush();
   }
 
-  /** Connects by the stores' own protocol, or over gRPC to a store that does not know it yet. */
-  async #openLink(address: string): Promise<PeerLink | undefined> {
+  async #openLink(address: string): Promise<Link | undefined> {
     const { runtime, storeId } = this.#options;
-    const options = { ...this.#options, signal: this.#closing.signal };
-    let link: PeerLink | undefined;
-    const events: PeerLinkEvents = {
+    let link: Link | undefined;
+    const events: StreamEvents<unknown> = {
       onDrain: () => {
         if (this.#state !== 'blocked') return;
         this.#state = 'open';
         this.#flush();
       },
-      onEnd: (error) => {
-        runtime.logger.debug('a raft connection ended', { toStoreId: storeId, address, error });
-        if (this.#link === link) this.#onFailure();
+      onEnd: (failure) => {
+        runtime.logger.debug('a raft connection ended', { toStoreId: storeId, address, error: failure?.cause });
+        if (link !== undefined && this.#link === link) this.#onFailure();
       },
       // The end of this link must not count as the loss of the store, which would bring an election forward.
       onRetired: () => {
@@ -155,7 +155,8 @@ export class TransportStream {
       },
     };
     try {
-      link = (await openRaftPeerLink(address, options, events)) ?? openGrpcPeerLink(address, options, events);
+      this.#connection = connectToPeer(address, this.#options);
+      link = await this.#connection.batches(flotillapb.RaftBatches.raftBatch, raftOpening, events);
       return link;
     } catch (error) {
       runtime.logger.debug('a store could not be reached', { toStoreId: storeId, address, error });
@@ -220,7 +221,7 @@ export class TransportStream {
       const end = this.#endOfBatch(sent);
       const messages = this.#queue.slice(sent, end);
       sent = end;
-      if (!link.write(messages)) this.#state = 'blocked';
+      if (!link.write({ messages })) this.#state = 'blocked';
     }
     this.#queue.splice(0, sent);
   }
@@ -258,9 +259,10 @@ export class TransportStream {
   }
 
   #disconnect(): void {
-    const link = this.#link;
+    this.#link?.cancel();
     this.#link = undefined;
-    link?.close();
+    this.#connection?.close();
+    this.#connection = undefined;
   }
 
   #dropQueue(): void {

@@ -3,6 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { createSeededRandom, systemClock } from '@flotilla/runtime';
 import { backup, bbolt } from './file-targets.ts';
 import type { FuzzTask } from './fuzz.ts';
+import { grpcClient, grpcServer } from './grpc-targets.ts';
 import { json, protobuf } from './message-targets.ts';
 import { mutate } from './mutation.ts';
 import { discovery, frames, hpack, http2 } from './network-targets.ts';
@@ -12,9 +13,18 @@ const maxBufferBytes = 256 * 1024 * 1024;
 const maxKeptInputs = 2_000;
 
 const { counters, current, directory, inputs, name, seconds, seed } = workerData as FuzzTask;
-const target = { backup: backup(directory), bbolt: bbolt(directory), discovery, frames, hpack, http2, json, protobuf }[
-  name
-];
+const target = {
+  backup: backup(directory),
+  bbolt: bbolt(directory),
+  discovery,
+  frames,
+  'grpc-client': grpcClient,
+  'grpc-server': grpcServer,
+  hpack,
+  http2,
+  json,
+  protobuf,
+}[name];
 const random = createSeededRandom(seed).fork(name);
 const kept = [...(await target.samples())];
 const outcomes = new Set<string>();

@@ -24,7 +24,7 @@ let failed = 0;
 for (const name of chosen) {
   const seconds = (numbers.minutes * 60) / chosen.length;
   const { find, inputs, outcomes } = await fuzz({ name, seed, inputs: 2 ** 31 - 1, seconds });
-  process.stdout.write(`${name.padEnd(10)}${inputs.toLocaleString('en-US').padStart(12)} inputs`);
+  process.stdout.write(`${name.padEnd(12)}${inputs.toLocaleString('en-US').padStart(12)} inputs`);
   if (find === undefined) process.stdout.write(`, ${outcomes} different outcomes\n`);
   else {
     failed += 1;

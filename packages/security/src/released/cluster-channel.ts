@@ -8,12 +8,12 @@ import {
   type Interceptor,
   status,
 } from '@grpc/grpc-js';
-import { type Connecting, encrypt } from './cluster-socket.ts';
+import { type Connecting, encrypt } from '../cluster-socket.ts';
+import { tokenHeader } from '../login-token.ts';
+import { askToRelay } from '../relay-request.ts';
+import { secureContextOf } from '../secure-context.ts';
+import { onRetired } from '../trust-watch.ts';
 import { type Connector, createGrpcClient, pingOverGrpc, withConnectors } from './grpc-client.ts';
-import { tokenHeader } from './login-token.ts';
-import { askToRelay } from './relay-request.ts';
-import { secureContextOf } from './secure-context.ts';
-import { onRetired } from './trust-watch.ts';
 
 /** The gRPC channel options shared by clients, stores and schedulers. */
 export const clusterChannelOptions: ClientOptions = Object.freeze({

@@ -1,7 +1,7 @@
 import { Metadata, type ServiceError } from '@grpc/grpc-js';
+import type { Connecting } from '../cluster-socket.ts';
+import { tokenHeader } from '../login-token.ts';
 import { openClient } from './cluster-channel.ts';
-import type { Connecting } from './cluster-socket.ts';
-import { tokenHeader } from './login-token.ts';
 
 /** A method as grpc-js wants to know it. */
 export interface SingleMethod<Request, Response> {

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { type AddressInfo, createConnection, createServer } from 'node:net';
-import { Http2Connection } from '@flotilla/rpc/server';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
-import { endWhenGone } from '../src/front/end-when-gone.ts';
+import { endWhenGone } from '../src/http2/end-when-gone.ts';
+import { Http2Connection } from '../src/http2/http2-connection.ts';
 
 const { timers } = createSystemRuntime({ logger: silentLogger });
 

@@ -1,28 +1,14 @@
 import type { MethodDefinition } from '@flotilla/protocol';
-import { onceAborted, type Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import { HandshakeTime } from '@flotilla/security';
 import { openClient } from '@flotilla/security/grpc';
-import { type Client, type ClientOptions, connectivityState, Metadata, type ServiceError } from '@grpc/grpc-js';
-import type { FramedCallOptions } from '../frame/framed-calls.ts';
+import { type Client, type ClientOptions, connectivityState, Metadata } from '@grpc/grpc-js';
+import type { CallLimits, CallOutcome, StatusError } from '../call-outcome.ts';
+import type { Connection } from '../connection.ts';
+import { metadataOf } from '../grpc/call-headers.ts';
+import { clusterHeaders } from '../grpc/cluster-header.ts';
+import { grpcStatus } from '../grpc/grpc-status.ts';
 import { maxReceivedBytes } from '../limits.ts';
-import { clusterHeaders } from './cluster-header.ts';
-import { grpcStatus } from './grpc-status.ts';
-
-/** A gRPC status as an error. */
-export type StatusError = Error & { readonly code: number; readonly details: string };
-
-/**
- * How a single call ended.
- *
- * - `answered`: with the response.
- * - `refused`: with a gRPC status. The caller knows which statuses its server gives only before it acts.
- * - `notSent`: the request has not left this process.
- * - `broken`: the request was sent, and no answer came; it may have taken effect.
- */
-export type CallOutcome<Response> =
-  | { readonly type: 'answered'; readonly response: Response }
-  | { readonly type: 'refused'; readonly cause: StatusError }
-  | { readonly type: 'notSent' | 'broken'; readonly cause: unknown };
 
 /** The address of a server, and how long to wait for it. */
 export interface ConnectionOptions {
@@ -33,9 +19,9 @@ export interface ConnectionOptions {
   readonly connectTimeoutMs: number;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
-  /** For frames; see `FramedConnectionOptions.isPatient`. */
+  /** @deprecated Has no effect: every connection waits for a busy server. */
   readonly isPatient?: boolean | undefined;
-  /** Hears whenever gRPC's connection comes to stand or is lost, and when a connection of frames is lost. */
+  /** Hears whenever a connection comes to stand or is lost. */
   readonly onChange?: ((event: 'connected' | 'lost') => void) | undefined;
   /** Further options of grpc-js. */
   readonly channelOptions: ClientOptions;
@@ -43,27 +29,28 @@ export interface ConnectionOptions {
 }
 
 /** The limits of one call. */
-export interface SingleCallOptions extends FramedCallOptions {
+export interface SingleCallOptions extends CallLimits {
   /** Waits, within the timeout, for a connection that is being made again, instead of failing at once. */
   readonly waitForReady?: boolean | undefined;
 }
 
-/** The client's end of one gRPC connection. */
+/** A client of grpc-js for one server. */
 export class GrpcChannel {
   /** For streams. */
   readonly client: Client;
   /** The request headers of every call. */
   readonly headers: Metadata;
   readonly #options: ConnectionOptions;
-  readonly #underWay = new Set<() => void>();
+  readonly #calls: Connection;
   #connecting: Promise<void> | undefined;
   readonly #handshake: HandshakeTime;
   #hasEnded = false;
 
   /** `onRetired` hears that the connection will be cut soon, because its server's certificate is no longer vouched for. */
-  constructor(options: ConnectionOptions, onRetired?: () => void) {
+  constructor(options: ConnectionOptions, calls: Connection, onRetired?: () => void) {
     const { address, channelOptions, clusterId, keepaliveTimeMs, keepaliveTimeoutMs, runtime } = options;
     this.#options = options;
+    this.#calls = calls;
     this.headers = clusterId === undefined ? new Metadata() : clusterHeaders(clusterId);
     const own = {
       'grpc.keepalive_time_ms': keepaliveTimeMs,
@@ -95,29 +82,12 @@ export class GrpcChannel {
 
   /** Makes a call once. Never rejects. */
   call<Request, Response>(
-    { path, requestSerialize, responseDeserialize }: MethodDefinition<Request, Response>,
+    method: MethodDefinition<Request, Response>,
     request: Request,
-    { signal, timeoutMs, waitForReady = false }: SingleCallOptions,
+    options: SingleCallOptions,
   ): Promise<CallOutcome<Response>> {
-    if (signal?.aborted === true) return Promise.resolve({ type: 'notSent', cause: signal.reason });
     if (this.#hasEnded) return Promise.resolve({ type: 'notSent', cause: new Error('the connection was closed') });
-    const headers = waitForReady ? this.headers.clone() : this.headers;
-    if (waitForReady) headers.setOptions({ waitForReady });
-    const limits = timeoutMs === undefined ? {} : { deadline: this.#options.runtime.clock.wallMs() + timeoutMs };
-    return new Promise((resolve) => {
-      const hear = (error: ServiceError | null, response?: Response): void => {
-        signal?.removeEventListener('abort', cancel);
-        this.#underWay.delete(cancel);
-        if (error !== null) resolve(outcomeOf(error));
-        else if (response === undefined) resolve({ type: 'broken', cause: new Error('the answer is empty') });
-        else resolve({ type: 'answered', response });
-      };
-      const { client } = this;
-      const call = client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, headers, limits, hear);
-      const cancel = (): void => call.cancel();
-      onceAborted(signal, cancel);
-      this.#underWay.add(cancel);
-    });
+    return this.#calls.call(method, request, options).then(withMetadata);
   }
 
   /** Takes no more calls. Those under way end by themselves. */
@@ -128,7 +98,7 @@ export class GrpcChannel {
 
   /** Takes no more calls, and breaks off those under way. */
   close(): void {
-    for (const cancel of this.#underWay) cancel();
+    this.#calls.close();
     this.end();
   }
 
@@ -169,10 +139,12 @@ export class GrpcChannel {
   }
 }
 
-function outcomeOf(cause: StatusError): CallOutcome<never> {
-  if (wasNeverProcessed(cause)) return { type: 'notSent', cause };
-  const isGivenUp = cause.code === grpcStatus.CANCELLED || cause.code === grpcStatus.DEADLINE_EXCEEDED;
-  return { type: isGivenUp ? 'broken' : 'refused', cause };
+/** Gives a refusal its trailers in the form of grpc-js too. */
+export function withMetadata<Response>(outcome: CallOutcome<Response>): CallOutcome<Response> {
+  if (outcome.type !== 'refused') return outcome;
+  const { cause } = outcome;
+  Object.defineProperty(cause, 'metadata', { get: () => metadataOf(Object.entries(cause.trailers ?? {})) });
+  return outcome;
 }
 
 /**

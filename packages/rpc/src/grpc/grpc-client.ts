@@ -1,0 +1,234 @@
+import type { Socket } from 'node:net';
+import { asBuffer, type MethodDefinition } from '@flotilla/protocol';
+import { onceAborted, type Timers } from '@flotilla/runtime';
+import {
+  type CallFailure,
+  type CallLimits,
+  type CallOutcome,
+  type OpenStream,
+  type StreamEvents,
+  statusError,
+} from '../call-outcome.ts';
+import { endWhenGone, type ProbeTimes } from '../http2/end-when-gone.ts';
+import { type HeaderFields, literals } from '../http2/hpack-writer.ts';
+import { type ClientStream, Http2Client } from '../http2/http2-client.ts';
+import { http2Error } from '../http2/http2-frame.ts';
+import { failureOf } from './answer-status.ts';
+import { FrameError, FrameReader, frameOf } from './grpc-message.ts';
+import { grpcStatus } from './grpc-status.ts';
+import { timeoutHeaderOf } from './grpc-timeout.ts';
+
+/** What a client needs to know of a method. */
+export type CalledMethod<Request, Response> = Pick<
+  MethodDefinition<Request, Response>,
+  'path' | 'requestSerialize' | 'responseDeserialize'
+>;
+
+/** The options of a `GrpcClient`. */
+export interface GrpcClientOptions {
+  /** The server's `host:port`. */
+  readonly authority: string;
+  /** The headers of every call. */
+  readonly headers?: HeaderFields | undefined;
+  /** The longest message that is taken in. */
+  readonly maxMessageBytes: number;
+  /** When the server is probed while calls are under way. */
+  readonly probes?: ProbeTimes | undefined;
+  readonly timers: Pick<Timers, 'after' | 'defer' | 'every'>;
+}
+
+/** The limits and the further headers of one call. */
+export interface GrpcCallOptions extends CallLimits {
+  readonly headers?: HeaderFields | undefined;
+}
+
+const noFields = Buffer.alloc(0);
+
+/** Calls of gRPC over one connection, which is not made again. Source: gRPC's `PROTOCOL-HTTP2.md`. */
+export class GrpcClient {
+  /** Resolves when the server has shown that it speaks HTTP/2, and rejects if the connection ends first. */
+  readonly ready: Promise<void>;
+  readonly #connection: Http2Client;
+  readonly #options: GrpcClientOptions;
+  readonly #scheme: string;
+  /** The encoded headers, by the path of their method. */
+  readonly #blocks = new Map<string, Buffer>();
+  readonly #retirements = new Set<() => void>();
+  #lostBy: Error | undefined;
+
+  /** `socket` is connected, and encrypted if it is to be. */
+  constructor(socket: Socket, options: GrpcClientOptions) {
+    const { probes, timers } = options;
+    this.#options = options;
+    this.#scheme = 'encrypted' in socket ? 'https' : 'http';
+    let onReady!: () => void;
+    const connection = new Http2Client(socket, {
+      timers,
+      onReady: () => onReady(),
+      onGoAway: () => this.retire(),
+      onError: (error) => {
+        this.#lostBy ??= error;
+      },
+    });
+    this.#connection = connection;
+    this.ready = new Promise((resolve, reject) => {
+      onReady = resolve;
+      connection.whenClosed(() => reject(this.#lostBy ?? new Error('the server has ended the connection')));
+    });
+    if (probes !== undefined) endWhenGone(connection, timers, probes, () => !connection.isIdle);
+  }
+
+  /** Whether the connection takes calls. */
+  get isOpen(): boolean {
+    return this.#connection.isOpen;
+  }
+
+  whenClosed(callback: () => void): void {
+    this.#connection.whenClosed(callback);
+  }
+
+  /** Resolves with `true` when the server has answered a ping, and with `false` if the connection takes no more calls. */
+  ping(): Promise<boolean> {
+    return new Promise((resolve) => (this.isOpen ? this.#connection.ping(() => resolve(true)) : resolve(false)));
+  }
+
+  /** Makes a call with one request and one answer, once. Never rejects. */
+  call<Request, Response>(
+    method: CalledMethod<Request, Response>,
+    request: Request,
+    options: GrpcCallOptions = {},
+  ): Promise<CallOutcome<Response>> {
+    const { signal } = options;
+    if (signal?.aborted === true) return Promise.resolve({ type: 'notSent', cause: signal.reason });
+    if (!this.isOpen) return Promise.resolve({ type: 'notSent', cause: new Error('the connection has ended') });
+    let frame: Buffer;
+    try {
+      frame = frameOf(method.requestSerialize(request));
+    } catch (cause) {
+      return Promise.resolve({ type: 'notSent', cause });
+    }
+    return new Promise((resolve) => {
+      let answered: CallOutcome<Response> | undefined;
+      this.#begin(method, options, {
+        onMessage: (response) => {
+          answered ??= { type: 'answered', response };
+        },
+        onEnd: (failure) => resolve(failure ?? answered ?? { type: 'broken', cause: new Error('the answer is empty') }),
+      }).stream.finish(frame);
+    });
+  }
+
+  /** Opens a stream, which ends as `broken` at the limits in `options`. @throws if the connection takes no more calls. */
+  open<Request, Response>(
+    method: CalledMethod<Request, Response>,
+    events: StreamEvents<Response>,
+    options: GrpcCallOptions = {},
+  ): OpenStream<Request> {
+    options.signal?.throwIfAborted();
+    if (!this.isOpen) throw new Error('the connection has ended');
+    const { silence, stream } = this.#begin(method, options, events);
+    let isWaiting = false;
+    const onRetired = (): void => events.onRetired?.();
+    this.#retirements.add(onRetired);
+    stream.whenClosed(() => this.#retirements.delete(onRetired));
+    return {
+      write(message) {
+        if (stream.write(frameOf(method.requestSerialize(message)))) return true;
+        if (isWaiting) return false;
+        isWaiting = true;
+        void stream.drained().then(() => {
+          isWaiting = false;
+          if (!stream.isClosed) events.onDrain?.();
+        });
+        return false;
+      },
+      end: () => stream.finish(),
+      cancel() {
+        silence();
+        stream.reset(http2Error.cancel);
+      },
+      pause: () => stream.pause(),
+      resume: () => stream.resume(),
+    };
+  }
+
+  /** Takes no more calls, and tells the streams to move to another connection. */
+  retire(): void {
+    const listeners = [...this.#retirements];
+    this.#retirements.clear();
+    this.end();
+    for (const listener of listeners) listener();
+  }
+
+  /** Takes no more calls. Those under way end by themselves. */
+  end(): void {
+    this.#connection.end();
+  }
+
+  /** Takes no more calls, and breaks off those under way. */
+  close(): void {
+    this.#lostBy ??= new Error('the client was closed');
+    this.#connection.destroy();
+  }
+
+  /** Sends the headers, and reads the answer. After `silence` the events hear nothing more. */
+  #begin<Response>(
+    { path, responseDeserialize }: CalledMethod<never, Response>,
+    { headers, signal, timeoutMs }: GrpcCallOptions,
+    events: StreamEvents<Response>,
+  ): { readonly stream: ClientStream; silence(): void } {
+    const own = headers === undefined ? noFields : literals(headers);
+    const limit = timeoutMs === undefined ? noFields : literals({ 'grpc-timeout': timeoutHeaderOf(timeoutMs) });
+    const stream = this.#connection.request(Buffer.concat([this.#blockOf(path), own, limit]));
+    const { maxMessageBytes, timers } = this.#options;
+    const messages = new FrameReader(maxMessageBytes);
+    let isSilent = false;
+    let givenUp: CallFailure | undefined;
+    const giveUp = (failure: CallFailure): void => {
+      givenUp ??= stream.id === 0 ? { type: 'notSent', cause: failure.cause } : failure;
+      stream.reset(http2Error.cancel);
+    };
+    const onAbort = (): void => giveUp({ type: 'broken', cause: signal?.reason });
+    const late = (): void =>
+      giveUp({ type: 'broken', cause: statusError(grpcStatus.DEADLINE_EXCEEDED, `no answer in ${timeoutMs} ms`) });
+    const timer = timeoutMs === undefined ? undefined : timers.after(timeoutMs, late);
+    onceAborted(signal, onAbort);
+    stream.onData = (chunk) => {
+      // The text of a proxy's error page is no message.
+      if (stream.headers?.get(':status') !== '200') return;
+      let responses: Response[];
+      try {
+        responses = messages.push(chunk).map((bytes) => responseDeserialize(asBuffer(bytes)));
+      } catch (error) {
+        giveUp(unreadable(error, maxMessageBytes));
+        return;
+      }
+      for (const response of responses) if (!stream.isClosed) events.onMessage?.(response);
+    };
+    stream.whenClosed(() => {
+      timer?.cancel();
+      signal?.removeEventListener('abort', onAbort);
+      if (!isSilent) events.onEnd(givenUp ?? failureOf(stream, messages.isWithinMessage, this.#lostBy));
+    });
+    const silence = (): void => {
+      isSilent = true;
+    };
+    return { stream, silence };
+  }
+
+  #blockOf(path: string): Buffer {
+    const { authority, headers } = this.#options;
+    const request = { ':method': 'POST', ':scheme': this.#scheme, ':path': path, ':authority': authority };
+    const block =
+      this.#blocks.get(path) ??
+      literals({ ...request, 'content-type': 'application/grpc', te: 'trailers', ...headers });
+    this.#blocks.set(path, block);
+    return block;
+  }
+}
+
+function unreadable(cause: unknown, maxBytes: number): CallFailure {
+  if (!(cause instanceof FrameError) || cause.kind !== 'tooLarge') return { type: 'broken', cause };
+  const details = `received message larger than max (${cause.size} vs. ${maxBytes})`;
+  return { type: 'refused', cause: statusError(grpcStatus.RESOURCE_EXHAUSTED, details) };
+}

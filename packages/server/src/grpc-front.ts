@@ -1,0 +1,78 @@
+import type { Socket } from 'node:net';
+import {
+  type GrpcSession,
+  GrpcSessions,
+  mostStreams,
+  refuseUnknown,
+  type ServeCall,
+} from '@flotilla/rpc/internal/server';
+import { Http2Openings } from '@flotilla/rpc/server';
+import type { Runtime } from '@flotilla/runtime';
+import type { Identity } from '@flotilla/security';
+import type { Peer } from './access/call-guard.ts';
+import { defaultServerConfig, type ServerConfig } from './config.ts';
+import { type OfferedMethods, peerOf } from './offered-methods.ts';
+import { type PortNeighbour, sharedCallsOf } from './port-neighbour.ts';
+
+/** The one HTTP/2 server of a port. It gives each call to the port's own services or to the neighbour, by the call's path. */
+export class GrpcFront {
+  neighbour: PortNeighbour | undefined;
+  /** Whether the port has all its methods. Until then a call of any other is refused as not begun. */
+  isWhole = false;
+  readonly #methods: OfferedMethods;
+  readonly #sessions: GrpcSessions;
+  readonly #openings: Http2Openings;
+
+  constructor(methods: OfferedMethods, config: ServerConfig, { logger, timers }: Runtime) {
+    const probes = {
+      everyMs: config.keepaliveTimeMs ?? defaultServerConfig.keepaliveTimeMs,
+      patienceMs: config.keepaliveTimeoutMs ?? defaultServerConfig.keepaliveTimeoutMs,
+    };
+    this.#methods = methods;
+    this.#sessions = new GrpcSessions({ maxStreams: config.maxConcurrentStreams, probes, logger, timers });
+    this.#openings = new Http2Openings(timers);
+  }
+
+  /** Takes over a connection, from its first byte on. */
+  accept(socket: Socket, identity: Identity | undefined): void {
+    const peer = peerOf(socket, identity);
+    const { neighbour } = this;
+    const keep = (kept: Socket): void => this.#sessions.accept(kept, (session) => this.#callsOf(session, peer));
+    if (neighbour === undefined || sharedCallsOf(neighbour) !== undefined) keep(socket);
+    else {
+      // A program's own neighbour takes whole connections.
+      this.#openings.open(socket, (opened, path = '') => {
+        if (neighbour.servesPath(path) && peer.sparePlace?.refusal() === undefined)
+          neighbour.serveHttp2(opened, identity);
+        else keep(opened);
+      });
+    }
+  }
+
+  /** Ends endless calls, waits for the others for at most `timeoutMs` or until `signal` aborts, and cuts off what is left. */
+  shutDown(timeoutMs: number, signal?: AbortSignal): Promise<'ended' | 'cutOff'> {
+    this.#openings.close();
+    this.#methods.drain();
+    return this.#sessions.close(timeoutMs, signal);
+  }
+
+  #callsOf(session: GrpcSession, peer: Peer): ServeCall {
+    const own = this.#methods.overGrpc(session, peer);
+    let shared: ServeCall | undefined;
+    return (stream, path) => {
+      const { neighbour } = this;
+      if (neighbour?.servesPath(path) === true) {
+        const refusal = shared === undefined ? peer.sparePlace?.refusal() : undefined;
+        if (refusal === undefined) shared ??= sharedCallsOf(neighbour)?.(session, peer.identity);
+        if (shared === undefined) session.turnAway(stream, refusal ?? 'this call needs a connection of its own');
+        else {
+          // Each watch of etcd's protocol may have a stream.
+          session.connection.allowStreams(mostStreams);
+          shared(stream, path);
+        }
+      } else if (this.#methods.has(path)) own(stream, path);
+      else if (this.isWhole) refuseUnknown(stream, path);
+      else session.turnAway(stream, 'the server is still starting');
+    };
+  }
+}

@@ -1,0 +1,12 @@
+import dns from 'node:dns';
+import { onTestFinished, vi } from 'vitest';
+
+/** Has names that end in `.test` lead to `addressOf()`, until the test ends. */
+export function resolveTestNames(addressOf: () => string): void {
+  const { lookup } = dns;
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation(((name, options, done) => {
+    if (!name.endsWith('.test')) return done === undefined ? lookup(name, options) : lookup(name, options, done);
+    setImmediate(() => done(null, options.all ? [{ address: addressOf(), family: 4 }] : addressOf(), 4));
+  }) as never);
+  onTestFinished(() => spy.mockRestore());
+}

@@ -1,0 +1,242 @@
+import { deepStrictEqual, equal } from 'node:assert';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { GrpcClient, type OpenStream } from '@flotilla/rpc/internal';
+import { GrpcSession, refuseUnknown, serveBoundMethod, serveByHandler } from '@flotilla/rpc/internal/server';
+import { silentLogger } from '@flotilla/runtime';
+import { grpcHeaders, hpackFields, http2Frame, http2Opening } from '../http2-bytes.ts';
+import { framesOf, pick, ScriptedPeer, type Step, scriptOf, stepsOf } from './frame-script.ts';
+import type { Target } from './target.ts';
+
+const maxMessageBytes = 64 * 1024;
+const paths = ['/single', '/paced', '/join', '/spell', '/each', '/unknown'];
+const same = (bytes: Buffer): Buffer => bytes;
+const decode = (bytes: Buffer): Buffer => {
+  if (bytes[0] === 0xff) throw new Error('no message');
+  return bytes;
+};
+const codecs = {
+  requestSerialize: same,
+  requestDeserialize: decode,
+  responseSerialize: same,
+  responseDeserialize: decode,
+};
+
+/** Plays a script. `own` does what a step of that kind means for the connection under test. */
+async function play(
+  peer: ScriptedPeer,
+  input: Buffer,
+  blockOf: (step: Step) => Buffer,
+  own: (step: Step) => void,
+): Promise<void> {
+  for (const step of stepsOf(input)) {
+    peer.take(step, framesOf(step, blockOf));
+    if (step.kind === 'own') own(step);
+    if (step.kind === 'turn' || step.second % 2 === 0) await nextTurn();
+    peer.check();
+  }
+  await nextTurn();
+  peer.check();
+  peer.socket.destroy();
+  await nextTurn();
+}
+
+/** The server, with a method of each kind. Each call that it begins has to end with its connection, and to give back its budget. */
+export const grpcServer: Target = {
+  samples: () => [
+    scriptOf(
+      ['headers', 1, 0],
+      ['lastData', 1],
+      ['headers', 3, 1],
+      ['lastData', 3, 2],
+      ['window', 0, 6],
+      ['window', 3, 6],
+      ['ping'],
+    ),
+    scriptOf(
+      ['headers', 1, 4, 2],
+      ['data', 1, 2, 70],
+      ['stall'],
+      ['settings', 0, 2, 6],
+      ['timers'],
+      ['stall'],
+      ['lastData', 1, 3],
+    ),
+    scriptOf(
+      ['splitHeaders', 1, 3, 9],
+      ['lastData', 1],
+      ['headers', 3, 2, 1],
+      ['data', 3],
+      ['own'],
+      ['lastHeaders', 5],
+      ['reset', 3],
+    ),
+    scriptOf(
+      ['headers', 1, 1, 1],
+      ['headers', 3, 4],
+      ['settings', 0, 0, 0],
+      ['lastData', 1],
+      ['goAway'],
+      ['data', 3],
+      ['timers'],
+    ),
+  ],
+  async run(input) {
+    const peer = new ScriptedPeer(0);
+    let open = 0;
+    const options = { maxStreams: 8, logger: silentLogger, timers: peer.timers };
+    const session = new GrpcSession(peer.socket, options, (own) => (stream, path) => {
+      open += 1;
+      stream.whenClosed(() => {
+        open -= 1;
+      });
+      const handled = handlers[path];
+      const answer = async (request: Buffer) => Buffer.alloc(path === '/paced' ? 300_000 : request.length);
+      if (path === '/unknown' || !paths.includes(path)) refuseUnknown(stream, path);
+      else if (handled === undefined)
+        serveBoundMethod(own, stream, { isPaced: path === '/paced', answer }, maxMessageBytes);
+      else {
+        const definition = { path, ...codecs, ...handled } as never;
+        serveByHandler(own, stream, {
+          definition,
+          handler: handled.handler,
+          maxMessageBytes,
+          from: '',
+          nowMs: () => 0,
+        });
+      }
+    });
+    peer.socket.push(http2Opening());
+    const more = [{}, { 'grpc-timeout': '1S' }, { 'grpc-encoding': 'gzip' }, { te: 'nothing' }];
+    const blockOf = ({ first, second }: Step): Buffer =>
+      Buffer.concat([grpcHeaders(pick(paths, first), first > 127 ? 0x40 : 0), hpackFields(pick(more, second))]);
+    await play(peer, input, blockOf, () => session.connection.close());
+    equal(open, 0, 'a call has outlasted its connection');
+    return [...peer.words].sort().join();
+  },
+};
+
+interface Handled {
+  readonly requestStream: boolean;
+  readonly responseStream: boolean;
+  // biome-ignore lint/suspicious/noExplicitAny: the four kinds of calls of grpc-js.
+  readonly handler: (call: any, callback?: any) => void;
+}
+
+const handlers: Readonly<Record<string, Handled>> = {
+  '/join': {
+    requestStream: true,
+    responseStream: false,
+    handler: (call, callback) => call.resume().on('end', () => callback(null, Buffer.alloc(70_000))),
+  },
+  '/spell': {
+    requestStream: false,
+    responseStream: true,
+    handler(call) {
+      for (let count = 0; count < 20; count += 1) call.write(Buffer.alloc(9_000));
+      call.end();
+    },
+  },
+  '/each': { requestStream: true, responseStream: true, handler: (call) => call.pipe(call) },
+};
+
+/** The client, whose server answers by the script. Each call has to end exactly once, and a stream that was cancelled hears nothing. */
+export const grpcClient: Target = {
+  samples: () => [
+    scriptOf(
+      ['own', 0, 0],
+      ['headers', 1, 0],
+      ['data', 1],
+      ['lastHeaders', 1, 1],
+      ['own', 0, 1],
+      ['reset', 3, 7],
+      ['ping'],
+    ),
+    scriptOf(
+      ['settings', 0, 1, 1],
+      ['own', 0, 2],
+      ['own', 0, 1],
+      ['own', 0, 3],
+      ['window', 0, 6],
+      ['headers', 1],
+      ['data', 1, 2, 20],
+      ['timers'],
+    ),
+    scriptOf(
+      ['own', 0, 2],
+      ['own', 0, 0],
+      ['stall'],
+      ['splitHeaders', 1, 0, 3],
+      ['own', 0, 5],
+      ['goAway', 1],
+      ['own', 0, 4],
+      ['stall'],
+    ),
+    scriptOf(
+      ['own', 0, 1],
+      ['settings', 0, 0, 0],
+      ['own', 0, 0],
+      ['headers', 1, 3],
+      ['lastData', 1],
+      ['lastHeaders', 3, 2],
+      ['own', 0, 6],
+    ),
+  ],
+  async run(input) {
+    const peer = new ScriptedPeer(24);
+    const probes = { everyMs: 1, patienceMs: 1 };
+    const client = new GrpcClient(peer.socket, { authority: 'a:1', maxMessageBytes, probes, timers: peer.timers });
+    peer.socket.push(http2Frame(4, 0, 0));
+    await client.ready;
+    const method = { path: '/each', ...codecs };
+    /** For each call, how often it has ended. */
+    const ends: number[] = [];
+    const streams: OpenStream<Buffer>[] = [];
+    const expectEnd = (): ((word: string) => void) => {
+      const position = ends.push(0) - 1;
+      return (word) => {
+        ends[position] = (ends[position] as number) + 1;
+        peer.words.add(word);
+      };
+    };
+    const call = (bytes: number): void => {
+      const end = expectEnd();
+      void client.call(method, Buffer.alloc(bytes), { timeoutMs: 1 }).then(({ type }) => end(type));
+    };
+    const openStream = (): void => {
+      if (!client.isOpen) return;
+      const end = expectEnd();
+      let hasEnded = false;
+      const finish = (word: string): void => {
+        hasEnded = true;
+        end(word);
+      };
+      const stream = client.open<Buffer, Buffer>(method, {
+        onMessage: () => equal(hasEnded, false, 'a message follows the end'),
+        onEnd: (failure) => finish(failure?.type ?? 'ended'),
+      });
+      streams.push({ ...stream, cancel: () => (hasEnded ? undefined : [stream.cancel(), finish('cancelled')]) });
+    };
+    const acts: ((stream: OpenStream<Buffer> | undefined) => unknown)[] = [
+      ...[() => call(9), () => call(100_000), openStream],
+      (stream) => stream?.write(Buffer.alloc(40_000)),
+      (stream) => stream?.cancel(),
+      (stream) => stream?.pause(),
+      (stream) => stream?.end(),
+      (stream) => stream?.resume(),
+      () => client.end(),
+    ];
+    const status = [
+      { ':status': '200' },
+      { 'grpc-status': '0' },
+      { ':status': '200', 'grpc-status': '14', 'grpc-message': '%zz%c3' },
+    ];
+    const blockOf = ({ first }: Step): Buffer =>
+      hpackFields(pick([...status, { ':status': '503' }, { ':status': '103' }], first));
+    await play(peer, input, blockOf, ({ first, stream }) => pick(acts, first)(streams[stream % streams.length]));
+    deepStrictEqual(
+      ends,
+      ends.map(() => 1),
+    );
+    return [...peer.words].sort().join();
+  },
+};
