@@ -1,7 +1,9 @@
+import { isMainThread } from 'node:worker_threads';
 import { notLoadedError } from '@flotilla/runtime';
 import { crc32c } from '@node-rs/crc32';
 import { ClassicLevel } from 'classic-level';
 import { EngineError } from './engine-error.ts';
+import { gateCalls } from './gated-calls.ts';
 
 /** Options of LevelDB. A database has the options of the user who opened it first. */
 export interface LevelOptions {
@@ -19,6 +21,7 @@ export async function openLevel(path: string, options: Partial<LevelOptions>): P
   requireAddons();
   const encodings = { keyEncoding: 'view', valueEncoding: 'view' } as const;
   const level: ByteLevel = new ClassicLevel(path, { ...encodings, ...options, multithreading: true });
+  if (!isMainThread) gateCalls(level);
   await level.open();
   return level;
 }

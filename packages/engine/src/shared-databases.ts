@@ -1,8 +1,8 @@
 // LevelDB lets the threads of one process share a database, each through a handle of its own. The rule of `snapshot-epochs.ts` holds
 // for all of them together, so one thread, the host, does the writes and the bookkeeping, and the others are its guests.
 //
-// Which thread is the host stands in memory that threads inherit from the one that starts them. So this module does two things when
-// it is loaded: it makes that memory, and it listens for threads that end.
+// Which thread is the host stands in memory that threads inherit from the one that starts them. So when this module is loaded, it makes
+// that memory, listens for threads that end, and joins the addon gate, which threads inherit in the same way.
 import { createHash } from 'node:crypto';
 import {
   BroadcastChannel,
@@ -13,6 +13,7 @@ import {
   type Worker,
 } from 'node:worker_threads';
 import { InvariantError } from '@flotilla/runtime';
+import { joinAddonGate } from '@flotilla/runtime/internal';
 
 const environmentKey = '@flotilla/engine: databases';
 const endsChannel = '@flotilla/engine: ended threads';
@@ -26,6 +27,7 @@ const paths = new BigInt64Array(table, 0, places);
 const hosts = new Int32Array(table, places * 8, places);
 
 process.on('worker', announceEnd);
+joinAddonGate();
 
 function sharedTable(): SharedArrayBuffer {
   const inherited: unknown = getEnvironmentData(environmentKey);

@@ -1,3 +1,4 @@
+export { guardWorkerThreads } from './addon-gate.ts';
 export { assert, InvariantError, unreachable } from './assert.ts';
 export { type BackoffBounds, backoffMs } from './backoff.ts';
 export { ByteRing } from './byte-ring.ts';

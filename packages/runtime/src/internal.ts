@@ -1,3 +1,4 @@
+export { callAddon, isDescendantOf, joinAddonGate, terminateThread } from './addon-gate.ts';
 export { CloseWaits, type GiveUpReason } from './close-waits.ts';
 export { Closing, type ClosingStep, closeOptionCheck, defaultCloseMs, SingleClose } from './closing.ts';
 export type { AskConnection } from './links.ts';

@@ -53,6 +53,7 @@ export const additions: readonly string[] = [
   'flotilla/coordination: TypedConfigWatch',
   'flotilla/coordination: TypedConfigWatchOptions',
   'flotilla/runtime: CloseOptions',
+  'flotilla/runtime: guardWorkerThreads',
   'flotilla/transaction: ClearableCollection',
   'flotilla/transaction: ClearableQueue',
   'flotilla/transaction: CollectionIndex',

@@ -14,6 +14,7 @@ const forbidden: readonly (readonly [RegExp, string])[] = [
  * its process has nothing left to do. An archive is completed then too, and is reached with the variables of the process.
  */
 const edges = [
+  'packages/runtime/src/addon-gate.ts',
   'packages/runtime/src/system-timers.ts',
   'packages/runtime/src/real-timers.ts',
   'packages/runtime/src/clock.ts',
