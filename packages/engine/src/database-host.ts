@@ -1,7 +1,12 @@
-import { BroadcastChannel } from 'node:worker_threads';
+import { closeSync } from 'node:fs';
+import { join } from 'node:path';
+import { BroadcastChannel, isMainThread } from 'node:worker_threads';
 import { unreachable } from '@flotilla/runtime';
+import { lockFile } from './directory-lock.ts';
 import type { KeyRange } from './engine.ts';
 import type { EngineError } from './engine-error.ts';
+import { type HostPresence, showPresence } from './host-presence.ts';
+import { DamageError } from './integrity/damage.ts';
 import { KeptValues, type ValueKeeper } from './kept-values.ts';
 import type { LevelEngine } from './level-engine.ts';
 import { toEngineError } from './level-failure.ts';
@@ -17,6 +22,8 @@ interface Guest {
   /** The epochs of its reads that are under way, by the id of the question. */
   readonly reads: Map<number, number>;
 }
+
+type Outcome = Omit<HostMessage, 'to' | 'id'>;
 
 /** Collects, for a view in another thread, the values that were replaced, until the view asks for them. */
 class RemoteKeeper implements ValueKeeper {
@@ -59,11 +66,13 @@ export class DatabaseHost {
   /** Threads that have ended; what they said before may arrive later. */
   readonly #ended = new Set<number>();
   readonly #threads: ThreadWatch;
+  readonly #presence: HostPresence | undefined;
   /** Called when the last guest has gone. Returns the closing of the database, if that begins. */
   onEmpty: (() => Promise<void> | undefined) | undefined;
 
   constructor(path: string, engine: LevelEngine) {
     this.#engine = engine;
+    this.#presence = isMainThread ? undefined : showPresence(join(path, lockFile));
     this.#channel = new BroadcastChannel(channelOf(path));
     this.#channel.onmessage = (event) => this.#handle((event as { data: GuestMessage | HostMessage }).data);
     this.#channel.unref();
@@ -85,6 +94,7 @@ export class DatabaseHost {
   close(): void {
     this.#threads.stop();
     this.#channel.close();
+    if (this.#presence !== undefined) closeSync(this.#presence.descriptor);
   }
 
   #handle(message: GuestMessage | HostMessage): void {
@@ -118,8 +128,22 @@ export class DatabaseHost {
         this.#answer(guest, { to: from, id, kept: keeper?.take(), error: keeper?.loss });
         return;
       }
+      case 'get':
+        void this.#serve(guest, message, 'reading a key', () => this.#get(message.key));
+        return;
+      case 'readSlice':
+        void this.#serve(guest, message, 'reading a range', async () => {
+          const { isLast, pairs } = await this.#engine.currentReader.readSlice(message.options, message.limit);
+          return { isLast, pairs: packOperations(pairs) };
+        });
+        return;
+      case 'measure':
+        void this.#serve(guest, message, 'measuring a range', async () => ({
+          bytes: await this.#engine.approximateSize(message.range),
+        }));
+        return;
       case 'write':
-        void this.#write(guest, message);
+        void this.#serve(guest, message, 'a write', () => this.#write(message));
         return;
       case 'leave':
         void this.#leave(guest, message);
@@ -133,22 +157,37 @@ export class DatabaseHost {
     if (this.#ended.has(threadId)) return;
     const guest = { threadId, answers, views: new Map(), reads: new Map() };
     this.#guests.set(from, guest);
-    this.#answer(guest, { to: from, id });
+    this.#answer(guest, { to: from, id, presence: this.#presence });
   }
 
-  async #write(guest: Guest, { from, id, operations, sync }: Extract<GuestMessage, { type: 'write' }>): Promise<void> {
-    try {
-      const batch = this.#engine.batch();
-      for (const { key, value } of unpackOperations(operations)) {
-        if (value === undefined) batch.delete(key);
-        else batch.put(key, value);
-      }
-      await this.#engine.write(batch, { sync, isBulk: true });
-      this.#answer(guest, { to: from, id });
-    } catch (thrown) {
-      const { code, message } = toEngineError(thrown, 'a write', this.#engine.path);
-      this.#answer(guest, { to: from, id, error: { code, message } });
+  /** Answers a question with the outcome of `work`, unless the guest has gone meanwhile, and perhaps the channel with it. */
+  async #serve(
+    guest: Guest,
+    { from, id }: { readonly from: string; readonly id: number },
+    what: string,
+    work: () => Promise<Outcome>,
+  ): Promise<void> {
+    const outcome = await work().catch((thrown: unknown): Outcome => {
+      const error = toEngineError(thrown, what, this.#engine.path);
+      const damage = error instanceof DamageError ? error.damage : undefined;
+      return { error: { code: error.code, message: error.message, damage } };
+    });
+    if (this.#guests.has(from)) this.#answer(guest, { to: from, id, ...outcome });
+  }
+
+  async #get(key: Uint8Array): Promise<Outcome> {
+    const value = this.#engine.currentReader.getSync(key);
+    return value === undefined ? {} : { pairs: packOperations([{ key, value }]) };
+  }
+
+  async #write({ operations, sync }: Extract<GuestMessage, { type: 'write' }>): Promise<Outcome> {
+    const batch = this.#engine.batch();
+    for (const { key, value } of unpackOperations(operations)) {
+      if (value === undefined) batch.delete(key);
+      else batch.put(key, value);
     }
+    await this.#engine.write(batch, { sync, isBulk: true });
+    return {};
   }
 
   async #leave(guest: Guest, { from, id }: Extract<GuestMessage, { type: 'leave' }>): Promise<void> {

@@ -16,7 +16,7 @@ import { EngineError } from './engine-error.ts';
 import { openLevel } from './open-level.ts';
 
 /** An empty file that is never removed. */
-const lockFile = 'LAST-SAFE-MANIFEST.lock';
+export const lockFile = 'LAST-SAFE-MANIFEST.lock';
 
 /** Where util-linux and BusyBox have the command. PATH is not searched, so that all processes of a machine take the same kind of lock. */
 const flockCommands = ['/usr/bin/flock', '/bin/flock'];

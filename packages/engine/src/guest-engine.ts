@@ -1,11 +1,9 @@
 import type { IterateOptions, KeyRange, WriteBatch, WriteOptions } from './engine.ts';
 import { checkKey } from './engine-error.ts';
+import type { GuestSource } from './guest-source.ts';
 import type { HostLink } from './host-link.ts';
-import type { Level } from './level.ts';
 import { toEngineError } from './level-failure.ts';
-import { LevelReader } from './level-reader.ts';
 import { type CurrentReader, LevelView, type Slice, type SliceLimit } from './level-view.ts';
-import { SnapshotEpochs } from './snapshot-epochs.ts';
 import { type HostMessage, packOperations, unpackOperations } from './thread-message.ts';
 import { ViewEngine } from './view-engine.ts';
 import { OperationBatch } from './write-batch.ts';
@@ -16,11 +14,11 @@ import { OperationBatch } from './write-batch.ts';
  */
 class GuestReader implements CurrentReader {
   readonly #link: HostLink;
-  readonly #reader: LevelReader;
+  readonly #reader: CurrentReader;
   readonly #view: number;
   onKept: (key: Uint8Array, value: Uint8Array | undefined) => void = () => {};
 
-  constructor(link: HostLink, reader: LevelReader, view: number) {
+  constructor(link: HostLink, reader: CurrentReader, view: number) {
     this.#link = link;
     this.#reader = reader;
     this.#view = view;
@@ -40,7 +38,7 @@ class GuestReader implements CurrentReader {
   }
 
   get(key: Uint8Array): Promise<Uint8Array | undefined> {
-    return this.#during(async () => this.#reader.getSync(key));
+    return this.#during(() => this.#reader.get(key));
   }
 
   readSlice(options: IterateOptions, limit: SliceLimit): Promise<Slice> {
@@ -63,20 +61,19 @@ class GuestReader implements CurrentReader {
 }
 
 /**
- * An engine over a database of which another thread is the host. The engine reads LevelDB itself, when the host permits it, and has the
+ * An engine over a database of which another thread is the host. The engine reads from its source, when the host permits it, and has the
  * host write. `getSync` and `get` see what was written as soon as the promise of the write is resolved, in whichever thread.
  */
-export class GuestEngine extends ViewEngine {
+export class GuestEngine extends ViewEngine<GuestSource['level']> {
   readonly #link: HostLink;
-  readonly #reader: LevelReader;
+  readonly #reader: CurrentReader;
   readonly #views = new Map<LevelView, number>();
   #lastView = 0;
 
-  constructor(level: Level, link: HostLink) {
+  constructor({ level, reader }: GuestSource, link: HostLink) {
     super(level);
     this.#link = link;
-    // No writer looks at these epochs. The host counts the snapshots, since each read asks for its leave.
-    this.#reader = new LevelReader(level, new SnapshotEpochs());
+    this.#reader = reader;
   }
 
   override getSync(key: Uint8Array): Uint8Array | undefined {
@@ -85,7 +82,8 @@ export class GuestEngine extends ViewEngine {
   }
 
   override async get(key: Uint8Array): Promise<Uint8Array | undefined> {
-    return this.getSync(key);
+    checkKey(key);
+    return this.#reader.get(key);
   }
 
   override async write(batch: WriteBatch, { sync }: WriteOptions): Promise<void> {

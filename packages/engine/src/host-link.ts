@@ -1,6 +1,8 @@
 import { BroadcastChannel, receiveMessageOnPort, threadId } from 'node:worker_threads';
 import { createSystemTimers, type TimerHandle } from '@flotilla/runtime';
 import { EngineError } from './engine-error.ts';
+import { type HostPresence, isPresent } from './host-presence.ts';
+import { DamageError } from './integrity/damage.ts';
 import { hostOf } from './shared-databases.ts';
 import { channelOf, type GuestMessage, type GuestSaying, type HostMessage } from './thread-message.ts';
 
@@ -23,20 +25,22 @@ let guests = 0;
  * thread's event loop, or while the thread blocks, which a snapshot's `getSync` requires.
  */
 export class HostLink {
+  /** The id of the host's thread. */
+  readonly host: number;
   readonly #path: string;
-  readonly #host: number;
   readonly #name: string;
   readonly #channel: BroadcastChannel;
   /** How many answers the host has sent. */
   readonly #answers = new Int32Array(new SharedArrayBuffer(4));
   readonly #questions = new Map<number, Question>();
+  #presence: HostPresence | undefined;
   #lastId = 0;
   #watch: TimerHandle | undefined;
 
   constructor(path: string, host: number) {
     guests += 1;
     this.#path = path;
-    this.#host = host;
+    this.host = host;
     this.#name = `${threadId}.${guests}`;
     this.#channel = new BroadcastChannel(channelOf(path));
     this.#channel.onmessage = (event) => this.#hear((event as { data: GuestMessage | HostMessage }).data);
@@ -48,11 +52,13 @@ export class HostLink {
     let join = (): void => {};
     const repeated = timers.every(hostCheckIntervalMs / 10, () => join());
     try {
-      await this.ask((id) => {
+      const { presence } = await this.ask((id) => {
         const saying: GuestSaying = { type: 'join', id, threadId, answers: this.#answers };
         join = () => this.say(saying);
         return saying;
       });
+      // Threads of another runtime than Node may not share their descriptors.
+      if (presence !== undefined && isPresent(presence)) this.#presence = presence;
     } finally {
       repeated.cancel();
     }
@@ -119,13 +125,15 @@ export class HostLink {
     const question = this.#questions.get(id);
     this.#questions.delete(id);
     if (error === undefined) question?.resolve(message);
+    else if (error.damage !== undefined) question?.reject(new DamageError(error.damage, this.#path));
     else question?.reject(new EngineError(error.code, error.message));
     this.#rest();
   }
 
   /** Gives up what the host can no longer answer. */
   #checkHost(isClosed = false): void {
-    if (!isClosed && hostOf(this.#path) === this.#host) return;
+    const isThere = this.#presence === undefined || isPresent(this.#presence);
+    if (!isClosed && isThere && hostOf(this.#path) === this.host) return;
     const reason = isClosed ? 'the engine is closed' : 'the thread that had the database open first has ended';
     for (const { reject } of this.#questions.values()) reject(new EngineError('engineClosed', reason, this.#path));
     this.#questions.clear();

@@ -10,7 +10,7 @@ import type { ValueKeeper } from './kept-values.ts';
 import type { Level, LevelFiles } from './level.ts';
 import { toEngineError } from './level-failure.ts';
 import { LevelReader } from './level-reader.ts';
-import { LevelView } from './level-view.ts';
+import { type CurrentReader, LevelView } from './level-view.ts';
 import { LevelWriteQueue } from './level-write-queue.ts';
 import { OverwrittenKeys } from './overwritten-keys.ts';
 import { type PendingOperation, PendingWrites } from './pending-writes.ts';
@@ -68,6 +68,11 @@ export class LevelEngine extends ViewEngine {
 
   get space(): Space | undefined {
     return this.#space;
+  }
+
+  /** Reads LevelDB without the pending writes, as a guest does. */
+  get currentReader(): CurrentReader {
+    return this.#reader;
   }
 
   get valueCacheHits(): number {

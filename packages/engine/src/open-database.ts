@@ -7,14 +7,10 @@ import { lockDirectory, type Unlock } from './directory-lock.ts';
 import type { Engine } from './engine.ts';
 import { EngineError } from './engine-error.ts';
 import { GuestEngine } from './guest-engine.ts';
+import { openGuestSource } from './guest-source.ts';
 import { HostLink } from './host-link.ts';
 import type { Integrity } from './integrity/integrity.ts';
-import {
-  type CheckedDatabase,
-  type CheckedLevelOptions,
-  joinCheckedLevel,
-  openCheckedLevel,
-} from './integrity/open-checked-level.ts';
+import { type CheckedDatabase, type CheckedLevelOptions, openCheckedLevel } from './integrity/open-checked-level.ts';
 import { LevelEngine } from './level-engine.ts';
 import { openReclaimFiles } from './reclaim/reclaim-files.ts';
 import { acquireHost, hostOf, releaseHost } from './shared-databases.ts';
@@ -159,7 +155,7 @@ async function openAsGuest(
     return undefined;
   }
   try {
-    return new OpenDatabase(path, new GuestEngine(await joinCheckedLevel(path, options.level), link), undefined);
+    return new OpenDatabase(path, new GuestEngine(await openGuestSource(path, options.level, link), link), undefined);
   } catch (error) {
     await link.leave();
     throw error;

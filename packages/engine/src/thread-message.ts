@@ -1,5 +1,8 @@
 import type { KeyRange } from './engine.ts';
 import type { EngineErrorCode } from './engine-error.ts';
+import type { HostPresence } from './host-presence.ts';
+import type { Damage } from './integrity/damage.ts';
+import type { SliceLimit, SliceOptions } from './level-view.ts';
 import type { PendingOperation } from './pending-writes.ts';
 
 /** A message from a guest to the thread that hosts the database. `id` is of a question that is answered. */
@@ -16,6 +19,10 @@ export type GuestSaying =
   | { readonly type: 'beginRead'; readonly id: number }
   /** The guest has closed whatever it read with. `read` is the id of its `beginRead`. */
   | { readonly type: 'endRead'; readonly id: number; readonly read: number; readonly view: number }
+  /** A guest without a handle of LevelDB has the host read a key, a slice or the size of a range: see `guest-source.ts`. */
+  | { readonly type: 'get'; readonly id: number; readonly key: Uint8Array }
+  | { readonly type: 'readSlice'; readonly id: number; readonly options: SliceOptions; readonly limit: SliceLimit }
+  | { readonly type: 'measure'; readonly id: number; readonly range: KeyRange }
   | { readonly type: 'write'; readonly id: number; readonly operations: Uint8Array; readonly sync: boolean }
   /** The last user of the database is answered once the database is closed. */
   | { readonly type: 'leave'; readonly id: number };
@@ -30,7 +37,17 @@ export interface HostMessage {
   readonly id: number;
   /** For `endRead`: the previous values of the view's keys that the guest has not received yet. */
   readonly kept?: Uint8Array | undefined;
-  readonly error?: { readonly code: EngineErrorCode; readonly message: string } | undefined;
+  /** For `join`, unless the host is the main thread. */
+  readonly presence?: HostPresence | undefined;
+  /** For `get` and `readSlice`: the pairs that were found, packed. */
+  readonly pairs?: Uint8Array | undefined;
+  /** For `readSlice`. */
+  readonly isLast?: boolean | undefined;
+  /** For `measure`. */
+  readonly bytes?: number | undefined;
+  readonly error?:
+    | { readonly code: EngineErrorCode; readonly message: string; readonly damage?: readonly Damage[] | undefined }
+    | undefined;
 }
 
 /** The name of the channel on which the threads that have a database open speak. */

@@ -21,11 +21,11 @@ export const keySpaceEnd: Uint8Array = new Uint8Array(64).fill(0xff);
 const everything: readonly KeyRange[] = [{ start: new Uint8Array(0) }];
 
 /** The common part of engines over LevelDB. Reads of more than one key go through a {@link LevelView}. */
-export abstract class ViewEngine implements Engine {
-  protected readonly level: Level;
+export abstract class ViewEngine<Source extends Pick<Level, 'location' | 'approximateSize'> = Level> implements Engine {
+  protected readonly level: Source;
   protected readonly limits: EngineLimits;
 
-  constructor(level: Level, limits: EngineLimits = defaultEngineLimits) {
+  constructor(level: Source, limits: EngineLimits = defaultEngineLimits) {
     this.limits = limits;
     this.level = level;
   }

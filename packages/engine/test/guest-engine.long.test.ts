@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
-import { Worker } from 'node:worker_threads';
+import { getEnvironmentData, Worker } from 'node:worker_threads';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { openClassicLevelEngine } from '../src/classic-level-engine.ts';
 import { LevelReader } from '../src/level-reader.ts';
@@ -24,22 +24,32 @@ class HostThread {
 const shared = new HostThread();
 afterAll(() => shared.worker.terminate());
 
+// This thread does not descend from the host, so the host reads for it.
 describeEngine({
   name: 'an engine whose database another thread has open',
-  open: async () => {
-    const path = await makeTemporaryDirectory();
-    await shared.do('open', path);
-    const engine = await openClassicLevelEngine({ path });
-    return {
-      engine,
-      dispose: async () => {
-        await engine.close();
-        await shared.do('close', path);
-        await rm(path, { recursive: true, force: true });
-      },
-    };
-  },
+  open: () => openBeside(shared),
 });
+
+// With a handle of its own a guest is safe as long as the host lives, which this one does.
+describeEngine({
+  name: 'an engine that reads the database of another thread itself',
+  open: () => openBeside(shared, true),
+});
+
+/** Opens a database as a guest. With `hasHandle`, this thread passes for a descendant of the host. */
+async function openBeside(host: HostThread, hasHandle = false) {
+  const path = await makeTemporaryDirectory();
+  await host.do('open', path);
+  const { lineage } = getEnvironmentData('@flotilla/runtime: addon gate') as { lineage: number[] };
+  if (hasHandle) lineage.push(host.worker.threadId + 1);
+  const engine = await openClassicLevelEngine({ path }).finally(() => hasHandle && lineage.pop());
+  const dispose = async (): Promise<void> => {
+    await engine.close();
+    await host.do('close', path);
+    await rm(path, { recursive: true, force: true });
+  };
+  return { path, engine, dispose };
+}
 
 async function setUp(host: HostThread) {
   const path = await makeTemporaryDirectory();
@@ -66,7 +76,7 @@ test('a snapshot stays as it was, whatever the other thread writes', async () =>
 test.each(['getSync', 'get', 'scan'] as const)(
   'a snapshot does not show a write that comes during its %s',
   async (call) => {
-    const { path, guest } = await setUp(shared);
+    const { path, engine: guest, dispose } = await openBeside(shared, true);
     await shared.do('write', path, ['a', 'old']);
     const snapshot = guest.snapshot();
     const key = bytes('a');
@@ -86,8 +96,7 @@ test.each(['getSync', 'get', 'scan'] as const)(
     await written;
     expect([String(value), String(guest.getSync(key))]).toEqual(['old', 'new']);
     await snapshot.close();
-    await guest.close();
-    await shared.do('close', path);
+    await dispose();
   },
 );
 
@@ -129,4 +138,15 @@ test('a thread that ends while others need it fails them, and the database can b
   const next = await openClassicLevelEngine({ path });
   expect(next.getSync(bytes('a'))).toBeUndefined();
   await next.close();
+});
+
+test('a guest that blocks the thread which would announce the end of the host is failed all the same', async () => {
+  const host = new HostThread();
+  const { guest } = await setUp(host);
+  const ended = host.worker.terminate();
+  expect(() => {
+    for (;;) guest.getSync(bytes('a'));
+  }).toThrow(expect.objectContaining({ code: 'engineClosed' }));
+  await ended;
+  await guest.close();
 });
