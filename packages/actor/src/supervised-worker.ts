@@ -1,7 +1,8 @@
-import { assert, backoffMs, type TimerHandle } from '@flotilla/runtime';
+import { assert, type TimerHandle } from '@flotilla/runtime';
 import type { SendOutcome } from './mailbox.ts';
 import { Ring } from './ring.ts';
-import type { StartTaskHost, TaskHost, TaskHostEvents } from './task-host.ts';
+import { Supervisor, type WhilePresent } from './supervisor.ts';
+import type { StartTaskHost, TaskHost } from './task-host.ts';
 import type { TaskFailureCode, TaskWorker, TaskWorkerOptions, TaskWorkerStats } from './task-worker.ts';
 
 interface Entry<Task> {
@@ -17,33 +18,25 @@ interface Entry<Task> {
  * of the queue, so that tasks complete in the order they were scheduled. When a host fails before it is ready, the task
  * at the front is charged with the attempt, so that a handler that cannot be created fails its tasks instead of keeping
  * them.
- *
- * Invariant: only events of the current host count; `#epoch` identifies that host.
  */
 export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
   readonly #options: TaskWorkerOptions<Task, Result>;
   readonly #runsOn: 'thread' | 'inline';
-  readonly #startHost: StartTaskHost<Task, Result>;
+  readonly #hosts: Supervisor<TaskHost<Task>>;
   readonly #queue = new Ring<Entry<Task>>();
   /** The task at the front: with the host when `#isRunning`, else waiting for its next attempt. */
   #current: Entry<Task> | undefined;
   #results: Result[] = [];
-  #host: TaskHost<Task> | undefined;
-  #epoch = 0;
   /** Whether there is no host for want of tasks, so that the next task has to start one. */
   #isDormant: boolean;
   #isReady = false;
   #isRunning = false;
   #isPumpDeferred = false;
-  #failuresInARow = 0;
   #done = 0;
   #failed = 0;
   #retried = 0;
-  #replaced = 0;
-  /** The one timer that is armed: start deadline, task deadline, restart, or the end of an idle host. */
+  /** The one timer that is armed: start deadline, task deadline, or the end of an idle host. */
   #timer: TimerHandle | undefined;
-  /** Resolves when the former host is gone. */
-  #killing: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
   #onQuiet: (() => void) | undefined;
 
@@ -52,14 +45,19 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
     startHost: StartTaskHost<Task, Result>,
     runsOn: 'thread' | 'inline' = 'inline',
   ) {
-    const { capacity, maxAttempts = 3 } = options;
+    const { capacity, maxAttempts = 3, maxRestartBackoffMs = 5_000, restartBackoffMs = 50 } = options;
     assert(Number.isSafeInteger(capacity) && capacity >= 1, 'a capacity is a whole number of at least 1', { capacity });
     assert(Number.isSafeInteger(maxAttempts) && maxAttempts >= 1, 'a task is attempted at least once', { maxAttempts });
     this.#options = options;
     this.#runsOn = runsOn;
-    this.#startHost = startHost;
+    this.#hosts = new Supervisor({
+      timers: options.timers,
+      backoff: { backoffInitialMs: restartBackoffMs, backoffMaxMs: maxRestartBackoffMs },
+      start: (whilePresent) => this.#start(startHost, whilePresent),
+      onRefused: (cause) => this.#replace('startFailed', cause),
+    });
     this.#isDormant = options.idleMs !== undefined;
-    if (!this.#isDormant) this.#start();
+    if (!this.#isDormant) this.#hosts.start();
   }
 
   get name(): string {
@@ -75,11 +73,11 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
       done: this.#done,
       failed: this.#failed,
       retried: this.#retried,
-      replaced: this.#replaced,
+      replaced: this.#hosts.replaced,
       pending: this.pending,
       isRunning: this.#isRunning,
       runsOn: this.#runsOn,
-      threadId: this.#closing === undefined ? this.#host?.threadId : undefined,
+      threadId: this.#closing === undefined ? this.#hosts.child?.threadId : undefined,
     };
   }
 
@@ -102,20 +100,14 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
     return this.#closing;
   }
 
-  #start(): void {
-    this.#epoch += 1;
-    const epoch = this.#epoch;
-    const ifPresent = (event: () => void): void => {
-      if (epoch === this.#epoch) event();
-    };
-    const events: TaskHostEvents<Result> = {
-      onReady: () => ifPresent(() => this.#becomeReady()),
-      onResult: (result) => ifPresent(() => this.#results.push(result)),
-      onDone: () => ifPresent(() => this.#complete()),
-      onFailed: (code, cause) => ifPresent(() => this.#replace(code, cause)),
-    };
+  #start(startHost: StartTaskHost<Task, Result>, whilePresent: WhilePresent): TaskHost<Task> {
     this.#armDeadline(this.#options.startDeadlineMs ?? 30_000, 'startFailed');
-    this.#host = this.#startHost(events);
+    return startHost({
+      onReady: whilePresent(() => this.#becomeReady()),
+      onResult: whilePresent((result) => this.#results.push(result)),
+      onDone: whilePresent(() => this.#complete()),
+      onFailed: whilePresent((code, cause) => this.#replace(code, cause)),
+    });
   }
 
   #becomeReady(): void {
@@ -129,20 +121,20 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
   #pump(): void {
     if (this.#isDormant && this.pending > 0) {
       this.#isDormant = false;
-      this.#restartAfter(0);
+      this.#hosts.startAfter(0);
     }
-    while (this.#isReady && !this.#isRunning && this.#closing === undefined && this.#host !== undefined) {
+    while (this.#isReady && !this.#isRunning && this.#closing === undefined && this.#hosts.child !== undefined) {
       this.#current ??= this.#queue.shift();
       const entry = this.#current;
       if (entry === undefined) {
-        this.#awaitIdleness(this.#host);
+        this.#awaitIdleness();
         return;
       }
       this.#disarm();
       entry.attempts += 1;
       this.#results = [];
       try {
-        this.#host.run(entry.task);
+        this.#hosts.child.run(entry.task);
       } catch (cause) {
         this.#fail(entry, 'notPlainData', cause);
         continue;
@@ -152,21 +144,18 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
     }
   }
 
-  #awaitIdleness(host: TaskHost<Task>): void {
+  #awaitIdleness(): void {
     const { idleMs, timers } = this.#options;
     if (idleMs === undefined) return;
     this.#timer ??= timers.after(idleMs, () => {
       this.#forgetHost();
       this.#isDormant = true;
-      this.#killing = this.#closeHost(host);
+      void this.#closeHost();
     });
   }
 
-  /** Hears the present host no more. */
   #forgetHost(): void {
     this.#disarm();
-    this.#epoch += 1;
-    this.#host = undefined;
     this.#isReady = false;
     this.#isRunning = false;
   }
@@ -179,7 +168,7 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
     this.#results = [];
     this.#current = undefined;
     this.#isRunning = false;
-    this.#failuresInARow = 0;
+    this.#hosts.noteHealthy();
     this.#done += 1;
     for (const result of results) this.#options.onResult(result, entry.task);
     this.#onQuiet?.();
@@ -189,20 +178,15 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
   /** Ends the present host and, unless the worker is being closed, arms the start of the next. */
   #replace(code: TaskFailureCode, cause: unknown): void {
     const { logger, maxAttempts = 3 } = this.#options;
-    const host = this.#host;
     this.#forgetHost();
-    this.#killing = host?.kill() ?? Promise.resolve();
-    this.#failuresInARow += 1;
+    this.#hosts.fail();
     const entry = this.#takeCharged(code);
     const isFinal = entry !== undefined && (entry.attempts >= maxAttempts || this.#closing !== undefined);
     const fields = { worker: this.name, code, attempts: entry?.attempts ?? 0, isFinal, error: cause };
     if (this.#closing !== undefined) {
       logger.warn('a task worker failed while it was being closed', fields);
     } else {
-      const pauseMs = this.#pauseMs();
-      logger.warn('a task worker failed and is being replaced', { ...fields, backoffMs: pauseMs });
-      this.#replaced += 1;
-      this.#restartAfter(pauseMs);
+      logger.warn('a task worker failed and is being replaced', { ...fields, backoffMs: this.#hosts.replace() });
     }
     if (entry !== undefined && isFinal) this.#fail(entry, code, cause);
     else if (entry !== undefined) this.#retried += 1;
@@ -215,27 +199,6 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
     this.#current ??= this.#queue.shift();
     if (this.#current !== undefined && code === 'startFailed') this.#current.attempts += 1;
     return this.#current;
-  }
-
-  #restartAfter(pauseMs: number): void {
-    const epoch = this.#epoch;
-    // The old host must have let go of its files before the new one opens them.
-    void this.#killing.then(() => {
-      if (epoch !== this.#epoch || this.#closing !== undefined) return;
-      this.#timer = this.#options.timers.after(pauseMs, () => {
-        try {
-          this.#start();
-        } catch (cause) {
-          // The system may refuse a thread at any time, as under a limit on processes.
-          this.#replace('startFailed', cause);
-        }
-      });
-    });
-  }
-
-  #pauseMs(): number {
-    const { restartBackoffMs = 50, maxRestartBackoffMs = 5_000 } = this.#options;
-    return backoffMs(this.#failuresInARow, { backoffInitialMs: restartBackoffMs, backoffMaxMs: maxRestartBackoffMs });
   }
 
   #fail(entry: Entry<Task>, code: TaskFailureCode, cause: unknown): void {
@@ -257,30 +220,17 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
       });
     }
     this.#disarm();
-    this.#epoch += 1;
-    if (this.#host !== undefined) await this.#closeHost(this.#host);
-    await this.#killing;
+    await this.#closeHost();
   }
 
-  async #closeHost(host: TaskHost<Task>): Promise<void> {
-    const { closeDeadlineMs = 10_000, logger, timers } = this.#options;
-    const closed = new AbortController();
-    const overdue = timers.sleep(closeDeadlineMs, closed.signal).then(
-      () => {
-        logger.warn('a task worker did not close in time and is ended by force', {
-          worker: this.name,
-          closeDeadlineMs,
-        });
-        return host.kill();
-      },
-      () => {},
-    );
+  async #closeHost(): Promise<void> {
+    const { closeDeadlineMs = 10_000, logger, name: worker } = this.#options;
+    const onOverdue = (): void =>
+      logger.warn('a task worker did not close in time and is ended by force', { worker, closeDeadlineMs });
     try {
-      await Promise.race([host.close(), overdue]);
+      await this.#hosts.retire((host) => host.close(), { deadlineMs: closeDeadlineMs, onOverdue });
     } catch (error) {
-      logger.warn('a task handler failed to close', { worker: this.name, error });
-    } finally {
-      closed.abort();
+      logger.warn('a task handler failed to close', { worker, error });
     }
   }
 

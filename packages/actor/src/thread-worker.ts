@@ -1,9 +1,10 @@
-import { type ResourceLimits, Worker } from 'node:worker_threads';
+import type { ResourceLimits } from 'node:worker_threads';
 import { unreachable } from '@flotilla/runtime';
 import { reviveError } from './plain-error.ts';
 import { SupervisedWorker } from './supervised-worker.ts';
 import type { TaskHost, TaskHostEvents } from './task-host.ts';
 import type { TaskFailureCode, TaskWorker, TaskWorkerOptions } from './task-worker.ts';
+import { startThread, type Thread } from './thread.ts';
 import type { FromThread, ToThread } from './thread-message.ts';
 
 /** The options of `spawnThreadWorker`. */
@@ -28,7 +29,7 @@ export function spawnThreadWorker<Task, Result>(options: ThreadWorkerOptions<Tas
 
 class ThreadHost<Task, Result> implements TaskHost<Task> {
   readonly #events: TaskHostEvents<Result>;
-  readonly #thread: Worker;
+  readonly #thread: Thread<ToThread<Task>>;
   #isReady = false;
   #taskId = 0;
   #closing: { resolve(): void; reject(reason: unknown): void } | undefined;
@@ -36,12 +37,14 @@ class ThreadHost<Task, Result> implements TaskHost<Task> {
   constructor(options: ThreadWorkerOptions<Task, Result>, events: TaskHostEvents<Result>) {
     this.#events = events;
     const { entry, name, resourceLimits, workerData } = options;
-    // Without the flags of this process: loaders and test conditions have no place in a compiled entry.
-    this.#thread = new Worker(entry, { name, workerData, resourceLimits, execArgv: [] });
-    this.#thread.on('message', (message: FromThread<Result>) => this.#dispatch(message));
-    this.#thread.on('messageerror', (cause) => this.#end('threadExited', cause));
-    this.#thread.on('error', (cause) => this.#end('threadExited', cause));
-    this.#thread.on('exit', (exitCode) => this.#end('threadExited', new Error(`the thread ended with ${exitCode}`)));
+    this.#thread = startThread({
+      entry,
+      name,
+      workerData,
+      resourceLimits,
+      onMessage: (message: FromThread<Result>) => this.#dispatch(message),
+      onEnd: (cause) => this.#end('threadExited', cause),
+    });
   }
 
   get threadId(): number {
@@ -49,7 +52,7 @@ class ThreadHost<Task, Result> implements TaskHost<Task> {
   }
 
   run(task: Task): void {
-    this.#say({ type: 'task', id: this.#taskId + 1, task });
+    this.#thread.post({ type: 'task', id: this.#taskId + 1, task });
     this.#taskId += 1;
   }
 
@@ -57,7 +60,7 @@ class ThreadHost<Task, Result> implements TaskHost<Task> {
     const closed = new Promise<void>((resolve, reject) => {
       this.#closing = { resolve, reject };
     });
-    this.#say({ type: 'close' });
+    this.#thread.post({ type: 'close' });
     try {
       await closed;
     } finally {
@@ -65,12 +68,8 @@ class ThreadHost<Task, Result> implements TaskHost<Task> {
     }
   }
 
-  async kill(): Promise<void> {
-    await this.#thread.terminate();
-  }
-
-  #say(message: ToThread<Task>): void {
-    this.#thread.postMessage(message);
+  kill(): Promise<void> {
+    return this.#thread.kill();
   }
 
   #dispatch(message: FromThread<Result>): void {

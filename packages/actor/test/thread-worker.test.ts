@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { spawnThreadWorker } from '../src/thread-worker.ts';
 import { type SpawnTrialWorker, TaskWorkerTrial } from './task-worker-trial.ts';
@@ -56,4 +57,22 @@ it('fails its tasks when the entry cannot be loaded', async () => {
     { code: 'startFailed', attempts: 1, cause: { message: expect.stringContaining('no-such-entry.mjs') } },
   ]);
   await trial.close();
+});
+
+it.each([false, true])('ends an overdue thread only once it has left the addon (in a child: %s)', async (hasChild) => {
+  const inAddon = new URL('./fixtures/addon-entry.mjs', import.meta.url);
+  const trial = new TaskWorkerTrial(
+    (options, data) => spawnThreadWorker({ ...options, entry: inAddon, workerData: { ...data, hasChild } }),
+    { ...quick, maxAttempts: 1, deadlineMs: 1_000 },
+  );
+  trial.worker.schedule({ type: 'spin' });
+  await trial.until(() => trial.begun === 1);
+  await trial.world.advance(1_000);
+  expect(trial.failures).toMatchObject([{ code: 'deadlineExceeded' }]);
+  const closed = trial.close();
+  // Without the gate, the thread is gone long before this time is over.
+  await sleep(100);
+  trial.openGate();
+  await closed;
+  expect({ entered: trial.begun, left: trial.closed }).toEqual({ entered: 1, left: 1 });
 });

@@ -16,7 +16,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
   raft: ['runtime', 'protocol'],
   engine: ['runtime', 'protocol', 'region'],
   region: ['runtime', 'protocol'],
-  'scheduler-client': ['runtime', 'security', 'protocol', 'rpc', 'region'],
+  'scheduler-client': ['runtime', 'security', 'protocol', 'rpc', 'actor', 'region'],
   raftstore: ['runtime', 'protocol', 'actor', 'raft', 'engine', 'region', 'scheduler-client'],
   scheduler: ['runtime', 'protocol', 'actor', 'raft', 'engine', 'region', 'scheduler-client'],
   client: ['runtime', 'security', 'protocol', 'rpc', 'actor', 'region', 'scheduler-client'],

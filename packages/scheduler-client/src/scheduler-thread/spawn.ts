@@ -1,4 +1,4 @@
-import { Worker } from 'node:worker_threads';
+import { startThread } from '@flotilla/actor/internal';
 import type { FromSchedulerThread, SchedulerThreadData, ToSchedulerThread } from './message.ts';
 
 /** One life of the scheduler thread. */
@@ -28,17 +28,13 @@ export function spawnSchedulerThread(
   events: SchedulerThreadEvents,
   entry: URL = new URL('../../dist/scheduler-thread/entry.bundle.js', import.meta.url),
 ): SchedulerThread {
-  // Without the flags of this process: loaders and test conditions have no place in a compiled entry.
-  const thread = new Worker(entry, { name: 'scheduler', workerData: data, execArgv: [], resourceLimits });
-  thread.on('message', (message: FromSchedulerThread) => events.onMessage(message));
-  thread.on('messageerror', (cause) => events.onEnd(cause));
-  thread.on('error', (cause) => events.onEnd(cause));
-  thread.on('exit', (exitCode) => events.onEnd(new Error(`the thread ended with ${exitCode}`)));
-  return {
-    threadId: thread.threadId,
-    post: (message) => thread.postMessage(message),
-    end: async () => {
-      await thread.terminate();
-    },
-  };
+  const { kill, post, threadId } = startThread<ToSchedulerThread, FromSchedulerThread>({
+    entry,
+    name: 'scheduler',
+    workerData: data,
+    resourceLimits,
+    onMessage: (message) => events.onMessage(message),
+    onEnd: (cause) => events.onEnd(cause),
+  });
+  return { threadId, post, end: kill };
 }

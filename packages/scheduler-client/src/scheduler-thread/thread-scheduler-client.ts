@@ -1,3 +1,4 @@
+import { Supervisor } from '@flotilla/actor/internal';
 import type { LeadHistory, metapb, schedulerpb } from '@flotilla/protocol';
 import { assert, type Runtime, unreachable, untilAborted } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
@@ -12,12 +13,12 @@ import type {
 import { cancelledError, refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
 import { CallTable } from './call-table.ts';
 import { HeartbeatBatches } from './heartbeat-batches.ts';
-import type { FromSchedulerThread, PlainSchedulerError } from './message.ts';
+import type { FromSchedulerThread, PlainSchedulerError, ToSchedulerThread } from './message.ts';
+import { PingedThread } from './pinged-thread.ts';
 import { type SpawnSchedulerThread, spawnSchedulerThread } from './spawn.ts';
 import { resolveSchedulerThreadConfig, type SchedulerThreadConfig } from './thread-config.ts';
 import { reviveSchedulerError } from './thread-error.ts';
 import { lowestLevel } from './thread-logger.ts';
-import { ThreadSupervisor } from './thread-supervisor.ts';
 
 /** Options of `ThreadSchedulerClient.connect`. */
 export interface ThreadSchedulerClientOptions {
@@ -45,7 +46,8 @@ const maxStartFailures = 3;
 export class ThreadSchedulerClient implements SchedulerClient {
   readonly #runtime: Runtime;
   readonly #onUnreached: (() => void) | undefined;
-  readonly #supervisor: ThreadSupervisor;
+  readonly #supervisor: Supervisor<PingedThread>;
+  readonly #closeDeadlineMs: number;
   readonly #calls: CallTable;
   readonly #heartbeats: HeartbeatBatches;
   readonly #responses = new Subject<schedulerpb.RegionHeartbeatResponse>();
@@ -64,8 +66,8 @@ export class ThreadSchedulerClient implements SchedulerClient {
     this.#onUnreached = options.onUnreached;
     const shared = {
       runtime,
-      isReady: () => this.#supervisor.isReady,
-      post: (message: Parameters<ThreadSupervisor['post']>[0]) => this.#supervisor.post(message),
+      isReady: () => this.#supervisor.child?.isReady === true,
+      post: (message: ToSchedulerThread) => this.#supervisor.child?.thread.post(message),
     };
     this.#calls = new CallTable({ ...shared, config: threadConfig });
     this.#heartbeats = new HeartbeatBatches({
@@ -73,20 +75,32 @@ export class ThreadSchedulerClient implements SchedulerClient {
       maxQueued: config.maxQueuedHeartbeats,
       maxPerBatch: threadConfig.maxHeartbeatsPerBatch,
     });
-    this.#supervisor = new ThreadSupervisor({
-      runtime,
-      config: threadConfig,
-      spawn,
-      data: () => ({
-        endpoints: this.endpoints,
-        config,
-        clusterId: this.#clusterId,
-        logLevel: lowestLevel(runtime.logger),
-        certificates: runtime.certificates?.place,
-      }),
-      onMessage: (message) => this.#take(message),
-      onLost: (cause, failures) => this.#lose(cause, failures),
+    const { closeDeadlineMs, restartBackoffInitialMs, restartBackoffMaxMs } = threadConfig;
+    const { random, timers } = runtime;
+    this.#closeDeadlineMs = closeDeadlineMs;
+    this.#supervisor = new Supervisor({
+      timers,
+      random,
+      backoff: { backoffInitialMs: restartBackoffInitialMs, backoffMaxMs: restartBackoffMaxMs },
+      start: (whilePresent) =>
+        new PingedThread({
+          timers,
+          config: threadConfig,
+          spawn,
+          data: {
+            endpoints: this.endpoints,
+            config,
+            clusterId: this.#clusterId,
+            logLevel: lowestLevel(runtime.logger),
+            certificates: runtime.certificates?.place,
+          },
+          onMessage: whilePresent((message) => this.#take(message)),
+          onHealthy: whilePresent(() => this.#supervisor.noteHealthy()),
+          onEnd: whilePresent((cause) => this.#lose(cause)),
+        }),
+      onRefused: (cause) => this.#lose(cause),
     });
+    this.#supervisor.start();
   }
 
   /**
@@ -136,7 +150,7 @@ export class ThreadSchedulerClient implements SchedulerClient {
       pending: this.#calls.pending + this.#heartbeats.waiting,
       isRunning: this.#calls.pending > 0,
       runsOn: 'thread',
-      threadId: this.#supervisor.threadId,
+      threadId: this.#supervisor.child?.thread.threadId,
     };
   }
 
@@ -238,7 +252,10 @@ export class ThreadSchedulerClient implements SchedulerClient {
   async #shutDown(): Promise<void> {
     this.#heartbeats.close();
     this.#calls.close();
-    await this.#supervisor.close();
+    await this.#supervisor.retire((thread) => thread.close(), {
+      deadlineMs: this.#closeDeadlineMs,
+      onOverdue: () => this.#runtime.logger.warn('the scheduler thread did not close in time and is ended by force'),
+    });
     this.#responses.complete();
   }
 
@@ -300,7 +317,15 @@ export class ThreadSchedulerClient implements SchedulerClient {
     else this.#onUnreached();
   }
 
-  #lose(cause: unknown, failures: number): void {
+  #lose(cause: unknown): void {
+    this.#supervisor.fail();
+    const failures = this.#supervisor.failuresInARow;
+    const backoffMs = this.#supervisor.replace();
+    this.#runtime.logger.warn('the scheduler thread failed and is being replaced', {
+      error: cause,
+      failures,
+      backoffMs,
+    });
     this.#calls.failAll('unavailable', 'the scheduler thread was lost');
     this.#heartbeats.onLost();
     if (failures < maxStartFailures) return;

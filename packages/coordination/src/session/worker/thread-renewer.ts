@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
-import { Worker } from 'node:worker_threads';
-import { backoffMs, processClock, type Runtime, unreachable } from '@flotilla/runtime';
+import { Supervisor, startThread, type Thread } from '@flotilla/actor/internal';
+import { processClock, type Runtime, unreachable } from '@flotilla/runtime';
 import type { BackendLocation } from '../../backend/coordination-backend.ts';
 import type { RenewerEvent, RenewerMessage, ThreadEvent, ThreadMessage, ThreadStart } from './message.ts';
 import type { Renewer } from './renewer.ts';
@@ -8,7 +8,7 @@ import type { Renewer } from './renewer.ts';
 /** After this many threads in a row have ended before opening their backend, renewals stay in this thread. */
 const mostFailures = 3;
 /** The wait before the second thread; it doubles with each further one. */
-const restartMs = 100;
+const backoff = { backoffInitialMs: 100, backoffMaxMs: Infinity };
 
 /**
  * A renewer on a thread that is there for as long as there are leases, and a while longer. While a thread is yet to open its backend
@@ -17,8 +17,6 @@ const restartMs = 100;
  */
 export class ThreadRenewer implements Renewer {
   readonly clock = processClock;
-  /** Asked for each new thread, since a cluster's addresses change. */
-  readonly #location: () => BackendLocation;
   readonly #runtime: Runtime;
   readonly #onEvent: (event: RenewerEvent) => void;
   readonly #spawnInline: () => Renewer;
@@ -26,34 +24,58 @@ export class ThreadRenewer implements Renewer {
   readonly #kept = new Map<number, RenewerMessage>();
   /** Renewals that were asked for and are not confirmed, by request. */
   readonly #asked = new Map<number, RenewerMessage>();
-  #thread: Worker | undefined;
+  readonly #threads: Supervisor<Thread<ThreadMessage>>;
   /** Renews while no thread does. */
   #standIn: Renewer | undefined;
-  #failuresInARow = 0;
-  #isRestarting = false;
 
-  /** @param spawnInline Creates the renewer that is used while there is no thread. */
+  /**
+   * @param location Asked for each new thread, since a cluster's addresses change.
+   * @param spawnInline Creates the renewer that is used while there is no thread.
+   */
   constructor(
     location: () => BackendLocation,
     runtime: Runtime,
     onEvent: (event: RenewerEvent) => void,
     spawnInline: (onEvent: (event: RenewerEvent) => void) => Renewer,
   ) {
-    this.#location = location;
     this.#runtime = runtime;
     this.#onEvent = onEvent;
     this.#spawnInline = () => spawnInline((event) => onEvent(this.#heard(event)));
+    this.#threads = new Supervisor({
+      timers: runtime.timers,
+      backoff,
+      start: (whilePresent) =>
+        this.#brief(
+          startThread({
+            entry: entryUrl(),
+            name: 'lease-renewer',
+            workerData: { location: location(), ownerMs: this.clock.monotonicMs() } satisfies ThreadStart,
+            onMessage: whilePresent((event: ThreadEvent) => this.#take(event)),
+            onEnd: whilePresent((cause) => this.#takeEnd(cause)),
+          }),
+        ),
+      onRefused: (cause) => this.#takeEnd(cause),
+    });
   }
 
   send(message: RenewerMessage): void {
     this.#note(message);
-    if (this.#thread === undefined && !this.#isRestarting && this.#failuresInARow < mostFailures) {
-      if (this.#kept.size > 0) this.#start();
+    const { child, failuresInARow, isStartDue } = this.#threads;
+    if (child === undefined && !isStartDue && failuresInARow < mostFailures && this.#kept.size > 0) {
+      this.#standIn?.send(message);
+      this.#threads.start();
       return;
     }
+    this.#tell(message);
+  }
+
+  #tell(message: RenewerMessage): void {
     this.#standIn?.send(message);
-    this.#thread?.postMessage(message);
-    this.#hold();
+    const { child } = this.#threads;
+    child?.post(message);
+    // The thread keeps the process alive only while it keeps a lease, and none is started without one.
+    child?.holdProcess(this.#kept.size > 0);
+    if (child === undefined && this.#kept.size === 0) this.#threads.release();
   }
 
   #note(message: RenewerMessage): void {
@@ -77,27 +99,11 @@ export class ThreadRenewer implements Renewer {
     for (const [requestId, asked] of this.#asked) if (asked.sessionId === sessionId) this.#asked.delete(requestId);
   }
 
-  /** Starts a thread, and has a stand-in renew until it is ready; tells both everything. */
-  #start(): void {
-    this.#isRestarting = false;
-    // Without the flags of this process: loaders and test conditions have no place in a compiled entry.
-    const thread = new Worker(entryUrl(), {
-      name: 'lease-renewer',
-      workerData: { location: this.#location(), ownerMs: this.clock.monotonicMs() } satisfies ThreadStart,
-      execArgv: [],
-    });
-    this.#thread = thread;
-    let cause: unknown;
-    thread.on('message', (event: ThreadEvent) => this.#take(event));
-    thread.on('error', (error) => {
-      cause = error;
-    });
-    thread.on('exit', () => {
-      if (this.#thread === thread) this.#takeEnd(cause);
-    });
+  /** Has a stand-in renew until a new thread is ready, and tells both everything. */
+  #brief(thread: Thread<ThreadMessage>): Thread<ThreadMessage> {
     this.#standIn ??= this.#standInForAll();
-    for (const message of this.#toDo()) thread.postMessage(message);
-    this.#hold();
+    for (const message of this.#toDo()) thread.post(message);
+    return thread;
   }
 
   #standInForAll(): Renewer {
@@ -110,26 +116,19 @@ export class ThreadRenewer implements Renewer {
     return [...this.#kept.values(), ...this.#asked.values()];
   }
 
-  /** The thread keeps the process alive only while it keeps a lease. */
-  #hold(): void {
-    if (this.#kept.size > 0) this.#thread?.ref();
-    else this.#thread?.unref();
-  }
-
   #take(event: ThreadEvent): void {
     if (event.type === 'ready') {
-      this.#failuresInARow = 0;
+      this.#threads.noteHealthy();
       // The first reading grew old while the thread was loading; this one finds the thread idle.
-      this.#thread?.postMessage({ type: 'time', ownerMs: this.clock.monotonicMs() } satisfies ThreadMessage);
+      this.#threads.child?.post({ type: 'time', ownerMs: this.clock.monotonicMs() });
       for (const sessionId of this.#kept.keys()) this.#standIn?.send({ type: 'forget', sessionId });
       this.#standIn = undefined;
       return;
     }
     if (event.type === 'resting') {
-      this.#thread?.unref();
-      this.#thread = undefined;
+      this.#threads.release()?.holdProcess(false);
       // A lease that was handed over meanwhile has not reached the thread.
-      if (this.#kept.size > 0) this.#start();
+      if (this.#kept.size > 0) this.#threads.start();
       return;
     }
     this.#onEvent(this.#heard(event));
@@ -141,30 +140,25 @@ export class ThreadRenewer implements Renewer {
     if (event.type === 'lost') {
       const { sessionId } = event;
       this.#drop(sessionId);
-      this.#standIn?.send({ type: 'forget', sessionId });
-      this.#thread?.postMessage({ type: 'forget', sessionId });
-      this.#hold();
+      this.#tell({ type: 'forget', sessionId });
     }
     return event;
   }
 
   #takeEnd(cause: unknown): void {
-    this.#thread = undefined;
-    if (this.#kept.size === 0) return;
-    const { logger, timers } = this.#runtime;
+    if (this.#kept.size === 0) {
+      void this.#threads.release()?.kill();
+      return;
+    }
+    const { logger } = this.#runtime;
+    this.#threads.fail();
     this.#standIn ??= this.#standInForAll();
-    this.#failuresInARow += 1;
-    if (this.#failuresInARow >= mostFailures) {
+    if (this.#threads.failuresInARow >= mostFailures) {
       logger.error('leases are renewed in this thread: no other could be started', { error: cause });
       return;
     }
-    const waitMs = backoffMs(this.#failuresInARow, { backoffInitialMs: restartMs, backoffMaxMs: Infinity });
+    const waitMs = this.#threads.replace();
     logger.warn('the thread that renews leases ended, and is started again', { error: cause, waitMs });
-    this.#isRestarting = true;
-    timers.after(waitMs, () => {
-      this.#isRestarting = false;
-      if (this.#kept.size > 0 && this.#thread === undefined) this.#start();
-    });
   }
 }
 

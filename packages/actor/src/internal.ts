@@ -1,0 +1,2 @@
+export { Supervisor } from './supervisor.ts';
+export { startThread, type Thread } from './thread.ts';
