@@ -1,11 +1,14 @@
 # docker build -f apps/deploy/Dockerfile -t flotilla .
 # The first stage packs the package; what runs has the package alone, and needs no network but the cluster's.
-FROM node:24-slim AS pack
+# Node is pinned, so that an image gets only a version on which the tests have run.
+ARG NODE_VERSION=24.16.0
+
+FROM node:${NODE_VERSION}-slim AS pack
 WORKDIR /source
 COPY . .
 RUN npm ci --no-audit --no-fund && npm pack --workspace flotilla --pack-destination /packed
 
-FROM node:24-slim AS installed
+FROM node:${NODE_VERSION}-slim AS installed
 COPY --from=pack /packed /packed
 RUN npm install --global --no-audit --no-fund /packed/*.tgz && rm -r /packed /root/.npm \
   && install -d -o node -g node /data && install -d -m 0700 -o node -g node /certs

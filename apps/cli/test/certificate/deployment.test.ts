@@ -33,3 +33,10 @@ test('the instances of the systemd template are confined as the unit is, and sha
   expect(template).toContain(`Environment=FLOTILLA_DATA_DIR=/var/lib/${directory}`);
   expect(template.find((line) => line.startsWith('ExecStart='))).toMatch(/--listen=\S+:%i .*--http=\S+:1%i/);
 });
+
+test('every stage of the image has the one exact version of Node that the README names', () => {
+  const dockerfile = read('apps/deploy/Dockerfile');
+  const version = /^ARG NODE_VERSION=(\d+\.\d+\.\d+)$/m.exec(dockerfile)?.[1];
+  expect(read('apps/deploy/README.md')).toContain(`Node ${version},`);
+  for (const [, tag] of dockerfile.matchAll(/^FROM node:(\S+)/gm)) expect(tag).toMatch(/^\$\{NODE_VERSION\}-slim$/);
+});
