@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
+import { CrashEvidence } from '../../../packages/test-harness/src/processes/crash-evidence.ts';
 import { findFreePorts } from '../../../packages/test-harness/src/processes/free-ports.ts';
 
 const bin = fileURLToPath(new URL('../bin/flotilla-discovery.js', import.meta.url));
@@ -27,6 +28,7 @@ export function startProcess(args: readonly string[], env: Readonly<Record<strin
     env: { PATH: process.env['PATH'], ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
+  new CrashEvidence('the node', child, { env });
   onTestFinished(() => {
     child.kill('SIGKILL');
   });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
+import { CrashEvidence } from '../../../packages/test-harness/src/processes/crash-evidence.ts';
 
 const bin = fileURLToPath(new URL('../bin/flotilla-scheduler.js', import.meta.url));
 
@@ -29,6 +30,7 @@ export function startProcess(args: readonly string[], env: Readonly<Record<strin
     env: { PATH: process.env['PATH'], ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
+  new CrashEvidence('the scheduler', child, { env });
   onTestFinished(() => {
     child.kill('SIGKILL');
   });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Runtime, untilAborted } from '@flotilla/runtime';
 import { buildGoProgram } from '@flotilla/test-harness';
+import { CrashEvidence } from '@flotilla/test-harness/internal';
 import { GuardedFile } from './guarded-file.ts';
 import { endOf, type LockStore, startLockStore } from './lock-store.ts';
 import type { HolderMessage, LockKind, SoakMessage } from './message.ts';
@@ -125,6 +126,7 @@ class LockSoak {
       ? spawn(this.#goHolder as string, [], { serialization: 'json', stdio: [...stdio] })
       : // Not the arguments of a test runner, which would load sources.
         fork(entry, [], { execArgv: [], serialization: 'advanced', stdio: [...stdio] });
+    new CrashEvidence(`holder ${holder.number}`, child);
     holder.child = child;
     const seed = runtime.random.integer(0, 2 ** 31);
     child.on('message', (sent: HolderMessage) => {

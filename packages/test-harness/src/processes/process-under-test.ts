@@ -1,5 +1,6 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
+import { CrashEvidence } from './crash-evidence.ts';
 
 /** How a process ended, and all its output. */
 export interface ProcessEnd {
@@ -45,13 +46,14 @@ export class ProcessUnderTest {
   readonly #output: Buffer[] = [];
   readonly #errors: Buffer[] = [];
   readonly #waiters = new Set<() => void>();
-  readonly #sentSignals = new Set<NodeJS.Signals>();
+  readonly #evidence: CrashEvidence;
   #hasEnded = false;
 
   /** Starts `node` with `args`. */
   constructor(name: string, args: readonly string[], options: ProcessOptions = {}) {
     this.name = name;
     this.#child = start([...(options.launcher ?? []), options.command ?? process.execPath, ...args], options);
+    this.#evidence = new CrashEvidence(name, this.#child, { ...options, env: options.environment });
     running.add(this.#child);
     // A process that does not read its input ends with the pipe full; its exit code tells what matters.
     this.#child.stdin?.on('error', () => {});
@@ -81,16 +83,17 @@ export class ProcessUnderTest {
   /** Whether the process has ended although nobody has sent it a signal to end through this object. */
   get hasEndedUnasked(): boolean {
     const { signalCode } = this.#child;
-    if (signalCode !== null) return !this.#sentSignals.has(signalCode);
-    return this.#hasEnded && !endingSignals.some((signal) => this.#sentSignals.has(signal));
+    if (signalCode !== null) return !this.#evidence.wasSent(signalCode);
+    return this.#hasEnded && !endingSignals.some((signal) => this.#evidence.wasSent(signal));
   }
 
-  /** Says whether the process runs, or by which signal or exit code it has ended. A crash of native code leaves no other trace. */
+  /** Says whether the process runs, or by which signal or exit code it has ended. After a signal that the test did not send, it says where the process's files are kept. */
   describeState(): string {
     const { exitCode, signalCode } = this.#child;
     if (!this.#hasEnded) return `${this.name} runs`;
     if (signalCode === null) return `${this.name} ended with the exit code ${exitCode}`;
-    return `${this.name} ended by ${signalCode}, which the test ${this.hasEndedUnasked ? 'did not send' : 'sent'}`;
+    const sender = this.hasEndedUnasked ? `did not send; ${this.#evidence.keep()}` : 'sent';
+    return `${this.name} ended by ${signalCode}, which the test ${sender}`;
   }
 
   /** Standard output so far, as text. */
@@ -120,7 +123,7 @@ export class ProcessUnderTest {
 
   /** Sends a signal, unless the process has ended. */
   signal(signal: NodeJS.Signals): void {
-    if (!this.#hasEnded && this.#child.kill(signal)) this.#sentSignals.add(signal);
+    if (!this.#hasEnded) this.#evidence.send(signal);
   }
 
   /** Closes the reading end of standard output, as `head` does. */

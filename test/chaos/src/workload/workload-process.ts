@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { CrashEvidence } from '@flotilla/test-harness/internal';
 import type { WorkloadEnd, WorkloadOptions, WorkloadOrder, WorkloadProgress, WorkloadReport } from './message.ts';
 
 const program = fileURLToPath(new URL('./workload-main.js', import.meta.url));
@@ -23,6 +24,7 @@ export class WorkloadProcess {
   private constructor({ launcher, onOddity }: WorkloadPlacement) {
     const [command = '', ...args] = [...launcher, process.execPath, program];
     this.#child = spawn(command, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], detached: true });
+    new CrashEvidence('the process of the clients', this.#child);
     this.#onOddity = onOddity;
     this.#ended = new Promise((resolve) => {
       this.#child.once('error', (error) => resolve(error.message));

@@ -1,0 +1,1 @@
+export { CrashEvidence } from './processes/crash-evidence.ts';
