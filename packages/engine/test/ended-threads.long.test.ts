@@ -29,7 +29,7 @@ test('a guarded termination waits for each call that would not survive it', asyn
 });
 
 test('a process survives the guarded termination of threads that scan, and of threads whose children do', async () => {
-  expect(await run('scanners', '60')).toBe('survived');
+  expect(await run('scanners', '30')).toBe('survived');
 });
 
 test('a process that exits waits until its threads have left the addon', async () => {
