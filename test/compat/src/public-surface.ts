@@ -2,7 +2,7 @@ import type { Entries } from './entry-comparison.ts';
 import { isAtLeast, type ReleaseNumber, testedReleases } from './released-build.ts';
 
 /** The names that public entries have gained since the latest release. Users are meant to call each, and the next release freezes it. */
-export const additions: readonly string[] = [];
+export const additions: readonly string[] = ['flotilla/runtime: guardWorkerThreads'];
 
 /** The last release whose workspace packages count as released. Of a later one, only the packed package does. */
 const lastOpenRelease = '0.6';
