@@ -7,7 +7,9 @@ import { failedOutcome } from './call-failure.ts';
 import type { AttemptFailure, AttemptOutcome, CommandOutcome, OpenCommands } from './store-channels.ts';
 
 /** Carries commands to one store, and their answers back. */
-type CommandLink = BatchStream<flotillapb.CommandBatch>;
+interface CommandLink extends Omit<BatchStream<flotillapb.CommandBatch>, 'cancel'> {
+  close(): void;
+}
 
 /** A command that waits for its answer. */
 export interface PendingCommand extends flotillapb.Command {
@@ -115,13 +117,18 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     this.#refuseQueued(new Error('the stream was ended'));
   }
 
+  /** Sends further commands on a new stream; what is under way is still answered. */
+  renew(): void {
+    this.#leave(this.#link);
+  }
+
   /** Ends the stream at once. */
   close(): void {
     this.#isClosed = true;
     this.#refuseQueued(closed.cause);
     const links = new Set([this.#link, ...this.#pending.values().map(({ link }) => link)]);
     for (const link of links) this.#fail(link, closed);
-    for (const link of links) link?.cancel();
+    for (const link of links) link?.close();
   }
 
   #scheduleFlush(): void {
@@ -185,7 +192,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     this.#isOpening = true;
     let link: CommandLink | undefined;
     try {
-      link = await this.#connection.batches(flotillapb.Commands.run, commandOpening, {
+      const { cancel, end, write } = await this.#connection.batches(flotillapb.Commands.run, commandOpening, {
         onMessage: ({ answers, isDraining }) => {
           for (const answer of answers) this.#settle(answer);
           if (isDraining) this.#leave(link);
@@ -198,6 +205,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
         onRetired: () => this.#leave(link),
         onEnd: (failure) => this.#fail(link, outcomeOf(failure)),
       });
+      link = { write, end, close: cancel };
     } catch (cause) {
       this.#isOpening = false;
       this.#refuseQueued(cause);
@@ -205,7 +213,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     }
     this.#isOpening = false;
     this.#stopPatience();
-    if (this.#isClosed) link.cancel();
+    if (this.#isClosed) link.close();
     else this.#link = link;
     this.#flush();
   }

@@ -1,7 +1,16 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { Metadata, Server, ServerCredentials, type ServerOptions, status } from '@grpc/grpc-js';
+import {
+  Metadata,
+  Server,
+  ServerCredentials,
+  type ServerDuplexStream,
+  type ServerOptions,
+  type sendUnaryData,
+  status,
+  type UntypedServiceImplementation,
+} from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
 import { GrpcConnection } from '../src/released/grpc-connection.ts';
 
@@ -44,10 +53,12 @@ const failure = () => ({
   metadata: metadataWith('why', 'gone'),
 });
 
+type Call = ServerDuplexStream<string, string> & { readonly request: string };
+
 /** Handlers as a program writes them for grpc-js. `seen` tells what they have met. */
-export function echoHandlers(seen: string[] = []) {
+export function echoHandlers(seen: string[] = []): UntypedServiceImplementation {
   return {
-    single(call, callback) {
+    single(call: Call, callback: sendUnaryData<string>) {
       seen.push(call.request.slice(0, 20));
       if (call.request === 'fail') callback(failure());
       else if (call.request === 'error') callback(new Error('plain'));
@@ -59,7 +70,7 @@ export function echoHandlers(seen: string[] = []) {
         callback(null, `${call.getPath()} ${told}`, metadataWith('late-bin', Buffer.alloc(20_000, 7)));
       } else callback(null, call.request);
     },
-    async join(call, callback) {
+    async join(call: Call, callback: sendUnaryData<string>) {
       let text = '';
       try {
         for await (const part of call) text += part;
@@ -68,7 +79,7 @@ export function echoHandlers(seen: string[] = []) {
         seen.push('cut off');
       }
     },
-    async spell(call) {
+    async spell(call: Call) {
       if (call.request === 'endless') {
         while (!call.cancelled) {
           seen.push('piece');
@@ -80,11 +91,11 @@ export function echoHandlers(seen: string[] = []) {
       if (call.request === 'fail') call.emit('error', failure());
       else call.end(metadataWith('letters', String(call.request.length)));
     },
-    each(call) {
+    each(call: Call) {
       call.on('data', (text: string) => (text === 'stop reading' ? call.pause() : call.write(text)));
       call.on('end', () => call.end());
     },
-  };
+  } as never;
 }
 
 /** Serves the methods on grpc-js's own server until the test ends. */
@@ -109,7 +120,8 @@ export async function serveByOurs(seen?: string[], options: ServerOptions = {}) 
   const connections: GrpcConnection[] = [];
   const server = createServer({ noDelay: true }, (socket) => {
     const connection = new GrpcConnection(options);
-    for (const [name, handler] of Object.entries(echoHandlers(seen))) connection.addHandler(name, echo[name], handler);
+    for (const [name, handler] of Object.entries(echoHandlers(seen)))
+      connection.addHandler(name, echo[name as 'each'] as never, handler);
     connection.serve(socket);
     connections.push(connection);
   });

@@ -1,5 +1,13 @@
 import { once } from 'node:events';
-import { Client, type ClientOptions, compressionAlgorithms, credentials, Metadata, status } from '@grpc/grpc-js';
+import {
+  Client,
+  type ClientOptions,
+  compressionAlgorithms,
+  credentials,
+  Metadata,
+  type StatusObject,
+  status,
+} from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
 import { echo, servers } from './echo-service.ts';
@@ -109,7 +117,7 @@ describe.each(servers)('on the server of %s', (_name, serve) => {
     );
     const letters: string[] = [];
     call.on('data', (letter) => letters.push(letter)).on('error', () => {});
-    const { code, metadata } = await new Promise((resolve) => call.on('status', resolve));
+    const { code, metadata } = await new Promise<StatusObject>((resolve) => call.on('status', resolve));
     expect({ code, trailers: metadata.getMap() }).toMatchObject(end);
     await until(() => letters.length === request.length);
     expect(letters.join('')).toBe(request);

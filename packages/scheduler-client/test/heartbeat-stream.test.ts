@@ -55,7 +55,7 @@ beforeEach(() => {
   const connection = {
     endpoint: 'one:1',
     rotate: () => {},
-    openStream: async (_method, events) => {
+    openStream: async (_method: unknown, events: FakeStream['events']) => {
       const stream = new FakeStream(events);
       stream.room = nextRoom;
       streams.push(stream);

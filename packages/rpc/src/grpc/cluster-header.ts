@@ -20,7 +20,7 @@ export function namedClusterOf(headers: CallHeaders): string | undefined {
  *
  * @throws {RequestError} with code `failedPrecondition`.
  */
-export function checkCluster(headers: CallHeaders, clusterId: number): void {
+export function checkCluster(headers: Metadata | CallHeaders, clusterId: number): void {
   checkNamedCluster(namedClusterOf(headers), clusterId);
 }
 
@@ -37,7 +37,7 @@ export function checkNamedCluster(named: string | undefined, clusterId: number):
  *
  * @throws {RequestError} with code `failedPrecondition`.
  */
-export function requireCluster(headers: CallHeaders, clusterId: number): void {
+export function requireCluster(headers: Metadata | CallHeaders, clusterId: number): void {
   checkCluster(headers, clusterId);
   if (headers.get(clusterIdHeader).length > 0) return;
   throw new RequestError(
