@@ -8,7 +8,6 @@ import { lockedError, maxKeyErrors } from './key-error.ts';
 import { enterRegion } from './region-door.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import type { RequestScope } from './request-scope.ts';
-import { scanLocks } from './steps/scan-locks.ts';
 
 type Request = kvrpcpb.ClaimKeysRequest;
 type Response = kvrpcpb.ClaimKeysResponse;
@@ -95,13 +94,10 @@ async function keysInUse(request: Request, part: ClaimPart, steps: RegionSteps):
     .map((name) => Buffer.from(name, 'latin1'))
     .filter((key) => holdsKey(view.value, key));
   if (locked !== undefined) return keys;
-  await steps.withSnapshot(request, create, async (snapshot) => {
-    for (const range of request.ranges) {
-      const { locks } = await scanLocks(snapshot, { ...range, limit: maxRangeLocks - keys.length });
-      for (const { key } of locks) keys.push(key);
-    }
-    return create();
-  });
+  for (const range of request.ranges) {
+    const { locks } = await steps.findLocks(contextOf(request), { ...range, limit: maxRangeLocks - keys.length });
+    for (const { key } of locks) keys.push(key);
+  }
   return keys;
 }
 

@@ -12,7 +12,7 @@ export const defaultTransactionLimits = {
   knownKeysPerCommit: 256,
   /** Bytes of the known keys' newest write records: a power of two, or 0. */
   knownWriteBytes: 16 * mib,
-  /** The `LockedKeys` of a region, and the locks and marks that its leader reads to learn them; 0 turns them off. */
+  /** The `LockedKeys` of a region, and the locks and marks that its leader reads only to learn them; 0 turns them off. */
   lockedKeys: 65_536,
   /** A leader reads its region's locks at this request, so that a region that is hardly used is spared the pass. */
   requestsBeforeLockedKeys: 16,
@@ -86,7 +86,7 @@ export const defaultTransactionLimits = {
   writesPerGroup: 256,
   /** The work of one step on the rows of single writes, in bytes as `StepRows` counts them; 0 leaves all rows to transactions. */
   rowBytesPerStep: mib,
-  /** The entries in a region's `ExpirySchedule`. At least 2. */
+  /** The entries in a region's `ExpirySchedule`, which takes more once a region with millions has used them up. At least 2. */
   scheduledExpiries: 65_536,
   expiryMarksPerPage: 512,
   /** Keys whose locks a resolution ends in one step. */

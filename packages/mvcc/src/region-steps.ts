@@ -17,6 +17,7 @@ import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from '.
 import { RequestScope, type SharedState } from './request-scope.ts';
 import { spanOfRequest, spanOfScan } from './request-span.ts';
 import { SchedulerTime } from './scheduler-time.ts';
+import { type LockQuery, lookUpLocks, scanLocks } from './steps/scan-locks.ts';
 import type { StoreHooks } from './store-hooks.ts';
 import { createShortcutHits, type ShortcutHits } from './transaction-figures.ts';
 
@@ -175,7 +176,7 @@ export class RegionSteps {
   ): RegionOutcome<RegionView> | Promise<RegionOutcome<RegionView>> {
     if (view.type === 'refused') return view;
     const { locked } = this.knowledge.memory(view.value);
-    if (locked.isDue()) this.#loadLockedKeys(context, locked);
+    if (locked.isDue()) void this.#loadLockedKeys(context, locked);
     const preparing = this.knowledge.prepare(view.value);
     return preparing === undefined ? view : preparing.then(() => this.storage.view(context));
   }
@@ -260,15 +261,37 @@ export class RegionSteps {
     return this.claims.retryBriefly(whenClaimed(kept), contextOf(request), again);
   }
 
-  /** Reads the region's locks in the background, from a snapshot that has all writes which are under way now. */
-  #loadLockedKeys(context: kvrpcpb.Context, locked: LeaderMemory['locked']): void {
-    const open = async (): Promise<RecordSnapshot | undefined> => {
-      await this.latches.allReleased();
-      const opened = await this.storage.snapshot(context);
-      return opened.type === 'done' ? opened.value : undefined;
-    };
-    const { logger } = this.runtime;
-    locked.load(open).catch((error: unknown) => logger.debug("a region's locks were not read", { error }));
+  /**
+   * The locks of a region that a query asks for. A lock that ends during the call may be left out.
+   * Once the leader knows which keys may be locked, the cost does not depend on the region's entries that expire.
+   */
+  async findLocks(context: kvrpcpb.Context, query: LockQuery): Promise<kvrpcpb.ScanLocksResponse> {
+    const { create } = kvrpcpb.ScanLocksResponse;
+    const view = this.storage.view(context);
+    if (view.type === 'refused') return create({ regionError: view.error });
+    const pass = this.knowledge.memory(view.value).locked.beginPass();
+    try {
+      return await this.withSnapshot({ context }, create, (snapshot, _safePoint, { locked }) => {
+        const names = locked.names();
+        return names === undefined ? scanLocks(snapshot, query, pass) : lookUpLocks(snapshot, query, names);
+      });
+    } finally {
+      pass.end();
+    }
+  }
+
+  /** Reads the region's locks in the background. A region with more marks than the limit is left to its sweeper, which reads them all anyway. */
+  async #loadLockedKeys(context: kvrpcpb.Context, locked: LeaderMemory['locked']): Promise<void> {
+    locked.follow();
+    await this.latches.allReleased();
+    // No transaction has the start 0, so the answer stays empty.
+    const query = { only: 0n, limit: 1, maxRecords: this.limits.lockedKeys };
+    try {
+      if ((await this.findLocks(context, query)).regionError !== undefined) locked.postpone();
+    } catch (error) {
+      locked.postpone();
+      this.runtime.logger.debug("a region's locks were not read", { error });
+    }
   }
 
   /** A queue of steps whose callers have given up would keep those who still wait from being served in time. */

@@ -30,7 +30,6 @@ import { pessimisticLock, pessimisticRollback } from './steps/pessimistic.ts';
 import { lockToAwait, type PrewriteFacts, prewrite } from './steps/prewrite.ts';
 import { batchRollback } from './steps/rollback.ts';
 import { findChange, findChangedKey } from './steps/scan.ts';
-import { scanLocks } from './steps/scan-locks.ts';
 import { checkTxnStatus } from './steps/status.ts';
 import type { StoreHooks } from './store-hooks.ts';
 import { TransactionCounts, type TransactionFigures } from './transaction-figures.ts';
@@ -329,7 +328,7 @@ export class TransactionStore {
     const { create } = kvrpcpb.ScanLocksResponse;
     if (keys.length === 0) {
       const query = { only: startVersion, limit: Number.POSITIVE_INFINITY };
-      return this.#steps.withSnapshot(request, create, (snapshot) => scanLocks(snapshot, query));
+      return this.#steps.findLocks(contextOf(request), query);
     }
     const decide = (scope: RequestScope) => {
       const locks = distinctKeys(keys).flatMap((key) => {
@@ -395,10 +394,8 @@ export class TransactionStore {
       return kvrpcpb.ScanLocksResponse.create({ isClean: true, convertedUpTo });
     }
     const maxRecords = request.mayStop === true ? this.#steps.limits.recordsPerStretch : undefined;
-    return this.#steps.withSnapshot(request, kvrpcpb.ScanLocksResponse.create, async (snapshot) => ({
-      ...(await scanLocks(snapshot, { ...request, maxRecords })),
-      convertedUpTo,
-    }));
+    const found = await this.#steps.findLocks(contextOf(request), { ...request, maxRecords });
+    return found.regionError === undefined ? { ...found, convertedUpTo } : found;
   }
 
   /**

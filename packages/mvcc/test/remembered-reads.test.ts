@@ -31,7 +31,10 @@ function createRegion() {
     limits,
     hits: createShortcutHits(),
   };
-  const memory = { locked: new LockedKeys(limits, shared.hits), conversion: { isDone: false } };
+  const memory = {
+    locked: new LockedKeys({ start: key, end: key }, latches, limits, shared.hits),
+    conversion: { isDone: false },
+  };
   const write = (value: string, commit: bigint) => {
     const scope = new RequestScope(view, 0n, memory, shared);
     scope

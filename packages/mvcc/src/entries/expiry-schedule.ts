@@ -8,15 +8,24 @@ interface Due {
 
 const byTime = (left: Due, right: Due): number => left.atMs - right.atMs;
 
-/** The entries of one region that expire next. Later ones are left to their marks, which are read again when their time has come. */
+/** A schedule that is loaded again has room for one in so many of the marks that the last load has read. */
+const marksPerPlace = 16;
+
+/**
+ * The entries of one region that expire next. Later ones are left to their marks, which are read again when their time has come.
+ * A load keeps at least half a schedule. So from the second load on, each expiry costs at most 32 reads of marks, however large the region is.
+ */
 export class ExpirySchedule {
   /** From this time on the schedule is incomplete. */
   reloadAtMs: number = Number.NEGATIVE_INFINITY;
-  readonly #capacity: number;
+  readonly #leastCapacity: number;
+  #capacity: number;
+  #loadedMarks = 0;
   #queue = new TinyQueue<Due>([], byTime);
 
-  constructor(capacity: number) {
-    this.#capacity = capacity;
+  constructor(leastCapacity: number) {
+    this.#leastCapacity = leastCapacity;
+    this.#capacity = leastCapacity;
   }
 
   /** When there is something to do. */
@@ -28,6 +37,14 @@ export class ExpirySchedule {
   beginLoad(): void {
     this.#queue = new TinyQueue<Due>([], byTime);
     this.reloadAtMs = Number.POSITIVE_INFINITY;
+    this.#capacity = Math.max(this.#leastCapacity, Math.ceil(this.#loadedMarks / marksPerPlace));
+    this.#loadedMarks = 0;
+  }
+
+  /** Adds an entry whose mark a load has read. */
+  addMark(name: string, atMs: number): void {
+    this.#loadedMarks += 1;
+    this.add(name, atMs);
   }
 
   add(name: string, atMs: number): void {

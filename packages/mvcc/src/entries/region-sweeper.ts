@@ -1,10 +1,11 @@
 import { DamageError, dataRange, type KeyValue, rangesOverlap, userKey } from '@flotilla/engine';
 import type { kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, entriesEnd, entriesPrefix, keyText, successorOf } from '@flotilla/region';
+import { compareKeys, keyText, successorOf } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
 import { describedKey, expiryRule, userKeyOf } from '@flotilla/txn-format';
+import type { LockPass, Stretch } from '../memory/locked-keys.ts';
 import { decodeMark, isMarkKey } from '../records/expiry-mark.ts';
-import { rangeWithin } from '../records/key-walk.ts';
+import { transactionalRange } from '../records/key-walk.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import type { EntryWriter } from './entry-writer.ts';
@@ -116,9 +117,10 @@ export class RegionSweeper {
   async #load(): Promise<boolean> {
     this.#schedule.beginLoad();
     // The leader remembers changes from the time at which it prepares. A watch that begins after that needs no pass over the records.
-    await this.#steps.prepared(this.#context);
+    const view = await this.#steps.prepared(this.#context);
+    if (view.type === 'done') this.#steps.knowledge.memory(view.value).locked.follow();
     // The writes under way were added before, and the marks have to tell of them instead.
-    await Promise.all(this.#steps.latches.firsts().map((held) => held.released()));
+    await this.#steps.latches.allReleased();
     const pages = this.#passMarks(undefined, this.#schedule);
     let page = await pages.next();
     while (page.done !== true) page = await pages.next();
@@ -137,7 +139,7 @@ export class RegionSweeper {
         const key = isMarkKey(record.key) ? userKeyOf(record.key) : undefined;
         if (key === undefined) continue;
         const atMs = decodeMark(record.value);
-        if (atMs > this.#steps.nowMs()) schedule?.add(keyText(key), atMs);
+        if (atMs > this.#steps.nowMs()) schedule?.addMark(keyText(key), atMs);
         else due.push(key);
       }
       if (!(await this.#expire(due))) return false;
@@ -146,33 +148,50 @@ export class RegionSweeper {
     return false;
   }
 
-  /** The next records of the lock family; `undefined` if the region refuses. Each page has a snapshot of its own, as an open one slows writes. */
+  /**
+   * The next records of the lock family; `undefined` if the region refuses. Each page has a snapshot of its own, as an open one slows writes.
+   * The pages cover the keys that are no entries too, so that the leader learns all its locks on the way.
+   */
   async #readMarks(after: Uint8Array | undefined): Promise<readonly KeyValue[] | undefined> {
-    const opened = await this.#steps.storage.snapshot(this.#context);
-    if (opened.type === 'refused') return undefined;
+    const { knowledge, storage } = this.#steps;
+    const view = storage.view(this.#context);
+    if (view.type === 'refused') return undefined;
+    const pass = knowledge.memory(view.value).locked.beginPass();
+    let snapshot: RecordSnapshot | undefined;
     try {
-      const { start: first, end } = rangeWithin(opened.value, entriesPrefix, entriesEnd);
+      const opened = await storage.snapshot(this.#context);
+      if (opened.type === 'refused') return undefined;
+      snapshot = opened.value;
+      const { start: first, end } = transactionalRange(snapshot);
       const start = after === undefined || compareKeys(after, first) < 0 ? first : successorOf(after);
-      return await this.#scanPastDamage(opened.value, start, end);
+      return await this.#scanPastDamage(snapshot, { start, end }, pass);
     } finally {
-      await opened.value.close();
+      pass.end();
+      await snapshot?.close();
     }
   }
 
   /** The first records of a range that are whole. Damaged marks are named and left, so their entries stay stored. */
-  async #scanPastDamage(snapshot: RecordSnapshot, start: Uint8Array, end: Uint8Array): Promise<readonly KeyValue[]> {
+  async #scanPastDamage(
+    snapshot: RecordSnapshot,
+    { end, start }: Stretch,
+    pass: LockPass,
+  ): Promise<readonly KeyValue[]> {
     if (compareKeys(start, end) >= 0) return [];
     const { limits, runtime } = this.#steps;
     try {
-      return await snapshot.scan('lock', { start, end, limit: limits.expiryMarksPerPage, maxBytes: 1024 * 1024 });
+      const page = await snapshot.scan('lock', { start, end, limit: limits.expiryMarksPerPage, maxBytes: 1024 * 1024 });
+      const last = page.at(-1)?.key;
+      pass.noteRead({ start, end: last === undefined ? end : successorOf(last) }, lockedNamesIn(page));
+      return page;
     } catch (error) {
       const damaged = error instanceof DamageError ? damagedPart(error, start, end) : undefined;
       if (damaged === undefined) throw error;
-      const before = await this.#scanPastDamage(snapshot, start, damaged.start);
+      const before = await this.#scanPastDamage(snapshot, { start, end: damaged.start }, pass);
       if (before.length > 0) return before;
       const fields = { regionId: this.#context.regionId, error };
       runtime.logger.warn('expiry marks are damaged, and their keys are not removed', fields);
-      return this.#scanPastDamage(snapshot, damaged.end, end);
+      return this.#scanPastDamage(snapshot, { start: damaged.end, end }, pass);
     }
   }
 
@@ -209,6 +228,12 @@ export class RegionSweeper {
     }
     return responses.at(-1)?.regionError === undefined;
   }
+}
+
+/** The `keyText` of the keys whose locks are among records of the lock family. */
+function lockedNamesIn(records: readonly KeyValue[]): string[] {
+  const keys = records.filter(({ key }) => !isMarkKey(key)).flatMap(({ key }) => userKeyOf(key) ?? []);
+  return keys.map((key) => keyText(key));
 }
 
 /** A part of a range of the lock family that is damaged, and not empty; `undefined` if the error names none. */

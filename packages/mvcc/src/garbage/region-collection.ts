@@ -3,8 +3,6 @@ import { pooledUserKeyOf } from '@flotilla/txn-format';
 import type { LeaderMemory } from '../memory/region-knowledge.ts';
 import type { Garbage } from '../records/garbage.ts';
 import { transactionalRange } from '../records/key-walk.ts';
-import type { RecordSnapshot } from '../region-storage.ts';
-import { scanLocks } from '../steps/scan-locks.ts';
 import type { TransactionCounts } from '../transaction-figures.ts';
 import { type CollectedRegion, CollectionRefused } from './collected-region.ts';
 import { checkLink, collectKey, FormerLayoutMet, passStretch } from './garbage-search.ts';
@@ -211,11 +209,12 @@ export class RegionCollection {
   }
 
   async #hasLock(): Promise<boolean> {
-    const { recordsPerStretch: maxRecords } = this.#region.steps.limits;
+    const { context, steps } = this.#region;
+    const maxRecords = steps.limits.recordsPerStretch;
     let startKey: Uint8Array = new Uint8Array(0);
-    const look = (snapshot: RecordSnapshot) => scanLocks(snapshot, { startKey, limit: 1, maxRecords });
     while (true) {
-      const { locks, resumeKey } = await this.#region.read(look);
+      const { locks, regionError, resumeKey } = await steps.findLocks(context, { startKey, limit: 1, maxRecords });
+      if (regionError !== undefined) throw new CollectionRefused(regionError);
       if (locks.length > 0 || resumeKey === undefined) return locks.length > 0;
       startKey = resumeKey;
     }

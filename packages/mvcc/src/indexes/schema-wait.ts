@@ -1,8 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { collectionPrefix, compareKeys, keyText, prefixEnd } from '@flotilla/region';
+import { collectionPrefix, keyText, prefixEnd } from '@flotilla/region';
 import { maxKeyErrors } from '../key-error.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
-import { scanLocks } from '../steps/scan-locks.ts';
 import type { SchemaVersions } from './schema-versions.ts';
 
 const { create } = kvrpcpb.FenceEntriesResponse;
@@ -26,17 +25,21 @@ export async function awaitSchemaVersion(
   if (regionError !== undefined) return create({ regionError });
   steps.maxReadTs.raise(version);
   await steps.latches.allReleased();
-  return steps.withSnapshot(request, create, async (snapshot) => {
-    const { locks } = await scanLocks(snapshot, { startKey, maxVersion: version, limit: Number.POSITIVE_INFINITY });
-    const now = steps.storage.view(context);
-    if (now.type === 'refused') return create({ regionError: now.error });
-    const scope = steps.scopeOf(now.value);
-    const errors: kvrpcpb.KeyError[] = [];
-    for (const locked of locks) {
-      if (compareKeys(locked.key, endKey) >= 0 || errors.length === maxKeyErrors) break;
-      // A key that is only locked for update has its schema version checked when it is prewritten.
-      if (scope.records(locked.key).lock?.kind !== 'pessimistic') errors.push(kvrpcpb.KeyError.create({ locked }));
-    }
-    return create({ errors });
+  const found = await steps.findLocks(context, {
+    startKey,
+    endKey,
+    maxVersion: version,
+    limit: Number.POSITIVE_INFINITY,
   });
+  if (found.regionError !== undefined) return create({ regionError: found.regionError });
+  const now = steps.storage.view(context);
+  if (now.type === 'refused') return create({ regionError: now.error });
+  const scope = steps.scopeOf(now.value);
+  const errors: kvrpcpb.KeyError[] = [];
+  for (const locked of found.locks) {
+    if (errors.length === maxKeyErrors) break;
+    // A key that is only locked for update has its schema version checked when it is prewritten.
+    if (scope.records(locked.key).lock?.kind !== 'pessimistic') errors.push(kvrpcpb.KeyError.create({ locked }));
+  }
+  return create({ errors });
 }

@@ -1,12 +1,8 @@
-import { keyText } from '@flotilla/region';
-import { TransientMap } from '@flotilla/runtime';
-import { pooledUserKeyOf } from '@flotilla/txn-format';
+import { compareKeys, keyText } from '@flotilla/region';
+import { assert, TransientMap } from '@flotilla/runtime';
+import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
-import { isMarkKey } from '../records/expiry-mark.ts';
-import { transactionalRange } from '../records/key-walk.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
-import { RecordCursor } from '../records/record-cursor.ts';
-import type { RecordSnapshot } from '../region-storage.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
 
 /** Tells which keys may be locked in a snapshot that is taken after the reading has begun. */
@@ -15,65 +11,109 @@ export interface LockReading {
   end(): void;
 }
 
+/** Keys of the cluster; the end is excluded. */
+export interface Stretch {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+}
+
+/** Tells the leader what a reader finds in the lock family, in a snapshot that is taken after the pass has begun. */
+export interface LockPass {
+  /** Takes in the `keyText` of all locked keys of a stretch. */
+  noteRead(stretch: Stretch, names: readonly string[]): void;
+  end(): void;
+}
+
+/** One attempt to learn a region's locks. */
+interface Learning {
+  /** The key of the cluster before which all locks are known; `undefined` while writes from before the attempt may be under way. */
+  upTo: Uint8Array | undefined;
+}
+
 /**
- * The keys of one region that may be locked, by their `keyText`. Nearly all keys are not, and looking for a key's lock in the database
- * costs a scan as much as reading the key. The leader reads the region's locks once, and follows its own writes from then on.
+ * The keys of one region that may be locked, by their `keyText`. Nearly all keys are not. Looking for a key's lock in the database costs a
+ * scan as much as reading the key, and looking for a region's locks there means passing the marks of all its entries that expire.
+ *
+ * So the leader follows its own writes, and learns the earlier locks from the start of the region on. Whoever reads the lock family
+ * where that knowledge ends extends it, for whatever purpose the reader has come.
  */
 export class LockedKeys {
+  readonly #range: Stretch;
+  readonly #latches: Latches;
   readonly #limits: TransactionLimits;
   readonly #hits: ShortcutHits;
-  /** Invariant: in the state `complete`, at least the keys that have a lock or may get one by a write under way. */
+  /** Invariant: before `#learning.upTo`, at least the keys that have a lock or may get one by a write under way. */
   readonly #names = new TransientMap<string, string>();
-  /** For each reading, the keys that were unlocked since it began. Its snapshot may still have their locks. */
+  /** For each reading and each pass, the keys that were unlocked since it began. Its snapshot may still have their locks. */
   readonly #readings = new Set<Set<string>>();
-  /** A region with too many locks or marks is `givenUp` until its next leader. */
-  #state: 'unknown' | 'loading' | 'complete' | 'givenUp' = 'unknown';
+  /** Writes are followed while there is one. Too many locks end an attempt, and the next pass begins another. */
+  #learning: Learning | undefined;
+  #isComplete = false;
   #requests = 0;
 
-  constructor(limits: TransactionLimits, hits: ShortcutHits) {
+  /** `range` is the part of the region in which users' keys lie. */
+  constructor(range: Stretch, latches: Latches, limits: TransactionLimits, hits: ShortcutHits) {
+    this.#range = range;
+    this.#latches = latches;
     this.#limits = limits;
     this.#hits = hits;
   }
 
-  /** Counts a request, and returns true if the region is busy enough for `load`. */
+  /** Counts a request, and returns true at the one that shows the region to be busy enough for a pass of its own. */
   isDue(): boolean {
-    if (this.#state !== 'unknown' || this.#limits.lockedKeys === 0) return false;
+    if (this.#isComplete || this.#limits.lockedKeys === 0) return false;
     this.#requests += 1;
-    return this.#requests >= this.#limits.requestsBeforeLockedKeys;
+    return this.#requests === this.#limits.requestsBeforeLockedKeys;
   }
 
-  /** Reads the region's locks. `open` must take its snapshot when all writes that are under way at its call have ended. */
-  async load(open: () => Promise<RecordSnapshot | undefined>): Promise<void> {
-    const unlocked = new Set<string>();
-    this.#state = 'loading';
+  /** Has `isDue` count from the beginning, after a pass that has failed. */
+  postpone(): void {
     this.#requests = 0;
+  }
+
+  /** Follows the writes from now on. Passes count once those who hold latches now have released them. */
+  follow(): void {
+    if (this.#learning !== undefined || this.#limits.lockedKeys === 0) return;
+    const learning: Learning = { upTo: undefined };
+    this.#learning = learning;
+    const begin = (): void => {
+      learning.upTo = this.#range.start;
+    };
+    if (this.#latches.size === 0) begin();
+    else void this.#latches.allReleased().then(begin);
+  }
+
+  beginPass(): LockPass {
+    this.follow();
+    const learning = this.#learning;
+    if (learning?.upTo === undefined || this.#isComplete) return { noteRead: () => {}, end: () => {} };
+    const unlocked = new Set<string>();
     this.#readings.add(unlocked);
-    let snapshot: RecordSnapshot | undefined;
-    try {
-      snapshot = await open();
-      if (snapshot !== undefined) await this.#read(snapshot, unlocked);
-    } finally {
-      this.#readings.delete(unlocked);
-      if (this.#state === 'loading') this.#forgetAll('unknown');
-      await snapshot?.close();
-    }
+    return {
+      noteRead: (stretch, names) => {
+        assert(this.#readings.has(unlocked), 'a pass tells what it has read before it ends');
+        const found = names.filter((name) => !unlocked.has(name));
+        if (learning === this.#learning) this.#extend(learning, stretch, found);
+      },
+      end: () => this.#readings.delete(unlocked),
+    };
   }
 
   /** Whether the key may be locked in a view of the region as it is now. */
   mayHave(name: string): boolean {
-    if (this.#state !== 'complete' || this.#names.has(name)) return true;
+    if (!this.#isComplete || this.#names.has(name)) return true;
     this.#hits.lockedKeys += 1;
     return false;
   }
 
   /** The keys that may be locked now or by a write under way; `undefined` while the region's locks are not known. */
   names(): string[] | undefined {
-    return this.#state === 'complete' ? this.#names.values() : undefined;
+    return this.#isComplete ? this.#names.values() : undefined;
   }
 
   /** `undefined` while the region's locks are not known. */
   beginReading(): LockReading | undefined {
-    if (this.#state !== 'complete') return undefined;
+    if (!this.#isComplete) return undefined;
     const unlocked = new Set<string>();
     this.#readings.add(unlocked);
     return {
@@ -87,10 +127,9 @@ export class LockedKeys {
 
   /** To be called before a write is proposed. Returns the keys that are known to have had no lock, for `noteRefused`. */
   noteProposed({ locked }: RecordChanges): readonly string[] {
-    if (this.#state === 'unknown' || this.#state === 'givenUp') return [];
-    const free = this.#state === 'complete' ? locked.filter((name) => !this.#names.has(name)) : [];
-    for (const name of locked) this.#names.set(name, name);
-    if (this.#names.size > this.#limits.lockedKeys) this.#forgetAll('givenUp');
+    if (this.#learning === undefined) return [];
+    const free = this.#isComplete ? locked.filter((name) => !this.#names.has(name)) : [];
+    this.#add(locked);
     return free;
   }
 
@@ -101,32 +140,26 @@ export class LockedKeys {
 
   /** To be called when a write has been applied. No write both locks and unlocks a key. */
   noteApplied({ unlocked }: RecordChanges): void {
-    if (this.#state === 'unknown' || this.#state === 'givenUp') return;
+    if (this.#learning === undefined && this.#readings.size === 0) return;
     for (const name of unlocked) {
       this.#names.delete(name);
       for (const reading of this.#readings) reading.add(name);
     }
   }
 
-  async #read(snapshot: RecordSnapshot, unlocked: ReadonlySet<string>): Promise<void> {
-    const records = new RecordCursor(snapshot, 'lock', {
-      ...transactionalRange(snapshot),
-      isReverse: false,
-      pagePairs: 256,
-    });
-    for (let passed = 0; this.#state === 'loading'; passed += 1, records.advance()) {
-      if (records.needsLoad) await records.load();
-      if (this.#state !== 'loading') return;
-      const record = records.current;
-      const key = record && !isMarkKey(record.key) ? pooledUserKeyOf(record.key) : undefined;
-      if (key !== undefined && !unlocked.has(keyText(key))) this.#names.set(keyText(key), keyText(key));
-      if (record === undefined) this.#state = 'complete';
-      else if (passed >= this.#limits.lockedKeys) this.#forgetAll('givenUp');
-    }
+  #extend(learning: Learning, { end, start }: Stretch, names: readonly string[]): void {
+    const upTo = learning.upTo as Uint8Array;
+    if (compareKeys(start, upTo) > 0 || compareKeys(end, upTo) < 0) return;
+    learning.upTo = end;
+    this.#isComplete = compareKeys(end, this.#range.end) >= 0;
+    this.#add(names);
   }
 
-  #forgetAll(state: 'unknown' | 'givenUp'): void {
-    this.#state = state;
+  #add(names: readonly string[]): void {
+    for (const name of names) this.#names.set(name, name);
+    if (this.#names.size <= this.#limits.lockedKeys) return;
+    this.#learning = undefined;
+    this.#isComplete = false;
     this.#names.clear();
   }
 }

@@ -4,6 +4,7 @@ import type { ClusterFeatures } from '../cluster-features.ts';
 import { RecentChanges } from '../commits/recent-changes.ts';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
+import { rangeWithin } from '../records/key-walk.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
 import { readSafePoint } from '../records/safe-point-record.ts';
 import type { RegionView } from '../region-storage.ts';
@@ -69,6 +70,8 @@ interface RegionKnowledgeOptions {
 
 /** The longest that a request waits for the leader to fetch timestamp and safe point. */
 const maxLearningMs = 500;
+
+const noKey = new Uint8Array(0);
 
 /**
  * The state that a leader needs beside its region's data: the safe point, and an upper bound on the timestamps at which
@@ -219,7 +222,7 @@ export class RegionKnowledge {
       savedTombstones,
       conversion: new RegionConversion(view, this.features),
       garbage: new KnownGarbage(this.#limits, this.#garbage),
-      locked: new LockedKeys(this.#limits, this.#hits),
+      locked: new LockedKeys(rangeWithin(view, noKey, noKey), this.#latches, this.#limits, this.#hits),
       recent: new RecentChanges(this.#limits),
       began: 0n,
       repeatedUpTo: 0n,

@@ -1,12 +1,10 @@
 // What reads of changes and feeds both need of a region's leader.
-import { errorpb, kvrpcpb } from '@flotilla/protocol';
+import { errorpb, type kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { maxTimestamp } from '@flotilla/txn-format';
 import { holdsKey } from '@flotilla/txn-format/internal';
 import type { NameRange } from '../commits/earliest-changes.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionOutcome, RegionView } from '../region-storage.ts';
-import { scanLocks } from '../steps/scan-locks.ts';
 
 const notReady = errorpb.Error.create({
   message: 'the leader has not read its open locks yet',
@@ -22,10 +20,7 @@ export async function beginWatching(steps: RegionSteps, context: kvrpcpb.Context
   await recent.followLocks(async () => {
     // The latches are those of the whole store.
     const latched = steps.latches.names().filter((name) => holdsKey(view.value, Buffer.from(name, 'latin1')));
-    const query = { maxVersion: maxTimestamp, limit: Number.POSITIVE_INFINITY };
-    const found = await steps.withSnapshot({ context }, kvrpcpb.ScanLocksResponse.create, (snapshot) =>
-      scanLocks(snapshot, query),
-    );
+    const found = await steps.findLocks(context, { limit: Number.POSITIVE_INFINITY });
     if (found.regionError !== undefined) return undefined;
     return [
       ...latched.map((name) => [name, 0n] as const),

@@ -50,7 +50,7 @@ export const shortcutMutants: readonly Mutant[] = [
     id: 'earlier-locks-not-loaded',
     description: 'a leader takes the keys that were locked before it read its locks for free',
     profile: 'transactions',
-    edits: [{ module: 'mvcc/memory/locked-keys', find: '!unlocked.has(keyText(key))', replace: 'false' }],
+    edits: [{ module: 'mvcc/memory/locked-keys', find: '!unlocked.has(name)', replace: 'false' }],
   },
   {
     id: 'saved-dead-range-not-cut',
