@@ -1,5 +1,6 @@
 // A worker that takes a whole bundle deletes only its header. The values stay in bundle/, so that the lease is small, and each value is
-// written once. Such a bundle belongs to one record of the lease. It ends with its last job, or as soon as one of its jobs has to take its value elsewhere.
+// written once. Such a bundle belongs to one record of the lease. It ends as soon as one of its jobs ends, and the jobs that go on then carry their own values.
+// Invariant: no record holds the value of a job whose end is committed, so that a purge erases that value.
 import type { QueueEdit } from './queue-edit.ts';
 import { type HeldJob, positionAfter, prefixOf } from './queue-records.ts';
 
@@ -24,16 +25,14 @@ export async function endBundles(
   fateOf: (job: HeldJob) => Fate,
 ): Promise<readonly HeldJob[]> {
   const bundles = jobs.map(bundleOf);
-  const withFate = (fate: Fate): Set<string> =>
+  const withFate = (isWanted: (fate: Fate) => boolean): Set<string> =>
     new Set(
-      bundles.filter((place, at): place is string => place !== undefined && fateOf(jobs[at] as HeldJob) === fate),
+      bundles.filter((place, at): place is string => place !== undefined && isWanted(fateOf(jobs[at] as HeldJob))),
     );
-  const goingOn = withFate('goesOn');
-  const opened = withFate('returns');
-  const states = await edit.statesOfBundles([...opened]);
-  for (const place of new Set([...withFate('done'), ...opened])) {
-    if (opened.has(place) || !goingOn.has(place)) edit.records.delete(prefixOf.bundle + place);
-  }
+  const ended = [...withFate((fate) => fate !== 'goesOn')];
+  const needed = withFate((fate) => fate !== 'done');
+  const states = await edit.statesOfBundles(ended.filter((place) => needed.has(place)));
+  for (const place of ended) edit.records.delete(prefixOf.bundle + place);
   return jobs.map((job, at) => {
     const all = states.get(bundles[at] ?? '');
     return all === undefined ? job : { ...job, offset: undefined, state: all[job.offset ?? 0] ?? job.state };

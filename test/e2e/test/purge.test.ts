@@ -83,10 +83,11 @@ test('purge removes erased entries from the files of a cluster, of a closed dire
     const { output, ...end } = await flotilla(...target, 'purge', '--json');
     expect(end).toEqual({ code: 0, errors: '' });
     expect(JSON.parse(output)).toMatchObject({ lifetimeMs, stores: at === 0 ? 3 : 1 });
+    expect(JSON.parse(output).remains).toContainEqual(expect.stringContaining('MANIFEST'));
     expect((await flotilla(...target, 'get', '--in', 'events', 'stays')).output).toContain('Ada');
   }
   expect(await filesWith(cluster.directory, values)).toEqual([]);
-  // The manual says that the manifest keeps the bounds of former tables.
+  // The command says that the manifest keeps the bounds of former tables.
   expect((await filesWith(cluster.directory, keys)).filter((file) => !basename(file).startsWith('MANIFEST'))).toEqual(
     [],
   );

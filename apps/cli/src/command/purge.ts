@@ -2,6 +2,12 @@ import { type CommandContext, CommandError, withConnection } from '../command-co
 import { exitCode } from '../exit-code.ts';
 import { shortDuration } from '../load/progress.ts';
 
+/** What no purge can remove. LevelDB writes a new manifest only when it is opened, and carries the bounds of its last compactions over. */
+const remains = [
+  "erased keys, without their values, may remain in LevelDB's file MANIFEST until the next start, and up to six on each store after it",
+  'archives and backups are unchanged',
+];
+
 /** `purge`: removes what is past its lifetime from the files of all replicas, and tells up to which time. */
 export async function purge(context: CommandContext): Promise<number> {
   const { interrupt: signal, options, terminal } = context;
@@ -25,8 +31,9 @@ export async function purge(context: CommandContext): Promise<number> {
   const lines = [
     `purged ${stores} ${stores === 1 ? 'store' : 'stores'} of what was erased before ${before}`,
     `entries that were erased since then stay for the lifetime of old versions, ${shortDuration(lifetimeMs / 1_000)}`,
-    'archives and backups are unchanged',
+    ...remains,
   ];
-  await terminal.write(`${options.json ? JSON.stringify({ before, lifetimeMs, stores }) : lines.join('\n')}\n`);
+  const json = JSON.stringify({ before, lifetimeMs, stores, remains });
+  await terminal.write(`${options.json ? json : lines.join('\n')}\n`);
   return exitCode.ok;
 }

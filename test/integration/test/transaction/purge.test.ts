@@ -4,6 +4,7 @@ import { TestCluster, type TestNode } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
 import { type PurgeOptions, purge } from '@flotilla/transaction/internal';
 import { expect, test } from 'vitest';
+import { never, processOf } from './queue-processes.ts';
 
 const lifetimeMs = 10_000;
 
@@ -50,6 +51,20 @@ test('a purge removes what is past its lifetime from data, logs and snapshots, a
   const past = await cluster.run(client.snapshot({ at: '9s' }));
   expect(Buffer.from((await cluster.run(past.get('a')))!).toString()).toBe('the recent one');
   await cluster.run(client.close());
+});
+
+test('a purge removes the values of finished jobs while a job that was added with them still runs', async () => {
+  await using cluster = await TestCluster.start(1);
+  const { queue } = processOf(cluster, 'worker');
+  const values = ['a finished secret', 'the slow job', 'a finished secret', 'a finished secret'];
+  const ids = await cluster.run(queue.addMany(values.map((value) => ({ value }))));
+  queue.work(({ value }) => value === 'the slow job' && never(), { concurrency: values.length });
+  await cluster.sleep(lifetimeMs + 1_000);
+  expect(await placesIn(cluster, 'a finished secret')).toContain('data');
+
+  expect(await purged(cluster)).toMatchObject({ isHeldBack: false });
+  expect(await placesIn(cluster, 'a finished secret')).toEqual([]);
+  expect(await cluster.run(queue.get(ids[1]!))).toMatchObject({ state: 'active', value: 'the slow job' });
 });
 
 test.each([
