@@ -33,6 +33,11 @@ export async function sampleDeletes(
   return piles;
 }
 
+/** The bytes of keys and values in the piles of so many deletes: those of the deleted entries, and the keys of the tombstones. */
+export function payloadOf(piles: readonly Pile[], deletes: number): number {
+  return piles.reduce((sum, { bytes }) => sum + bytes, 0) - 2 * entryOverheadBytes * deletes;
+}
+
 /** The keys that a batch deletes, added to `keys`. */
 export function collectDeletedKeys({ operations }: OperationBatch, keys: Uint8Array[]): void {
   for (let position = 0; position < operations.length; position += 2) {

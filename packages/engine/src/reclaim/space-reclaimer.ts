@@ -7,7 +7,7 @@ import type { Level } from '../level.ts';
 import { keySpaceEnd } from '../view-engine.ts';
 import type { OperationBatch } from '../write-batch.ts';
 import { DeletePiles, type Pile } from './delete-piles.ts';
-import { collectDeletedKeys, sampleDeletes } from './delete-samples.ts';
+import { collectDeletedKeys, payloadOf, sampleDeletes } from './delete-samples.ts';
 import { FlushCauses } from './flush-causes.ts';
 import { LeftTables } from './left-tables.ts';
 import type { PurgedFiles } from './purged-files.ts';
@@ -65,6 +65,7 @@ export class SpaceReclaimer implements Space {
   #compactions = 0;
   #reclaimedBytes = 0;
   #writtenBytes = 0;
+  #removedBytes = 0;
 
   constructor(parts: ReclaimerParts) {
     this.#parts = parts;
@@ -95,7 +96,9 @@ export class SpaceReclaimer implements Space {
     }
     // Keys that cannot be read, as in a damaged range, have to be deleted all the same.
     const read: ReclaimerParts['read'] = (samples) => this.#parts.read(samples).catch(() => []);
-    for (const pile of await sampleDeletes(keys, read)) {
+    const piles = await sampleDeletes(keys, read);
+    this.#removedBytes += payloadOf(piles, keys.length);
+    for (const pile of piles) {
       this.#piles.add(pile);
       this.#unsavedBytes += pile.bytes;
     }
@@ -228,7 +231,8 @@ export class SpaceReclaimer implements Space {
     const { files } = this.#parts;
     const log = await files.logs();
     const tableBytes = files.levelBytes().reduce((sum, bytes) => sum + bytes, 0);
-    causes.see({ nowMs: runtime.clock.monotonicMs(), log, tableBytes, writtenBytes: this.#writtenBytes });
+    const [writtenBytes, removedBytes] = [this.#writtenBytes, this.#removedBytes];
+    causes.see({ nowMs: runtime.clock.monotonicMs(), log, tableBytes, writtenBytes, removedBytes });
     const isPressed = disk?.isFull === true;
     const ranges = await this.#plan(
       isPressed,

@@ -8,6 +8,7 @@ function flushes(
   tableMb: number,
   mbPerMinute: number,
   ask: (causes: FlushCauses, minutes: number) => boolean,
+  removedMbBy = (_minute: number): number => 0,
 ): number[] {
   const causes = new FlushCauses(0);
   const found: number[] = [];
@@ -15,7 +16,8 @@ function flushes(
   for (let nowMs = 5_000; nowMs <= 3_600_000; nowMs += 5_000) {
     const minute = nowMs / 60_000;
     log = { ...log, bytes: log.bytes + (mbPerMinute * mb) / 12 };
-    causes.see({ nowMs, log, tableBytes: tableMb * mb, writtenBytes: minute * mbPerMinute * mb });
+    const [writtenBytes, removedBytes] = [minute * mbPerMinute * mb, removedMbBy(minute) * mb];
+    causes.see({ nowMs, log, tableBytes: tableMb * mb, writtenBytes, removedBytes });
     const isEarly = ask(causes, minute - (found.at(-1) ?? 0));
     if (isEarly) {
       found.push(minute);
@@ -40,7 +42,12 @@ test('tables that each rewrite leaves behind again cause no loop, and do not sta
 
 test('steady deletes are compacted the more rarely, the larger the database is', () => {
   const countIn = (tableMb: number) =>
-    flushes(tableMb, 15, (causes, minutes) => causes.forDeletes(minutes * 6 * mb)).length;
+    flushes(
+      tableMb,
+      15,
+      (causes, minutes) => causes.forDeletes(minutes * 6 * mb),
+      (minute) => minute * 6,
+    ).length;
   expect([200, 2_000, 20_000].map(countIn)).toEqual([4, 1, 0]);
 });
 
@@ -49,4 +56,18 @@ test('deletes wait unless they are most of the database, the database rests, or 
   expect(flushes(2_000, 15, (causes) => causes.forDeletes(1_400 * mb))[0]).toBeLessThan(0.1);
   expect(flushes(2_000, 0, (causes) => causes.forDeletes(50 * mb))[0]).toBeLessThan(0.1);
   expect(flushes(2_000, 15, (causes) => causes.forDeletes(50 * mb, 900 * mb))[0]).toBeLessThan(0.1);
+});
+
+test('each bulk deletion gets one compaction as soon as it has ended, however large the database is', () => {
+  // 62 MB go within the 10th minute, and again within the 12th.
+  const removedMbBy = (minute: number) =>
+    62 * [9, 11].reduce((sum, from) => sum + Math.min(1, Math.max(0, minute - from)), 0);
+  const found = flushes(20_000, 0.6, (causes) => causes.forDeletes(62 * mb), removedMbBy);
+  expect(found.map((minute) => Math.round(minute * 60))).toEqual([605, 725]);
+});
+
+test('a load that deletes all that it writes makes no bulk deletion, nor does a deletion of less than 32 MiB', () => {
+  const ask = (causes: FlushCauses) => causes.forDeletes(62 * mb);
+  expect(flushes(20_000, 100, ask, (minute) => 100 * Math.max(0, minute - 10))).toEqual([]);
+  expect(flushes(20_000, 6, ask, (minute) => 30 * Math.floor(minute / 5))).toEqual([]);
 });

@@ -183,6 +183,22 @@ test('a large database that is written to flushes for no small gain, until that 
   expect(engine.space!.stats.deletedBytes).toBe(0);
 });
 
+test('a bulk deletion gives its space back at once, although the database is large and is written to', async () => {
+  const engine = await open(undefined, 64 * mib);
+  const round = reclaim(engine, undefined, { ...system.clock, monotonicMs: () => 0 });
+  await write(engine, 'gone', 0, 1_800, value);
+  await write(engine, 'kept', 0, 3_000, value);
+  await round();
+  await engine.deleteRange({ start: Buffer.from('gone/'), end: Buffer.from('gone0') });
+  expect(await mibOf(engine)).toBeGreaterThan(90);
+  for (let look = 0; look < 2; look += 1) {
+    await write(engine, 'light', look * 3, look * 3 + 3, value);
+    await round();
+  }
+  expect(engine.space!.stats.deletedBytes).toBe(0);
+  expect(await mibOf(engine)).toBeLessThan(60);
+});
+
 test("the bytes of written tables are those of LevelDB's own log, and are counted from the opening", async () => {
   const first = await open();
   reclaim(first);
