@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { hasFormerMarker, unfinishedRestoreOf } from '@flotilla/engine';
 import { keepPrivate, makeWritable } from '@flotilla/program';
+import { removeDrafts } from '@flotilla/runtime/internal';
 import { type DirectoryIdentity, formatVersion, type Marker, readMarker, updateMarker } from './marker.ts';
 import { NodeError } from './node-error.ts';
 
@@ -46,13 +47,14 @@ export interface DataDirectory {
 }
 
 /**
- * Makes the directory if need be and checks that it is one of ours that can be written to.
+ * Makes the directory if need be and checks that it is one of ours that can be written to. Removes the files that a crash has left half written.
  *
  * @throws {NodeError} `directoryNotWritable`, `otherVersion` or `damagedData`; nothing is changed then.
  */
 export async function openDataDirectory(dataDir: string): Promise<DataDirectory> {
   const directory = await findDataDirectory(dataDir, writeFirstMarker);
   await keepPrivate(directory.path);
+  await removeDrafts(directory.path);
   return directory;
 }
 

@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeCheckedFile } from '@flotilla/runtime';
@@ -32,6 +32,14 @@ test('a marker keeps its format until it is given a later one, also beside other
   await Promise.all([updateMarker(root, { format: 5 }), updateMarker(root, { storeId: 2 })]);
   await updateMarker(root, { format: 4 });
   expect((await readMarker(root))?.marker).toEqual({ format: 5, clusterId: 5, storeId: 2 });
+});
+
+test('removes the drafts that a crash has left, and no file of the user', async () => {
+  await openDataDirectory(root);
+  for (const name of ['FLOTILLA.0a1b2c3d.tmp', 'MEMBERS.copy.99ffee00.tmp', 'notes.tmp'])
+    await writeFile(join(root, name), '');
+  await openDataDirectory(root);
+  expect((await readdir(root)).sort()).toEqual(['FLOTILLA', 'FLOTILLA.copy', 'notes.tmp']);
 });
 
 test('leaves a directory with other things in it alone', async () => {

@@ -2,12 +2,14 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { threadId } from 'node:worker_threads';
+import { removeDrafts } from '@flotilla/runtime/internal';
 import { DatabaseHost } from './database-host.ts';
 import { lockDirectory, type Unlock } from './directory-lock.ts';
 import type { Engine } from './engine.ts';
 import { EngineError } from './engine-error.ts';
 import { GuestEngine } from './guest-engine.ts';
 import { HostLink } from './host-link.ts';
+import { DatabasePaths } from './integrity/database-paths.ts';
 import type { Integrity } from './integrity/integrity.ts';
 import {
   type CheckedDatabase,
@@ -132,6 +134,8 @@ async function openAsHost(path: string, options: CheckedLevelOptions): Promise<O
     unlock = await lockDirectory(path);
     const spilled = join(path, spillFolder);
     if (existsSync(spilled)) await rm(spilled, { recursive: true, force: true });
+    // Among these are copies of whole tables, which a purge would not find.
+    for (const folder of [path, new DatabasePaths(path).originals]) await removeDrafts(folder, /\.tmp$/);
     const checked = await openCheckedLevel(path, options);
     const engine = new LevelEngine(checked.level, checked.files, checked.flow, checked.integrity);
     engine.trackDeletes(await openReclaimFiles(path, checked.levels));

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
-import { mkdir, open, rename, rm } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hasCode } from './error-code.ts';
 
@@ -20,6 +20,9 @@ const deniedCodes = ['EPERM', 'EACCES', 'EBUSY'];
 
 /** The pauses between attempts at a rename on Windows. */
 const renamePausesMs = [10, 20, 50, 100, 200, 500, 1_000, 2_000];
+
+/** The end of the name under which `replaceFileDurably` writes a file first. */
+const draftEnding = /\.[0-9a-f]{8}\.tmp$/;
 
 /** Makes what was written to a file durable, whoever wrote it. The file must exist and be writable. */
 export function syncFile(path: string): Promise<void> {
@@ -82,9 +85,25 @@ export async function renameFile(from: string, to: string): Promise<void> {
 
 /**
  * Creates or replaces a file so that a power cut leaves either the old content or the new, and the new once this has resolved. The
- * content is written to `PATH.RANDOM.tmp` first; a failure removes that file, and a crash may leave it behind.
+ * content is written to `PATH.RANDOM.tmp` first; a failure removes that file, and after a crash `removeDrafts` does.
  */
 export async function replaceFileDurably(path: string, content: string | Uint8Array, mode?: number): Promise<void> {
+  while (!(await replaceByDraft(path, content, mode)));
+  await syncDirectory(dirname(path));
+}
+
+/**
+ * Removes the files that crashes have left in a directory in the middle of `replaceFileDurably`, or else those whose names match `ending`.
+ * It needs no lock against that function, which writes a removed draft again. A file that cannot be removed does no harm, and stays.
+ */
+export async function removeDrafts(directory: string, ending: RegExp = draftEnding): Promise<void> {
+  for (const name of await readdir(directory).catch(() => [])) {
+    if (ending.test(name)) await rm(join(directory, name), { force: true }).catch(() => {});
+  }
+}
+
+/** Resolves with false if somebody has removed the draft. If the directory is gone too, the next attempt fails. */
+async function replaceByDraft(path: string, content: string | Uint8Array, mode: number | undefined): Promise<boolean> {
   const temporary = `${path}.${crypto.randomUUID().slice(0, 8)}.tmp`;
   const file = await open(temporary, 'wx', mode);
   try {
@@ -94,8 +113,10 @@ export async function replaceFileDurably(path: string, content: string | Uint8Ar
     } finally {
       await file.close();
     }
-    await renameDurably(temporary, path);
+    await renameFile(temporary, path);
+    return true;
   } catch (error) {
+    if (hasCode(error, 'ENOENT') && !existsSync(temporary)) return false;
     await rm(temporary, { force: true }).catch(() => {});
     throw error;
   }

@@ -13,7 +13,14 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { makeDirectoryDurably, renameFile, replaceFileDurably, syncDirectory, syncFile } from '../src/durable-files.ts';
+import {
+  makeDirectoryDurably,
+  removeDrafts,
+  renameFile,
+  replaceFileDurably,
+  syncDirectory,
+  syncFile,
+} from '../src/durable-files.ts';
 
 /** The real file system, with a record of its syncs and renames, which a test can make fail. */
 const disk = {
@@ -130,6 +137,18 @@ describe('replaceFileDurably', () => {
     await expect(replaceFileDurably(inside('a'), 'new')).rejects.toMatchObject({ code: 'EIO' });
     expect(readdirSync(disk.root)).toEqual(['a']);
     expect(readFileSync(inside('a'), 'utf8')).toBe('old');
+  });
+
+  it('writes its draft again if that is removed as the remains of a crash', async () => {
+    writeFileSync(inside('notes.tmp'), 'mine');
+    vi.mocked(fs.rename).mockImplementationOnce(async (from, to) => {
+      await removeDrafts(disk.root);
+      await rename(from, to);
+    });
+    await replaceFileDurably(inside('a'), 'new');
+    expect(disk.steps).toEqual(['sync a.tmp wx', 'sync a.tmp wx', 'rename a.tmp a', 'sync . r']);
+    expect(readdirSync(disk.root).sort()).toEqual(['a', 'notes.tmp']);
+    expect(readFileSync(inside('a'), 'utf8')).toBe('new');
   });
 });
 

@@ -38,6 +38,19 @@ it('has one opener, by whatever name and in whichever thread', async () => {
   expect(await openInThread()).toBe('opened');
 });
 
+it('removes the temporary files that a crash has left, and no file of the user', async () => {
+  await (await openEmbeddedCoordination({ dataDirectory })).close();
+  await mkdir(inside('kv/damaged'));
+  const left = [
+    ...['FLOTILLA.copy.0a1b2c3d.tmp', 'scheduler/LAST-SAFE-MANIFEST.99ffee00.tmp', 'kv/machine-4.notes.12345678.tmp'],
+    ...['kv/machine-4.cache.tmp', 'kv/000007.ldb.tmp', 'kv/damaged/000007.ldb.tmp'],
+  ];
+  for (const name of [...left, 'notes.tmp']) await writeFile(inside(name), 'half');
+  await (await openEmbeddedCoordination({ dataDirectory })).close();
+  const names = await readdir(dataDirectory, { recursive: true });
+  expect(names.filter((name) => name.endsWith('.tmp'))).toEqual(['notes.tmp']);
+});
+
 it("refuses an earlier storage node's directory and a damaged marker, and changes nothing", async () => {
   for (const [marker, text, code] of [
     ['FLOTILLA', '{"format":2}', 'formatVersionMismatch'],

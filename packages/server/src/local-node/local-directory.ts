@@ -31,6 +31,7 @@ import {
 } from '@flotilla/engine';
 import type { DirectoryFormat } from '@flotilla/raftstore';
 import { CodedError, makeDirectoryDurably, type Runtime } from '@flotilla/runtime';
+import { removeDrafts } from '@flotilla/runtime/internal';
 import { SchedulerMember, schedulerMarkKey } from '@flotilla/scheduler';
 import { checkNodeMarker, partOfCluster } from './node-refusals.ts';
 
@@ -101,6 +102,7 @@ export async function openLocalDirectory(
   // A directory keeps its format until its store registers, so that the earlier version can go on after an earlier failure.
   const format = marker?.format ?? nodeFormats.latest;
   if (isNew || marker.damage !== undefined) await mark(format);
+  await removeDrafts(path);
   const formerLogs = join(path, 'raft');
   if (existsSync(formerLogs)) await rm(formerLogs, { recursive: true, force: true });
   const snapshotDirectory = join(path, 'snapshots');
