@@ -3,6 +3,9 @@ import { type RaftStoreConfig, ticksOf } from '../config.ts';
 /** How often the scheduler is asked after somebody has said that the peer is no member. */
 const doubtfulAsks = 4;
 
+/** Why a peer asks: it finds no leader, or somebody has said that it is no member. */
+export type AskCause = 'noLeader' | 'doubt';
+
 /**
  * Notices that a peer has lost touch with its region, and says when to ask the scheduler about it (`membership-ask.ts`). Without
  * a leader for long the peer may have been removed and missed it: a learner never asks for votes, and nobody may be left where
@@ -27,7 +30,7 @@ export class LeaderWatch {
     return this.#missingTicks;
   }
 
-  /** Whether the scheduler has been asked since the peer last had a leader. */
+  /** Whether the scheduler has been asked for lack of a leader since the peer last had one. */
   get hasAsked(): boolean {
     return this.#hasAsked;
   }
@@ -42,18 +45,19 @@ export class LeaderWatch {
     this.#doubts = doubtfulAsks;
   }
 
-  /** A tick has passed; says whether the scheduler is to be asked. */
-  tick(hasLeader: boolean): boolean {
+  /** A tick has passed; says why the scheduler is to be asked, if it is. */
+  tick(hasLeader: boolean): AskCause | undefined {
     this.#ticksSinceAsk += 1;
     if (hasLeader) this.#hasAsked = false;
     this.#missingTicks = hasLeader ? 0 : this.#missingTicks + 1;
-    return this.#missingTicks >= this.#limitTicks || (this.#doubts > 0 && this.mayAsk);
+    if (this.#missingTicks >= this.#limitTicks) return 'noLeader';
+    return this.#doubts > 0 && this.mayAsk ? 'doubt' : undefined;
   }
 
   /** The scheduler has been asked. */
-  noteAsked(): void {
+  noteAsked(cause: AskCause): void {
     this.#missingTicks = 0;
-    this.#hasAsked = true;
+    this.#hasAsked ||= cause === 'noLeader';
     this.#ticksSinceAsk = 0;
     this.#doubts = Math.max(0, this.#doubts - 1);
   }

@@ -8,9 +8,10 @@ const config = resolveRaftStoreConfig({ tickIntervalMs: 100, electionTicks: 10, 
 function asksOf(watch: LeaderWatch, hasLeader: boolean, ticks: number): number[] {
   const asks: number[] = [];
   for (let tick = 1; tick <= ticks; tick += 1) {
-    if (!watch.tick(hasLeader)) continue;
+    const cause = watch.tick(hasLeader);
+    if (cause === undefined) continue;
     asks.push(tick);
-    watch.noteAsked();
+    watch.noteAsked(cause);
   }
   return asks;
 }
@@ -33,5 +34,12 @@ describe('LeaderWatch', () => {
     watch.doubt();
     expect(asksOf(watch, true, 100)).toEqual([1, 11, 21, 31]);
     expect(watch.mayAsk).toBe(true);
+  });
+
+  it('does not let a doubt stand for the first ask of a peer without a leader, which is the one that warns', () => {
+    const watch = new LeaderWatch(config);
+    watch.doubt();
+    expect([asksOf(watch, false, 80), watch.hasAsked]).toEqual([[1, 11, 21, 31], false]);
+    expect([asksOf(watch, false, 1), watch.hasAsked]).toEqual([[1], true]);
   });
 });

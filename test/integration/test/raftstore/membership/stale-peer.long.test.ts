@@ -31,6 +31,19 @@ describe('a peer that lost touch with its region', () => {
     await cluster.close();
   });
 
+  it('goes without a warning when the others tell it of a removal whose commit it has missed', async () => {
+    const cluster = await TestCluster.start(3, { config });
+    await cluster.put('k', 'v');
+    const leaving = followerOf(cluster);
+    cluster.network.filter = ({ toPeer }) => toPeer?.storeId !== leaving.storeId;
+    await change(cluster, 'remove', peerOn(cluster, leaving));
+    cluster.network.filter = () => true;
+    await cluster.until('it is gone', () => leaving.store!.status().length === 0, 10_000);
+    expect(leaving.logger.messages('debug')).toContain('asking the scheduler whether this is still a member');
+    expect(leaving.logger.messages('warn')).toEqual([]);
+    await cluster.close();
+  });
+
   it('goes when all those that it knew are gone from the cluster', async () => {
     const cluster = await TestCluster.start(3, { config });
     await cluster.put('k', 'v');
