@@ -1,9 +1,9 @@
 import type { RaftStore } from '@flotilla/raftstore';
 import type { Deadline, Runtime, TimerHandle } from '@flotilla/runtime';
 import type { Closing } from '@flotilla/runtime/internal';
+import { handOver, type NodeDuties } from '@flotilla/server/internal';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';
-import { handOver, type NodeDuties } from './hand-over.ts';
 
 /** What a stop needs of its node. */
 interface StoppingNode {

@@ -1,2 +1,3 @@
+export { handOver, type NodeDuties } from './hand-over.ts';
 export { type Predecessors, sessionFileName } from './local-node/session-file.ts';
 export { UpkeepFile, upkeepFileName } from './local-node/upkeep-file.ts';

@@ -6,6 +6,7 @@ import { type Fault, type FaultContext, randomNode } from './fault-context.ts';
 import { pass } from './faulty-cluster.ts';
 import { nonsense } from './nonsense.ts';
 import type { Disturbance } from './plan.ts';
+import { stops } from './planned-stops.ts';
 import { taskDeaths } from './task-deaths.ts';
 
 /** Runs every fault of the plan, each in its own rhythm, until it is over. */
@@ -106,6 +107,7 @@ const faults: Partial<Record<Disturbance, Fault>> = {
   },
 
   crashes,
+  stops,
   powerCuts,
   damage,
   nonsense,

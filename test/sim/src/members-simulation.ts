@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { metapb, type schedulerpb } from '@flotilla/protocol';
-import { type Clock, SimulatedWorld, type Timers } from '@flotilla/runtime';
+import { type Clock, type Random, SimulatedWorld, type Timers } from '@flotilla/runtime';
 import type { SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
 import { longWindowMs, type SimulatedMachine, SimulatedMembers } from './simulated-members.ts';
 import type { SimulationOutcome } from './simulation.ts';
@@ -12,7 +12,7 @@ const mostHealingMs = 20_000;
 const clients = 4;
 
 /**
- * Plays the members that replicate a scheduler: they crash, stand still, lose their power and each other, their clocks jump, one is
+ * Plays the members that replicate a scheduler: they crash, stop as planned, stand still, lose their power and each other, their clocks jump, one is
  * lost for good and replaced. Checked is that ids, timestamps and what was acknowledged never repeat or go back, whoever leads, that
  * timestamps are never ahead of every clock, and that the members find a leader once they can.
  */
@@ -27,8 +27,11 @@ export async function simulateMembers(seed: number): Promise<SimulationOutcome> 
     marks.isBusy = true;
     for (let client = 0; client < clients; client += 1) void useScheduler(members, timers, marks);
     const end = world.nowMs + busyMs;
+    const stops = world.random.fork('stops');
+    const stopChance = seed % 5 === 0 ? 0.2 : 0;
     while (world.nowMs < end && marks.violation === undefined) {
       await world.advance(world.random.integer(50, 1500));
+      if (stops.fraction() < stopChance) stopOne(members, stops);
       await disturb(members, marks);
     }
     await heal(members, marks);
@@ -88,6 +91,12 @@ function leaderOf(members: SimulatedMembers): SimulatedMachine | undefined {
 function hasVoters(members: SimulatedMembers, count: number): boolean {
   const leader = leaderOf(members)?.life?.member;
   return leader?.describeMembers().filter(({ isVoter }) => isVoter).length === count;
+}
+
+/** Begins a planned stop, mostly of the leader. The next fault may meet the hand-over. */
+function stopOne(members: SimulatedMembers, random: Random): void {
+  const any = members.machines[random.integer(0, members.machines.length)] as SimulatedMachine;
+  void members.stop((random.fraction() < 0.7 ? leaderOf(members) : undefined) ?? any);
 }
 
 async function disturb(members: SimulatedMembers, marks: GivenMarks): Promise<void> {
@@ -156,7 +165,8 @@ async function heal(members: SimulatedMembers, marks: GivenMarks): Promise<void>
   members.lossRate = 0;
   members.mostSyncMs = 3;
   const lost = machines[world.random.integer(0, machines.length)]!;
-  members.kill(lost, 'process');
+  // A stop that ended later would take a second member away.
+  for (const machine of machines) if (machine === lost || machine.life?.isStopping) members.kill(machine, 'process');
   for (const machine of machines) if (machine !== lost && machine.life === undefined) members.start(machine);
   marks.note(`healing without ${lost.address}`);
   const before = marks.trace.length;

@@ -27,6 +27,7 @@ export const disturbances = [
   'ambushes',
   'merges',
   'nonsense',
+  'stops',
 ] as const;
 
 /** One kind of fault or change. */
@@ -138,7 +139,7 @@ export function drawPlan(
   const chance = profile === 'swarm' ? 0.2 + random.fraction() * 0.6 : 0.15;
   // Its own stream: a seed whose other draws were changed by one kind more would show something else.
   const isDrawn = (kind: Disturbance): boolean => {
-    const { fraction } = kind === 'nonsense' ? createSeededRandom(seed).fork(kind) : random;
+    const { fraction } = kind === 'nonsense' || kind === 'stops' ? createSeededRandom(seed).fork(kind) : random;
     return fraction() < chance;
   };
   const active = new Set(disturbances.filter((kind) => isDrawn(kind) || always.includes(kind)));

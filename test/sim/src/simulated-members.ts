@@ -17,6 +17,8 @@ interface Life {
   /** Undefined while it is being opened. */
   member: SchedulerMember | undefined;
   isOver: boolean;
+  /** Whether a planned stop has begun. */
+  isStopping: boolean;
 }
 
 /** A machine that runs one member of the scheduler. */
@@ -46,7 +48,7 @@ export class SimulatedMembers {
   start(machine: SimulatedMachine, invitation?: Invitation): void {
     this.#lives += 1;
     const runtime = this.world.createRuntime(`${machine.address} ${this.#lives}`);
-    const life: Life = { runtime, member: undefined, isOver: false };
+    const life: Life = { runtime, member: undefined, isOver: false, isStopping: false };
     machine.life = life;
     const engine = new MemoryEngine(machine.disk);
     const network: MemberNetwork = {
@@ -89,6 +91,15 @@ export class SimulatedMembers {
     machine.disk.crash(
       death === 'process' ? machine.disk.unsyncedCount : this.world.random.integer(0, machine.disk.unsyncedCount + 1),
     );
+  }
+
+  /** Has a machine's member hand over and close, as at SIGTERM, and then ends its process unless a fault has done so. */
+  async stop(machine: SimulatedMachine): Promise<void> {
+    const { life } = machine;
+    if (life === undefined || life.isStopping) return;
+    life.isStopping = true;
+    await life.member?.close();
+    if (machine.life === life) this.kill(machine, 'process');
   }
 
   /** The machines whose process runs. */

@@ -49,7 +49,7 @@ export const indexMutants: readonly Mutant[] = [
   {
     id: 'build-without-fence',
     description: 'a build begins while regions still take writes that keep no rows',
-    profile,
+    profile: 'scenes',
     edits: [{ module: 'collection/indexes/confined-collection', find: 'compareKeys(from, end) < 0', replace: 'false' }],
   },
   {

@@ -17,6 +17,18 @@ export const memberMutants: readonly Mutant[] = [
     edits: [{ module: 'scheduler/timestamp-oracle', find: 'this.#writer.requireLeadership();', replace: '' }],
   },
   {
+    id: 'stop-keeps-the-scheduler',
+    description: "a node that stops as planned leaves the scheduler's other members to an election",
+    profile: 'life',
+    edits: [{ module: 'server/hand-over', find: 'await host.member?.handOver(deadline.signal);', replace: '' }],
+  },
+  {
+    id: 'stop-keeps-its-regions',
+    description: 'a node that stops as planned leaves the regions that it led to an election',
+    profile: 'life',
+    edits: [{ module: 'server/hand-over', find: 'await store.transferLeadershipAway(deadline.signal);', replace: '' }],
+  },
+  {
     id: 'time-leaps-at-a-start',
     description: 'a start or a new leader goes on from the mark at once, so that delays and leases end early',
     profile,

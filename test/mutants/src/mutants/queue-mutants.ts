@@ -32,8 +32,8 @@ export const queueMutants: readonly Mutant[] = [
     'held-bundle-left-behind',
     'the values of a bundle stay when its jobs are done',
     'held-bundles',
-    '!goingOn.has(place)',
-    'false',
+    "withFate((fate) => fate !== 'goesOn')",
+    "withFate((fate) => fate === 'returns')",
   ),
   bug(
     'leap-runs-jobs-early',

@@ -53,6 +53,18 @@ export const shortcutMutants: readonly Mutant[] = [
     edits: [{ module: 'mvcc/memory/locked-keys', find: '!unlocked.has(name)', replace: 'false' }],
   },
   {
+    id: 'known-locks-not-found',
+    description: 'a leader that knows its locked keys finds no lock for a garbage collection or a watch',
+    profile: 'collections',
+    edits: [
+      {
+        module: 'mvcc/region-steps',
+        find: 'lookUpLocks(snapshot, query, names)',
+        replace: 'lookUpLocks(snapshot, query, [])',
+      },
+    ],
+  },
+  {
     id: 'saved-dead-range-not-cut',
     description: 'a key that gets a value stays in the tombstone runs that the next leader takes over',
     profile: 'collections',

@@ -53,7 +53,10 @@ export function drawBalancingPlan(seed: number): BalancingPlan {
     timeScale,
     busyMs: random.integer(1_300_000, 2_000_000),
     meanPauseMs: 30_000,
-    active: new Set(faultKinds.filter((kind) => kind === 'crashes' || random.fraction() < 0.4)),
+    active: new Set<Disturbance>([
+      ...faultKinds.filter((kind) => kind === 'crashes' || random.fraction() < 0.4),
+      ...(random.fork('stops').fraction() < 0.4 ? (['stops'] as const) : []),
+    ]),
     gapMs: random.integer(180_000, 540_000),
     // The crowd's two reads a second then count as a fifth of a core.
     config: {

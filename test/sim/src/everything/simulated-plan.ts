@@ -68,6 +68,7 @@ export function drawSimulatedPlan(seed: number): SimulatedPlan {
       'taskDeaths',
       'diskFailures',
       'merges',
+      ...(workload.hasFaults ? [] : (['stops'] as const)),
     ],
     1,
   );

@@ -122,6 +122,23 @@ export class LifeModel {
     await this.settle();
   }
 
+  /** Stops one node of a cluster at rest as planned, under writes. The others must then lead the scheduler and all regions, without an election timeout. */
+  async stopAsPlanned(leaders: { schedulerPlace(): number | undefined; leaderlessRegions(): number[] }): Promise<void> {
+    if (this.#promisedLosses === 0) return;
+    const [any = 0] = this.#some(1);
+    const place = (this.#random.fraction() < 0.5 ? leaders.schedulerPlace() : undefined) ?? any;
+    const when = `after the planned stop of node ${place}`;
+    this.#say(`node ${place} stops as planned`);
+    await this.#underWrites(async () => {
+      await this.#driver.stop([place], 'gently');
+      if (leaders.schedulerPlace() === undefined) throw new ViolationError(`nobody leads the scheduler ${when}`);
+      const leaderless = leaders.leaderlessRegions();
+      if (leaderless.length > 0) throw new ViolationError(`nobody leads the regions ${leaderless} ${when}`);
+    });
+    await this.#check(when, 1, this.#driver.nowMs() + servesWithinMs);
+    await this.#driver.start([place], this.#nodes);
+  }
+
   async #underWrites(act: () => Promise<void>, space?: Space): Promise<void> {
     let isActing = true;
     const writing = (async () => {

@@ -27,6 +27,7 @@ export async function simulateLife(seed: number, driver = new SimulatedDriver(se
     for (const action of actionsOf(seed)) await model.act(action);
     await model.settle();
     await model.sicken(driver);
+    await model.stopAsPlanned(driver);
   };
   let message = await cluster.run(live(), lifeLimitMs).then(() => undefined, describeFailure);
   if (firstActionOf(seed) === 'restore') message ??= await scanReusedRegions(seed);

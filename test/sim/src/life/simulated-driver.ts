@@ -95,7 +95,11 @@ export class SimulatedDriver implements LifeDriver, SickeningDriver, NodeWorld {
   }
 
   async stop(stopping: readonly number[], how: 'gently' | 'kill'): Promise<void> {
-    for (const place of stopping) this.#nodes.get(place)?.stop(how);
+    const stopOne = async (node: SimulatedNode): Promise<void> => {
+      if (how === 'gently') await node.handOver();
+      node.stop(how);
+    };
+    await Promise.all(stopping.flatMap((place) => this.#nodes.get(place) ?? []).map(stopOne));
   }
 
   async wipe(place: number): Promise<void> {
@@ -115,6 +119,12 @@ export class SimulatedDriver implements LifeDriver, SickeningDriver, NodeWorld {
 
   schedulerPlace(): number | undefined {
     return [...this.#nodes].find(([, node]) => node.leadsScheduler)?.[0];
+  }
+
+  /** The regions that no running store leads. */
+  leaderlessRegions(): number[] {
+    const ids = this.scheduler.regions().map(({ region }) => region.id);
+    return ids.filter((id) => this.cluster.leader(id) === undefined);
   }
 
   slowDisk(place: number, files: SickFiles, ms: number): () => void {

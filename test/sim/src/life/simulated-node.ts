@@ -15,6 +15,7 @@ import {
 } from '@flotilla/scheduler';
 import { isSchedulerError, memberAddress, memberAddresses } from '@flotilla/scheduler-client';
 import type { TestCluster, TestNode } from '@flotilla/test-harness';
+import { handOverAndClose } from '../planned-stops.ts';
 import type { ReplicatedScheduler } from './replicated-scheduler.ts';
 
 /** What the nodes of a simulation share. */
@@ -111,6 +112,11 @@ export class SimulatedNode {
   /** Lets a command use the disks of the stopped node. Their syncs take time by the clock of the process that uses them. */
   lendDisks(runtime: SimulatedRuntime): void {
     this.store.runtime = runtime;
+  }
+
+  /** Hands the scheduler and the regions over, and closes the store. `stop` has to follow. */
+  handOver(): Promise<void> {
+    return handOverAndClose(this.#world.cluster, this.store, { member: this.#run?.member });
   }
 
   /** Ends the process. After a gentle stop the disks keep everything, and after a kill only what was synced. */

@@ -62,6 +62,24 @@ export const writerBehindSplit: Scene = {
   },
 };
 
+/** The second region has no catalog and nothing to index, so only the builder's fence tells it of the new index. */
+export const formerWriterBehindSplit: Scene = {
+  description: 'a client that knows one index writes to an empty region, after another client has built a second',
+  async play(setting) {
+    const { cluster } = setting;
+    const { keys, users } = await withUsers(setting);
+    await cluster.run(users.createIndex('team', { on: 'team' }));
+    await cluster.orders.split(clusterKeyOf(Buffer.concat([collectionPrefix('users'), Buffer.from('m')])));
+    await cluster.run(users.put('y', user));
+    await cluster.run(users.delete('y'));
+    const builder = connect(cluster, 'the builder');
+    await cluster.run(builder.users.createIndex('town', { on: 'town' }));
+    await cluster.run(users.put('z', user));
+    const found = await cluster.run(keysOf(builder.users.by('town').scan(user.town)));
+    requireEqual('a lookup in the second index', found, [...keys, 'z']);
+  },
+};
+
 /** The first region's page is short, and yet not the last. */
 export const lookupAcrossRegions: Scene = {
   description: 'a region ends between the index rows of one value',

@@ -4,7 +4,13 @@ import { TestCluster } from '@flotilla/test-harness';
 import { EventTrace } from '../event-trace.ts';
 import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure, ViolationError } from '../violation-error.ts';
-import { abandonedBuild, lookupAcrossRegions, writerBehindSplit, writerOfFormerIndexes } from './index-scenes.ts';
+import {
+  abandonedBuild,
+  formerWriterBehindSplit,
+  lookupAcrossRegions,
+  writerBehindSplit,
+  writerOfFormerIndexes,
+} from './index-scenes.ts';
 import { formerVotersCutOff } from './joint-scene.ts';
 import { campaignAfterAbandonedTransfer, restartAfterShorterLog } from './leader-scenes.ts';
 import { openingsAloneAndServed } from './openings-scene.ts';
@@ -28,6 +34,7 @@ export const scenes: readonly Scene[] = [
   campaignAfterAbandonedTransfer,
   collectionBeforeOverwrite,
   scanOverFirstLocks,
+  formerWriterBehindSplit,
 ];
 
 /** The scene that a seed of the profile `scenes` plays. */

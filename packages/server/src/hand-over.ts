@@ -1,14 +1,13 @@
 import { flotillapb } from '@flotilla/protocol';
 import type { RaftStore } from '@flotilla/raftstore';
 import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
-import type { SchedulerHost } from '@flotilla/server';
-import type { ServingStore } from './store.ts';
+import type { SchedulerHost } from './scheduler/scheduler-host.ts';
 
 /** What a node may be in charge of. */
 export interface NodeDuties {
   readonly store: RaftStore;
   readonly host: Pick<SchedulerHost, 'member'>;
-  readonly archive: Pick<ServingStore['archive'], 'finish'>;
+  readonly archive: { finish(timeoutMs: number): Promise<void> };
 }
 
 /**
