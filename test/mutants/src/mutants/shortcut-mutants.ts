@@ -50,7 +50,19 @@ export const shortcutMutants: readonly Mutant[] = [
     id: 'earlier-locks-not-loaded',
     description: 'a leader takes the keys that were locked before it read its locks for free',
     profile: 'transactions',
-    edits: [{ module: 'mvcc/memory/locked-keys', find: '!unlocked.has(keyText(key))', replace: 'false' }],
+    edits: [{ module: 'mvcc/memory/locked-keys', find: '!unlocked.has(name)', replace: 'false' }],
+  },
+  {
+    id: 'known-locks-not-found',
+    description: 'a leader that knows its locked keys finds no lock for a garbage collection or a watch',
+    profile: 'collections',
+    edits: [
+      {
+        module: 'mvcc/region-steps',
+        find: 'lookUpLocks(snapshot, query, names)',
+        replace: 'lookUpLocks(snapshot, query, [])',
+      },
+    ],
   },
   {
     id: 'saved-dead-range-not-cut',
