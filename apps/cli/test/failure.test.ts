@@ -1,9 +1,10 @@
 import { RejectedError } from '@flotilla/client';
+import { statusError } from '@flotilla/rpc/internal';
 import { expect, test } from 'vitest';
 import { describeFailure } from '../src/failure.ts';
 
 test('a call that an earlier node lacks is refused, and is no internal error', () => {
-  const cause = Object.assign(new Error('12 UNIMPLEMENTED: unknown service'), { code: 12 });
+  const cause = statusError(12, 'unknown service');
   const refusal = new RejectedError('take a cut: unknown service', { cause });
   expect(describeFailure(new Error('the backup failed', { cause: refusal }))).toEqual({
     message: 'the backup failed: take a cut: unknown service',

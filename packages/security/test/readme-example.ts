@@ -2,7 +2,7 @@ import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { withCertificates } from '@flotilla/security';
 import { openClient } from '@flotilla/security/grpc';
 
-/** A gRPC client of a cluster with TLS, for calls that no package here makes. */
+/** A client of grpc-js for a cluster with TLS, for calls that no package here makes. */
 export async function openSecureClient(address: string, certs: string) {
   const runtime = await withCertificates(createSystemRuntime({ logger: silentLogger }), {
     directory: certs,

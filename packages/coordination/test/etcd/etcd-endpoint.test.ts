@@ -35,10 +35,12 @@ test('a busy server keeps its connection for 20 s of handshakes, however many ca
   const [socket] = await once(busy, 'connection');
   await once(socket, 'data');
   const closedAtMs = once(socket, 'close').then(() => world.nowMs);
-  for (let calls = 1; calls <= 7; calls += 1) {
+  for (let calls = 1; calls <= 6; calls += 1) {
     await world.advance(3_000);
     expect(await dialing).toContain('did not accept the connection within 3000 ms');
-    if (calls < 7) dialing = dial();
+    dialing = dial();
   }
-  expect(await closedAtMs).toBe(21_000);
+  await world.advance(2_000);
+  expect(await dialing).toContain('cannot be reached');
+  expect(await closedAtMs).toBe(20_000);
 });
