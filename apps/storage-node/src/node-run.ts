@@ -280,8 +280,8 @@ function runOf(
   addresses: Omit<NodeAddresses, 'scheduler'>,
 ): NodeRun {
   const { runtime, watch } = context;
-  const localStore = createLocalStore(store, defaultServerConfig, transactions);
-  const collector = createTransactionClient({ schedulerClient: link.client, runtime, localStore });
+  const newClient = () => createLocalStore(store, defaultServerConfig, transactions);
+  const collector = createTransactionClient({ schedulerClient: link.client, runtime, localStore: newClient() });
   context.cleanup.push('the transaction client', (signal) => collector.close({ signal }));
   registerQueueMetrics(context.registry, collector, runtime, () => hasQueueRecords(data));
   const { versionLifetimeMs = defaultStorageNodeConfig.versionLifetimeMs } = context.config;
@@ -296,7 +296,7 @@ function runOf(
   let stopping: Promise<void> | undefined;
   return {
     store,
-    localStore,
+    localStore: newClient(),
     link,
     addresses: { ...addresses, scheduler: link.address },
     ended: watch.ended,

@@ -96,8 +96,9 @@ function currentLocalStore(supervisor: NodeSupervisor): LocalStore {
     get storeId() {
       return supervisor.isRestarting ? 0 : supervisor.run.localStore.storeId;
     },
-    call: (path, request) => supervisor.run.localStore.call(path, request),
-    execute: (command, hear) => supervisor.run.localStore.execute(command, hear),
+    call: (path, request, sender) => supervisor.run.localStore.call(path, request, sender),
+    execute: (command, hear, sender) => supervisor.run.localStore.execute(command, hear, sender),
+    noteRefusedCalls: (calls) => supervisor.run.localStore.noteRefusedCalls?.(calls),
     stream: (path, request) => supervisor.run.localStore.stream(path, request),
   };
 }

@@ -36,6 +36,7 @@ import {
   type SchedulerHost,
   StoreAddresses,
 } from '@flotilla/server';
+import { openDoor } from '@flotilla/server/internal';
 import { maxRecordKeyBytes, openTransactionStore, type TransactionStore } from '@flotilla/transaction/store';
 import type { Registry } from 'prom-client';
 import type { CleanupStack } from './cleanup-stack.ts';
@@ -157,6 +158,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   suspect = (storeId) => store.suspect(storeId);
   void addresses.follow(config.storeHeartbeatIntervalMs);
   const describe = () => metapb.Store.create({ id: store.storeId, address, labels, ...versionFieldsOf(format) });
+  openDoor(store, runtime);
   registerStoreMetrics(parts.registry, store);
   const localStore = () => createLocalStore(store, defaultServerConfig, transactions);
   const transactions: TransactionStore = openTransactionStore({

@@ -32,3 +32,8 @@ export function withinLimits<Outcome>(
 export function toWaitField(limitMs: number): number | undefined {
   return limitMs < 2 ** 31 ? Math.ceil(limitMs) : undefined;
 }
+
+/** `maxWaitMs` as the context of a request takes it. */
+export function toMaxWaitField(maxWaitMs: number | undefined): number | undefined {
+  return maxWaitMs === undefined ? undefined : toWaitField(maxWaitMs);
+}

@@ -1,5 +1,6 @@
 import type { errorpb } from '@flotilla/protocol';
 import { FlotillaError } from '@flotilla/runtime';
+import { asOverloaded } from '@flotilla/runtime/internal';
 
 /**
  * How a call ended that did not succeed. All but `outcomeUnknown` promise that a write took no effect.
@@ -7,7 +8,7 @@ import { FlotillaError } from '@flotilla/runtime';
  * - `invalidArgument`: the call itself is wrong; no retry can help.
  * - `cancelled`: the caller's signal aborted.
  * - `deadlineExceeded`: the time was over before any answer came.
- * - `unavailable`: no store, or no scheduler, could be reached in time.
+ * - `unavailable`: no store, or no scheduler, could be reached in time; or, with `reason: 'overloaded'`, the database has too much work.
  * - `regionError`: a store answered, and refused for a reason that did not pass in time, such as a region without leader.
  * - `denied`: the caller lacks the permission.
  * - `rejected`: a store answered with an error that retrying does not change.
@@ -32,6 +33,10 @@ export type ClientErrorCode =
 /** A failed call of the client; `cause` holds the last underlying error. */
 export abstract class ClientError extends FlotillaError {
   abstract override readonly code: ClientErrorCode;
+  /** Set with the code `unavailable` if the call was refused because the database has more work than it can do. */
+  declare readonly reason?: 'overloaded';
+  /** With `reason`: the least time after which the call should be made again, in milliseconds. */
+  declare readonly retryAfterMs?: number;
 
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);
@@ -61,6 +66,12 @@ export class DeadlineExceededError extends ClientError {
 /** No store that could answer, or no scheduler, was reached in time. */
 export class UnavailableError extends ClientError {
   readonly code = 'unavailable';
+}
+
+/** The error of a call that was refused for overload. `reason` completes "the database is overloaded:". */
+export function overloadedError(reason: string, retryAfterMs: number, options?: ErrorOptions): UnavailableError {
+  const text = `the database is overloaded: ${reason}. Nothing was applied; try again in ${retryAfterMs} ms or later`;
+  return asOverloaded(new UnavailableError(text, options), retryAfterMs);
 }
 
 /** A store refused until the time was over. */

@@ -23,8 +23,12 @@ const methodOfPath = new Map([...commandMethods].map(([number, { path }]) => [pa
 
 const closed: AttemptFailure = { type: 'broken', cause: new Error('the client was closed') };
 const ended: AttemptFailure = { type: 'broken', cause: new Error('the store has ended the stream') };
+/** A store that has answered within this time is alive. */
+const aliveMs = 500;
 /** Commands of one turn of the event loop leave as messages of about this size. */
 const batchBytes = 1024 * 1024;
+/** A store keeps no more commands of one stream waiting. */
+const mostGivenUp = 4_096;
 
 /**
  * Requests to one store over one stream: those of one turn of the event loop leave in one message, which costs a small part of
@@ -39,6 +43,10 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   readonly #pending = new TransientMap<number, PendingCommand>();
   #queue: PendingCommand[] = [];
   #link: CommandLink | undefined;
+  /** What the next batch on the link tells beside its commands. */
+  #givenUp: number[] = [];
+  #refusedCalls = 0;
+  #heardAtMs = Number.NEGATIVE_INFINITY;
   #isOpening = false;
   /** Runs while commands wait for the stream that is being opened. */
   #patience: TimerHandle | undefined;
@@ -62,6 +70,16 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   /** Whether commands leave at once. */
   get isOpen(): boolean {
     return this.#link !== undefined;
+  }
+
+  /** Whether the store has answered a moment ago. */
+  get isAnswering(): boolean {
+    return this.isOpen && this.#runtime.clock.monotonicMs() - this.#heardAtMs < aliveMs;
+  }
+
+  /** Has the next batch tell the store of calls that the client has refused for overload. */
+  noteRefusedCalls(calls: number): void {
+    this.#refusedCalls = Math.min(this.#refusedCalls + calls, 2 ** 31);
   }
 
   takes({ path }: { readonly path: string }): boolean {
@@ -106,7 +124,12 @@ export class CommandStream implements OpenCommands<PendingCommand> {
 
   /** Stops waiting for a command. Returns whether it was sent; `undefined` if it had ended already. */
   giveUp(pending: PendingCommand): boolean | undefined {
-    return this.#pending.delete(pending.id) ? pending.link !== undefined : undefined;
+    if (!this.#pending.delete(pending.id)) return undefined;
+    if (pending.link !== undefined && pending.link === this.#link && this.#givenUp.length < mostGivenUp) {
+      this.#givenUp.push(pending.id);
+      this.#scheduleFlush();
+    }
+    return pending.link !== undefined;
   }
 
   /** Takes nothing more; what is under way is still answered. */
@@ -141,7 +164,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   }
 
   #flush(): void {
-    if (this.#queue.length === 0 || this.#isHeld) return;
+    if (this.#isHeld || (this.#queue.length === 0 && this.#givenUp.length === 0)) return;
     const sure = this.#runtime.links?.whenSure?.(this.#connection.address);
     this.#isHeld = sure !== undefined;
     if (!this.#isHeld) this.#write();
@@ -153,10 +176,11 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   }
 
   #write(): void {
-    if (this.#queue.length === 0 || this.#isBlocked) return;
+    if (this.#isBlocked) return;
     const link = this.#link;
     if (link === undefined) {
-      this.#awaitLink();
+      this.#givenUp = [];
+      if (this.#queue.length > 0) this.#awaitLink();
       return;
     }
     let commands: PendingCommand[] = [];
@@ -170,13 +194,20 @@ export class CommandStream implements OpenCommands<PendingCommand> {
       commands.push(pending);
       bytes += pending.request.length;
       if (bytes < batchBytes) continue;
-      this.#isBlocked = !link.write({ commands });
+      this.#writeBatch(link, commands);
       commands = [];
       bytes = 0;
       if (this.#isBlocked) break;
     }
     this.#queue = taken === this.#queue.length ? [] : this.#queue.slice(taken);
-    if (commands.length > 0) this.#isBlocked = !link.write({ commands });
+    if (commands.length > 0 || this.#givenUp.length > 0) this.#writeBatch(link, commands);
+  }
+
+  #writeBatch(link: CommandLink, commands: PendingCommand[]): void {
+    const givenUp = this.#givenUp.length === 0 ? undefined : { ids: this.#givenUp.splice(0) };
+    const refusedCalls = this.#refusedCalls || undefined;
+    this.#refusedCalls = 0;
+    this.#isBlocked = !link.write({ commands, givenUp, refusedCalls });
   }
 
   /** Commands give up a slow store before its handshakes do, so that another store can serve them. */
@@ -194,6 +225,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     try {
       const { cancel, end, write } = await this.#connection.batches(flotillapb.Commands.run, commandOpening, {
         onMessage: ({ answers, isDraining }) => {
+          this.#heardAtMs = this.#runtime.clock.monotonicMs();
           for (const answer of answers) this.#settle(answer);
           if (isDraining) this.#leave(link);
         },
@@ -239,11 +271,11 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     this.#scheduleFlush();
   }
 
-  #settle({ id, code, details, response }: flotillapb.CommandAnswer): void {
+  #settle({ id, code, details, response, waitedMs }: flotillapb.CommandAnswer): void {
     const pending = this.#pending.get(id);
     if (pending === undefined) return;
     this.#pending.delete(id);
-    pending.settle(code === grpcStatus.OK ? { type: 'answered', response } : refusal(code, details));
+    pending.settle(code === grpcStatus.OK ? { type: 'answered', response, waitedMs } : refusal(code, details));
   }
 
   /** A link is over, and with it the commands that were sent on it and have no answer. */
@@ -271,7 +303,7 @@ function decoded<Response>(
 ): AttemptOutcome<Response> {
   if (outcome.type !== 'answered') return outcome;
   try {
-    return { type: 'answered', response: responseDeserialize(asBuffer(outcome.response)) };
+    return { type: 'answered', response: responseDeserialize(asBuffer(outcome.response)), waitedMs: outcome.waitedMs };
   } catch (cause) {
     return { type: 'broken', cause };
   }

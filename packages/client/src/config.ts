@@ -12,7 +12,7 @@ export interface RawClientConfig {
   readonly maxValueBytes: number;
   /** The whole time of a call, retries included, unless the call brings its own. */
   readonly requestTimeoutMs: number;
-  /** The least time of one attempt of a read, after which another peer is asked. A write waits: giving up would leave its outcome unknown. */
+  /** The least time of one attempt of a read, after which another peer is asked if the leader may have changed. A write waits in any case. */
   readonly attemptTimeoutMs: number;
   /** A subscription to a state machine that sends nothing for this long is broken off; machines bring something more often. */
   readonly streamSilenceMs: number;
@@ -25,9 +25,12 @@ export interface RawClientConfig {
   readonly maxAttempts: number;
   /**
    * Further calls wait to begin while the database serves this many requests of the client. A request on many keys counts as several, and
-   * one that only waits does not count. Over a slow link the limit is up to eight times as high. 256 unless given.
+   * one that only waits does not count. The limit falls while stores are crowded, and is up to eight times as high over a slow link.
+   * 256 unless given.
    */
   readonly callsAtOnce?: number | undefined;
+  /** The longest that a call waits for admission, in the client or at a store. Unless given, a call may wait for most of its timeout. */
+  readonly maxWaitMs?: number | undefined;
   /** Calls of one `getMany` under way at once. */
   readonly batchConcurrency: number;
   /** Batches of one `putMany` or `deleteMany` under way at once. */
@@ -125,8 +128,16 @@ export function resolveRawClientConfig(partial: Partial<RawClientConfig> = {}): 
 
 const refuse = (violations: readonly string[]) => new RawClientConfigError(violations);
 
-function violationsOf({ keyPrefix, readPreference, retryUnknownWrites, ...numbers }: RawClientConfig): string[] {
+function violationsOf({
+  keyPrefix,
+  maxWaitMs,
+  readPreference,
+  retryUnknownWrites,
+  ...numbers
+}: RawClientConfig): string[] {
   const violations = wholeNumberViolations({ ...numbers, callsAtOnce: numbers.callsAtOnce ?? 1 });
+  if (maxWaitMs !== undefined && !(typeof maxWaitMs === 'number' && maxWaitMs >= 0))
+    violations.push('maxWaitMs: must be a number of at least 0');
   if (typeof retryUnknownWrites !== 'boolean') violations.push('retryUnknownWrites: must be true or false');
   if (readPreference !== 'leader' && readPreference !== 'any') {
     violations.push("readPreference: must be 'leader' or 'any'");

@@ -44,11 +44,24 @@ export class CountedRequest {
     this.#open = workload.begin(destination, this.#weight);
   }
 
+  /** Tells the client's pace of the store's answer to an attempt that was sent at `sentMs`. */
+  noteAnswer(response: Obstacles, sentMs: number, waitedMs = 0): void {
+    const { regionError } = response;
+    if (regionError?.serverIsBusy?.retryAfterMs !== undefined) this.#admission.noteStoreRefusal(sentMs);
+    if (regionError !== undefined || this.#weight === 0) return;
+    const wasWork = this.#open?.state !== 'stuck' && !hasObstacle(response);
+    this.#admission.noteAnswer(this.#weight, sentMs, waitedMs, wasWork);
+  }
+
   /** `response` is the region's answer, if it has given one. */
   end(response?: Obstacles): void {
     if (this.#open === undefined) return;
-    const isServed = response !== undefined && !response.error && !response.errors?.length;
+    const isServed = response !== undefined && !hasObstacle(response);
     this.#admission.workload.end(this.#open, isServed);
     this.#open = undefined;
   }
+}
+
+function hasObstacle({ error, errors }: Obstacles): boolean {
+  return Boolean(error) || Boolean(errors?.length);
 }

@@ -7,10 +7,10 @@
 import { kvrpcpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import { assert, DeadlineQueue, onceAborted, type QueuedDeadline, type Runtime } from '@flotilla/runtime';
 import type { Admission } from './admission/admission.ts';
-import { type AttemptLimits, toWaitField, withinLimits } from './attempt-limits.ts';
+import { type AttemptLimits, toMaxWaitField, toWaitField, withinLimits } from './attempt-limits.ts';
 import type { RawClientConfig } from './config.ts';
 import { CountedRequest } from './counted-request.ts';
-import { followLocalCall, type LocalStore } from './local-store.ts';
+import { followLocalCall, type LocalSender, type LocalStore } from './local-store.ts';
 import { type CachedRegion, firstChoice } from './region-cache.ts';
 import type { RegionDirectory } from './region-directory.ts';
 import type { RegionAnswer, RegionCallOptions, RegionRequest, RegionResponse } from './region-request.ts';
@@ -39,7 +39,7 @@ export interface FirstAttemptsOptions {
   readonly localStore: LocalStore | undefined;
   readonly commandsTo: (storeId: number) => OpenCommands | undefined;
   readonly directory: Pick<RegionDirectory, 'cache'>;
-  readonly config: Pick<RawClientConfig, 'attemptTimeoutMs' | 'readPreference' | 'requestTimeoutMs'>;
+  readonly config: Pick<RawClientConfig, 'attemptTimeoutMs' | 'maxWaitMs' | 'readPreference' | 'requestTimeoutMs'>;
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   /** Goes on with a call on the general path. */
   readonly takeOver: <Request, Response extends RegionResponse>(
@@ -101,7 +101,7 @@ export class FirstAttempts {
   }
 }
 
-class Attempt<Request, Response extends RegionResponse, Result> implements FirstAttempt<Response> {
+class Attempt<Request, Response extends RegionResponse, Result> implements FirstAttempt<Response>, LocalSender {
   readonly located: CachedRegion;
   readonly peer: metapb.Peer;
   readonly startMs: number;
@@ -117,6 +117,8 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   #place: QueuedDeadline<WaitingAttempt> | undefined;
   #onAbort: (() => void) | undefined;
   #hasLeft = false;
+  #isGivenUp = false;
+  #waitedMs: number | undefined;
   #outcome: CommandOutcome<Response> | undefined;
   /** The listener of the general path, once that has taken over. */
   #passOn: ((outcome: CommandOutcome<Response>) => void) | undefined;
@@ -143,6 +145,18 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   get counted(): CountedRequest {
     this.#counted ??= new CountedRequest(this.#parts.admission, this.#request, this.#request.method.path);
     return this.#counted;
+  }
+
+  get maxWaitMs(): number | undefined {
+    return this.#parts.config.maxWaitMs;
+  }
+
+  onWaited(waitedMs: number): void {
+    this.#waitedMs = waitedMs;
+  }
+
+  isGone(): boolean {
+    return this.#isGivenUp;
   }
 
   /** Sends the request to the store of this process, or else over `commands`. Without an answer by `endMs` the attempt is handed over. */
@@ -178,7 +192,10 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
     if (this.#outcome !== undefined) return this.#outcome;
     return withinLimits<CommandOutcome<Response>>(this.#parts.runtime, limits, (hear) => {
       this.#passOn = hear;
-      return () => this.#commands?.giveUp(this.#pending);
+      return () => {
+        this.#isGivenUp = true;
+        return this.#commands?.giveUp(this.#pending);
+      };
     });
   }
 
@@ -188,7 +205,8 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
     const { id: regionId, regionEpoch } = region;
     const { sinceMs = this.startMs, timeoutMs = this.#parts.config.requestTimeoutMs } = this.#options;
     const maxExecutionDurationMs = toWaitField(timeoutMs - (this.startMs - sinceMs));
-    const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer, maxExecutionDurationMs });
+    const maxWaitMs = toMaxWaitField(this.maxWaitMs);
+    const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer, maxExecutionDurationMs, maxWaitMs });
     return this.#request.build(context, region);
   }
 
@@ -196,14 +214,18 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
     const request = this.#request;
     const command = store.execute && request.toCommand?.();
     if (command === undefined) {
-      const answer = store.call(request.method.path, this.#build());
+      const answer = store.call(request.method.path, this.#build(), this);
       if (answer === undefined) this.#hear('unsupported');
       else followLocalCall<Response>(answer, (outcome) => this.#hear(outcome));
       return;
     }
-    store.execute?.({ header: this.#header(), requests: [command], adminRequest: undefined }, ({ response }) => {
-      this.#hear({ type: 'answered', response: this.#request.fromCommand?.(response) as Response });
-    });
+    store.execute?.(
+      { header: this.#header(), requests: [command], adminRequest: undefined },
+      ({ response }) => {
+        this.#hear({ type: 'answered', response: this.#request.fromCommand?.(response) as Response });
+      },
+      this,
+    );
   }
 
   #header(): raft_cmdpb.RaftRequestHeader {
@@ -220,11 +242,12 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
     if (this.#passOn !== undefined) this.#passOn(outcome);
     else if (outcome === 'unsupported' || outcome.type !== 'answered') this.handOver();
     else if (outcome.response.regionError !== undefined) this.handOver();
-    else this.#succeed(outcome.response);
+    else this.#succeed(outcome.response, outcome.waitedMs ?? this.#waitedMs);
   }
 
-  #succeed(response: Response): void {
+  #succeed(response: Response, waitedMs: number | undefined): void {
     if (this.#parts.localStore?.isAlone !== true) this.#parts.admission.noteTrip(this.startMs);
+    this.#counted?.noteAnswer(response, this.startMs, waitedMs);
     this.#counted?.end(response);
     this.#leave();
     try {

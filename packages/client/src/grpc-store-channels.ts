@@ -84,7 +84,7 @@ export class GrpcStoreChannels implements StoreChannels {
       const single = await channel.connection.call(method, request, limits);
       outcome = single.type === 'answered' ? single : failedOutcome(single);
     }
-    if (outcome.type !== 'answered') this.doubt(storeId);
+    if (outcome.type !== 'answered' && !(signal.aborted && channel.commands.isAnswering)) this.doubt(storeId);
     return outcome;
   }
 
@@ -115,6 +115,15 @@ export class GrpcStoreChannels implements StoreChannels {
   commandsTo(storeId: number): CommandStream | undefined {
     const commands = this.#doubted.has(storeId) ? undefined : this.#channels.get(storeId)?.commands;
     return commands?.isOpen === true ? commands : undefined;
+  }
+
+  isAnswering(storeId: number): boolean {
+    return storeId === this.#local?.storeId || this.#channels.get(storeId)?.commands.isAnswering === true;
+  }
+
+  noteRefusedCalls(calls: number): void {
+    if (this.#local?.noteRefusedCalls !== undefined) this.#local.noteRefusedCalls(calls);
+    else [...this.#channels.values()].find(({ commands }) => commands.isAnswering)?.commands.noteRefusedCalls(calls);
   }
 
   doubt(storeId: number): void {

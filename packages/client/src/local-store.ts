@@ -3,6 +3,17 @@ import { hasCode, type Runtime } from '@flotilla/runtime';
 import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import type { AttemptOutcome, StoreStream, StreamEvent } from './store-channels.ts';
 
+/** What the sender of a request has to do with the request's wait for admission. */
+export interface LocalSender {
+  /** Stands for the client, where one caller passes on the requests of several. */
+  readonly client?: object | undefined;
+  readonly maxWaitMs?: number | undefined;
+  /** Hears how long the request has waited, if it had to. */
+  onWaited?(waitedMs: number): void;
+  /** Whether the sender has given up meanwhile. */
+  isGone?(): boolean;
+}
+
 /**
  * A store in this process, whose calls go to it directly. The store may keep the bytes of a request, so that a client sends only bytes
  * that it has copied from its caller and never changes. The bytes of an answer go to the caller as they are.
@@ -20,7 +31,7 @@ export interface LocalStore {
    * server. Rejects with an error whose `code` is `invalidArgument` for a request that is out of its limits, and `notSent` for one that
    * has not reached the store and may be repeated.
    */
-  call(path: string, request: unknown): Promise<unknown> | undefined;
+  call(path: string, request: unknown, sender?: LocalSender): Promise<unknown> | undefined;
   /**
    * Runs a command as the store's regions take it: the fast path for single keys. `hear` is called once with the answer, perhaps at
    * once. An error of the response's header that is not `outcomeUnknown` means that it took no effect.
@@ -28,7 +39,10 @@ export interface LocalStore {
   execute?(
     command: raft_cmdpb.RaftCmdRequest,
     hear: (result: { readonly response: raft_cmdpb.RaftCmdResponse }) => void,
+    sender?: LocalSender,
   ): void;
+  /** Hears that the client has refused so many calls for overload. */
+  noteRefusedCalls?(calls: number): void;
   /** Opens a stream in the same way; may throw what `call` rejects with. */
   stream?(path: string, request: unknown): LocalStream | undefined;
 }
@@ -62,11 +76,21 @@ export function attemptLocally<Request, Response>(
   runtime: Pick<Runtime, 'clock' | 'timers'>,
 ): Promise<AttemptOutcome<Response>> | undefined {
   if (limits.signal.aborted) return Promise.resolve({ type: 'notSent', cause: limits.signal.reason });
-  const answer = store.call(method.path, request);
+  let waitedMs: number | undefined;
+  let isGone = false;
+  const onWaited = (ms: number): void => {
+    waitedMs = ms;
+  };
+  const answer = store.call(method.path, request, { onWaited, isGone: () => isGone });
   if (answer === undefined) return undefined;
   return withinLimits<AttemptOutcome<Response>>(runtime, limits, (hear) => {
-    followLocalCall(answer, hear);
-    return () => true;
+    followLocalCall<Response>(answer, (outcome) =>
+      hear(outcome.type === 'answered' && waitedMs !== undefined ? { ...outcome, waitedMs } : outcome),
+    );
+    return () => {
+      isGone = true;
+      return true;
+    };
   });
 }
 

@@ -1,8 +1,9 @@
 import { kvrpcpb, type metapb } from '@flotilla/protocol';
 import { keepProcessAlive, type Runtime } from '@flotilla/runtime';
+import { isOverloaded } from '@flotilla/runtime/internal';
 import { Admission, type CallKind } from './admission/admission.ts';
 import type { AdmissionErrors } from './admission/wait-queue.ts';
-import { type AttemptLimits, toWaitField } from './attempt-limits.ts';
+import { type AttemptLimits, toMaxWaitField, toWaitField } from './attempt-limits.ts';
 import { CallDeadline, timeIsOver } from './call-deadline.ts';
 import { isTooLarge, reasonOf, refusedError } from './call-failure.ts';
 import {
@@ -13,6 +14,7 @@ import {
   DeadlineExceededError,
   InvalidArgumentError,
   OutcomeUnknownError,
+  overloadedError,
   RegionRefusalError,
   RejectedError,
   UnavailableError,
@@ -21,6 +23,7 @@ import type { CommandStream } from './command-stream.ts';
 import type { RawClientConfig } from './config.ts';
 import { CountedRequest, singleWrites } from './counted-request.ts';
 import { type FirstAttempt, FirstAttempts, type ResultOf } from './first-attempts.ts';
+import { LateAnswerError, whileWorthWaiting } from './late-answer.ts';
 import type { LocalStore } from './local-store.ts';
 import { type CachedRegion, firstChoice } from './region-cache.ts';
 import type { RegionDirectory } from './region-directory.ts';
@@ -33,7 +36,7 @@ import {
   reportUnknownOutcome,
 } from './region-request.ts';
 import { ReplicaChoice } from './replica-choice.ts';
-import { pauseBeforeRetry } from './retry-pause.ts';
+import { pauseAfterOverload, pauseBeforeRetry } from './retry-pause.ts';
 import type { AttemptOutcome, StoreChannels } from './store-channels.ts';
 
 /** The dependencies of calls. */
@@ -104,12 +107,14 @@ export class RegionCaller {
     this.#options = options;
     this.#replicas = new ReplicaChoice(options.runtime.clock);
     const { channels, config, directory, localStore, runtime } = options;
-    const { callsAtOnce = defaultCallsAtOnce, requestTimeoutMs: timeoutMs } = config;
+    const { callsAtOnce = defaultCallsAtOnce, maxWaitMs, requestTimeoutMs: timeoutMs } = config;
     const writesTo = (key: Uint8Array) => {
       const known = directory.cache.find(key);
       return known && this.admission.workload.destinationOf(known.region, singleWrites);
     };
-    this.admission = new Admission({ runtime, callsAtOnce, timeoutMs, onCallWaits: options.onCallWaits, writesTo });
+    const { onCallWaits } = options;
+    const onRefused = (calls: number) => channels.noteRefusedCalls?.(calls);
+    this.admission = new Admission({ runtime, callsAtOnce, maxWaitMs, timeoutMs, onCallWaits, onRefused, writesTo });
     this.#first = new FirstAttempts({
       admission: this.admission,
       directory,
@@ -223,6 +228,11 @@ export class RegionCaller {
       round ??= await this.#round(request, attempt, deadline, counted);
       if (round.type === 'done') return round.answer;
       if (round.type === 'failed') throw unknownOutcome ?? round.error;
+      if (isOverloaded(round.error)) {
+        last = round.error;
+        if (await pauseAfterOverload(round.error, deadline, this.admission, this.#options)) continue;
+        throw unknownOutcome ?? round.error;
+      }
       if (round.isAtOnce) redirection = round.error;
       // Earlier failures tell more than that the time has passed, unless the call has only found its way.
       else if (round.error !== deadline.ended) last = round.error;
@@ -246,14 +256,15 @@ export class RegionCaller {
     first: FirstAttempt<Response>,
     deadline: CallDeadline,
   ): Promise<Round<Response> | undefined> {
-    const { channels, runtime } = this.#options;
     const { located, peer, startMs } = first;
+    const asked = { region: located.region, leader: peer, isReplica: false };
     const { signal, timeoutMs: limitMs } = this.#attemptLimits(request, deadline);
-    const timeoutMs = limitMs && Math.max(0, startMs + limitMs - runtime.clock.monotonicMs());
-    const outcome = await first.finish({ signal, timeoutMs });
+    const timeoutMs = limitMs && Math.max(0, startMs + limitMs - this.#options.runtime.clock.monotonicMs());
+    const outcome = await this.#attempt(asked, { signal, timeoutMs }, (limits) => first.finish(limits));
     if (outcome === 'unsupported') return undefined;
-    if (outcome.type !== 'answered') channels.doubt(peer.storeId);
-    return this.#weigh(request, outcome, { region: located.region, leader: peer, isReplica: false }, deadline);
+    if (outcome.type === 'answered') first.counted.noteAnswer(outcome.response, startMs, outcome.waitedMs);
+    else if (!this.#isMerelySlow(asked, deadline)) this.#options.channels.doubt(peer.storeId);
+    return this.#weigh(request, outcome, asked, deadline);
   }
 
   async #round<Request, Response extends RegionResponse>(
@@ -288,18 +299,45 @@ export class RegionCaller {
       deadline.end(timeIsOver(deadline));
       return later(deadline.ended as ClientError);
     }
-    const { signal, timeoutMs } = this.#attemptLimits(request, deadline);
-    const maxExecutionDurationMs = toWaitField(Math.min(timeoutMs ?? Number.POSITIVE_INFINITY, deadline.remainingMs));
-    const replicaRead = replica !== undefined;
-    const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer, replicaRead, maxExecutionDurationMs });
-    const outcome = await channels.attempt(
-      peer.storeId,
-      request.method,
-      request.build(context, region),
-      signal,
-      timeoutMs,
+    const asked = { region, leader: peer, isReplica: replica !== undefined };
+    const sentMs = this.#options.runtime.clock.monotonicMs();
+    const outcome = await this.#attempt(asked, this.#attemptLimits(request, deadline), ({ signal, timeoutMs }) => {
+      const context = kvrpcpb.Context.create({
+        regionId,
+        regionEpoch,
+        peer,
+        replicaRead: asked.isReplica,
+        maxExecutionDurationMs: toWaitField(Math.min(timeoutMs ?? Number.POSITIVE_INFINITY, deadline.remainingMs)),
+        maxWaitMs: toMaxWaitField(config.maxWaitMs),
+      });
+      return channels.attempt(peer.storeId, request.method, request.build(context, region), signal, timeoutMs);
+    });
+    if (outcome.type === 'answered') counted.noteAnswer(outcome.response, sentMs, outcome.waitedMs);
+    return this.#weigh(request, outcome, asked, deadline);
+  }
+
+  /** Makes an attempt within its limits, and beyond its time while a second copy of the request would be of no use. */
+  #attempt<Outcome>(
+    { isReplica, leader, region }: AskedPeer,
+    limits: AttemptLimits,
+    attempt: (limits: AttemptLimits) => Outcome | Promise<Outcome>,
+  ): Outcome | Promise<Outcome> {
+    const { channels, directory, localStore, runtime } = this.#options;
+    const { signal, timeoutMs: lateMs } = limits;
+    if (lateMs === undefined || isReplica || localStore?.isAlone === true || channels.isAnswering === undefined)
+      return attempt(limits);
+    const store = {
+      leads: () => directory.leaderOf(region).then((named) => named && named.id === leader.id),
+      isAnswering: () => channels.isAnswering?.(leader.storeId) === true,
+    };
+    return whileWorthWaiting({ lateMs, signal, timers: runtime.timers }, store, (own) =>
+      attempt({ signal: own, timeoutMs: undefined }),
     );
-    return this.#weigh(request, outcome, { region, leader: peer, isReplica: replica !== undefined }, deadline);
+  }
+
+  /** Whether a call has ended while its store answers others. Looking for another leader then would only add to the load. */
+  #isMerelySlow({ leader }: AskedPeer, deadline: CallDeadline): boolean {
+    return deadline.ended !== undefined && this.#options.channels.isAnswering?.(leader.storeId) === true;
   }
 
   /**
@@ -352,7 +390,7 @@ export class RegionCaller {
           const text = `${request.name}: ${(outcome.cause as Error).message}`;
           return { type: 'failed', error: new RejectedError(text, { cause: outcome.cause }) };
         }
-        this.#avoid(asked);
+        if (!this.#isMerelySlow(asked, deadline)) this.#avoid(asked);
         return later(brokenError(request, storeId, deadline, outcome.cause));
     }
   }
@@ -378,6 +416,8 @@ export class RegionCaller {
     const refusal = new RegionRefusalError(text, regionError);
     // The caller waits for a claim as for a lock, without a request that admission would count.
     if (regionError.serverIsBusy?.claim !== undefined) return { type: 'failed', error: refusal };
+    const { retryAfterMs } = regionError.serverIsBusy ?? {};
+    if (retryAfterMs !== undefined) return later(overloadedError(text, retryAfterMs, { cause: refusal }));
     switch (advice) {
       case 'retryNow':
         return { type: 'retry', isAtOnce: true, error: refusal };
@@ -418,7 +458,8 @@ function brokenError(
   cause: unknown,
 ): ClientError {
   if (!request.isWrite) {
-    return deadline.ended ?? new UnavailableError(`${request.name}: store ${storeId} did not answer`, { cause });
+    const end = cause instanceof LateAnswerError ? undefined : deadline.ended;
+    return end ?? new UnavailableError(`${request.name}: store ${storeId} did not answer`, { cause });
   }
   const text = `${request.name}: sent to store ${storeId}, whose answer never came; it may or may not have been applied`;
   const { ended: end } = deadline;
@@ -432,6 +473,7 @@ function ended(name: string, deadline: CallDeadline, last: ClientError | undefin
   if (!(reason instanceof DeadlineExceededError)) return reason;
   if (last === undefined)
     return new DeadlineExceededError(`${reason.message}: no answer came to its request "${name}"`);
+  if (isOverloaded(last)) return last;
   // A new error, because the stack of the old one, which is what Node prints, would not name the time.
   const text = `${last.message}; ${reason.message}`;
   if (last instanceof RegionRefusalError) return new RegionRefusalError(text, last.regionError);

@@ -1,3 +1,4 @@
+import type { metapb } from '@flotilla/protocol';
 import { type Runtime, untilAborted } from '@flotilla/runtime';
 import type { RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
 import type { RawClientConfig } from './config.ts';
@@ -7,12 +8,19 @@ import { RegionReloader } from './region-reloader.ts';
 /** The least time between two reloads of one region, unless calls are retried more often than that. */
 const reloadIntervalMs = 250;
 
+interface LeaderQuestion {
+  readonly askedAtMs: number;
+  readonly answer: Promise<metapb.Peer | undefined>;
+}
+
 /** Finds the region of a key: in the cache, else at the scheduler. A cached region that stops working is reloaded in the background. */
 export class RegionDirectory {
   readonly #cache: RegionCache;
   readonly #scheduler: SchedulerClient;
   readonly #config: RawClientConfig;
-  readonly #logger: Runtime['logger'];
+  readonly #runtime: Runtime;
+  /** The questions for a region's leader that are under way, or were a moment ago. */
+  readonly #leaderQuestions = new WeakMap<metapb.Region, LeaderQuestion>();
   readonly #closing = new AbortController();
   /** The cluster whose regions are cached. */
   #clusterId: number;
@@ -22,7 +30,7 @@ export class RegionDirectory {
     this.#scheduler = scheduler;
     this.#clusterId = scheduler.clusterId;
     this.#config = config;
-    this.#logger = runtime.logger;
+    this.#runtime = runtime;
     this.#cache = new RegionCache(config.maxCachedRegions, (region) => reloader.request(region));
     const reloader: RegionReloader = new RegionReloader({
       cache: this.#cache,
@@ -72,6 +80,30 @@ export class RegionDirectory {
     }
   }
 
+  /** The leader of a region as the scheduler knows it now; `undefined` if the scheduler knows none, or does not answer soon. */
+  leaderOf(region: metapb.Region): Promise<metapb.Peer | undefined> {
+    const { clock, timers } = this.#runtime;
+    const askedAtMs = clock.monotonicMs();
+    const known = this.#leaderQuestions.get(region);
+    if (known !== undefined && askedAtMs - known.askedAtMs < reloadIntervalMs) return known.answer;
+    const answer = new Promise<metapb.Peer | undefined>((resolve) => {
+      const late = new AbortController();
+      const end = (found?: RegionWithLeader): void => {
+        timer.cancel();
+        late.abort();
+        resolve(found?.leader);
+      };
+      const timer = timers.after(2 * reloadIntervalMs, () => end());
+      timer.keepAlive?.(false);
+      this.#scheduler.scanRegions(region.startKey, new Uint8Array(), 1, late.signal).then(
+        ([found]) => end(found),
+        () => end(),
+      );
+    });
+    this.#leaderQuestions.set(region, { askedAtMs, answer });
+    return answer;
+  }
+
   close(): void {
     this.#closing.abort(new Error('the client was closed'));
     this.cache.clear();
@@ -84,7 +116,7 @@ export class RegionDirectory {
   async #scan(key: Uint8Array): Promise<readonly RegionWithLeader[]> {
     const { regionsPerLookup } = this.#config;
     const found = await this.#scheduler.scanRegions(key, new Uint8Array(), regionsPerLookup, this.#closing.signal);
-    this.#logger.debug('asked the scheduler for regions', { found: found.length });
+    this.#runtime.logger.debug('asked the scheduler for regions', { found: found.length });
     return found;
   }
 }

@@ -1,6 +1,7 @@
 // What every client is made of: how requests find the stores that lead their keys' regions.
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
+import type { Admission } from './admission/admission.ts';
 import type { RawClientConfig } from './config.ts';
 import { GrpcStoreChannels } from './grpc-store-channels.ts';
 import type { LocalStore } from './local-store.ts';
@@ -8,7 +9,7 @@ import { RegionCaller } from './region-call.ts';
 import { RegionDirectory } from './region-directory.ts';
 import type { StoreChannels } from './store-channels.ts';
 
-export type { Admission, CallKind } from './admission/admission.ts';
+export type { Admission, AdmissionFigures, CallKind } from './admission/admission.ts';
 export type { AdmittedCall } from './admission/admitted-call.ts';
 export { weightOf, weightOfRange } from './admission/call-weight.ts';
 export type { AdmissionErrors } from './admission/wait-queue.ts';
@@ -43,6 +44,8 @@ export interface Routes {
   readonly directory: RegionDirectory;
   readonly channels: StoreChannels;
   readonly localStore: LocalStore | undefined;
+  /** Those of the clients that are open. */
+  readonly admissions?: Set<Admission> | undefined;
   /** Ends the connections. */
   close(): void;
 }
@@ -70,6 +73,7 @@ export function createRoutes(options: Omit<RoutingOptions, 'routes'>): Routes {
     directory,
     channels,
     localStore: options.localStore,
+    admissions: new Set(),
     close() {
       directory.close();
       channels.close();
@@ -91,12 +95,14 @@ export function createRouting(options: RoutingOptions): Routing {
   const { config, onCallWaits, routes = createRoutes(options), runtime } = options;
   const { channels, directory, localStore } = routes;
   const caller = new RegionCaller({ directory, channels, config, runtime, localStore, onCallWaits });
+  routes.admissions?.add(caller.admission);
   return {
     caller,
     directory,
     channels,
     close() {
       caller.close();
+      routes.admissions?.delete(caller.admission);
       if (routes !== options.routes) routes.close();
     },
   };

@@ -6,12 +6,14 @@ import type { RawClientConfig } from './config.ts';
 /**
  * How one attempt ended.
  *
- * - `answered`: the store's response; it may still be a region's refusal.
+ * - `answered`: the store's response; it may still be a region's refusal. `waitedMs` is the request's wait for admission there.
  * - `notSent`: no connection could be made; nothing of the request has left, so that it certainly took no effect.
  * - `refused`: the store refused the request as such; it certainly took no effect.
  * - `broken`: the request was sent and no answer came; it may have taken effect.
  */
-export type AttemptOutcome<Response> = { readonly type: 'answered'; readonly response: Response } | AttemptFailure;
+export type AttemptOutcome<Response> =
+  | { readonly type: 'answered'; readonly response: Response; readonly waitedMs?: number | undefined }
+  | AttemptFailure;
 
 /** How an attempt without an answer ended. */
 export type AttemptFailure =
@@ -78,6 +80,10 @@ export interface StoreChannels {
   ): StoreStream<Response>;
   /** The connection for first attempts at a store; `undefined` while none stands, or the store is in doubt. */
   commandsTo?(storeId: number): OpenCommands | undefined;
+  /** Whether a store has answered any request a moment ago. Where channels cannot tell, a request whose answer is late is sent again. */
+  isAnswering?(storeId: number): boolean;
+  /** Tells some store that the client has refused so many calls for overload. */
+  noteRefusedCalls?(calls: number): void;
   /** Marks a store's address to be looked up again: the store could not be reached, or another store answered there. */
   doubt(storeId: number): void;
   /** Takes the addresses of stores from a list that has just been asked for, so that their first requests need no look-up. */

@@ -70,7 +70,7 @@ test('a wait ends with its deadline, its signal or the client, and the call neve
 test('a call with hardly any time left does not begin', async () => {
   const { all, ask, run } = admissionOf(1);
   const calls = [run(() => ask(100)), run(() => expect.unreachable(), { timeoutMs: 120 }), run(() => ask(50))];
-  expect(await all(calls)).toEqual([100, expect.stringContaining('not done within 120 ms'), 150]);
+  expect(await all(calls)).toEqual([100, expect.stringContaining('too little of its 120 ms'), 150]);
 });
 
 test.each([1, 4, 12])('of a burst that is too large, all calls that begin end in time, at %i ms each', async (ms) => {

@@ -15,12 +15,16 @@ export const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 export async function start(offersCommands = true, whenSure?: () => Promise<unknown>) {
   const calls: Call[] = [];
   const batches: flotillapb.Command[][] = [];
+  const notes: Omit<flotillapb.CommandBatch, 'commands'>[] = [];
   const server = new Server();
   if (offersCommands) {
     const run = (call: Call): void => {
       calls.push(call);
       call.on('error', () => {});
-      call.on('data', ({ commands }: flotillapb.CommandBatch) => batches.push([...commands]));
+      call.on('data', ({ commands, ...note }: flotillapb.CommandBatch) => {
+        if (commands.length > 0) batches.push([...commands]);
+        notes.push(note);
+      });
     };
     server.addService(flotillapb.Commands, { run });
   }
@@ -37,7 +41,7 @@ export async function start(offersCommands = true, whenSure?: () => Promise<unkn
     client.close();
     server.forceShutdown();
   });
-  return { stream, calls, batches };
+  return { stream, calls, batches, notes };
 }
 
 export function answer(command: flotillapb.Command, value: string): flotillapb.CommandAnswer {

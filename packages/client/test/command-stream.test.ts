@@ -141,3 +141,17 @@ it('writes after one wait, although the thread pauses again and again', async ()
   await until(() => batches.length > 0);
   expect(batches).toHaveLength(1);
 });
+
+it('tells the store what its callers have given up and refused, and hears how long a command has waited', async () => {
+  const { stream, calls, batches, notes } = await start();
+  const caller = new AbortController();
+  const outcomes = [get(stream, 'a', caller.signal), get(stream, 'b')];
+  await until(() => batches.length > 0);
+  const [first, second] = batches[0]!;
+  stream.noteRefusedCalls(5);
+  caller.abort();
+  await until(() => notes.length > 1);
+  expect(notes[1]).toEqual({ givenUp: { ids: [first!.id] }, refusedCalls: 5 });
+  calls[0]?.write({ answers: [{ ...answer(second!, 'B'), waitedMs: 30 }], isDraining: false });
+  expect(await Promise.all(outcomes)).toMatchObject([{ type: 'broken' }, { type: 'answered', waitedMs: 30 }]);
+});

@@ -94,10 +94,10 @@ describe('the short way to the store of this process', () => {
         if (response !== undefined) hear({ response });
       },
     };
-    const { client } = await clientWith(localStore);
+    const { client, cluster } = await clientWith(localStore);
     await client.put(bytes('a'), bytes('0'));
     calls.length = 0;
-    return { client, commands, calls };
+    return { client, cluster, commands, calls };
   }
 
   const refused = (error: Partial<errorpb.Error>): raft_cmdpb.RaftCmdResponse =>
@@ -136,12 +136,14 @@ describe('the short way to the store of this process', () => {
   });
 
   it('ends at the deadline, or with the client', async () => {
-    const { client, calls } = await withStore(() => undefined);
+    const { client, cluster, calls } = await withStore(() => undefined);
     const put = client.put(bytes('a'), bytes('1'));
     const get = client.get(bytes('a'));
-    // A read is repeated; the deadline of a write is that of the whole call.
+    cluster.moveLeader(1, 2);
+    cluster.data.set('61', bytes('long'));
+    // A read is repeated at the new leader; the deadline of a write is that of the whole call.
     expect(Buffer.from((await get) ?? []).toString()).toBe('long');
-    expect(calls).toEqual([TinyKv.rawGet.path]);
+    expect(calls).toEqual([]);
     const late = client.get(bytes('b'));
     const outcomes = Promise.allSettled([put, late]);
     await client.close();

@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/runtime';
+import { inheritOverload } from '@flotilla/runtime/internal';
 import { BackendError, isBackendError } from './backend/backend-error.ts';
 
 /**
@@ -26,6 +27,10 @@ export type CoordinationErrorCode =
 /** A failed call of registry, locks or configuration; `cause` holds the underlying error. */
 export abstract class CoordinationError extends FlotillaError {
   abstract override readonly code: CoordinationErrorCode;
+  /** Set with the code `connection` if the call was refused because the database has more work than it can do. */
+  declare readonly reason?: 'overloaded';
+  /** With `reason`: the least time after which the call should be made again, in milliseconds. */
+  declare readonly retryAfterMs?: number;
 
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);
@@ -36,6 +41,11 @@ export abstract class CoordinationError extends FlotillaError {
 /** The backend could not be reached in time, refused user, password or rights, or has no room; nothing has changed. */
 export class ConnectionError extends CoordinationError {
   readonly code = 'connection';
+
+  constructor(message: string, options?: ErrorOptions) {
+    super(message, options);
+    inheritOverload(this);
+  }
 
   /** A refused user and a full server stay so until an operator acts. */
   override get isRetryable(): boolean {

@@ -91,7 +91,7 @@ export async function openLocalDatabase(
   let archive: LocalArchive | undefined;
   const localStore: LocalStore = {
     ...calls,
-    call: (path, request) => calls.call(path, request) ?? archive?.call(path) ?? withoutArchive(path),
+    call: (path, request, sender) => calls.call(path, request, sender) ?? archive?.call(path) ?? withoutArchive(path),
     isAlone: true,
     isOfDeadProcess: predecessors?.isOfDeadProcess,
   };

@@ -75,6 +75,7 @@ const errors = {
   notCapable: [unavailable, 'not capable'],
   stopped: [unavailable, 'server stopped'],
   timeout: [unavailable, 'request timed out'],
+  tooManyRequests: [resourceExhausted, 'too many requests'],
   corrupt: [grpcCode.dataLoss, 'corrupt cluster'],
 } as const satisfies Record<string, readonly [GrpcCode, string]>;
 

@@ -1,15 +1,16 @@
 import { createMachineClient, type LocalStore } from '@flotilla/client';
 import { machineRange } from '@flotilla/coordination/machine';
 import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
-import { recentCallersOf, type ServedMethod } from '@flotilla/rpc/server';
+import type { ServedMethod } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { AccessList, Audit, type TrustedSites } from '@flotilla/security';
 import type { MeasuredStore, PortNeighbour } from '@flotilla/server';
-import { sharingConnections } from '@flotilla/server/internal';
+import { openDoor, sharingConnections } from '@flotilla/server/internal';
 import { measureSpace } from './database-space.ts';
 import { renderMetrics } from './etcd-metrics.ts';
 import { clusterVersionOf, defaultEtcdVersion } from './etcd-version.ts';
+import { behindDoor } from './front/admitted-method.ts';
 import { CallMeter } from './front/call-meter.ts';
 import { GrpcFront } from './front/grpc-front.ts';
 import { guardMethods } from './front/guarded-method.ts';
@@ -43,7 +44,7 @@ import { createWatchService } from './service/watch-service.ts';
 export interface EtcdServerOptions extends SpaceLimits {
   /** A store of a cluster with a coordination machine. */
   readonly store: RaftStoreHandle & MeasuredStore & Pick<RaftStore, 'diskTrouble'>;
-  /** The same store as a client of this process reaches it. */
+  /** The same store as a client of this process reaches it. The server lets its calls through the store's door by itself. */
   readonly localStore: LocalStore;
   readonly schedulerClient: SchedulerClient;
   /** Carries out `etcdctl member remove` where the scheduler, or its client, is of a version that has no roster. */
@@ -110,7 +111,7 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   const methods = guardMethods(createServices(context, { ...options, roster, standing }, keepsSecrets, space), guard);
   const leaderGuard = new LeaderGuard(machine.replica, runtime);
   const meter = new CallMeter(methods);
-  const grpc = new GrpcFront(methods, leaderGuard, recentCallersOf(store), meter, runtime);
+  const grpc = new GrpcFront(methods, leaderGuard, meter, runtime);
   const common = { access, meter, pages: createPages(context, meter, { ...options, standing }), runtime, trusted };
   const http = new HttpFront({ ...common, methods });
   const metrics = new HttpFront({ ...common, methods: [] });
@@ -146,13 +147,14 @@ function createServices(
   space: SpaceGuard,
 ): ServedMethod[] {
   const { runtime, schedulerClient, standing, store } = options;
+  const door = openDoor(store, runtime);
   const checkCapability: CapabilityCheck = (signal, wanted) => {
     return checkCapabilities(schedulerClient, store.storeId, runtime, signal, wanted);
   };
   return [
-    ...standing.holdBack(createKvService(context, space)),
+    ...standing.holdBack(behindDoor(createKvService(context, space), door)),
     ...createWatchService(context, runtime, options.progressIntervalMs),
-    ...createLeaseService(context, runtime.timers),
+    ...behindDoor(createLeaseService(context, runtime.timers), door),
     ...createClusterService(context, options),
     ...createMaintenanceService(context, {
       ...options,

@@ -96,6 +96,13 @@ groups:
           severity: warning
         annotations:
           summary: Writes wait because compactions cannot keep up. Write less, or add nodes or faster disks.
+      - alert: FlotillaOverloaded
+        expr: sum(rate(flotilla_admission_refused_by_clients_total[1m])) > 0 or sum(rate(flotilla_admission_refused_requests_total{cause!="gone"}[1m])) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Calls are refused because programs ask for more than the cluster can do. Slow the programs down, or add nodes.
       - alert: FlotillaCertificateExpires
         expr: flotilla_certificate_days_left < 14
         labels:

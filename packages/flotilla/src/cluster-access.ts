@@ -1,3 +1,4 @@
+import type { Routes } from '@flotilla/client/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 
@@ -5,6 +6,8 @@ import type { SchedulerClient } from '@flotilla/scheduler-client';
 export interface ClusterAccess {
   readonly schedulerClient: SchedulerClient;
   readonly runtime: Runtime;
+  /** What the database's clients share. */
+  readonly routes?: Routes | undefined;
 }
 
 /** The runtime for a further client of the cluster. That client takes the ways to the nodes that the database has found. */

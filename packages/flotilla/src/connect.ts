@@ -1,12 +1,13 @@
+import { resolveRawClientConfig } from '@flotilla/client';
 import { createSystemRuntime, optionCheck, silentLogger } from '@flotilla/runtime';
 import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles, findUser } from '@flotilla/security';
 import type { Database } from './database.ts';
-import { databaseOver } from './database-over.ts';
+import { databaseOver, type WaitOption } from './database-over.ts';
 import { retryableIfUnreached } from './unreached-scheduler.ts';
 
 /** How a cluster is reached. */
-export interface ConnectOptions {
+export interface ConnectOptions extends WaitOption {
   /** Directory of the user's certificates, for a cluster with TLS: `ca.crt`, and `root.crt` and `root.key`, or those of another user. */
   readonly certs?: string | undefined;
   /** Whose certificate of that directory is used. Unless given, that of root, or the only one that is there. */
@@ -17,7 +18,13 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const checkOptions = optionCheck<ConnectOptions>('connect', { certs: true, user: true, timeoutMs: true, signal: true });
+const checkOptions = optionCheck<ConnectOptions>('connect', {
+  certs: true,
+  user: true,
+  maxWaitMs: true,
+  timeoutMs: true,
+  signal: true,
+});
 
 /**
  * Connects to a cluster by the address of its scheduler, `host:port`, or by several of them.
@@ -30,7 +37,8 @@ export async function connect(
   options: ConnectOptions = {},
 ): Promise<Database> {
   checkOptions(options);
-  const { certs, timeoutMs = 10_000, signal, user } = options;
+  const { certs, maxWaitMs, timeoutMs = 10_000, signal, user } = options;
+  resolveRawClientConfig({ maxWaitMs });
   const endpoints = typeof address === 'string' ? address.split(',').map((each) => each.trim()) : [...address];
   const world = createSystemRuntime({ logger: silentLogger });
   const certificates =
@@ -55,5 +63,5 @@ export async function connect(
     certificates?.close();
     await schedulerClient.close();
   };
-  return databaseOver({ runtime, schedulerClient }, { timeoutMs, schedulers: endpoints, close });
+  return databaseOver({ runtime, schedulerClient }, { maxWaitMs, timeoutMs, schedulers: endpoints, close });
 }

@@ -7,8 +7,17 @@ import { createTransactionClient } from '@flotilla/transaction';
 import type { TransactionClient } from '@flotilla/transaction/internal';
 import { Database, type DatabaseParts } from './database.ts';
 
+/** How long the calls of a database may wait when it has more work than it can do. */
+export interface WaitOption {
+  /**
+   * The longest that a call waits for its turn, in milliseconds. It then rejects with the code `unavailable` and `reason: 'overloaded'`.
+   * Unless given, the calls of a burst may wait for most of their timeout.
+   */
+  readonly maxWaitMs?: number | undefined;
+}
+
 /** What differs between the databases of `connect` and `open`. */
-export interface DatabasePlan {
+export interface DatabasePlan extends WaitOption {
   /** The default timeout of calls. */
   readonly timeoutMs: number;
   /** The scheduler's addresses, for a cluster that is reached over the network alone. */
@@ -26,10 +35,10 @@ export interface DatabasePlan {
 /** A database whose clients of raw keys, transactions and coordination share one cache of regions and one connection to each store. */
 export function databaseOver(
   reach: ClusterReach,
-  { close, onTransact, schedulers, sessions, storeMetrics, timeoutMs }: DatabasePlan,
+  { close, maxWaitMs, onTransact, schedulers, sessions, storeMetrics, timeoutMs }: DatabasePlan,
 ): Database {
   const { runtime, schedulerClient } = reach;
-  const config = resolveRawClientConfig({ requestTimeoutMs: timeoutMs });
+  const config = resolveRawClientConfig({ requestTimeoutMs: timeoutMs, maxWaitMs });
   const routes = createRoutes({ ...reach, config });
   if (schedulers !== undefined) prepareRoutes(routes, schedulerClient);
   const shared = { runtime, schedulerClient, routes };
@@ -37,11 +46,17 @@ export function databaseOver(
   return new Database({
     client: createRawClient({ ...shared, config }),
     transact(encoding) {
-      const client = createTransactionClient({ ...shared, closeWaits, encoding, config: { timeoutMs } });
+      const client = createTransactionClient({
+        ...shared,
+        closeWaits,
+        encoding,
+        config: { timeoutMs },
+        routing: { maxWaitMs },
+      });
       onTransact?.(client);
       return client;
     },
-    coordinate: () => coordinatorOver({ ...shared, closeWaits, schedulers, sessions, timeoutMs }),
+    coordinate: () => coordinatorOver({ ...shared, closeWaits, maxWaitMs, schedulers, sessions, timeoutMs }),
     cluster: shared,
     closeWaits,
     storeMetrics,

@@ -300,15 +300,22 @@ export class Database implements AsyncDisposable {
   }
 
   /**
-   * Metrics in Prometheus's text format, for the program's own `/metrics`: those of the queues and, unless a node serves the database,
-   * those of the store. All processes of a shared directory get the same ones.
+   * Metrics in Prometheus's text format, for the program's own `/metrics`: those of its waiting and refused calls, those of the queues and,
+   * unless a node serves the database, those of the store. All processes of a shared directory get the same ones of queues and store.
    */
   async metrics(options: CallOptions = {}): Promise<string> {
     const { readMetrics } = await import('./metrics.ts');
     const { cluster, storeMetrics, timeoutMs } = this.#parts;
     const closed = this.#closing.signal;
     return readMetrics(
-      { queues: this.#transact(), runtime: cluster.runtime, storeMetrics, timeoutMs, closed },
+      {
+        queues: this.#transact(),
+        admissions: cluster.routes?.admissions,
+        runtime: cluster.runtime,
+        storeMetrics,
+        timeoutMs,
+        closed,
+      },
       options,
     );
   }

@@ -1,12 +1,14 @@
 import { CancelledError, ClosedError, DeadlineExceededError } from '@flotilla/client';
+import type { Admission } from '@flotilla/client/routing';
 import { Deadline, optionCheck, type Runtime, untilAborted } from '@flotilla/runtime';
-import { registerQueueMetrics } from '@flotilla/server/metrics';
+import { registerClientMetrics, registerQueueMetrics } from '@flotilla/server/metrics';
 import type { QueueCalls } from '@flotilla/transaction/internal';
 import { Registry } from 'prom-client';
 
 /** The database whose metrics are read. `closed` aborts when it closes. */
 export interface MeasuredDatabase {
   readonly queues: QueueCalls;
+  readonly admissions: Iterable<Admission> | undefined;
   readonly storeMetrics: ((signal: AbortSignal) => Promise<string>) | undefined;
   readonly runtime: Runtime;
   readonly timeoutMs: number | undefined;
@@ -23,7 +25,7 @@ const checkOptions = optionCheck<Limits>('metrics', { signal: true, timeoutMs: t
 /** The metrics of a database, in Prometheus's text format. @throws {ClientError} */
 export async function readMetrics(database: MeasuredDatabase, options: Limits): Promise<string> {
   checkOptions(options);
-  const { closed, queues, runtime, storeMetrics } = database;
+  const { admissions, closed, queues, runtime, storeMetrics } = database;
   if (closed.aborted) throw new ClosedError('the database is closed');
   const { signal, timeoutMs = database.timeoutMs } = options;
   using deadline = new Deadline<unknown>(
@@ -36,6 +38,7 @@ export async function readMetrics(database: MeasuredDatabase, options: Limits): 
   );
   const registry = new Registry();
   registerQueueMetrics(registry, queues, runtime);
+  if (admissions !== undefined) registerClientMetrics(registry, () => [...admissions].map((one) => one.figures()));
   // The store comes first: queues that cannot be counted, as while a directory has no holder, would merely be left out.
   const ofStore = (await storeMetrics?.(deadline.signal)) ?? '';
   return ofStore + (await untilAborted(registry.metrics(), deadline.signal));

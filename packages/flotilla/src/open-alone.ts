@@ -4,14 +4,14 @@ import { EngineError } from '@flotilla/engine';
 import { createSystemRuntime, hasCode, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
-import { databaseOver } from './database-over.ts';
+import { databaseOver, type WaitOption } from './database-over.ts';
 import type { WaitLimits } from './node-wait.ts';
 import type { LifetimeOption } from './version-lifetime.ts';
 
 /** Opens a cluster of one inside this process, in a directory or in memory. */
 export async function openAlone(
   directory: string | undefined,
-  options: LifetimeOption & WaitLimits,
+  options: LifetimeOption & WaitLimits & WaitOption,
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
@@ -26,6 +26,7 @@ export async function openAlone(
   const reach = { runtime, schedulerClient, localStore };
   const database = databaseOver(reach, {
     timeoutMs,
+    maxWaitMs: options.maxWaitMs,
     sessions,
     storeMetrics: local.metrics,
     onTransact: () => local.upkeep.startCollecting(),

@@ -1,7 +1,7 @@
 import { type CloseOptions, createSystemRuntime, notLoadedError, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
-import { databaseOver, warnOfClose } from './database-over.ts';
+import { databaseOver, type WaitOption, warnOfClose } from './database-over.ts';
 import { NodeWait, type WaitLimits } from './node-wait.ts';
 import { applyLifetime, type LifetimeOption } from './version-lifetime.ts';
 
@@ -27,7 +27,7 @@ const unused = '127.0.0.1:0';
 /** Starts a storage node on a directory, and gives the database of its cluster. Closing the database ends the node. */
 export async function openNode(
   dataDir: string,
-  options: NodeOptions & WaitLimits & LifetimeOption,
+  options: NodeOptions & WaitLimits & WaitOption & LifetimeOption,
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
@@ -63,7 +63,7 @@ export async function openNode(
     process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_NODE_STOPPED' });
     return node.close().catch(() => {});
   });
-  return databaseOver(node.clientParts, { timeoutMs, close: closeDatabase });
+  return databaseOver(node.clientParts, { timeoutMs, maxWaitMs: options.maxWaitMs, close: closeDatabase });
 }
 
 /** Bundlers do not follow a name that is an argument. The node has threads, pages and native code, which no bundle can hold. */

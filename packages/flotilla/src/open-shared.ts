@@ -2,7 +2,7 @@ import { openSharedDirectory } from '@flotilla/embedded/shared';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
-import { databaseOver } from './database-over.ts';
+import { databaseOver, type WaitOption } from './database-over.ts';
 import type { WaitLimits } from './node-wait.ts';
 import { applyLifetime, type LifetimeOption } from './version-lifetime.ts';
 
@@ -12,7 +12,7 @@ const warnAfterMs = 10_000;
 /** Opens a directory that other processes may have open too. `timeoutMs` is the default timeout of calls. */
 export async function openShared(
   path: string,
-  options: WaitLimits & LifetimeOption & { readonly hold?: boolean | undefined },
+  options: WaitLimits & WaitOption & LifetimeOption & { readonly hold?: boolean | undefined },
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
@@ -31,7 +31,12 @@ export async function openShared(
   await applyLifetime(options, directory.reach.schedulerClient, directory.close);
   await archive?.checkHolder(directory.reach);
   const close = archive?.completedBefore(directory.reach, directory.close) ?? directory.close;
-  return databaseOver(directory.reach, { timeoutMs, storeMetrics: directory.metrics, close });
+  return databaseOver(directory.reach, {
+    timeoutMs,
+    maxWaitMs: options.maxWaitMs,
+    storeMetrics: directory.metrics,
+    close,
+  });
 }
 
 function warnOfWait(path: string): void {

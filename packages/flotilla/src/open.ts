@@ -3,12 +3,13 @@ import { optionCheck } from '@flotilla/runtime';
 import type { ArchiveOptions } from './archive-options.ts';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
+import type { WaitOption } from './database-over.ts';
 import { directoryOf } from './directory-argument.ts';
 import { type NodeOptions, openNode } from './open-node.ts';
 import { checkLifetime, type LifetimeOption } from './version-lifetime.ts';
 
 /** How a database is opened. */
-export interface OpenOptions extends LifetimeOption, NodeOptions {
+export interface OpenOptions extends LifetimeOption, NodeOptions, WaitOption {
   /**
    * The default timeout of calls, which defaults to 10,000 ms. If it is given, it is also the longest that `open` waits for other nodes,
    * or with `hold: false` for a holder.
@@ -37,6 +38,7 @@ export interface OpenOptions extends LifetimeOption, NodeOptions {
 const needingListen = { advertise: true, join: true, certs: true, insecure: true, http: true } as const;
 const checkOptions = optionCheck<OpenOptions>('open', {
   timeoutMs: true,
+  maxWaitMs: true,
   signal: true,
   shared: true,
   hold: true,
@@ -73,7 +75,7 @@ export async function open(directory?: string | URL, options: OpenOptions = {}):
 
 async function openDatabase(directory: string | undefined, options: OpenOptions, timeoutMs: number): Promise<Database> {
   // Opening may convert the directory, so a timeout that the clients would refuse is refused first.
-  resolveRawClientConfig({ requestTimeoutMs: timeoutMs });
+  resolveRawClientConfig({ requestTimeoutMs: timeoutMs, maxWaitMs: options.maxWaitMs });
   checkLifetime(options);
   const { hold = true, listen, shared = false } = options;
   if (typeof shared !== 'boolean') throw new TypeError(`shared must be true or false; got ${typeof shared}`);

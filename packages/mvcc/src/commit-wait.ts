@@ -1,6 +1,7 @@
 import type { kvrpcpb } from '@flotilla/protocol';
 import { clusterKeyOf, isShortlyBefore } from '@flotilla/txn-format';
 import type { RegionSteps } from './region-steps.ts';
+import { noteWait } from './request-waits.ts';
 
 /** A read waits no longer, whatever its client allows. The lock's client may have died, and only the reader's client can find that out. */
 const maxReadWaitMs = 100;
@@ -37,7 +38,10 @@ export class CommitWait {
     const nowMs = steps.runtime.clock.monotonicMs();
     this.#sinceMs ??= nowMs;
     const leftMs = Math.floor(this.#sinceMs + Math.min(waitMs, maxReadWaitMs) - nowMs);
-    if (leftMs > 0 && isLocked() === true) await steps.waiters.wait(clusterKeyOf(key), leftMs);
+    if (leftMs > 0 && isLocked() === true) {
+      noteWait(this.#context);
+      await steps.waiters.wait(clusterKeyOf(key), leftMs);
+    }
     return isLocked() === false;
   }
 }

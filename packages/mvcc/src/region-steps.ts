@@ -16,6 +16,7 @@ import { enterRegion, type NamedKeys } from './region-door.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
 import { RequestScope, type SharedState } from './request-scope.ts';
 import { spanOfRequest, spanOfScan } from './request-span.ts';
+import { noteWait } from './request-waits.ts';
 import { SchedulerTime } from './scheduler-time.ts';
 import { type LockQuery, lookUpLocks, scanLocks } from './steps/scan-locks.ts';
 import type { StoreHooks } from './store-hooks.ts';
@@ -197,6 +198,7 @@ export class RegionSteps {
     if (prepared.type === 'refused') return refuse(prepared.error);
     const latched = this.latches.acquire(recordLatch === undefined ? keys : [...keys, recordLatch]);
     const queuedAtMs = latched instanceof Promise ? this.runtime.clock.monotonicMs() : undefined;
+    if (queuedAtMs !== undefined) noteWait(context);
     const held = latched instanceof Promise ? await latched : latched;
     let settled: Promise<void> | undefined;
     try {

@@ -22,6 +22,7 @@ import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RegionStorage, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
 import { notePrewrite } from './request-span.ts';
+import { noteWait } from './request-waits.ts';
 import type { SchedulerTime } from './scheduler-time.ts';
 import { SnapshotReads } from './snapshot-reads.ts';
 import { commit, commitEach, resolveKey } from './steps/commit.ts';
@@ -264,6 +265,7 @@ export class TransactionStore {
     const { clock } = this.#steps.runtime;
     const waitMs = Math.min(request.waitMs, maxPrewriteWaitMs);
     const endMs = clock.monotonicMs() + waitMs;
+    noteWait(request.context);
     await this.awaitUnlock({ context: request.context, key, lockVersion, waitMs });
     const leftMs = this.#isClosed ? 0 : Math.floor(endMs - clock.monotonicMs());
     return this.prewrite({ ...request, waitMs: Math.max(0, leftMs) });

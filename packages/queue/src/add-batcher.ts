@@ -1,20 +1,26 @@
 import type { Clock } from '@flotilla/runtime';
+import { Line } from '@flotilla/runtime/internal';
 import { TransactionError } from '@flotilla/txn-client';
+import { admissionErrors, type Waiter, type WaitQueue } from '@flotilla/txn-client/internal';
 import type { CheckedJob } from './checked-job.ts';
 import { limits } from './queue-limits.ts';
 
-interface Waiting {
+/** A job that waits for its transaction. */
+export interface WaitingJob {
   readonly job: CheckedJob;
   readonly bytes: number;
-  readonly resolve: (id: string) => void;
-  readonly reject: (error: unknown) => void;
+  /** Set when its transaction has succeeded. */
+  id: string;
 }
 
-/** The transactions in a row that the database has not answered. */
-interface Outage {
-  readonly sinceMs: number;
-  /** The jobs that have waited since then. */
-  readonly jobs: number;
+/** The dependencies of an `AddBatcher`. */
+export interface AddBatcherOptions {
+  readonly addAll: (jobs: readonly CheckedJob[]) => Promise<string[]>;
+  /** The time that `addAll` has. */
+  readonly timeoutMs: number;
+  /** Ends the waits that are too long. */
+  readonly waits: WaitQueue<WaitingJob>;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
 }
 
 /** This part of a timeout counts as a whole one, because a transaction may give up with a tenth of its time left. */
@@ -23,87 +29,94 @@ const outageShare = 0.9;
 /**
  * Lets the jobs that are added at once, or while a transaction is under way, share the next transaction. They keep their order.
  *
- * A job waits for as long as the transactions before it succeed. If the database answers none of them for a whole timeout, the jobs that have
- * waited all that time fail too, since each further transaction would take a timeout of its own.
+ * A job of a burst waits for as long as the transactions before it succeed, unless `maxWaitMs` or lasting overload ends the wait. If the
+ * database answers none of them for a whole timeout, the jobs that have waited all that time fail too, since each further transaction would
+ * take a timeout of its own.
  */
 export class AddBatcher {
-  readonly #addAll: (jobs: readonly CheckedJob[]) => Promise<string[]>;
-  readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #timeoutMs: number;
-  /** The jobs before `#first` have been taken. They are cut off only now and then, so that a burst takes linear time. */
-  #waiting: Waiting[] = [];
-  #first = 0;
+  readonly #options: AddBatcherOptions;
+  readonly #line = new Line<Waiter<WaitingJob>>();
   #isRunning = false;
 
-  /** `timeoutMs` is the time that `addAll` has. */
-  constructor(
-    addAll: (jobs: readonly CheckedJob[]) => Promise<string[]>,
-    clock: Pick<Clock, 'monotonicMs'>,
-    timeoutMs: number,
-  ) {
-    this.#addAll = addAll;
-    this.#clock = clock;
-    this.#timeoutMs = timeoutMs;
+  constructor(options: AddBatcherOptions) {
+    this.#options = options;
   }
 
   /** `bytes` is the size of the job's value, which has passed its schema. */
   add(job: CheckedJob, bytes: number): Promise<string> {
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ job, bytes, resolve, reject });
-      if (this.#isRunning) return;
+    const { clock, timeoutMs, waits } = this.#options;
+    const call = { job, bytes, id: '' };
+    // What a job takes of a transaction, in jobs.
+    const weight = Math.max(1, Math.floor((limits.maxBatchJobs * bytes) / limits.maxBatchBytes));
+    const arrivedAtMs = clock.monotonicMs();
+    const arrival = {
+      call,
+      weight,
+      timeoutMs,
+      arrivedAtMs,
+      deadlineMs: Number.POSITIVE_INFINITY,
+      errors: admissionErrors,
+    };
+    const turn = waits.join(this.#line, arrival, undefined);
+    if (!this.#isRunning) {
       this.#isRunning = true;
       void Promise.resolve().then(() => this.#run());
-    });
-  }
-
-  get #waitingCount(): number {
-    return this.#waiting.length - this.#first;
+    }
+    return turn.then(() => call.id);
   }
 
   async #run(): Promise<void> {
-    let outage: Outage | undefined;
-    while (this.#waitingCount > 0) {
-      const { jobs, sinceMs } = outage ?? { jobs: this.#waitingCount, sinceMs: this.#clock.monotonicMs() };
-      outage = undefined;
-      const batch = this.#take(this.#nextBatchSize());
-      const countBehind = Math.max(0, jobs - batch.length);
+    const { clock, timeoutMs, waits } = this.#options;
+    /** Since when the database has answered no transaction. */
+    let silentSinceMs: number | undefined;
+    while (this.#line.size > 0) {
+      const sinceMs = silentSinceMs ?? clock.monotonicMs();
+      silentSinceMs = undefined;
       try {
-        const ids = await this.#addAll(batch.map(({ job }) => job));
-        for (const [at, { resolve }] of batch.entries()) resolve(ids[at] as string);
+        await this.#addNext();
       } catch (error) {
-        for (const { reject } of batch) reject(error);
         if (!isUnanswered(error)) continue;
-        if (this.#clock.monotonicMs() - sinceMs < outageShare * this.#timeoutMs) {
-          if (countBehind > 0) outage = { jobs: countBehind, sinceMs };
-          continue;
-        }
-        const reason = error.cause instanceof Error ? ` (${error.cause.message})` : '';
-        const text = `the job was not added: it waited behind earlier jobs, for which the database was unavailable${reason}`;
-        const failure = new TransactionError('unavailable', text, { cause: error });
-        for (const { reject } of this.#take(countBehind)) reject(failure);
+        if (clock.monotonicMs() - sinceMs >= outageShare * timeoutMs) this.#failUpTo(sinceMs, error);
+        else if ((this.#line.oldest?.item.arrivedAtMs ?? Number.POSITIVE_INFINITY) <= sinceMs) silentSinceMs = sinceMs;
+      } finally {
+        waits.review([this.#line], clock.monotonicMs());
       }
     }
     this.#isRunning = false;
   }
 
-  #nextBatchSize(): number {
-    const candidates = this.#waiting.slice(this.#first, this.#first + limits.maxBatchJobs);
+  /** Adds the first jobs in one transaction, and tells their callers. Throws what they were told of a failure. */
+  async #addNext(): Promise<void> {
+    const { addAll, clock, waits } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const batch: Waiter<WaitingJob>[] = [];
     let bytes = 0;
-    const end = candidates.findIndex((one, at) => {
-      bytes += one.bytes;
-      return at > 0 && bytes > limits.maxBatchBytes;
-    });
-    return end < 0 ? candidates.length : end;
+    for (let next = this.#line.oldest?.item; next !== undefined; next = this.#line.oldest?.item) {
+      bytes += next.call.bytes;
+      if (batch.length === limits.maxBatchJobs || (batch.length > 0 && bytes > limits.maxBatchBytes)) break;
+      waits.take(next, nowMs);
+      batch.push(next);
+    }
+    try {
+      const ids = await addAll(batch.map(({ call }) => call.job));
+      for (const [at, { call, resolve }] of batch.entries()) {
+        call.id = ids[at] as string;
+        resolve();
+      }
+    } catch (error) {
+      for (const { reject } of batch) reject(error);
+      throw error;
+    }
   }
 
-  #take(count: number): Waiting[] {
-    const taken = this.#waiting.slice(this.#first, this.#first + count);
-    this.#first += count;
-    if (this.#first >= this.#waitingCount) {
-      this.#waiting = this.#waiting.slice(this.#first);
-      this.#first = 0;
+  #failUpTo(arrivedAtMs: number, error: TransactionError): void {
+    const reason = error.cause instanceof Error ? ` (${error.cause.message})` : '';
+    const text = `the job was not added: it waited behind earlier jobs, for which the database was unavailable${reason}`;
+    const failure = new TransactionError('unavailable', text, { cause: error });
+    for (let first = this.#line.oldest?.item; first !== undefined; first = this.#line.oldest?.item) {
+      if (first.arrivedAtMs > arrivedAtMs) return;
+      this.#options.waits.refuse(first, failure);
     }
-    return taken;
   }
 }
 

@@ -4,6 +4,7 @@ import type { CollectionOptions, DatabaseTransaction } from '@flotilla/collectio
 import { type CloseOptions, type Runtime, utf8TextOf } from '@flotilla/runtime';
 import { CloseWaits, Closing } from '@flotilla/runtime/internal';
 import { type RetryPermit, type TimestampSource, TransactionError, weightOf } from '@flotilla/txn-client';
+import type { Admission } from '@flotilla/txn-client/internal';
 import { queueCollectionPrefix, storedValue } from '@flotilla/txn-format';
 import type { JobOffer } from './job-offer.ts';
 import { workerNameOf } from './lease-records.ts';
@@ -29,6 +30,8 @@ const recordCodec = { encode: (text: string) => text, decode: (content: Buffer) 
 export interface QueueDependencies
   extends Pick<CollectionDependencies, 'runtime' | 'retryQueue' | 'leaderTimestamps' | 'isOfDeadProcess'> {
   readonly activity: QueueActivity;
+  /** Bounds the waits of added jobs as it does those of the client's other calls. */
+  readonly admission: Pick<Admission, 'createWaitQueue'>;
   readonly closeWaits?: CloseWaits | undefined;
   /** Tells the lead of timestamps over the clock. Without it, they are taken to have none. */
   readonly timestamps?: Pick<TimestampSource, 'leadAt'> | undefined;

@@ -66,7 +66,12 @@ export class StoredQueue<Value> implements Queue<Value> {
     this.#store = new QueueStore(name, options, deps);
     this.#reader = new JobReader(this.#store);
     this.#activity = deps.activity;
-    this.#batcher = new AddBatcher((jobs) => this.#addAll(jobs), deps.runtime.clock, deps.timeoutMs);
+    this.#batcher = new AddBatcher({
+      addAll: (jobs) => this.#addAll(jobs),
+      clock: deps.runtime.clock,
+      timeoutMs: deps.timeoutMs,
+      waits: deps.admission.createWaitQueue(),
+    });
     this.name = name;
   }
 

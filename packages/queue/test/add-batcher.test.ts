@@ -1,6 +1,8 @@
+import { SimulatedWorld } from '@flotilla/runtime';
 import { TransactionError } from '@flotilla/txn-client';
+import { WaitQueue } from '@flotilla/txn-client/internal';
 import { expect, test } from 'vitest';
-import { AddBatcher } from '../src/add-batcher.ts';
+import { AddBatcher, type WaitingJob } from '../src/add-batcher.ts';
 import type { CheckedJob } from '../src/checked-job.ts';
 import { limits } from '../src/queue-limits.ts';
 
@@ -13,7 +15,9 @@ function outcomesAfter(failuresMs: number[]): Promise<string[]> {
     nowMs += ms;
     throw new TransactionError('outcomeUnknown', 'the answer was lost');
   };
-  const batcher = new AddBatcher(addAll, { monotonicMs: () => nowMs }, 1_000);
+  const runtime = new SimulatedWorld(1).createRuntime('program');
+  const waits = new WaitQueue<WaitingJob>({ runtime });
+  const batcher = new AddBatcher({ addAll, clock: { monotonicMs: () => nowMs }, timeoutMs: 1_000, waits });
   const add = () => batcher.add({} as CheckedJob, limits.maxBatchBytes).catch(({ code }: TransactionError) => code);
   return Promise.all(Array.from({ length: 5 }, add));
 }

@@ -69,10 +69,10 @@ export function storeNotMatch(requestStoreId: number, actualStoreId: number): er
 }
 
 /** Something is full or closing; `reason` names it. Nothing took effect. */
-export function serverIsBusy(reason: string): errorpb.Error {
+export function serverIsBusy(reason: string, retryAfterMs?: number): errorpb.Error {
   return errorpb.Error.create({
     message: `the store is busy: ${reason}`,
-    serverIsBusy: errorpb.ServerIsBusy.create({ reason }),
+    serverIsBusy: errorpb.ServerIsBusy.create({ reason, retryAfterMs }),
   });
 }
 

@@ -1,8 +1,9 @@
 import { asBuffer, type CodedMethod, decodeLimited } from '@flotilla/protocol';
 import type { Identity } from '@flotilla/security';
+import type { UnaryCaller } from './unary-method.ts';
 
 /** The credentials and the abort signal of a call. */
-export interface Call {
+export interface Call extends UnaryCaller {
   /** The caller's login token. */
   readonly token: string | undefined;
   /** The identity in the caller's certificate, where there are certificates. */

@@ -30,8 +30,8 @@ export type { Http2Stream } from './http2/http2-stream.ts';
 export { openListeningPort } from './port/listening-port.ts';
 export { type PortProtocol, recognise } from './port/port-protocol.ts';
 export { createRelayProtocol } from './port/relay-protocol.ts';
-export { RecentCallers, recentCallersOf } from './recent-callers.ts';
 export { GrpcConnection } from './released/grpc-connection.ts';
+export { RecentCallers, recentCallersOf } from './released/recent-callers.ts';
 export {
   type Call,
   type CallStream,

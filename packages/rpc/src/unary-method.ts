@@ -1,8 +1,16 @@
 import type { Metadata } from '@grpc/grpc-js';
 import type { CallStatus } from './request-error.ts';
 
+/** Who waits for the answer to a single request. */
+export interface UnaryCaller {
+  /** Stands for the connection: the same object for all its calls. */
+  readonly connection?: object | undefined;
+  /** Whether the caller has given the call up. */
+  isGone?(): boolean;
+}
+
 /** What travels beside a single request, whichever transport has brought it. */
-export interface UnaryCall {
+export interface UnaryCall extends UnaryCaller {
   /** The cluster that the caller has named, if any. */
   readonly namedCluster: string | undefined;
   /** Checks the decoded request against the caller's permissions, and returns the request that is to run. Throws a refusal. */
@@ -18,7 +26,7 @@ export interface UnaryFailure extends CallStatus {
 export type UnaryAnswer<Response = unknown> = (request: Buffer, call: UnaryCall) => Promise<Response>;
 
 /** A single call's origin. */
-export interface CallOrigin {
+export interface CallOrigin extends Pick<UnaryCaller, 'isGone'> {
   readonly namedCluster: string | undefined;
   /** The caller's login token. */
   readonly token: string | undefined;

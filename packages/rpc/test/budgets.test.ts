@@ -7,7 +7,7 @@ import { PacedCalls } from '../src/answer-budget.ts';
 import { timeoutMsOf } from '../src/grpc/grpc-timeout.ts';
 import { DescriptorBudget } from '../src/port/descriptor-budget.ts';
 import { createHttp1Server } from '../src/port/http1-server.ts';
-import { RecentCallers } from '../src/recent-callers.ts';
+import { RecentCallers } from '../src/released/recent-callers.ts';
 
 const mib = 1024 * 1024;
 const turn = () => new Promise(setImmediate);

@@ -1,7 +1,11 @@
 export { callAddon, isDescendantOf, joinAddonGate, terminateThread } from './addon-gate.ts';
+export { Backlog } from './backlog.ts';
 export { CloseWaits, type GiveUpReason } from './close-waits.ts';
 export { Closing, type ClosingStep, closeOptionCheck, defaultCloseMs, SingleClose } from './closing.ts';
+export { DelayLimit, type LimitBounds } from './delay-limit.ts';
 export { removeDrafts } from './durable-files.ts';
+export { Line, type Link } from './line.ts';
 export type { AskConnection } from './links.ts';
+export { asOverloaded, inheritOverload, isOverloaded, type Overload } from './overload.ts';
 export { StandardLog } from './standard-log.ts';
 export { utf8TextFrom } from './utf8-text.ts';

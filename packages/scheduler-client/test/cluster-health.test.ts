@@ -175,3 +175,15 @@ test('a cluster is said to have no archive only on the word of the store that wo
   expect(kindsOf({ isRestoring: true }, { hasNoArchive: true })).toEqual([false, 'restoreUnfinished']);
   expect(kindsOf({ archive: archiveOf({ lagMs: 69_000 }) }, { archive: archiveOf({}) })).toEqual([true]);
 });
+
+test('the refusals of all stores are one finding of overload', () => {
+  const stores = [
+    up(1, { overload: { refusals: 900, forMs: 4_000 } }),
+    up(2, { overload: { refusals: 300, forMs: 6_200 } }),
+    up(3),
+  ];
+  expect(judge(stores, [regionOn(1, 2, 3)])).toMatchObject({
+    headline: 'The cluster is overloaded: 1,200 calls refused within 6 s',
+    findings: [{ kind: 'overloaded', severity: 'trouble' }],
+  });
+});

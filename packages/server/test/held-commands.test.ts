@@ -1,22 +1,28 @@
-import { flotillapb } from '@flotilla/protocol';
-import { RecentCallers } from '@flotilla/rpc/server';
+import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { SimulatedWorld, silentLogger } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { defaultServerConfig } from '../src/config.ts';
+import { Door, defaultDoorRules } from '../src/door/door.ts';
 import { ServedCommands, type ServedCommandsParts } from '../src/store/served-commands.ts';
 
 const { CommandBatch, CommandMethod } = flotillapb;
 
+const wide = { ...defaultDoorRules.writes, least: 1e6, first: 1e6, most: 1e6 };
+const wideOpen = { writes: wide, reads: wide, passes: wide };
+
 /** A stream whose store answers only when `answerAll` is called. */
-function served(method: flotillapb.CommandMethod, count: number, answer: object, callers = new RecentCallers()) {
+function served(method: flotillapb.CommandMethod, count: number, answer: object, rules = wideOpen) {
   const world = new SimulatedWorld(1);
-  const { timers } = world.createRuntime('store');
+  const runtime = world.createRuntime('store');
+  const { timers } = runtime;
+  const door = new Door(runtime, rules);
+  const answers: flotillapb.CommandAnswer[] = [];
   const waiting: ((answer: object) => void)[] = [];
   const answered: number[] = [];
   const flow = { isPaused: false, isReading: true };
   const calls = { call: () => new Promise((resolve) => waiting.push(resolve)) };
   const parts = {
-    callers,
+    door,
     calls,
     singleKeyCalls: new Map(),
     config: defaultServerConfig,
@@ -27,7 +33,11 @@ function served(method: flotillapb.CommandMethod, count: number, answer: object,
   };
   const stream = new ServedCommands(
     {
-      write: ({ answers }) => answered.push(...answers.map(({ id }) => id)) > 0 && flow.isReading,
+      write(batch) {
+        answers.push(...batch.answers);
+        answered.push(...batch.answers.map(({ id }) => id));
+        return flow.isReading;
+      },
       isPaused: () => flow.isPaused,
       pause: () => Object.assign(flow, { isPaused: true }),
       resume: () => Object.assign(flow, { isPaused: false }),
@@ -49,7 +59,7 @@ function served(method: flotillapb.CommandMethod, count: number, answer: object,
     await world.advance(1);
     expect(answered).toHaveLength(count);
   };
-  return { answerAll, answered, flow, stream, timers, waiting, world };
+  return { answerAll, answered, answers, door, flow, stream, timers, waiting, world };
 }
 
 test('one message of 10,000 commands begins 4,096 at a time, and all in their order', async () => {
@@ -100,12 +110,28 @@ test('nothing is set aside while the store answers', async () => {
   expect(waiting).toHaveLength(4_096);
 });
 
-test('while another client calls, a backlog begins 64 at a time', async () => {
-  const callers = new RecentCallers();
-  callers.note({}, 0);
-  const { answerAll, waiting } = served(CommandMethod.RawPut, 10_000, { error: '' }, callers);
-  for (let round = 0; round < 3; round += 1) {
-    expect(waiting).toHaveLength(64);
-    await answerAll();
-  }
+const narrow = { ...wideOpen, writes: { ...wide, least: 2, first: 2, most: 2 } };
+
+test('an answer tells how long its command has waited at the door', async () => {
+  const { answerAll, answers, world } = served(CommandMethod.RawPut, 3, { error: '' }, narrow);
+  await world.advance(40);
+  await answerAll();
+  await answerAll();
+  expect(answers.map(({ waitedMs }) => waitedMs)).toEqual([undefined, undefined, 40]);
+});
+
+test('a command that waits at the door never begins once its caller has given up, or its stream has ended', async () => {
+  const { answers, door, stream, waiting, world } = served(CommandMethod.RawPut, 6, { error: '' }, narrow);
+  stream.take(Buffer.from(CommandBatch.encode({ commands: [], givenUp: { ids: [0, 2, 3] }, refusedCalls: 7 })));
+  await world.advance(1);
+  expect(answers.map(({ id }) => id)).toEqual([2, 3]);
+  expect(kvrpcpb.RawPutResponse.decode(answers[0]!.response).regionError?.serverIsBusy?.reason).toBe('overloaded');
+  stream.closed();
+  waiting.shift()?.({ error: '' });
+  await world.advance(1);
+  expect(waiting).toHaveLength(1);
+  expect(door.figures()).toMatchObject({
+    refusedByClients: 7,
+    gates: { writes: { refused: { gone: 4 }, waiting: 0 } },
+  });
 });

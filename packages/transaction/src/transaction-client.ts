@@ -133,6 +133,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
       runtime,
       retryQueue,
       activity: new QueueActivity(),
+      admission: transactions.deps.requests.admission,
       closeWaits: transactions.closeWaits,
       isOfDeadProcess: transactions.deps.isOfDeadProcess,
       timeoutMs: transactions.deps.config.timeoutMs,

@@ -2,12 +2,14 @@ import type { CallOptions } from '@flotilla/client';
 import type { AdmissionErrors, AdmittedCall, CallKind } from '@flotilla/client/routing';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
-import { TransactionError } from './transaction-error.ts';
+import { TransactionError, toTransactionError } from './transaction-error.ts';
 
-const errors: AdmissionErrors = {
+/** The errors of calls that end before they have begun. */
+export const admissionErrors: AdmissionErrors = {
   timeout: (message) => new TransactionError('unavailable', message),
   cancelled: (cause) => new TransactionError('cancelled', 'the caller gave up', { cause }),
   closed: () => new TransactionError('closed', 'the client is closed'),
+  overloaded: toTransactionError,
 };
 
 /**
@@ -28,8 +30,12 @@ export function admit<Result>(
   return deps.requests.admission.run(
     weight,
     { signal, timeoutMs: timeoutMs || deps.config.timeoutMs },
-    errors,
-    (call) => work(new CallTime(deps, { signal, timeoutMs }, undefined, call.sinceMs), call),
+    admissionErrors,
+    (call) => {
+      const time = new CallTime(deps, { signal, timeoutMs }, undefined, call.sinceMs);
+      call.explainer = time;
+      return work(time, call);
+    },
     kind,
   );
 }

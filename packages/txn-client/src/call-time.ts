@@ -1,4 +1,5 @@
 import type { CallOptions } from '@flotilla/client';
+import { overloadedError } from '@flotilla/client/internal';
 import type { Admission, RegionCallOptions } from '@flotilla/client/routing';
 import { Deadline, type DeadlineErrors, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
@@ -15,6 +16,11 @@ interface TimeDependencies {
 
 /** The time that a request is expected to need at the end of a wait. */
 const lastRequestMs = 50;
+
+/** A call that has waited for admission for this part of its time, and then runs out of time, has failed of overload. */
+const decisiveWaitShare = 0.25;
+const codesOfLateness: readonly string[] = ['conflict', 'lockTimeout', 'unavailable'];
+const retryAfterLateMs = 1_000;
 
 const notDone = (limitMs: number): string => `the call was not done within ${Math.round(limitMs)} ms`;
 
@@ -120,7 +126,27 @@ export class CallTime extends Deadline<TransactionError> {
   /** The caller's error for a failure. Whichever request the deadline has cut off, the error tells what has used the time up. */
   explain(cause: unknown): TransactionError {
     const error = toTransactionError(cause);
-    return error.code === 'unavailable' && this.#obstacle !== undefined ? this.named(this.#obstacle()) : error;
+    const isTimeout = error.code === 'unavailable' && error.reason === undefined;
+    return isTimeout && this.#obstacle !== undefined ? this.named(this.#obstacle()) : error;
+  }
+
+  /**
+   * The error of a whole call, which has waited for admission for `waitedMs`. On a database with time for it, a call that has run out of
+   * time could have outwaited its lock, or run again after its conflict. So overload is the reason if the call has lost much of its time in
+   * that wait, or if other calls were refused meanwhile.
+   */
+  explainFailure(error: unknown, waitedMs: number): unknown {
+    const admission = this.#deps.requests?.admission;
+    if (!(error instanceof TransactionError && codesOfLateness.includes(error.code)) || error.reason !== undefined)
+      return error;
+    const isOverloaded =
+      waitedMs >= decisiveWaitShare * this.limitMs || admission?.hasRefusedSince(this.options.sinceMs ?? 0) === true;
+    if (!isOverloaded || !this.isTooLateToAsk) return error;
+    admission?.noteRefused(1, false);
+    const refusal = overloadedError(`the call has run out of time (${error.message})`, retryAfterLateMs, {
+      cause: error,
+    });
+    return Object.assign(toTransactionError(refusal), { attempts: error.attempts });
   }
 
   /** Names the time in an error's message, if the time is over. */

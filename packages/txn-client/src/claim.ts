@@ -80,6 +80,11 @@ export class Claim {
   /** The key at which the latest run was lost. */
   #lostAt: Uint8Array | undefined;
   #hasGrown = false;
+  /**
+   * Whether the program's closure is slow. A quick run that is overruled has only met a very impatient writer, or a stall, and is followed
+   * by another. So is one that a crowded database has made slow.
+   */
+  #isSlow = false;
   /** The time that the claims before this one in the client's line are expected to take. */
   #aheadMs = 0;
   /** The leaders' answers to the latest release. */
@@ -132,6 +137,7 @@ export class Claim {
     this.#wanted.add(used);
     this.#hasGrown = this.#wanted.size > size;
     this.#runMs = Math.max(this.#runMs, runMs);
+    this.#isSlow ||= this.#isOfProgram && runMs > shortMs && !this.#deps.requests.admission.isSlowed;
     return this;
   }
 
@@ -188,11 +194,6 @@ export class Claim {
   /** After a release, waits until the leaders have had their chance to set `failure`. */
   async settle(): Promise<void> {
     if (this.#isSlow) await this.#released;
-  }
-
-  /** A quick run that is overruled has only met a very impatient writer, or a stall, and is followed by another. */
-  get #isSlow(): boolean {
-    return this.#isOfProgram && this.#runMs > shortMs;
   }
 
   #limitRun(time: CallTime): TimerHandle {

@@ -185,9 +185,12 @@ export class Committer {
     const error = toTransactionError(cause);
     // Running the transaction again helps nothing on a full disk, and the refusal says what does.
     const isDiskFull = cause instanceof RegionRefusalError && isBusyBy(cause.regionError, 'diskFull');
-    if (error.code === 'cancelled' || isDiskFull) throw error;
+    if (error.code === 'cancelled' || error.reason !== undefined || isDiskFull) throw error;
     const text = `the commit did not arrive in time, and the transaction was undone${reason}`;
-    throw new TransactionError('conflict', text, { cause });
+    // No other transaction was in the way of one whose time is over. One that has time left may run again at once.
+    throw new TransactionError(error.code === 'unavailable' && time.isTooLateToAsk ? 'unavailable' : 'conflict', text, {
+      cause,
+    });
   }
 
   /** Asks once even after the call has ended, and again for as long as the call has time. */

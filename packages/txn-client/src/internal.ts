@@ -1,2 +1,5 @@
+export { type Waiter, WaitQueue } from '@flotilla/client/internal';
+export type { Admission } from '@flotilla/client/routing';
+export { admissionErrors } from './admit.ts';
 export { claimIn, yieldToClaim } from './claim-wait.ts';
 export { prepareCollection } from './version-collector.ts';

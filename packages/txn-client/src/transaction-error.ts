@@ -1,5 +1,6 @@
 import { ClientError } from '@flotilla/client';
 import { copyBytes, FlotillaError } from '@flotilla/runtime';
+import { inheritOverload } from '@flotilla/runtime/internal';
 import { SchedulerError } from '@flotilla/scheduler-client';
 
 /**
@@ -9,7 +10,8 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `conflict`: a condition has failed; or another transaction committed a key first, or has undone this one after a long silence.
  * - `deadlock`: this transaction and others waited for each other.
  * - `lockTimeout`: a key stayed locked for as long as the caller was ready to wait; the transaction goes on.
- * - `unavailable`: the time was over; the message says what the call has waited for, most often a store or the scheduler.
+ * - `unavailable`: the time was over; the message says what the call has waited for, most often a store or the scheduler. With
+ *   `reason: 'overloaded'`, the call was refused because the database has more work than it can do.
  *
  * The outcome is open:
  * - `outcomeUnknown`: the commit was sent, its answer was lost, and no store could tell what became of it; it may have taken effect.
@@ -74,6 +76,10 @@ export class TransactionError extends FlotillaError {
   readonly waitedMs: number | undefined;
   /** The issues with which a collection's schema has refused a value, as the schema gave them. */
   declare readonly issues?: readonly SchemaIssue[];
+  /** Set with the code `unavailable` if the call was refused because the database has more work than it can do. */
+  declare readonly reason?: 'overloaded';
+  /** With `reason`: the least time after which the call should be made again, in milliseconds. */
+  declare readonly retryAfterMs?: number;
   /** How often the closure of `transaction` has run; 1 for a transaction that is run by hand. */
   attempts = 1;
 
@@ -86,6 +92,7 @@ export class TransactionError extends FlotillaError {
     this.other = facts.other;
     this.waitedMs = facts.waitedMs;
     if (facts.issues !== undefined) this.issues = facts.issues;
+    if (code === 'unavailable') inheritOverload(this);
   }
 
   /** Whether nothing was written and running the transaction again can succeed. */

@@ -1,6 +1,6 @@
 // A database that is given more calls than it can carry would advance all of them in step, until they meet their deadlines together and
-// none has finished. So a client begins a call only while the database has little work from it. Further calls wait here, and those that
-// could no longer finish never begin.
+// none has finished. So a client begins a call only while the database has less work from it than its `Pace` allows. Further calls wait
+// here, and those that could no longer finish are refused.
 //
 // Only requests are work, and only while they are being served (see `Workload`). A call holds no place, so a call that waits for a lock,
 // for its turn or for the program's own function has nothing to give up.
@@ -12,18 +12,19 @@
 // - The single writes to a key begin in the order of their calls, unless their region splits or merges while it is stuck.
 // - While a call waits, a tick is due. So the wait ends even if no request does.
 import { keyText } from '@flotilla/region';
-import { assert, type Runtime, type TimerHandle } from '@flotilla/runtime';
+import { assert, type TimerHandle } from '@flotilla/runtime';
+import { Line } from '@flotilla/runtime/internal';
 import type { RegionCallOptions } from '../region-request.ts';
 import { AdmittedCall } from './admitted-call.ts';
 import { BurstLines } from './burst-lines.ts';
-import { Line } from './line.ts';
-import { type AdmissionErrors, type Waiter, WaitQueue } from './wait-queue.ts';
+import { Pace } from './pace.ts';
+import { RetryBudget } from './retry-budget.ts';
+import { type AdmissionErrors, type Waiter, WaitQueue, type WaitQueueOptions } from './wait-queue.ts';
 import { type Destination, Workload } from './workload.ts';
 
 /** The settings of an `Admission`. */
-export interface AdmissionOptions {
-  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
-  /** The limit of work, in requests on single keys. */
+export interface AdmissionOptions extends Omit<WaitQueueOptions, 'onResize'> {
+  /** The full limit of work, in requests on single keys. */
   readonly callsAtOnce: number;
   /** The timeout of a call that has none of its own. */
   readonly timeoutMs: number;
@@ -48,6 +49,17 @@ export interface CallKind {
   readonly isRequestsOnly?: boolean;
 }
 
+/** What a client reports among a database's metrics. */
+export interface AdmissionFigures {
+  readonly limit: number;
+  readonly waiting: number;
+  /** The calls that have begun after a wait, and the sum of their waits. */
+  readonly waited: number;
+  readonly waitedMs: number;
+  /** The calls that were refused for overload. */
+  readonly refused: number;
+}
+
 type WaitingCall = Waiter<{ readonly admitted: AdmittedCall; readonly kind: CallKind }>;
 
 const tickMs = 50;
@@ -57,25 +69,27 @@ const mostIdleTicks = 10;
 const oldestEvery = 8;
 /** A call that has waited begins only with this much time left, and that of three rounds, or else with half of its timeout. */
 const leastNeededMs = 500;
-/** The limit fills a link with this round trip. It grows with a longer one, in which most requests only travel, up to eightfold. */
-const nearMs = 10;
 const otherCall: CallKind = { line: 'others' };
 
 /** Admits the calls of one client. */
 export class Admission {
   /** Every request of the client has to be entered here. */
   readonly workload = new Workload(() => this.#admitSoon());
+  readonly retryBudget: RetryBudget;
   readonly #options: AdmissionOptions;
+  readonly #pace: Pace;
   readonly #queue: WaitQueue<WaitingCall['call']>;
   readonly #lines: Record<CallKind['line'], BurstLines<WaitingCall>>;
   #turn = 0;
   /** The writes that have left their line because their region's writes are stuck. They are older than the writes to their keys that have not. */
   readonly #behindStuck = new Map<Destination, Line<WaitingCall>>();
-  #limit: number;
-  #shortestTripMs = Number.POSITIVE_INFINITY;
   /** The weight of the calls that have begun and not ended. Below the limit there is no burst, however many requests they make. */
   #running = 0;
   #begunCalls = 0;
+  #waitingCalls = 0;
+  #waitedMs = 0;
+  #refusedCalls = 0;
+  #refusedAtMs = Number.NEGATIVE_INFINITY;
   /** In a round, waiting calls of the limit's weight begin. By Little's law, a call takes about as long as a round. */
   #round = { startMs: 0, weight: 0, lastMs: 0, usualMs: 0 };
   #idleTicks = 0;
@@ -85,15 +99,21 @@ export class Admission {
 
   constructor(options: AdmissionOptions) {
     this.#options = options;
-    this.#limit = options.callsAtOnce;
+    this.#pace = new Pace(options.callsAtOnce, options.runtime.clock);
+    this.retryBudget = new RetryBudget(2 * options.callsAtOnce, options.runtime.clock);
     const lines = () => new BurstLines<WaitingCall>(options.callsAtOnce);
     this.#lines = { reads: lines(), nearby: lines(), writes: lines(), others: lines() };
-    this.#queue = new WaitQueue(options.runtime);
+    this.#queue = this.createWaitQueue();
   }
 
   /** Whether calls wait to begin. */
   get isCrowded(): boolean {
     return this.#queue.size > 0;
+  }
+
+  /** Whether the database is so crowded that the client begins fewer calls than it could. */
+  get isSlowed(): boolean {
+    return this.#pace.isSlowed;
   }
 
   /** Whether a call of any kind would begin at once. */
@@ -119,7 +139,14 @@ export class Admission {
     const { signal, sinceMs = nowMs, timeoutMs = this.#options.timeoutMs } = limits ?? {};
     if (!this.isCrowded) this.#round = { startMs: nowMs, weight: 0, lastMs: 0, usualMs: 0 };
     admitted.sinceMs = sinceMs;
-    const arrival = { call: { admitted, kind }, timeoutMs, deadlineMs: sinceMs + timeoutMs, errors };
+    const arrival = {
+      call: { admitted, kind },
+      weight,
+      timeoutMs,
+      arrivedAtMs: nowMs,
+      deadlineMs: sinceMs + timeoutMs,
+      errors,
+    };
     const [lines, name] = [this.#lines[kind.line], kind.key && keyText(kind.key())];
     const turn = this.#queue.join(lines.join(this.#turn, name), arrival, signal);
     this.#options.onCallWaits?.();
@@ -134,10 +161,49 @@ export class Admission {
 
   /** Takes in a request that was sent at `sentMs`, by the monotonic clock, and has just been answered. */
   noteTrip(sentMs: number): void {
-    if (this.#shortestTripMs <= nearMs) return;
-    const { callsAtOnce, runtime } = this.#options;
-    this.#shortestTripMs = Math.min(this.#shortestTripMs, runtime.clock.monotonicMs() - sentMs);
-    this.#limit = callsAtOnce * Math.min(Math.max(1, Math.floor(this.#shortestTripMs / nearMs)), 8);
+    this.#pace.noteTrip(sentMs);
+  }
+
+  /** Takes in a store's answer to a request that was sent at `sentMs`, and has waited there for `waitedMs`. */
+  noteAnswer(weight: number, sentMs: number, waitedMs: number, wasWork: boolean): void {
+    this.retryBudget.noteServed();
+    this.#pace.noteAnswer(weight, sentMs, waitedMs, wasWork && this.isCrowded);
+  }
+
+  /** Takes in that a store has refused a request for overload. */
+  noteStoreRefusal(sentMs: number): void {
+    this.#pace.noteRefusal(sentMs);
+  }
+
+  /** Whether a call was refused for overload after this monotonic time. */
+  hasRefusedSince(sinceMs: number): boolean {
+    return this.#refusedAtMs >= sinceMs;
+  }
+
+  /** Counts calls that have ended with an error of overload. One that was only taken for such `isEvidence` of nothing. */
+  noteRefused(calls: number, isEvidence = true): void {
+    if (isEvidence) this.#refusedAtMs = this.#options.runtime.clock.monotonicMs();
+    this.#refusedCalls += calls;
+    this.#options.onRefused?.(calls);
+  }
+
+  /** A queue for calls that wait elsewhere before they ask here. Its waits have the same bounds, and count in the figures. */
+  createWaitQueue<Call>(): WaitQueue<Call> {
+    const { maxWaitMs, runtime } = this.#options;
+    const onResize = (change: number): void => {
+      this.#waitingCalls += change;
+    };
+    return new WaitQueue({ runtime, maxWaitMs, onResize, onRefused: (calls) => this.noteRefused(calls) });
+  }
+
+  figures(): AdmissionFigures {
+    return {
+      limit: Math.ceil(this.#limit),
+      waiting: this.#waitingCalls,
+      waited: this.#begunCalls,
+      waitedMs: this.#waitedMs,
+      refused: this.#refusedCalls,
+    };
   }
 
   /** Ends the waits. Later calls do not wait, so that their client refuses them. */
@@ -145,6 +211,15 @@ export class Admission {
     this.#isClosed = true;
     this.#tick?.cancel();
     this.#queue.close();
+  }
+
+  get #limit(): number {
+    return this.#pace.limit;
+  }
+
+  /** The weight that may begin. While stores are crowded, a request that is slow is no sign that those behind it are stuck. */
+  get #room(): number {
+    return this.#limit - (this.isSlowed ? this.workload.youngWeight : this.workload.work);
   }
 
   /** False for a call that its client will refuse, or that asks for one attempt at once. */
@@ -161,7 +236,8 @@ export class Admission {
     } catch (error) {
       result = Promise.reject(error);
     }
-    if (kind.isRequestsOnly === true) return result;
+    if (kind.isRequestsOnly === true)
+      return call.sinceMs === undefined ? result : result.catch((error: unknown) => rethrow(call, error));
     return result.then(
       (value) => {
         this.#finish(call);
@@ -169,7 +245,7 @@ export class Admission {
       },
       (error: unknown) => {
         this.#finish(call);
-        throw error;
+        return rethrow(call, error);
       },
     );
   }
@@ -187,7 +263,7 @@ export class Admission {
     this.#options.runtime.timers.defer(() => {
       this.#isTurnDue = false;
       this.#turn += 1;
-      this.#admit(this.#limit - this.workload.work);
+      this.#admit(this.#room);
     });
   }
 
@@ -197,17 +273,23 @@ export class Admission {
     let left = room;
     while (left > 0 || this.#running < this.#limit) {
       const waiter = this.#next(left > 0);
-      if (waiter === undefined) break;
+      if (waiter === undefined) {
+        if (left > 0 && this.isCrowded) this.#queue.backlog.noteStarved();
+        break;
+      }
       const { admitted, kind } = waiter.call;
       const neededMs = Math.min(Math.max(leastNeededMs, 3 * this.#round.usualMs), waiter.timeoutMs / 2);
       if (waiter.deadlineMs - nowMs <= neededMs) {
-        this.#queue.move(waiter, undefined);
+        this.#queue.giveUp(waiter, waiter.isBehindStuck ? 'outage' : 'hopeless');
         continue;
       }
       if (kind.isRequestsOnly !== true) this.#running += admitted.weight;
       left -= admitted.weight;
       this.#noteBegun(admitted.weight, nowMs);
-      this.#queue.release(waiter);
+      admitted.waitedMs = nowMs - waiter.arrivedAtMs;
+      this.#waitedMs += admitted.waitedMs;
+      this.#queue.take(waiter, nowMs);
+      waiter.resolve();
     }
     if (left < room) this.#admitSoon();
     assert(!this.isCrowded || this.#tick !== undefined, 'a tick is due while a call waits');
@@ -269,13 +351,13 @@ export class Admission {
       if (this.workload.isServing(destination) && this.#isLone(waiter)) return waiter;
       const behind = this.#behindStuck.get(destination) ?? new Line();
       this.#behindStuck.set(destination, behind);
-      this.#queue.move(waiter, behind);
+      this.#queue.putBehindStuck(waiter, behind);
     }
     return undefined;
   }
 
   #isStuck({ stuckWeight, youngWeight }: Destination): boolean {
-    return stuckWeight > 0 && stuckWeight + youngWeight >= this.#limit;
+    return stuckWeight > 0 && stuckWeight + youngWeight >= this.#pace.fullLimit;
   }
 
   #noteBegun(weight: number, nowMs: number): void {
@@ -293,13 +375,19 @@ export class Admission {
     this.#tick = this.#options.runtime.timers.after(tickMs, () => {
       this.#tick = undefined;
       this.workload.tick();
+      const lines = Object.values(this.#lines).flatMap((kind) => kind.lines);
+      this.#queue.review(lines, this.#options.runtime.clock.monotonicMs());
       this.#idleTicks = this.isCrowded ? this.#idleTicks + 1 : 0;
       if (!this.isCrowded) return;
       this.#tickSoon();
-      if (this.#idleTicks >= mostIdleTicks) this.#admit(Math.max(this.#limit / 4, this.#limit - this.workload.work));
+      if (this.#idleTicks >= mostIdleTicks) this.#admit(Math.max(this.#limit / 4, this.#room));
       else this.#admitSoon();
     });
     // The requests under way keep the process alive.
     this.#tick.keepAlive?.(false);
   }
+}
+
+function rethrow({ explainer, waitedMs }: AdmittedCall, error: unknown): never {
+  throw explainer === undefined ? error : explainer.explainFailure(error, waitedMs);
 }

@@ -3,6 +3,10 @@ export class AdmittedCall {
   readonly weight: number;
   /** When the call's time began to run, by the monotonic clock, if the call has had to wait. */
   sinceMs: number | undefined;
+  /** How long the call has waited. */
+  waitedMs = 0;
+  /** May be set by the call's work, to choose the error of a failure. */
+  explainer: { explainFailure(error: unknown, waitedMs: number): unknown } | undefined;
   /** @deprecated Never set. */
   declare admittedAtMs: number | undefined;
 

@@ -1,4 +1,4 @@
-import { Line } from './line.ts';
+import { Line } from '@flotilla/runtime/internal';
 
 /** The calls of further bursts share the last line. */
 const mostLines = 8;

@@ -1,29 +1,47 @@
 import { DeadlineQueue, joinAbort, type QueuedDeadline, type Runtime } from '@flotilla/runtime';
-import { Line, type Link } from './line.ts';
+import { Backlog, Line, type Link } from '@flotilla/runtime/internal';
+import { overloadedError, type UnavailableError } from '../client-error.ts';
 
 /** Makes the errors of calls that end before they have begun. */
 export interface AdmissionErrors {
   timeout(message: string): Error;
   cancelled(reason: unknown): Error;
   closed(): Error;
+  /** Converts a refusal for overload. Without this the refusal is thrown as it is. */
+  overloaded?(refusal: UnavailableError): Error;
 }
 
 /** A call that waits to begin. */
 export interface Arrival<Call> {
   readonly call: Call;
+  readonly weight: number;
   readonly timeoutMs: number;
-  /** By the monotonic clock. */
+  /** By the monotonic clock, as the deadline is. */
+  readonly arrivedAtMs: number;
   readonly deadlineMs: number;
   readonly errors: AdmissionErrors;
 }
 
+/**
+ * Why a call does not begin.
+ *
+ * - `outage`: its time is over, and the database has served none of the calls that it waited behind.
+ * - `hopeless`: the calls before it take the time that it has.
+ * - `shed`: overload is lasting.
+ * - `maxWait`: it has waited as long as the program allows.
+ */
+export type WaitEnd = 'outage' | 'hopeless' | 'shed' | 'maxWait';
+
 /** An arrival in the queue. */
 export interface Waiter<Call> extends Arrival<Call> {
-  /** `undefined` for a call that can no longer finish, and is left to its deadline. */
   line: Line<Waiter<Call>> | undefined;
   link: Link<Waiter<Call>> | undefined;
+  /** Whether it waits for a region that serves nothing, which is no overload. */
+  isBehindStuck: boolean;
   deadline: QueuedDeadline<Waiter<Call>> | undefined;
-  /** Its link among the waiters whose time is over. */
+  /** Why it is refused when `deadline` has come. */
+  end: WaitEnd;
+  /** Its link among the waiters that are to be refused. */
   overdue: Link<Waiter<Call>> | undefined;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
@@ -33,100 +51,186 @@ export interface Waiter<Call> extends Arrival<Call> {
 /** After a burst that the program took seconds to make, refusing its first calls all at once would use up the time of its last ones. */
 const refusalsPerTurn = 256;
 
+/** The settings of a `WaitQueue`. */
+export interface WaitQueueOptions {
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+  readonly maxWaitMs?: number | undefined;
+  /** Hears how many calls have been refused for overload. */
+  readonly onRefused?: ((calls: number) => void) | undefined;
+  readonly onResize?: ((change: number) => void) | undefined;
+}
+
 /**
- * Ends the waits of calls by their deadlines and signals; the lines in which the calls stand are the caller's. In an overload most calls
+ * Ends the waits of calls by their limits and signals; the lines in which the calls stand are the caller's. In an overload most calls
  * only ever wait, so a wait has to cost far less than a call: all share a timer, and those that end together an error.
+ *
+ * No call is refused in the turn in which it was made, so a program that repeats a refused call at once leaves time for the others.
  */
 export class WaitQueue<Call> {
   /** How many waiters stand in a line. */
   size = 0;
-  readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
+  readonly backlog = new Backlog();
+  readonly #options: WaitQueueOptions;
   readonly #deadlines: DeadlineQueue<Waiter<Call>>;
-  /** The waiters whose time is over. Invariant: a refusal is due unless this is empty. */
+  /** The waiters that are to be refused. Invariant: a refusal is due unless this is empty. */
   readonly #overdue = new Line<Waiter<Call>>();
   #isRefusalDue = false;
   /** The calls that have come since the latest refusals. As many more are refused, so that a lasting overload leaves no backlog. */
   #arrivals = 0;
+  #takenAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(runtime: Pick<Runtime, 'clock' | 'timers'>) {
-    this.#runtime = runtime;
-    this.#deadlines = new DeadlineQueue(runtime, (waiter) => this.#expire(waiter));
+  constructor(options: WaitQueueOptions) {
+    this.#options = options;
+    this.#deadlines = new DeadlineQueue(options.runtime, (waiter) => this.#expire(waiter));
   }
 
-  /** Resolves when the waiter is released. */
+  /** Settles as the waiter does. */
   join(line: Line<Waiter<Call>>, arrival: Arrival<Call>, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
-      const { call, deadlineMs, errors, timeoutMs } = arrival;
+      const { arrivedAtMs, call, deadlineMs, errors, timeoutMs, weight } = arrival;
       const waiter: Waiter<Call> = {
+        arrivedAtMs,
         call,
         deadlineMs,
         errors,
         timeoutMs,
-        line: undefined,
+        weight,
+        line,
         link: undefined,
+        isBehindStuck: false,
         deadline: undefined,
+        end: 'outage',
         overdue: undefined,
         resolve,
         reject,
         unlisten: undefined,
       };
-      waiter.deadline = this.#deadlines.add(waiter, deadlineMs);
+      waiter.link = line.add(waiter);
+      this.#resize(1);
       this.#arrivals += 1;
-      this.move(waiter, line);
+      this.backlog.arrive(weight, arrivedAtMs);
+      this.#limitWait(waiter);
       if (signal !== undefined)
-        waiter.unlisten = joinAbort(signal, () => this.#refuse(waiter, errors.cancelled(signal.reason)));
+        waiter.unlisten = joinAbort(signal, () => this.refuse(waiter, errors.cancelled(signal.reason)));
     });
   }
 
-  /** Takes a waiter out of its line, and puts it at the end of `line` if that is given. */
-  move(waiter: Waiter<Call>, line: Line<Waiter<Call>> | undefined): void {
-    if (waiter.link !== undefined) waiter.line?.delete(waiter.link);
-    this.size += Number(line !== undefined) - Number(waiter.line !== undefined);
+  /** Moves a waiter to the end of the line behind a region's stuck requests. */
+  putBehindStuck(waiter: Waiter<Call>, line: Line<Waiter<Call>>): void {
+    this.#leaveLine(waiter);
+    waiter.isBehindStuck = true;
     waiter.line = line;
-    waiter.link = line?.add(waiter);
+    waiter.link = line.add(waiter);
+    this.#resize(1);
   }
 
-  /** Lets a call begin. */
-  release(waiter: Waiter<Call>): void {
+  /** Ends the wait of a call that begins. The caller has to settle it. */
+  take(waiter: Waiter<Call>, nowMs: number): void {
+    this.#takenAtMs = nowMs;
+    this.#leaveLine(waiter, true);
     this.#remove(waiter);
-    waiter.resolve();
+  }
+
+  refuse(waiter: Waiter<Call>, error: Error): void {
+    this.#remove(waiter);
+    waiter.reject(error);
+  }
+
+  /** Refuses a call soon. */
+  giveUp(waiter: Waiter<Call>, end: WaitEnd): void {
+    this.#leaveLine(waiter);
+    if (waiter.deadline !== undefined) this.#deadlines.delete(waiter.deadline);
+    waiter.end = end;
+    waiter.overdue = this.#overdue.add(waiter);
+    if (this.#isRefusalDue) return;
+    this.#isRefusalDue = true;
+    this.#arrivals = 0;
+    this.#options.runtime.timers.defer(() => this.#refuseOverdue());
+  }
+
+  /** Refuses the calls of `lines` that are known not to begin in time, and shortens the waits of all once overload is lasting. */
+  review(lines: readonly Line<Waiter<Call>>[], nowMs: number): void {
+    const { backlog } = this;
+    const isShorter = backlog.review(nowMs);
+    for (const line of lines) {
+      for (let last = line.newest?.item; last !== undefined; last = line.newest?.item) {
+        const weightAhead = line.size * Math.min(last.weight, backlog.weight / this.size);
+        if (!backlog.isHopeless(weightAhead, last.deadlineMs - nowMs)) break;
+        this.giveUp(last, 'hopeless');
+      }
+      if (isShorter) for (let link = line.oldest; link !== undefined; link = link.newer) this.#limitWait(link.item);
+    }
   }
 
   /** Ends all waits with an error. */
   close(): void {
     this.#deadlines.close();
     for (let link = this.#overdue.oldest; link !== undefined; link = this.#overdue.oldest)
-      this.#refuse(link.item, link.item.errors.closed());
+      this.refuse(link.item, link.item.errors.closed());
+  }
+
+  #limitWait(waiter: Waiter<Call>): void {
+    const { arrivedAtMs, deadline, deadlineMs, timeoutMs } = waiter;
+    const { maxWaitMs = Number.POSITIVE_INFINITY } = this.#options;
+    const shedMs = this.backlog.longestWaitMs(timeoutMs);
+    const endMs = Math.min(deadlineMs, arrivedAtMs + Math.min(shedMs, maxWaitMs));
+    if (deadline !== undefined && deadline.endMs <= endMs) return;
+    if (deadline !== undefined) this.#deadlines.delete(deadline);
+    waiter.deadline = this.#deadlines.add(waiter, endMs);
+    if (endMs < deadlineMs) waiter.end = shedMs < maxWaitMs ? 'shed' : 'maxWait';
   }
 
   #expire(waiter: Waiter<Call>): void {
-    waiter.overdue = this.#overdue.add(waiter);
-    if (this.#isRefusalDue) return;
-    this.#isRefusalDue = true;
-    this.#arrivals = 0;
-    this.#runtime.timers.defer(() => this.#refuseOverdue());
+    const wasServed = !waiter.isBehindStuck && this.#takenAtMs > (waiter.arrivedAtMs + waiter.deadlineMs) / 2;
+    this.giveUp(waiter, waiter.end === 'outage' && wasServed ? 'hopeless' : waiter.end);
   }
 
   #refuseOverdue(): void {
-    const errors = new Map<number, Error>();
+    let latest: { readonly waiter: Waiter<Call>; readonly error: Error } | undefined;
+    let overloaded = 0;
     for (let left = refusalsPerTurn + this.#arrivals; left > 0 && this.#overdue.oldest !== undefined; left -= 1) {
       const waiter = this.#overdue.oldest.item;
-      const error = errors.get(waiter.timeoutMs) ?? timeoutOf(waiter);
-      errors.set(waiter.timeoutMs, error);
-      this.#refuse(waiter, error);
+      if (latest === undefined || !endAlike(latest.waiter, waiter)) latest = { waiter, error: this.#errorOf(waiter) };
+      if (waiter.end !== 'outage') overloaded += 1;
+      this.refuse(waiter, latest.error);
     }
+    if (overloaded > 0) this.#options.onRefused?.(overloaded);
     this.#arrivals = 0;
     this.#isRefusalDue = this.#overdue.size > 0;
-    if (this.#isRefusalDue) this.#runtime.timers.defer(() => this.#refuseOverdue());
+    if (this.#isRefusalDue) this.#options.runtime.timers.defer(() => this.#refuseOverdue());
   }
 
-  #refuse(waiter: Waiter<Call>, error: Error): void {
-    this.#remove(waiter);
-    waiter.reject(error);
+  #errorOf({ end, errors, timeoutMs }: Waiter<Call>): Error {
+    const late = `the call was not done within ${Math.round(timeoutMs)} ms`;
+    if (end === 'outage')
+      return errors.timeout(
+        `${late}: it waited for this client's earlier calls, which the database has not served in that time`,
+      );
+    const reason = {
+      hopeless: `this client's earlier calls leave the call too little of its ${Math.round(timeoutMs)} ms`,
+      shed: 'calls keep arriving faster than they can be served',
+      maxWait: `the call did not get its turn within maxWaitMs, which is ${this.#options.maxWaitMs} ms`,
+    }[end];
+    const refusal = overloadedError(reason, this.backlog.retryAfterMs);
+    return errors.overloaded?.(refusal) ?? refusal;
+  }
+
+  #leaveLine(waiter: Waiter<Call>, hasBegun = false): void {
+    if (waiter.link === undefined) return;
+    waiter.line?.delete(waiter.link);
+    waiter.line = undefined;
+    waiter.link = undefined;
+    this.#resize(-1);
+    if (!waiter.isBehindStuck) this.backlog.leave(waiter.weight, hasBegun);
+  }
+
+  #resize(change: number): void {
+    this.size += change;
+    this.#options.onResize?.(change);
   }
 
   #remove(waiter: Waiter<Call>): void {
-    this.move(waiter, undefined);
+    this.#leaveLine(waiter);
     waiter.unlisten?.();
     if (waiter.deadline !== undefined) this.#deadlines.delete(waiter.deadline);
     if (waiter.overdue !== undefined) this.#overdue.delete(waiter.overdue);
@@ -134,7 +238,6 @@ export class WaitQueue<Call> {
   }
 }
 
-function timeoutOf({ errors, timeoutMs }: Arrival<unknown>): Error {
-  const reason = "it waited for this client's earlier calls, which the database has not served in that time";
-  return errors.timeout(`the call was not done within ${Math.round(timeoutMs)} ms: ${reason}`);
+function endAlike<Call>(one: Waiter<Call>, other: Waiter<Call>): boolean {
+  return one.end === other.end && one.timeoutMs === other.timeoutMs && one.errors === other.errors;
 }

@@ -4,8 +4,8 @@
 // So a request is taken for stuck once it has been under way several times as long as the slowest that its destination has lately served.
 // Under overload all answers are slow, and no request is stuck.
 import { assert } from '@flotilla/runtime';
+import { Line, type Link } from '@flotilla/runtime/internal';
 import { RetryTurns } from '../retry-turns.ts';
-import { Line, type Link } from './line.ts';
 
 /** A request is stuck after this many times the ticks of a slow answer, within these bounds. */
 const patienceFactor = 3;
@@ -51,6 +51,8 @@ export class Workload {
   weight = 0;
   /** The part of `weight` that is work. Invariant: the sum of the destinations' `work`. */
   work = 0;
+  /** The part of `weight` that is not stuck. */
+  youngWeight = 0;
   readonly #destinations = new WeakMap<object, Map<string, Destination>>();
   readonly #young = new Line<OpenRequest>();
   readonly #onEnd: () => void;
@@ -104,7 +106,9 @@ export class Workload {
   /** Lets the requests age. */
   tick(): void {
     this.#tick += 1;
-    for (let link = this.#young.oldest; link !== undefined; link = link.newer) {
+    for (let next = this.#young.oldest; next !== undefined; ) {
+      const link = next;
+      next = link.newer;
       const { destination, startTick, weight } = link.item;
       const age = this.#tick - startTick;
       if (age < leastPatienceTicks) break;
@@ -122,6 +126,7 @@ export class Workload {
     destination.youngWeight += young;
     destination.stuckWeight += stuck;
     this.work += destination.work;
+    this.youngWeight += young;
     this.weight += young + stuck;
   }
 }

@@ -15,6 +15,7 @@ export interface RememberedStore {
   readonly damage?: flotillapb.DamageReport | undefined;
   readonly downLinks?: readonly flotillapb.DownLink[] | undefined;
   readonly diskTrouble?: flotillapb.DiskTrouble | undefined;
+  readonly overload?: flotillapb.Overload | undefined;
 }
 
 const nothing: RememberedStore = { refusal: undefined, latest: undefined, inconsistencies: 0 };
@@ -80,7 +81,7 @@ export class StoreMemory {
     const outcome = await askHistory(this.#access, storeId, this.#requestOf(storeId), this.#call);
     const known = this.#stores.get(storeId) ?? nothing;
     if (outcome.type === 'answered') {
-      const { damage, diskTrouble, links, traffic, inconsistencies } = outcome.response;
+      const { damage, diskTrouble, links, overload, traffic, inconsistencies } = outcome.response;
       this.#onTraffic(traffic);
       this.#stores.set(storeId, {
         refusal: undefined,
@@ -89,6 +90,7 @@ export class StoreMemory {
         damage,
         downLinks: links?.down,
         diskTrouble,
+        overload,
       });
       return;
     }

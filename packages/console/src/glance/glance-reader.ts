@@ -116,9 +116,10 @@ export class GlanceReader {
       diskTrouble,
       downLinks = [],
       inconsistencies = 0,
+      overload,
       refusal,
     } = this.#memory.stores.get(store.id) ?? {};
-    const answer = { damage, diskTrouble, inconsistencies, links: { down: [...downLinks] } };
+    const answer = { damage, diskTrouble, inconsistencies, links: { down: [...downLinks] }, overload };
     return [{ store, info, answer: refusal === undefined ? answer : undefined }];
   }
 

@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/runtime';
+import { inheritOverload } from '@flotilla/runtime/internal';
 
 /**
  * The reason why a call of a backend failed. All but `outcomeUnknown` promise that nothing was changed.
@@ -49,6 +50,7 @@ export class BackendError extends FlotillaError {
     this.name = 'BackendError';
     this.code = code;
     this.revision = options.revision;
+    if (code === 'unavailable') inheritOverload(this);
   }
 
   override get isRetryable(): boolean {

@@ -21,6 +21,8 @@ export interface CoordinatedCluster {
   readonly routes?: Routes | undefined;
   /** The default timeout of calls; 5,000 ms unless given. */
   readonly timeoutMs?: number | undefined;
+  /** The longest that a call waits for admission at a store. */
+  readonly maxWaitMs?: number | undefined;
   /** Shared with the program's other clients, so that their closes wait for a silent cluster only once. */
   readonly closeWaits?: CloseWaits | undefined;
   /** The list of a directory that this process has alone. */
@@ -33,7 +35,7 @@ export interface CoordinatedCluster {
  */
 export function coordinatorOver(cluster: CoordinatedCluster): Coordinator {
   const { closeWaits, runtime, schedulerClient, schedulers, localStore, routes, sessions, timeoutMs } = cluster;
-  const reach = { schedulerClient, runtime, localStore, routes };
+  const reach = { schedulerClient, runtime, localStore, routes, config: { maxWaitMs: cluster.maxWaitMs } };
   const backend = backendOver(reach, {
     name: schedulers === undefined ? 'inside this process' : `the cluster at ${schedulers.join(', ')}`,
     timeoutMs,

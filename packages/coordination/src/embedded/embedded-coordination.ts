@@ -134,7 +134,12 @@ export function backendOver(
   onClose = async (): Promise<void> => {},
 ): CoordinationBackend {
   const key = machineRange.start;
-  const client = createMachineClient({ ...reach, key, config: clientConfig, arePayloadsHandedOver: true });
+  const client = createMachineClient({
+    ...reach,
+    key,
+    config: { ...clientConfig, ...reach.config },
+    arePayloadsHandedOver: true,
+  });
   return new MachineBackend(new ClientChannel(client, onClose), { ...options, runtime: reach.runtime });
 }
 

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { LocalStream } from '@flotilla/client';
+import type { LocalSender, LocalStream } from '@flotilla/client';
 import { asBuffer } from '@flotilla/protocol';
 import { type Runtime, whenAborted } from '@flotilla/runtime';
 import { SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
@@ -8,6 +8,7 @@ import { openFramedChannel } from './framed-protocol.ts';
 import { type Channel, type Greeting, type Identity, methodAt, type Pulled, type SchedulerCall } from './question.ts';
 import { connectIn } from './socket-file.ts';
 import { openV8Channel } from './v8-protocol.ts';
+import { waitOf } from './waited-answer.ts';
 
 /** Whether a process holds the directory and shares it. @throws `EACCES` for the socket of another user. */
 export async function hasHolder(directory: string): Promise<boolean> {
@@ -56,10 +57,13 @@ export class ClientTransport implements DirectoryTransport {
     });
   }
 
-  async call(path: string, request: unknown): Promise<unknown> {
+  async call(path: string, request: unknown, sender?: LocalSender): Promise<unknown> {
     const method = methodAt(path);
     const answer = await this.#channel.ask({ type: 'store', path, request: method.requestSerialize(request) });
-    return method.responseDeserialize(asBuffer(answer as Uint8Array));
+    const bytes = asBuffer(answer as Uint8Array);
+    const waitedMs = waitOf(bytes);
+    if (waitedMs !== undefined) sender?.onWaited?.(waitedMs);
+    return method.responseDeserialize(bytes);
   }
 
   stream(path: string, request: unknown): LocalStream {

@@ -3,6 +3,7 @@ import type { LocalStream } from '@flotilla/client';
 import { asBuffer } from '@flotilla/protocol';
 import type { DirectoryTransport } from './directory-transport.ts';
 import { type Greeting, type Identity, methodAt, type Pulled, type Question } from './question.ts';
+import { withWait } from './waited-answer.ts';
 
 /** The holder, as its clients use it. */
 export interface Holder extends DirectoryTransport {
@@ -47,12 +48,8 @@ export class ServedClient {
     switch (question.type) {
       case 'scheduler':
         return this.#holder.askScheduler(question.call, question.args);
-      case 'store': {
-        const { path } = question;
-        const method = methodAt(path);
-        const request = method.requestDeserialize(asBuffer(question.request));
-        return method.responseSerialize(await offered(path, this.#holder.call(path, request)));
-      }
+      case 'store':
+        return this.#call(question);
       case 'pull':
         return this.#pull(question);
       case 'endStream':
@@ -63,6 +60,18 @@ export class ServedClient {
       default:
         return offered((question as Question).type, undefined);
     }
+  }
+
+  async #call({ path, request }: Extract<Question, { type: 'store' }>): Promise<Uint8Array> {
+    const method = methodAt(path);
+    let waitedMs: number | undefined;
+    const onWaited = (ms: number): void => {
+      waitedMs = ms;
+    };
+    const sender = { client: this, onWaited, isGone: () => this.#socket.destroyed };
+    const answer = this.#holder.call(path, method.requestDeserialize(asBuffer(request)), sender);
+    const bytes = method.responseSerialize(await offered(path, answer));
+    return waitedMs === undefined ? bytes : withWait(bytes, waitedMs);
   }
 
   async #pull({ path, request, stream: id }: Extract<Question, { type: 'pull' }>): Promise<Pulled> {

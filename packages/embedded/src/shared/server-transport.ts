@@ -1,5 +1,5 @@
 import { createServer, type Server } from 'node:net';
-import type { LocalStream } from '@flotilla/client';
+import type { LocalSender, LocalStream } from '@flotilla/client';
 import { flotillapb } from '@flotilla/protocol';
 import { type CloseOptions, nextTurn, type Runtime } from '@flotilla/runtime';
 import { Closing } from '@flotilla/runtime/internal';
@@ -76,8 +76,8 @@ export class ServerTransport implements Holder {
     return Reflect.apply(client[call] as () => unknown, client, args);
   }
 
-  call(path: string, request: unknown): Promise<unknown> | undefined {
-    const answer = this.#local.localStore.call(path, request);
+  call(path: string, request: unknown, sender?: LocalSender): Promise<unknown> | undefined {
+    const answer = this.#local.localStore.call(path, request, sender);
     // A watch's wait for changes has no effect, and need not be waited for.
     if (answer === undefined || path === flotillapb.Transactions.kvAwaitChange.path) return answer;
     const forget = () => this.#underWay.delete(answer);

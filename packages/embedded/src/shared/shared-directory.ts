@@ -5,6 +5,7 @@ import {
   CancelledError,
   ClosedError,
   DeadlineExceededError,
+  type LocalSender,
   type LocalStore,
   type LocalStream,
 } from '@flotilla/client';
@@ -121,9 +122,9 @@ export class SharedDirectory implements LocalStore {
     }
   }
 
-  call(path: string, request: unknown): Promise<unknown> {
+  call(path: string, request: unknown, sender?: LocalSender): Promise<unknown> {
     return this.#onTransport(
-      (transport) => transport.call(path, request) ?? Promise.reject(new Error(`${path}: not offered here`)),
+      (transport) => transport.call(path, request, sender) ?? Promise.reject(new Error(`${path}: not offered here`)),
       false,
     );
   }

@@ -11,6 +11,7 @@ export class GrpcCall implements Call {
   readonly identity: Identity | undefined;
   readonly commonName: string | undefined;
   readonly token: string | undefined;
+  readonly connection: object;
   readonly #stream: Http2Stream;
   #gone: AbortController | undefined;
 
@@ -19,7 +20,12 @@ export class GrpcCall implements Call {
     this.identity = client.identity;
     this.commonName = client.commonName;
     this.token = (headers.get('token') ?? headers.get('authorization')) || undefined;
+    this.connection = client;
     this.#stream = stream;
+  }
+
+  isGone(): boolean {
+    return this.#stream.isOver;
   }
 
   get signal(): AbortSignal {

@@ -20,7 +20,7 @@ import type {
   StreamMethod,
   UnaryMethod,
 } from '@flotilla/rpc/server';
-import { frameOf, http2Error, type RecentCallers } from '@flotilla/rpc/server';
+import { frameOf, http2Error } from '@flotilla/rpc/server';
 import { type Runtime, TransientMap } from '@flotilla/runtime';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
 import { pullPieces } from '../pulled-response.ts';
@@ -44,7 +44,6 @@ interface Client extends ConnectedClient {
 export class GrpcFront {
   readonly #methods: ReadonlyMap<string, ServedMethod>;
   readonly #leaderGuard: LeaderGuard;
-  readonly #callers: RecentCallers;
   readonly #meter: CallMeter;
   readonly #runtime: Runtime;
   readonly #sessions: GrpcSessions;
@@ -52,15 +51,8 @@ export class GrpcFront {
   #onIdle: (() => void) | undefined;
 
   /** `leaderGuard` ends streams that ask for a leader. */
-  constructor(
-    methods: readonly ServedMethod[],
-    leaderGuard: LeaderGuard,
-    callers: RecentCallers,
-    meter: CallMeter,
-    runtime: Runtime,
-  ) {
+  constructor(methods: readonly ServedMethod[], leaderGuard: LeaderGuard, meter: CallMeter, runtime: Runtime) {
     this.#meter = meter;
-    this.#callers = callers;
     this.#leaderGuard = leaderGuard;
     this.#methods = new Map(methods.map((served) => [served.method.path, served]));
     this.#runtime = runtime;
@@ -78,7 +70,6 @@ export class GrpcFront {
   callsOf(session: GrpcSession, connected: ConnectedClient, place?: SparePlace): ServeCall {
     const client: Client = { ...connected, session };
     return (stream, path) => {
-      this.#callers.note(client, this.#runtime.clock.monotonicMs());
       const served = this.#methods.get(path);
       const encoding = stream.headers.get('grpc-encoding') ?? 'identity';
       const refusal = place?.refusal();

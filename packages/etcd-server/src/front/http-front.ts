@@ -247,7 +247,14 @@ function callOf(request: IncomingMessage, response: ServerResponse, client: Conn
   const gone = new AbortController();
   response.on('close', () => gone.abort());
   const token = request.headers.authorization;
-  return { ...client, token: token === '' ? undefined : token, signal: gone.signal };
+  const { signal } = gone;
+  return {
+    ...client,
+    token: token === '' ? undefined : token,
+    signal,
+    connection: request.socket,
+    isGone: () => signal.aborted,
+  };
 }
 
 async function* each(messages: readonly unknown[]): AsyncGenerator<unknown> {

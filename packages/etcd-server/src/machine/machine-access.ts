@@ -121,6 +121,7 @@ function errorOf(cause: unknown): unknown {
   if (cause instanceof RegionRefusalError && isBusyBy(cause.regionError, 'diskFull')) {
     return etcdError('noSpace', { cause });
   }
+  if (cause.reason === 'overloaded') return etcdError('tooManyRequests', { cause });
   if (cause.code === 'closed') return etcdError('stopped', { cause });
   if (cause.code === 'unavailable' || cause.code === 'regionError') return etcdError('noLeader', { cause });
   return etcdError('timeout', { cause });

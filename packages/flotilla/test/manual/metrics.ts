@@ -11,6 +11,7 @@ import { startSchedulerServer, testSchedulerAppConfig } from '@flotilla/schedule
 import { startStorageNode, testStorageNodeConfig } from '@flotilla/storage-node';
 import { Registry } from 'prom-client';
 import { vi } from 'vitest';
+import { open } from '../../src/index.ts';
 import { code, plain, table } from './markdown.ts';
 
 interface MetricDescription {
@@ -21,7 +22,10 @@ interface MetricDescription {
 }
 
 /** Flotilla's own metrics, by the program that has them. */
-export type ProgramMetrics = Record<'node' | 'scheduler' | 'discovery' | 'coordinator', readonly MetricDescription[]>;
+export type ProgramMetrics = Record<
+  'node' | 'client' | 'scheduler' | 'discovery' | 'coordinator',
+  readonly MetricDescription[]
+>;
 
 const command = fileURLToPath(new URL('../../dist/bin/flotilla.js', import.meta.url));
 
@@ -39,6 +43,11 @@ export async function collectMetrics(): Promise<ProgramMetrics> {
     const discovery = { ...defaultDiscoveryAppConfig, listen: '127.0.0.1:0' };
     return {
       node: await metricsOf(() => startStorageNode(node, runtime, { version: 'manual' })),
+      client: await metricsOf(async () => {
+        const database = await open();
+        await database.metrics();
+        return database;
+      }),
       scheduler: await metricsOf(() => startSchedulerServer(scheduler, runtime)),
       discovery: await metricsOf(async () => {
         const running = await startDiscovery(discovery, runtime, () => {});
@@ -69,7 +78,7 @@ async function metricsOf(start: () => Promise<{ close(): Promise<void> }>): Prom
 }
 
 /** The generated parts of `metrics.md`. `rules` is the text of the file with the alert rules. */
-export function metricParts({ node, scheduler, discovery, coordinator }: ProgramMetrics, rules: string) {
+export function metricParts({ node, client, scheduler, discovery, coordinator }: ProgramMetrics, rules: string) {
   const isOfScheduler = ({ name }: MetricDescription): boolean => name.startsWith('flotilla_scheduler_');
   const alerts = [...rules.matchAll(/- alert: (\w+).*?severity: (\w+).*?summary: (.*?)\n/gs)];
   return {
@@ -78,6 +87,7 @@ export function metricParts({ node, scheduler, discovery, coordinator }: Program
       alerts.map(([, name, severity = '', summary = '']) => [code(name), severity, summary]),
     ),
     node: tableOf(node.filter((metric) => !isOfScheduler(metric))),
+    client: tableOf(client.filter(({ name }) => name.startsWith('flotilla_client_'))),
     scheduler: tableOf(scheduler.filter(isOfScheduler)),
     discovery: tableOf(discovery),
     coordinator: tableOf(coordinator),

@@ -3,6 +3,7 @@ import { keyText } from '@flotilla/region';
 import { assert, type Runtime } from '@flotilla/runtime';
 import { type ClaimedKeys, ClaimLine, type ClaimPlace } from '@flotilla/txn-format';
 import type { TakenKey } from '../records/record-changes.ts';
+import { noteWait } from '../request-waits.ts';
 import { type ClaimPart, RegionClaim } from './region-claim.ts';
 
 interface RegionClaims {
@@ -106,9 +107,11 @@ export class KeyClaims {
   /** Lets a refused writer wait for a young claim, and try `again`. Resolves with the last answer, which may still be a claim's refusal. */
   async retryBriefly<Response extends { readonly regionError: errorpb.Error | undefined }>(
     refused: Response,
-    { maxExecutionDurationMs }: kvrpcpb.Context,
+    context: kvrpcpb.Context,
     again: () => Promise<Response>,
   ): Promise<Response> {
+    const { maxExecutionDurationMs } = context;
+    noteWait(context);
     const { clock } = this.#runtime;
     // A wait until the caller's deadline would leave the outcome of its write unknown.
     const endMs = clock.monotonicMs() + Math.min(briefMs, (maxExecutionDurationMs || Number.POSITIVE_INFINITY) / 4);

@@ -7,12 +7,15 @@ import type { KeyRecords } from '../records/key-records.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
+import { noteWait } from '../request-waits.ts';
 import { EntryStep, type EntryWrite } from './entry-step.ts';
 import { StepRows } from './step-rows.ts';
 
 type Response = kvrpcpb.WriteEntryResponse;
 
 interface Pending extends EntryWrite {
+  /** The context of the write's own request. */
+  readonly context?: kvrpcpb.Context | undefined;
   readonly bytes: number;
   /** Whether `KeyClaims.retryBriefly` has sent the write. */
   readonly isBehindClaim?: boolean;
@@ -101,6 +104,7 @@ export class EntryWriter {
       const rule = ruleOf(request);
       const name = keyText(key);
       const write = {
+        context: request.context,
         key,
         name,
         start,
@@ -135,7 +139,7 @@ export class EntryWriter {
       new Promise<Response>((resolve, reject) => {
         this.#submit(context, addsData, { ...write, isBehindClaim: true, resolve, reject });
       });
-    write.resolve(this.#steps.claims.retryBriefly(response, context, again));
+    write.resolve(this.#steps.claims.retryBriefly(response, write.context ?? context, again));
   }
 
   /** Applies a rule that only removes entries to some keys of a region. */
@@ -190,6 +194,7 @@ export class EntryWriter {
     for (const write of group.writes) {
       const isBusy = names.has(write.name) || this.#steps.latches.isHeld(write.name);
       (isBusy ? busy : free).push(write);
+      if (isBusy) noteWait(write.context);
       names.add(write.name);
     }
     if (free.length > 0) void this.#run({ ...group, writes: free }, false);

@@ -18,6 +18,8 @@ const maxWaitMs = 8_000;
 const followerLimitLifeMs = 5_000;
 /** The lane and the source of bulk writes. No region and no store has this id. */
 const bulk = 0;
+/** Compactions change the limit about this often. */
+const retryAfterMs = 500;
 const overloadReason = 'writes arrive faster than the kv database can compact them';
 
 /** The parts of the store that flow control uses. */
@@ -91,7 +93,7 @@ export class FlowControl implements FlowController {
       return;
     }
     const allowances = members.flatMap(({ storeId }) => this.#allowances.get(storeId) ?? []);
-    const giveUp = (): void => reply(failed(serverIsBusy(overloadReason)));
+    const giveUp = (): void => reply(failed(serverIsBusy(overloadReason, retryAfterMs)));
     const countAndPass = (): void => {
       this.#shares.count(this.#options.storeId, bytes);
       pass();

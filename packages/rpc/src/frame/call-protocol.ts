@@ -9,7 +9,7 @@ import { grpcStatus } from '../grpc/grpc-status.ts';
 import { endOfFailure } from '../grpc/handler-call.ts';
 import { maxAnswerBytes } from '../limits.ts';
 import type { PortProtocol } from '../port/port-protocol.ts';
-import type { BoundMethod, UnaryFailure } from '../unary-method.ts';
+import type { BoundMethod, CallOrigin, UnaryFailure } from '../unary-method.ts';
 import { retirementId } from './call-channel.ts';
 import { createFramedProtocol } from './framed-protocol.ts';
 
@@ -46,7 +46,7 @@ export function createCallProtocol(options: CallProtocolOptions): PortProtocol {
     maxMessageBytes: config.maxMessageBytes,
     runtime,
     accept: (socket, named, identity) => {
-      const origin = { namedCluster: named === '0' ? undefined : named, token: undefined };
+      const origin = originOf(socket, named);
       const methodOf = methodsFor(socket, identity);
       const paced = new PacedCalls(() => (socket.destroyed ? 0 : socket.writableLength));
       let open = 0;
@@ -124,4 +124,8 @@ function answerOf(response: Uint8Array): Answer {
 function refusalOf(failure: UnaryFailure): Answer {
   const { code, message: details, trailers = {} } = endOfFailure(failure);
   return { code, details, trailers: Object.entries(trailers).map(([key, value]) => ({ key, value: String(value) })) };
+}
+
+function originOf(socket: Socket, named: string): CallOrigin {
+  return { namedCluster: named === '0' ? undefined : named, token: undefined, isGone: () => socket.destroyed };
 }

@@ -8,7 +8,7 @@ import type {
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { isInternal, RequestError, statusOf } from '../request-error.ts';
-import type { UnaryAnswer, UnaryFailure } from '../unary-method.ts';
+import type { UnaryAnswer, UnaryCaller, UnaryFailure } from '../unary-method.ts';
 import { checkNamedCluster, namedClusterOf, requireCluster } from './cluster-header.ts';
 import { failureFor, headersOf } from './handler-call.ts';
 
@@ -35,7 +35,7 @@ export interface CallContext {
 }
 
 /** Answers one request. Commands run to their end even when their caller has gone: there is nothing in them to take back. */
-export type UnaryHandler<Request, Response> = (request: Request) => Promise<Response>;
+export type UnaryHandler<Request, Response> = (request: Request, caller?: UnaryCaller) => Promise<Response>;
 
 /**
  * A method whose requests reach the handler as bytes: decoding happens where its failure can be answered with a status of
@@ -76,7 +76,7 @@ export function serveUnary<Request, Response>(
       if (bytes.length > maxRequestBytes) {
         throw new RequestError('invalidArgument', `request: ${bytes.length} bytes, the limit is ${maxRequestBytes}`);
       }
-      const response = await handler(call.admit(decodeRequest(method.requestDeserialize, bytes)));
+      const response = await handler(call.admit(decodeRequest(method.requestDeserialize, bytes)), call);
       observe(method.path, 0, nowMs() - startMs);
       return response;
     } catch (error) {

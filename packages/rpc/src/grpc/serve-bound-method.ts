@@ -14,7 +14,11 @@ export function serveBoundMethod(
   maxBytes: number,
 ): void {
   const { headers } = stream;
-  const origin = { namedCluster: headers.get(clusterIdHeader), token: headers.get(tokenHeader) };
+  const origin = {
+    namedCluster: headers.get(clusterIdHeader),
+    token: headers.get(tokenHeader),
+    isGone: () => stream.isOver,
+  };
   const send = (answer: Uint8Array): number => {
     stream.respond(frameOf(answer));
     return answer.length;

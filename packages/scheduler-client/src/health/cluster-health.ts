@@ -17,7 +17,7 @@ export interface StoreCondition {
   readonly info?: flotillapb.WholeStoreInfo | undefined;
   /** What the store says of itself; `undefined` if it does not answer. */
   readonly answer:
-    | Pick<flotillapb.StoreHistoryResponse, 'damage' | 'diskTrouble' | 'inconsistencies' | 'links'>
+    | Pick<flotillapb.StoreHistoryResponse, 'damage' | 'diskTrouble' | 'inconsistencies' | 'links' | 'overload'>
     | undefined;
 }
 
@@ -63,6 +63,7 @@ export function judgeHealth(condition: ClusterCondition, keyText?: KeyText): Hea
     ...diskFindings(condition),
     ...linkFindings(condition),
     ...dataFindings(condition),
+    ...overloadFindings(condition),
     ...replicaFindings(condition),
     ...hotSpotFindings(condition, keyText),
     ...(backups === undefined ? [] : backupFindings(backups)),
@@ -150,6 +151,22 @@ function diskFindings({ stores }: ClusterCondition): Finding[] {
 function linkFindings({ stores }: ClusterCondition): Finding[] {
   const reports = stores.map(({ answer, store }) => ({ ...store, downLinks: answer && (answer.links?.down ?? []) }));
   return describeDownLinks(reports).map((finding) => ({ kind: 'linkDown', severity: 'warning', ...finding }));
+}
+
+/** A client reports its own refusals to any of its stores, so the finding names none. */
+function overloadFindings({ stores }: ClusterCondition): Finding[] {
+  const reports = stores.flatMap(({ answer }) => answer?.overload ?? []);
+  if (reports.length === 0) return [];
+  const refusals = reports.reduce((sum, report) => sum + report.refusals, 0);
+  const seconds = Math.round(Math.max(...reports.map(({ forMs }) => forMs)) / 1_000);
+  return [
+    {
+      kind: 'overloaded',
+      severity: 'trouble',
+      what: `The cluster is overloaded: ${counted(refusals, 'call')} refused within ${seconds} s`,
+      todo: 'Programs ask for more than the cluster can do. Refused calls have no effect, and the others are served. Slow the programs down, or add nodes.',
+    },
+  ];
 }
 
 function hotSpotFindings({ silentScheduler, stores }: ClusterCondition, keyText: KeyText | undefined): Finding[] {

@@ -13,6 +13,7 @@ export type FindingKind =
   | 'diskNearlyFull'
   | 'diskSick'
   | 'linkDown'
+  | 'overloaded'
   | 'hotSpot'
   | 'restoreUnfinished'
   | 'noArchive'

@@ -82,7 +82,7 @@ export class CallGuard {
   bind({ answer, encode, path }: OfferedAnswer, peer: Peer): BoundMethod {
     return {
       isPaced: largeAnswers.has(path),
-      answer: (bytes, { namedCluster, token }) => {
+      answer: (bytes, { isGone = () => false, namedCluster, token }) => {
         let caller: Caller | undefined;
         try {
           caller = this.#begin(path, peer, token);
@@ -90,7 +90,7 @@ export class CallGuard {
           return Promise.reject(statusOf(error));
         }
         const admit = <Request>(request: Request): Request => this.#admit(path, request, caller, peer);
-        return answer(bytes, { namedCluster, admit }).then((response) => {
+        return answer(bytes, { namedCluster, admit, connection: peer, isGone }).then((response) => {
           try {
             caller?.noteAnswer(path, response);
             return encode(response);

@@ -42,6 +42,7 @@ export const context: Rule<kvrpcpb.Context> = required(
     term: compared,
     maxExecutionDurationMs: compared,
     replicaRead: flag,
+    maxWaitMs: compared,
   }),
 );
 
@@ -167,6 +168,8 @@ export const commandBatch = message<flotillapb.CommandBatch>({
       request: upTo(({ maxRequestBytes }) => maxRequestBytes),
     }),
   ),
+  givenUp: message<flotillapb.GivenUp, unknown>({ ids: list(Number.POSITIVE_INFINITY, compared) }),
+  refusedCalls: compared,
 });
 
 const noKey = new Uint8Array(0);

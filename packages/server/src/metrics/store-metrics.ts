@@ -1,6 +1,8 @@
 import { flotillapb } from '@flotilla/protocol';
 import type { RaftStoreHandle, StoreMetricsSnapshot } from '@flotilla/raftstore';
 import type { Registry } from 'prom-client';
+import { doorOf } from '../door/door.ts';
+import { registerDoorMetrics } from './admission-metrics.ts';
 import { ScrapedMetrics } from './scraped-metrics.ts';
 import { storeCounters, storeGauges, storeLatencies } from './store-figures.ts';
 import { histogramValuesOf } from './store-histogram.ts';
@@ -11,10 +13,12 @@ export interface MeasuredStore extends Pick<RaftStoreHandle, 'status'> {
   metrics?(): StoreMetricsSnapshot;
 }
 
-/** Adds a store's figures to `registry`; they are read from the store at each scrape. */
+/** Adds a store's figures to `registry`, with those of its door if that is open; they are read from the store at each scrape. */
 export function registerStoreMetrics(registry: Registry, store: MeasuredStore): void {
   const scraped = new ScrapedMetrics(registry, 'flotilla_store_');
   registerRegionGauges(scraped, store);
+  const door = doorOf(store);
+  if (door !== undefined) registerDoorMetrics(registry, door);
   const { metrics } = store;
   if (metrics === undefined) return;
   const read = (): StoreMetricsSnapshot => metrics.call(store);

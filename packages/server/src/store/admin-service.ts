@@ -3,6 +3,7 @@ import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import { type CallObserver, type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { ServerConfig } from '../config.ts';
+import { doorOf } from '../door/door.ts';
 import type { MeasuredStore } from '../metrics/store-metrics.ts';
 import { storeMetricsMessage } from '../metrics/store-metrics-message.ts';
 
@@ -60,6 +61,7 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
       storeHistory: serveUnary(storeHistory, context, async (request) => ({
         ...history(request),
         diskTrouble: options.store.diskTrouble?.(),
+        overload: doorOf(options.store)?.spell.report,
         links: links(),
       })),
     },
@@ -96,5 +98,6 @@ export function storeStatus(
   const damage = options.damage?.();
   const regions = [...store.status()];
   const diskTrouble = store.diskTrouble?.();
-  return { clusterId, store: describe(), regions, startTimeMs, version, metrics, damage, diskTrouble };
+  const overload = doorOf(store)?.spell.report;
+  return { clusterId, store: describe(), regions, startTimeMs, version, metrics, damage, diskTrouble, overload };
 }

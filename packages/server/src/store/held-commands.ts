@@ -7,18 +7,19 @@ const commandsPerSlice = 4_096;
 
 /** The commands of one stream that have come and have not begun, in their order. */
 export class HeldCommands {
-  /** Encoded batches. A batch is nothing but its commands, so each run of whole fields is a batch too. */
+  /** Encoded batches. Each run of whole fields is a batch too. */
   readonly #slices: Buffer[] = [];
   #decoded: readonly flotillapb.Command[] = [];
   #position = 0;
+  readonly #onBatch: (batch: flotillapb.CommandBatch) => void;
+
+  /** `onBatch` gets each slice when it is decoded, for what a batch has beside its commands. */
+  constructor(onBatch: (batch: flotillapb.CommandBatch) => void) {
+    this.#onBatch = onBatch;
+  }
 
   get isEmpty(): boolean {
     return this.#position === this.#decoded.length && this.#slices.length === 0;
-  }
-
-  /** Whether a batch waits that had to be cut, because it has thousands of commands. */
-  get hasMoreThanOneSlice(): boolean {
-    return this.#slices.length > 1;
   }
 
   /** Takes an encoded `flotillapb.CommandBatch`. @throws {RequestError} if it is malformed, or has more than `maxCommands`. */
@@ -35,7 +36,9 @@ export class HeldCommands {
       this.#position = 0;
       this.#decoded = [];
       if (slice === undefined) return undefined;
-      this.#decoded = decodeRequest(flotillapb.CommandBatch.decode, slice).commands;
+      const batch = decodeRequest(flotillapb.CommandBatch.decode, slice);
+      this.#decoded = batch.commands;
+      this.#onBatch(batch);
     }
     return this.#decoded[this.#position];
   }

@@ -3,6 +3,8 @@ import type { CommandResult, RaftStoreHandle } from '@flotilla/raftstore';
 import { type Runtime, withOwnBytes } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
 import { defaultServerConfig, type ServerConfig } from '../config.ts';
+import { callInTurn, executeInTurn } from '../door/admitted-calls.ts';
+import { type Door, doorOf, openDoor, type SenderAtDoor } from '../door/door.ts';
 import { createBackupCalls } from './backup-calls.ts';
 import { readFeed } from './feed-calls.ts';
 import { createMachineCalls } from './machine-calls.ts';
@@ -18,9 +20,9 @@ export interface LocalStoreCalls {
    *
    * @throws {RequestError} as a rejection, with code `invalidArgument`, for input that is out of its limits.
    */
-  call(path: string, request: unknown): Promise<unknown> | undefined;
+  call(path: string, request: unknown, sender?: SenderAtDoor): Promise<unknown> | undefined;
   /** Runs a command of the store itself; `hear` is called once, perhaps at once. */
-  execute?(command: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void): void;
+  execute?(command: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void, sender?: SenderAtDoor): void;
   /**
    * The stream that answers a request of the method at `path`; `undefined` for a method that is not offered here.
    *
@@ -36,18 +38,22 @@ export interface LocalStoreCalls {
  *
  * The bytes of every answer are copies, which the client may pass to its caller. The bytes of a request are handed over: the store
  * may keep them, and the client must not change them afterwards.
+ *
+ * The calls pass the store's door as those of one client. Only with `runtime` is a door opened for a store that has none.
  */
 export function createLocalStore(
   store: RaftStoreHandle,
   config: ServerConfig = defaultServerConfig,
   transactions?: TransactionStore,
   runtime?: Runtime,
-): Required<LocalStoreCalls> {
-  const calls = createStoreCalls(store, config, transactions, runtime);
+): Required<LocalStoreCalls> & { noteRefusedCalls?(calls: number): void } {
+  const door = runtime === undefined ? doorOf(store) : openDoor(store, runtime);
+  const calls = callsOf(store, config, transactions, runtime, door);
   return {
     storeId: calls.storeId,
-    call: (path, request) => calls.call(path, request)?.then((answer) => ownAnswer(path, answer)),
-    execute: (command, hear) => calls.execute(command, (result) => hear(ownResult(result))),
+    call: (path, request, sender) => calls.call(path, request, sender)?.then((answer) => ownAnswer(path, answer)),
+    execute: (command, hear, sender) => calls.execute(command, (result) => hear(ownResult(result)), sender),
+    noteRefusedCalls: (count) => door?.noteRefusedByClient(count),
     stream(path, request) {
       const stream = calls.stream(path, request);
       if (stream === undefined) return undefined;
@@ -63,8 +69,8 @@ export function createLocalStore(
 }
 
 /**
- * The calls of `createLocalStore` without the copies, for the node's own servers, which only encode the answers. An answer may hold
- * bytes that the store still uses, or that other answers hold too.
+ * The calls of `createLocalStore` without the copies and the door, for the node's own servers, which only encode the answers. An answer
+ * may hold bytes that the store still uses, or that other answers hold too.
  */
 export function createStoreCalls(
   store: RaftStoreHandle,
@@ -72,17 +78,35 @@ export function createStoreCalls(
   transactions?: TransactionStore,
   runtime?: Runtime,
 ): Required<LocalStoreCalls> {
+  return callsOf(store, config, transactions, runtime, undefined);
+}
+
+function callsOf(
+  store: RaftStoreHandle,
+  config: ServerConfig,
+  transactions: TransactionStore | undefined,
+  runtime: Runtime | undefined,
+  door: Door | undefined,
+): Required<LocalStoreCalls> {
   const handlers = storeHandlers(store, config, transactions);
   const backups = runtime === undefined ? undefined : createBackupCalls(store, runtime);
   const machines = createMachineCalls(store, config);
   const { Feeds, Machines } = flotillapb;
+  const own = door?.visitorOf(handlers);
+  const execute = (command: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void): void => {
+    if (store.submit === undefined) void store.execute(command).then(hear);
+    else store.submit(command, hear);
+  };
   return {
     storeId: store.storeId,
-    call: (path, request) => handlers.get(path)?.(request as never) ?? backups?.call(path, request),
-    execute(command, hear) {
-      if (store.submit === undefined) void store.execute(command).then(hear);
-      else store.submit(command, hear);
+    call(path, request, sender) {
+      const handle = handlers.get(path);
+      if (handle === undefined) return backups?.call(path, request);
+      const visitor = sender?.client === undefined ? own : door?.visitorOf(sender.client);
+      return visitor === undefined ? handle(request as never) : callInTurn(visitor, path, request, handle, sender);
     },
+    execute:
+      own === undefined ? execute : (command, hear, sender) => executeInTurn(own, command, execute, hear, sender),
     stream(path, request) {
       if (path === Feeds.readFeed.path)
         return transactions && readFeed(transactions, config, request as kvrpcpb.FeedRequest);

@@ -1,16 +1,14 @@
 import { asBuffer, commandMethods, flotillapb, type MethodDefinition } from '@flotilla/protocol';
 import { type CallStatus, isInternal, maxAnswerBytes, RequestError, statusOf } from '@flotilla/rpc';
-import {
-  AnswerBudget,
-  type CallObserver,
-  decodeRequest,
-  type RecentCallers,
-  recentCallersOf,
-} from '@flotilla/rpc/server';
-import type { Logger, TimerHandle, Timers } from '@flotilla/runtime';
+import { AnswerBudget, type CallObserver, decodeRequest } from '@flotilla/rpc/server';
+import { type Logger, type TimerHandle, type Timers, TransientMap } from '@flotilla/runtime';
 import { largeAnswers } from '../access/call-access.ts';
 import type { Caller } from '../access/caller.ts';
 import type { ServerConfig } from '../config.ts';
+import { followRequest, refusedAnswer } from '../door/admitted-calls.ts';
+import { demandOf, type Placed, patienceOf } from '../door/demands.ts';
+import { type Door, openDoor, slowsClientDown, type Visitor } from '../door/door.ts';
+import type { Ticket } from '../door/ticket.ts';
 import { HeldCommands } from './held-commands.ts';
 import { createStoreCalls, type LocalStoreCalls } from './local-store.ts';
 import { type SingleKeyCall, singleKeyCalls } from './raw-service.ts';
@@ -30,11 +28,6 @@ const largeCommands = new Set(
  */
 const smallestCommandBytes = 16;
 /**
- * Commands under way for a stream that has sent more than `maxStreamedCommands`, until its backlog is gone, while others call too. Their
- * commands would otherwise wait in the same batches as its thousands.
- */
-const commandsOfBacklog = 64;
-/**
  * When a full stream has had no answer for this long, its commands wait for something, such as a lock or a majority. They are set aside,
  * so that the commands behind them can be served.
  */
@@ -49,7 +42,7 @@ export interface ServedCommandsParts {
   readonly calls: Required<LocalStoreCalls>;
   /** Calls that are commands of the store itself, which take no promise. */
   readonly singleKeyCalls: ReadonlyMap<flotillapb.CommandMethod, SingleKeyCall<unknown, unknown>>;
-  readonly callers: RecentCallers;
+  readonly door: Door;
   readonly config: ServerConfig;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -68,7 +61,7 @@ export function servedCommandsPartsOf(options: TinyKvServiceOptions): ServedComm
       [CommandMethod.RawPut, single.put as SingleKeyCall<unknown, unknown>],
       [CommandMethod.RawDelete, single.delete as SingleKeyCall<unknown, unknown>],
     ]),
-    callers: recentCallersOf(store),
+    door: openDoor(store, runtime),
     config,
     timers: runtime.timers,
     logger: runtime.logger,
@@ -91,13 +84,30 @@ export interface AnswerStream {
   fail(status: CallStatus): void;
 }
 
+/** A command from its beginning to its answer. */
+interface Run {
+  readonly id: number;
+  readonly name: flotillapb.CommandMethod;
+  readonly method: Method | undefined;
+  readonly isLarge: boolean;
+  /** Its place among the stream's commands. */
+  readonly number: number;
+  readonly startMs: number;
+  /** Set once the door has let it in. */
+  ticket: Ticket | undefined;
+  waitedMs: number | undefined;
+}
+
 /** Runs the commands of one stream, and sends together what has been answered in one turn of the event loop. */
 export class ServedCommands {
   readonly #stream: AnswerStream;
   readonly #parts: ServedCommandsParts;
   readonly #caller: Caller | undefined;
   readonly #onEnd: () => void;
-  readonly #held = new HeldCommands();
+  readonly #visitor: Visitor;
+  readonly #held = new HeldCommands((batch) => this.#takeNotes(batch));
+  /** The commands that wait at the door, by their ids. */
+  readonly #atDoor = new TransientMap<number, Ticket>();
   readonly #budget = new AnswerBudget();
   #underWay = 0;
   /** The part of `#underWay` that is set aside: those of the first `#asideUpTo` commands that have no answer yet. */
@@ -112,7 +122,6 @@ export class ServedCommands {
   #isEnding = false;
   #isDraining = false;
   #isBlocked = false;
-  #hasBacklog = false;
   #hasEnded = false;
 
   /** `caller` is the sender of the commands; without one, permissions are not checked. */
@@ -121,6 +130,7 @@ export class ServedCommands {
     this.#parts = parts;
     this.#caller = caller;
     this.#onEnd = onEnd;
+    this.#visitor = parts.door.visitorOf(this);
   }
 
   /**
@@ -134,7 +144,6 @@ export class ServedCommands {
 
   /** Takes a `flotillapb.CommandBatch`. */
   take(bytes: Buffer): void {
-    this.#parts.callers.note(this, this.#parts.nowMs());
     try {
       this.#held.add(bytes, this.#parts.config.maxStreamedCommands + bytes.length / smallestCommandBytes);
     } catch (error) {
@@ -160,6 +169,7 @@ export class ServedCommands {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#silence?.cancel();
+    for (const ticket of this.#atDoor.values()) ticket.drop();
     this.#onEnd();
   }
 
@@ -174,10 +184,7 @@ export class ServedCommands {
 
   /** Begins the commands for which there is room, and decides whether to read more. */
   #goOn(): void {
-    const { config, nowMs } = this.#parts;
-    this.#hasBacklog = this.#held.isEmpty ? false : this.#hasBacklog || this.#held.hasMoreThanOneSlice;
-    const mustShare = this.#hasBacklog && this.#parts.callers.hasOtherThan(this, nowMs());
-    const limit = Math.min(config.maxStreamedCommands, mustShare ? commandsOfBacklog : Number.POSITIVE_INFINITY);
+    const limit = this.#parts.config.maxStreamedCommands;
     try {
       // Answers that wait count too, so that commands which are refused at once cannot hold the thread either.
       while (!this.#hasEnded && !this.#isBlocked && this.#working + this.#answers.length < limit) {
@@ -191,40 +198,76 @@ export class ServedCommands {
     } catch (error) {
       this.#fail(error);
     }
-    this.#hasBacklog ||= !this.#held.isEmpty && this.#working >= config.maxStreamedCommands;
     this.#adjustFlow();
     this.#endWhenDone();
   }
 
+  #takeNotes({ givenUp, refusedCalls }: flotillapb.CommandBatch): void {
+    if (refusedCalls !== undefined) this.#parts.door.noteRefusedByClient(refusedCalls);
+    if (givenUp !== undefined) for (const id of givenUp.ids) this.#atDoor.get(id)?.drop();
+  }
+
   #run({ id, method: name, request: bytes }: flotillapb.Command, isLarge: boolean): void {
     const method = commandMethods.get(name);
-    const startMs = this.#parts.nowMs();
     this.#begun += 1;
-    const number = this.#begun;
-    const answer = (response: unknown): void => {
-      try {
-        this.#caller?.noteAnswer((method as Method).path, response);
-        this.#send(this.#answerOf(id, method as Method, startMs, response), isLarge, number);
-      } catch (error) {
-        refuse(error);
-      }
+    const startMs = this.#parts.nowMs();
+    const run: Run = {
+      id,
+      name,
+      method,
+      isLarge,
+      number: this.#begun,
+      startMs,
+      ticket: undefined,
+      waitedMs: undefined,
     };
-    const refuse = (error: unknown): void => this.#send(this.#refusalOf(id, method, startMs, error), isLarge, number);
     this.#underWay += 1;
     if (isLarge) this.#budget.begin();
     try {
-      const { calls, singleKeyCalls } = this.#parts;
       const { path, request } = this.#read(method, bytes);
-      const single = singleKeyCalls.get(name);
+      const demand = demandOf(path, request);
+      const ticket = demand && this.#visitor.enter(demand);
+      if (ticket === undefined || ticket.isIn) this.#begin(run, path, request, ticket);
+      else this.#awaitTurn(run, path, request, ticket);
+    } catch (error) {
+      this.#refuse(run, error);
+    }
+  }
+
+  #awaitTurn(run: Run, path: string, request: unknown, ticket: Ticket): void {
+    this.#atDoor.set(run.id, ticket);
+    ticket.awaitTurn({
+      patienceMs: patienceOf(request as Placed),
+      begin: (waitedMs) => {
+        this.#atDoor.delete(run.id);
+        if (slowsClientDown(ticket.demand)) run.waitedMs = Math.round(waitedMs);
+        this.#begin(run, path, request, ticket);
+      },
+      refuse: (refusal) => {
+        this.#atDoor.delete(run.id);
+        this.#answer(run, refusedAnswer(path, refusal));
+      },
+    });
+  }
+
+  #begin(run: Run, path: string, request: unknown, ticket: Ticket | undefined): void {
+    const { calls, singleKeyCalls } = this.#parts;
+    run.ticket = ticket;
+    try {
+      const single = singleKeyCalls.get(run.name);
       if (single !== undefined) {
-        calls.execute(single.commandOf(request), (result) => answer(single.responseOf(result)));
+        calls.execute(single.commandOf(request), (result) => this.#answer(run, single.responseOf(result)));
         return;
       }
+      if (ticket !== undefined) followRequest(request as Placed, ticket);
       const answered = calls.call(path, request);
       if (answered === undefined) throw new RequestError('unimplemented', 'method: not offered by this server');
-      answered.then(answer, refuse);
+      answered.then(
+        (response) => this.#answer(run, response),
+        (error: unknown) => this.#refuse(run, error),
+      );
     } catch (error) {
-      refuse(error);
+      this.#refuse(run, error);
     }
   }
 
@@ -240,27 +283,36 @@ export class ServedCommands {
     return { path, request: this.#caller === undefined ? request : this.#caller.admit(path, request) };
   }
 
-  #answerOf(id: number, method: Method, startMs: number, answer: unknown): flotillapb.CommandAnswer {
-    const response = method.responseSerialize(answer);
-    if (response.length > maxAnswerBytes) {
-      // Not a refusal: what was asked for has been done.
-      const text = `the answer has ${response.length} bytes, the limit is ${maxAnswerBytes}; ask for less at a time`;
-      throw new RequestError('resourceExhausted', text);
-    }
+  #answer(run: Run, answer: unknown): void {
+    const { id, startMs, waitedMs } = run;
+    const { path, responseSerialize } = run.method as Method;
     const { nowMs, observe } = this.#parts;
-    observe(method.path, 0, nowMs() - startMs);
-    return { id, code: 0, details: '', response };
+    try {
+      this.#caller?.noteAnswer(path, answer);
+      const response = responseSerialize(answer);
+      if (response.length > maxAnswerBytes) {
+        // Not a refusal: what was asked for has been done.
+        const text = `the answer has ${response.length} bytes, the limit is ${maxAnswerBytes}; ask for less at a time`;
+        throw new RequestError('resourceExhausted', text);
+      }
+      observe(path, 0, nowMs() - startMs);
+      this.#send(run, { id, code: 0, details: '', response, waitedMs });
+    } catch (error) {
+      this.#refuse(run, error);
+    }
   }
 
-  #refusalOf(id: number, method: Method | undefined, startMs: number, error: unknown): flotillapb.CommandAnswer {
+  #refuse(run: Run, error: unknown): void {
+    const { id, method, startMs } = run;
     const { logger, nowMs, observe } = this.#parts;
     const { code, details } = statusOf(error);
     if (method !== undefined) observe(method.path, code, nowMs() - startMs);
     if (isInternal({ code, details })) logger.error('a command failed', { id, error });
-    return { id, code, details, response: noBytes };
+    this.#send(run, { id, code, details, response: noBytes, waitedMs: undefined });
   }
 
-  #send(answer: flotillapb.CommandAnswer, isLarge: boolean, number: number): void {
+  #send({ isLarge, number, ticket }: Run, answer: flotillapb.CommandAnswer): void {
+    ticket?.end();
     const wasAside = number <= this.#asideUpTo;
     this.#underWay -= 1;
     if (wasAside) this.#aside -= 1;
@@ -313,7 +365,6 @@ export class ServedCommands {
         this.#aside = this.#underWay;
         this.#asideUpTo = this.#begun;
         this.#budget.setAside();
-        this.#hasBacklog = false;
       }
       this.#goOn();
     });

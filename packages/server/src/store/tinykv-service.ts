@@ -12,6 +12,8 @@ import {
 import type { Runtime } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
 import type { ServerConfig } from '../config.ts';
+import { callInTurn } from '../door/admitted-calls.ts';
+import { openDoor } from '../door/door.ts';
 import { createPeerService } from '../transport/peer-service.ts';
 import { storeHandlers } from './store-handlers.ts';
 
@@ -70,12 +72,15 @@ export function createTinyKvService(options: TinyKvServiceOptions): GrpcService 
 export function serveStoreCalls(service: object, options: TinyKvServiceOptions): GrpcService {
   const context = callContextOf(options);
   const handlers = storeHandlers(options.store, options.config, options.transactions);
+  const door = openDoor(options.store, options.runtime);
   const methods = Object.entries(service) as [string, MethodDefinition<never, unknown>][];
   const serve = (method: MethodDefinition<never, unknown>) => {
     const handle = handlers.get(method.path);
     return handle === undefined
       ? serveUnimplemented(method, context, noTransactions)
-      : serveUnary(method, context, handle);
+      : serveUnary(method, context, (request, caller = {}) =>
+          callInTurn(door.visitorOf(caller.connection ?? handlers), method.path, request, handle, caller),
+        );
   };
   return {
     definition: Object.fromEntries(methods.map(([name, method]) => [name, undecoded(method)])),

@@ -26,6 +26,7 @@ export {
   encodeNewest,
   encodeWrite,
   type FamilyRecords,
+  followWaits,
   type Head,
   type Lock,
   type LockKind,

@@ -1,7 +1,7 @@
 /** How long after its last request a connection still counts as a caller. */
 const recentMs = 1_000;
 
-/** Tells a connection whether it has the thread to itself, or shares it with other callers. */
+/** @deprecated Tells a connection whether it shares the thread with other callers. A store's admission shares it without this. */
 export class RecentCallers {
   #latest: object | undefined;
   #latestAtMs = Number.NEGATIVE_INFINITY;
@@ -21,7 +21,7 @@ export class RecentCallers {
 
 const callers = new WeakMap<object, RecentCallers>();
 
-/** The callers of one store, over whichever protocol. */
+/** @deprecated The `RecentCallers` of one store, in which nothing of Flotilla notes its callers. */
 export function recentCallersOf(store: object): RecentCallers {
   const known = callers.get(store) ?? new RecentCallers();
   callers.set(store, known);

@@ -1,0 +1,104 @@
+// A store's calls and commands behind its door.
+import { flotillapb, type MethodDefinition, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
+import type { CommandResult } from '@flotilla/raftstore';
+import { assert } from '@flotilla/runtime';
+import { followWaits } from '@flotilla/transaction/store';
+import { demandOf, demandOfCommand, type Placed, patienceOf, regionErrorOf } from './demands.ts';
+import type { SenderAtDoor, Visitor } from './door.ts';
+import type { Refusal, Ticket } from './ticket.ts';
+
+const { Commits, Machines, RawBatch, Transactions } = flotillapb;
+const noBytes = Buffer.alloc(0);
+const methods = new Map(
+  [tinykvpb.TinyKv, Commits, Machines, RawBatch, Transactions]
+    .flatMap((service) => Object.values(service) as MethodDefinition<unknown, object>[])
+    .map((method) => [method.path, method]),
+);
+
+/** The answer of the method at `path` to a request that the door has refused. */
+export function refusedAnswer(path: string, refusal: Refusal): object {
+  return { ...methods.get(path)?.responseDeserialize(noBytes), regionError: regionErrorOf(refusal) };
+}
+
+/** Lets the store tell the door when a request that has begun only waits for another. */
+export function followRequest({ context }: Placed, ticket: Ticket): void {
+  if (context !== undefined) followWaits(context, ticket);
+}
+
+/** Answers a request of the method at `path` by `handle`, in its turn. A refusal is in the answer's `regionError`. */
+export function callInTurn(
+  visitor: Visitor,
+  path: string,
+  request: unknown,
+  handle: (request: never) => Promise<unknown>,
+  sender?: SenderAtDoor,
+): Promise<unknown> {
+  const demand = demandOf(path, request);
+  if (demand === undefined) return handle(request as never);
+  return visitor.run(demand, {
+    patienceMs: patienceOf(request as Placed),
+    sender,
+    run(ticket) {
+      followRequest(request as Placed, ticket);
+      return handle(request as never);
+    },
+    refused: (refusal) => refusedAnswer(path, refusal),
+  });
+}
+
+type Execute = (command: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void) => void;
+
+/** Runs a command on one raw key by `execute`, in its turn. */
+export function executeInTurn(
+  visitor: Visitor,
+  command: raft_cmdpb.RaftCmdRequest,
+  execute: Execute,
+  hear: (result: CommandResult) => void,
+  sender?: SenderAtDoor,
+): void {
+  if (command.requests[0]?.get !== undefined && visitor.door.gates.reads.hasRoomFor(command.header?.regionId ?? 0)) {
+    readAtOnce(visitor, command, execute, hear);
+    return;
+  }
+  const ticket = visitor.enter(demandOfCommand(command));
+  const end = (result: CommandResult): void => {
+    ticket.end();
+    hear(result);
+  };
+  if (ticket.isIn) {
+    execute(command, end);
+    return;
+  }
+  ticket.awaitTurn({
+    patienceMs: sender?.maxWaitMs ?? Number.POSITIVE_INFINITY,
+    isGone: () => sender?.isGone?.() === true,
+    begin(waitedMs) {
+      sender?.onWaited?.(waitedMs);
+      execute(command, end);
+    },
+    refuse(refusal) {
+      const header = raft_cmdpb.RaftResponseHeader.create({ error: regionErrorOf(refusal) });
+      hear({ response: raft_cmdpb.RaftCmdResponse.create({ header }) });
+    },
+  });
+}
+
+/** A sole replica answers most reads before `execute` returns. A ticket would add an eighth to their time, so only the others get one. */
+function readAtOnce(
+  visitor: Visitor,
+  command: raft_cmdpb.RaftCmdRequest,
+  execute: Execute,
+  hear: (result: CommandResult) => void,
+): void {
+  let ticket: Ticket | undefined;
+  let isAnswered = false;
+  execute(command, (result) => {
+    isAnswered = true;
+    if (ticket === undefined) visitor.door.gates.reads.noteEnded(1);
+    else ticket.end();
+    hear(result);
+  });
+  if (isAnswered) return;
+  ticket = visitor.enter(demandOfCommand(command));
+  assert(ticket.isIn, 'nothing takes the room of a read while it is handed to the store');
+}

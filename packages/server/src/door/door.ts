@@ -1,0 +1,162 @@
+// The one place where a store decides how much of its users' work to begin. Every way to the store leads through it: command streams, single
+// calls, etcd's protocol, and the calls of a program in the store's own process.
+//
+// What keeps the cluster alive does not pass here at all: raft, timestamps, health checks, and the renewal of leases and locks. Requests that
+// finish begun work count, and never wait. New reads and writes wait when their gate is full. Passes over many rows have a gate of their own,
+// which lets only one through while reads or writes wait.
+import type { Runtime } from '@flotilla/runtime';
+import { Gate, type GateFigures, type GateRule } from './gate.ts';
+import { RefusalSpell } from './refusal-spell.ts';
+import { type Demand, type Refusal, Share, type Ticket, type Waiter } from './ticket.ts';
+
+/** The gates of a door. */
+export type GateName = 'writes' | 'reads' | 'passes';
+
+/** The settings of a door's gates. */
+export type DoorRules = Readonly<Record<GateName, GateRule>>;
+
+const waitingRoom = { mostWaiting: 200_000, mostWaitingBytes: 512 * 1024 * 1024 };
+
+/** Writes share syncs and raft's messages, so they need large batches. Reads gain little from each other, and delay every step of a write. */
+export const defaultDoorRules: DoorRules = {
+  writes: { least: 128, first: 512, most: 8_192, delayMs: 30, stuckPerRegion: 128, ...waitingRoom },
+  reads: { least: 32, first: 512, most: 4_096, delayMs: 5, stuckPerRegion: 128, ...waitingRoom },
+  passes: { least: 1, first: 4, most: 256, delayMs: 2, stuckPerRegion: 8, ...waitingRoom },
+};
+
+/** What a door reports among the store's metrics. */
+export interface DoorFigures {
+  readonly gates: Readonly<Record<GateName, GateFigures>>;
+  /** The calls that clients have refused themselves, by their own reports. */
+  readonly refusedByClients: number;
+}
+
+/** What the sender of a request has to do with its wait at the door. */
+export interface SenderAtDoor {
+  /** Stands for the client, where one caller passes on the requests of several. */
+  readonly client?: object | undefined;
+  /** The longest wait of a command, which has no context to say so. */
+  readonly maxWaitMs?: number | undefined;
+  /** Hears how long the request has waited, if it had to. */
+  onWaited?(waitedMs: number): void;
+  /** Whether the sender has given up meanwhile. */
+  isGone?(): boolean;
+}
+
+/** A request whose sender waits for a promise. */
+export interface Errand<Answer> extends Pick<Waiter, 'patienceMs'> {
+  readonly sender?: SenderAtDoor | undefined;
+  /** Does the work. */
+  readonly run: (ticket: Ticket) => Promise<Answer>;
+  /** Gives the answer to a request that is refused, or throws it. */
+  readonly refused: (refusal: Refusal) => Answer;
+}
+
+/** The door of one store. */
+export class Door {
+  readonly gates: Readonly<Record<GateName, Gate>>;
+  readonly spell: RefusalSpell;
+  #refusedByClients = 0;
+  readonly #visitors = new WeakMap<object, Visitor>();
+
+  constructor(runtime: Pick<Runtime, 'clock' | 'timers'>, rules: DoorRules = defaultDoorRules) {
+    this.spell = new RefusalSpell(runtime.clock);
+    const onRefusal = (): void => this.spell.note(1);
+    const writes = new Gate(rules.writes, runtime, { onRefusal });
+    const reads = new Gate(rules.reads, runtime, { onRefusal });
+    const givesWay = (): boolean => writes.isCrowded || reads.isCrowded;
+    this.gates = { writes, reads, passes: new Gate(rules.passes, runtime, { givesWay, onRefusal }) };
+  }
+
+  /** The visitor for a connection, or for whatever else stands for one client. */
+  visitorOf(client: object): Visitor {
+    let visitor = this.#visitors.get(client);
+    if (visitor === undefined) {
+      visitor = new Visitor(this);
+      this.#visitors.set(client, visitor);
+    }
+    return visitor;
+  }
+
+  /** A client that heeds the door keeps its excess to itself, so only its report shows the overload. */
+  noteRefusedByClient(calls: number): void {
+    this.#refusedByClients += calls;
+    this.spell.note(calls);
+  }
+
+  figures(): DoorFigures {
+    const { passes, reads, writes } = this.gates;
+    return {
+      gates: { writes: writes.figures(), reads: reads.figures(), passes: passes.figures() },
+      refusedByClients: this.#refusedByClients,
+    };
+  }
+}
+
+/** One client of a door. Each gate shares its room among visitors. */
+export class Visitor {
+  readonly door: Door;
+  readonly #writes = new Share();
+  readonly #reads = new Share();
+  readonly #passes = new Share();
+
+  constructor(door: Door) {
+    this.door = door;
+  }
+
+  /** The ticket of a request. A request that begins has to end its ticket. */
+  enter(demand: Demand): Ticket {
+    const { gates } = this.door;
+    if (demand.rank === 'read') return gates.reads.enter(this.#reads, demand);
+    if (demand.rank === 'pass') return gates.passes.enter(this.#passes, demand);
+    return gates.writes.enter(this.#writes, demand);
+  }
+
+  /** Runs a request in its turn, which is mostly at once. */
+  run<Answer>(demand: Demand, errand: Errand<Answer>): Promise<Answer> {
+    const ticket = this.enter(demand);
+    if (ticket.isIn) return runWith(ticket, errand);
+    return new Promise((resolve) => {
+      ticket.awaitTurn({
+        patienceMs: errand.patienceMs,
+        isGone: () => errand.sender?.isGone?.() === true,
+        begin(waitedMs) {
+          if (slowsClientDown(demand)) errand.sender?.onWaited?.(waitedMs);
+          resolve(runWith(ticket, errand));
+        },
+        refuse: (refusal) => resolve(Promise.resolve(refusal).then(errand.refused)),
+      });
+    });
+  }
+}
+
+/** Whether a client is told of a request's wait. A pass waits long by design, and must not slow down its client's other calls. */
+export function slowsClientDown({ rank }: Demand): boolean {
+  return rank !== 'pass';
+}
+
+function runWith<Answer>(ticket: Ticket, { run }: Errand<Answer>): Promise<Answer> {
+  const end = (): void => ticket.end();
+  try {
+    const answer = run(ticket);
+    answer.then(end, end);
+    return answer;
+  } catch (error) {
+    end();
+    return Promise.reject(error);
+  }
+}
+
+const doors = new WeakMap<object, Door>();
+
+/** The door of a store, which is made when it is first asked for. `rules` count only then. */
+export function openDoor(store: object, runtime: Pick<Runtime, 'clock' | 'timers'>, rules?: DoorRules): Door {
+  const door = doors.get(store) ?? new Door(runtime, rules);
+  doors.set(store, door);
+  return door;
+}
+
+/** The door of a store, if one has been opened. */
+export function doorOf(store: object): Door | undefined {
+  return doors.get(store);
+}
