@@ -15,6 +15,7 @@ import { runLargeSuite } from './large/suite.ts';
 import { runLatencySuite } from './latency/suite.ts';
 import { runOrdersSuite } from './orders/suite.ts';
 import { runOutagesSuite } from './outages/suite.ts';
+import { runOverloadSuite } from './overload/suite.ts';
 import { runOverviewSuite } from './overview/suite.ts';
 import { runPathSuite } from './path/suite.ts';
 import { runPausesSuite } from './pauses/suite.ts';
@@ -47,6 +48,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['latency', runLatencySuite],
   ['orders', runOrdersSuite],
   ['outages', runOutagesSuite],
+  ['overload', runOverloadSuite],
   ['overview', runOverviewSuite],
   ['path', runPathSuite],
   ['pauses', runPausesSuite],

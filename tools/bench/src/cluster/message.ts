@@ -59,6 +59,24 @@ export interface TerminalsResult {
   readonly failures: readonly string[];
 }
 
+/** Arrivals at a fixed rate a second, and then at a calm one. */
+export interface FloodPlan {
+  readonly rate: number;
+  readonly seconds: number;
+  readonly calmRate: number;
+  readonly calmSeconds: number;
+}
+
+/** What one program has seen of a flood. `done` and its sample `doneMs` are of the flood's second half. */
+export interface FloodResult {
+  readonly offered: number;
+  readonly done: number;
+  readonly doneMs: readonly number[];
+  readonly refused: number;
+  readonly unknown: number;
+  readonly recoveryMs: number;
+}
+
 /** The cluster that the load generator connects to. */
 export type LoadTarget =
   | { readonly type: 'etcd'; readonly addresses: readonly string[] }
@@ -82,6 +100,9 @@ export type BenchRequest =
   /** Has the driver of the orders suite run a round, and check the consistency conditions. */
   | { readonly type: 'runTerminals'; readonly plan: TerminalsPlan }
   | { readonly type: 'checkOrders' }
+  /** Has a driver of the overload suite measure the capacity, and make a flood. */
+  | { readonly type: 'runCallers'; readonly callers: number; readonly seconds: number }
+  | { readonly type: 'flood'; readonly plan: FloodPlan }
   | { readonly type: 'stop' };
 
 /** A reply from a process to the benchmark. */
@@ -100,4 +121,6 @@ export type BenchReply =
   | { readonly type: 'progress'; readonly progress: PhaseProgress }
   | { readonly type: 'terminalsEnded'; readonly result: TerminalsResult }
   | { readonly type: 'ordersChecked'; readonly faults: readonly string[] }
+  | { readonly type: 'callersEnded'; readonly done: number }
+  | { readonly type: 'floodEnded'; readonly result: FloodResult }
   | { readonly type: 'failed'; readonly reason: string };
