@@ -9,7 +9,7 @@ import { RegionCaller } from './region-call.ts';
 import { RegionDirectory } from './region-directory.ts';
 import type { StoreChannels } from './store-channels.ts';
 
-export type { Admission, AdmissionFigures, CallKind } from './admission/admission.ts';
+export type { Admission, CallKind } from './admission/admission.ts';
 export type { AdmittedCall } from './admission/admitted-call.ts';
 export { weightOf, weightOfRange } from './admission/call-weight.ts';
 export type { AdmissionErrors } from './admission/wait-queue.ts';

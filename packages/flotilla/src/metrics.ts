@@ -1,7 +1,8 @@
 import { CancelledError, ClosedError, DeadlineExceededError } from '@flotilla/client';
 import type { Admission } from '@flotilla/client/routing';
 import { Deadline, optionCheck, type Runtime, untilAborted } from '@flotilla/runtime';
-import { registerClientMetrics, registerQueueMetrics } from '@flotilla/server/metrics';
+import { registerClientMetrics } from '@flotilla/server/internal/admission-metrics';
+import { registerQueueMetrics } from '@flotilla/server/metrics';
 import type { QueueCalls } from '@flotilla/transaction/internal';
 import { Registry } from 'prom-client';
 

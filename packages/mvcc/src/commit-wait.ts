@@ -1,7 +1,7 @@
 import type { kvrpcpb } from '@flotilla/protocol';
+import { noteWait } from '@flotilla/runtime/internal';
 import { clusterKeyOf, isShortlyBefore } from '@flotilla/txn-format';
 import type { RegionSteps } from './region-steps.ts';
-import { noteWait } from './request-waits.ts';
 
 /** A read waits no longer, whatever its client allows. The lock's client may have died, and only the reader's client can find that out. */
 const maxReadWaitMs = 100;

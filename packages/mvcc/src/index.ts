@@ -28,7 +28,6 @@ export type {
   RegionView,
   WriteOutcome,
 } from './region-storage.ts';
-export { followWaits } from './request-waits.ts';
 export type { TransactionFigures } from './transaction-figures.ts';
 export { TransactionStore, type TransactionStoreOptions } from './transaction-store.ts';
 export { type Arbiter, type KeyRights, VerifiedResolution } from './verified-resolution.ts';

@@ -1,6 +1,7 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { RequestKind } from '@flotilla/raftstore';
 import { assert, type Runtime } from '@flotilla/runtime';
+import { noteWait } from '@flotilla/runtime/internal';
 import { expiryOf } from '@flotilla/txn-format';
 import { type KeptKey, KeyClaims, type Writer } from './claims/key-claims.ts';
 import type { ClusterFeatures } from './cluster-features.ts';
@@ -16,7 +17,6 @@ import { enterRegion, type NamedKeys } from './region-door.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
 import { RequestScope, type SharedState } from './request-scope.ts';
 import { spanOfRequest, spanOfScan } from './request-span.ts';
-import { noteWait } from './request-waits.ts';
 import { SchedulerTime } from './scheduler-time.ts';
 import { type LockQuery, lookUpLocks, scanLocks } from './steps/scan-locks.ts';
 import type { StoreHooks } from './store-hooks.ts';

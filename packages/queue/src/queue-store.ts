@@ -31,7 +31,7 @@ export interface QueueDependencies
   extends Pick<CollectionDependencies, 'runtime' | 'retryQueue' | 'leaderTimestamps' | 'isOfDeadProcess'> {
   readonly activity: QueueActivity;
   /** Bounds the waits of added jobs as it does those of the client's other calls. */
-  readonly admission: Pick<Admission, 'createWaitQueue'>;
+  readonly admission?: Pick<Admission, 'createWaitQueue'> | undefined;
   readonly closeWaits?: CloseWaits | undefined;
   /** Tells the lead of timestamps over the clock. Without it, they are taken to have none. */
   readonly timestamps?: Pick<TimestampSource, 'leadAt'> | undefined;

@@ -9,6 +9,7 @@ import {
 } from '@flotilla/collection';
 import type { DatabaseTransaction } from '@flotilla/collection/internal';
 import { TransactionError } from '@flotilla/txn-client';
+import { WaitQueue } from '@flotilla/txn-client/internal';
 import { AddBatcher } from './add-batcher.ts';
 import { type CheckedJob, checkedId, checkedJob, jobOptions } from './checked-job.ts';
 import { checkedTimes } from './cron-times.ts';
@@ -70,7 +71,7 @@ export class StoredQueue<Value> implements Queue<Value> {
       addAll: (jobs) => this.#addAll(jobs),
       clock: deps.runtime.clock,
       timeoutMs: deps.timeoutMs,
-      waits: deps.admission.createWaitQueue(),
+      waits: deps.admission?.createWaitQueue() ?? new WaitQueue(deps),
     });
     this.name = name;
   }

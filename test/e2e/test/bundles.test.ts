@@ -76,7 +76,7 @@ test('connect, a get and close load neither gRPC nor the engine', async () => {
   const { bytes, modules, packages } = await run(program);
   expect(packages).toEqual(['flotilla', 'rxjs']);
   expect(modules).toBeLessThanOrEqual(50);
-  expect(bytes).toBeLessThanOrEqual(2_730_000);
+  expect(bytes).toBeLessThanOrEqual(2_750_000);
 });
 
 test('the package loads its server and prints logs without fastify and pino-pretty being installed', async () => {

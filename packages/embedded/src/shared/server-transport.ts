@@ -1,5 +1,6 @@
 import { createServer, type Server } from 'node:net';
-import type { LocalSender, LocalStream } from '@flotilla/client';
+import type { LocalStream } from '@flotilla/client';
+import type { LocalSender } from '@flotilla/client/internal';
 import { flotillapb } from '@flotilla/protocol';
 import { type CloseOptions, nextTurn, type Runtime } from '@flotilla/runtime';
 import { Closing } from '@flotilla/runtime/internal';

@@ -1,9 +1,9 @@
 import type { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert, type Runtime } from '@flotilla/runtime';
+import { noteWait } from '@flotilla/runtime/internal';
 import { type ClaimedKeys, ClaimLine, type ClaimPlace } from '@flotilla/txn-format';
 import type { TakenKey } from '../records/record-changes.ts';
-import { noteWait } from '../request-waits.ts';
 import { type ClaimPart, RegionClaim } from './region-claim.ts';
 
 interface RegionClaims {

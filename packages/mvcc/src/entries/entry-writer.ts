@@ -1,5 +1,6 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
+import { noteWait } from '@flotilla/runtime/internal';
 import { expiryRule, laterOf, leaderTimestamp, type Rule, ruleOf, timestampAfter } from '@flotilla/txn-format';
 import { retryableError, takenError } from '../key-error.ts';
 import type { HeldKeys } from '../latches.ts';
@@ -7,7 +8,6 @@ import type { KeyRecords } from '../records/key-records.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
-import { noteWait } from '../request-waits.ts';
 import { EntryStep, type EntryWrite } from './entry-step.ts';
 import { StepRows } from './step-rows.ts';
 

@@ -2,7 +2,7 @@
 import { flotillapb, type MethodDefinition, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import type { CommandResult } from '@flotilla/raftstore';
 import { assert } from '@flotilla/runtime';
-import { followWaits } from '@flotilla/transaction/store';
+import { followWaits } from '@flotilla/runtime/internal';
 import { demandOf, demandOfCommand, type Placed, patienceOf, regionErrorOf } from './demands.ts';
 import type { SenderAtDoor, Visitor } from './door.ts';
 import type { Refusal, Ticket } from './ticket.ts';

@@ -1,4 +1,3 @@
-export { registerClientMetrics } from './admission-metrics.ts';
 export { registerArchiveMetrics } from './archive-metrics.ts';
 export { registerFindingMetrics } from './finding-metrics.ts';
 export { registerQueueMetrics } from './queue-metrics.ts';

@@ -26,7 +26,6 @@ export {
   encodeNewest,
   encodeWrite,
   type FamilyRecords,
-  followWaits,
   type Head,
   type Lock,
   type LockKind,
