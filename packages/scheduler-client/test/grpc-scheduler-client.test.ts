@@ -211,7 +211,8 @@ describe('region heartbeats', () => {
     const seen: (readonly [number | undefined, number | undefined])[] = [];
     const fake = await new FakeScheduler()
       .onHeartbeats((call) => {
-        call.on('data', (request: schedulerpb.RegionHeartbeatRequest) => {
+        // A second heartbeat may come before the end has left. After a write behind `end`, grpc-js would never end the stream.
+        call.once('data', (request: schedulerpb.RegionHeartbeatRequest) => {
           seen.push([request.header?.clusterId, request.region?.id]);
           call.write(schedulerpb.RegionHeartbeatResponse.create({ regionId: request.region?.id ?? 0 }));
           call.end();
