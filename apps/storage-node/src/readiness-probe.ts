@@ -7,10 +7,12 @@ export type NodePhase = 'starting' | 'healing' | 'serving' | 'stopping' | 'faile
 
 /** How long a region that a split has made may take to elect its first leader. */
 const firstElectionMs = 5_000;
+/** How long a region may take to change its leader. The scheduler orders such changes to spread load, when the node is needed most. */
+const handOverMs = 1_000;
 
 /**
  * Decides whether a node is ready: it serves, the founding of its cluster is over, its disk is not sick, and every region here knows its
- * leader or is just electing its first one.
+ * leader, is just changing it, or is just electing its first one.
  */
 export class ReadinessProbe {
   phase: NodePhase = 'starting';
@@ -55,7 +57,8 @@ export class ReadinessProbe {
     const nowMs = this.#clock.monotonicMs();
     const before = this.#newSinceMs;
     this.#newSinceMs = new Map();
-    return leaderless.flatMap(({ lastIndex, region }) => {
+    return leaderless.flatMap(({ lastIndex, leaderlessMs = handOverMs, region }) => {
+      if (leaderlessMs < handOverMs) return [];
       const id = region?.id ?? 0;
       if (mayHaveSplit && lastIndex === initialIndex) {
         const sinceMs = before.get(id) ?? nowMs;

@@ -36,6 +36,16 @@ test('a region that a split has made has some time for its first election', () =
   expect(probe.read().reasons).toEqual(['region 20 knows no leader']);
 });
 
+test('stays ready while a region changes its leader', () => {
+  const probe = new ReadinessProbe({ monotonicMs: () => 0 });
+  const region = { ...regionOf(20), leaderlessMs: 999 };
+  probe.watch({ status: () => [region] });
+  probe.phase = 'serving';
+  expect(probe.read().isReady).toBe(true);
+  region.leaderlessMs = 1_000;
+  expect(probe.read().reasons).toEqual(['region 20 knows no leader']);
+});
+
 test('is not ready while other nodes have quicker disks than its own', () => {
   const probe = new ReadinessProbe({ monotonicMs: () => 0 });
   let hasQuickerPeers = true;

@@ -124,6 +124,7 @@ export class Peer implements AppliedReplica {
   /** Whether the region's leader is this peer, as of the last Ready. */
   #isLeader = false;
   #leaderId = 0;
+  #leaderLostAtMs: number | undefined;
   #term = 0;
   #isUnheard = false;
 
@@ -186,6 +187,15 @@ export class Peer implements AppliedReplica {
   /** The region's leader, when this peer knows one and where it is. */
   get leader(): metapb.Peer | undefined {
     return this.node.leader === 0 ? undefined : this.findPeer(this.node.leader);
+  }
+
+  get leaderlessMs(): number | undefined {
+    if (this.node.leader !== 0) return undefined;
+    // The loss is noted with the core's next ready.
+    if (this.#leaderId !== 0) return 0;
+    return this.#leaderLostAtMs === undefined
+      ? undefined
+      : Math.round(this.context.runtime.clock.monotonicMs() - this.#leaderLostAtMs);
   }
 
   get reportedLeader(): metapb.Peer | undefined {
@@ -563,6 +573,8 @@ export class Peer implements AppliedReplica {
     if (isLeader === this.#isLeader && leaderId === this.#leaderId && term === this.#term) return;
     const gained = isLeader && !this.#isLeader;
     this.#isLeader = isLeader;
+    if (leaderId !== this.#leaderId)
+      this.#leaderLostAtMs = leaderId === 0 ? this.context.runtime.clock.monotonicMs() : undefined;
     this.#leaderId = leaderId;
     this.#term = term;
     if (this.idleness.isAsleep) wake(this);

@@ -49,6 +49,7 @@ export function regionStatusOf(peer: Replica): flotillapb.RegionStatus {
     region: peer.region,
     peer: peer.meta,
     leader: peer.reportedLeader,
+    leaderlessMs: peer.leaderlessMs,
     role: roles[peer.node.role],
     term: peer.term,
     commitIndex: peer.node.commit,

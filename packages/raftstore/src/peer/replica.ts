@@ -75,6 +75,8 @@ export interface Replica {
   readonly timetable: Timetable;
   readonly leaderWatch: LeaderWatch;
   readonly leaderContact: LeaderContact;
+  /** For how long the replica has known no leader; `undefined` while it knows one, and if it has never known one. */
+  readonly leaderlessMs: number | undefined;
   readonly commitWatch: CommitWatch;
   readonly sizeEstimate: SizeEstimate;
   readonly boundaries: BoundaryWatch;

@@ -182,6 +182,22 @@ describe('leadership', () => {
     await cluster.close();
   });
 
+  it('is known to be missing, and since when', async () => {
+    const cluster = await TestCluster.start(3);
+    const leader = await cluster.awaitLeader();
+    await cluster.put('k', 'v');
+    const [left, other] = cluster.nodes.filter((node) => node !== leader);
+    const status = () => left!.store!.status()[0]!;
+    expect(status().leaderlessMs).toBeUndefined();
+    await cluster.stop(other!);
+    await cluster.stop(leader);
+    await cluster.until('the replica has no leader', () => status().leader === undefined);
+    await cluster.world.advance(3_000);
+    expect(status().leaderlessMs).toBeGreaterThanOrEqual(3_000);
+    expect(status().leaderlessMs).toBeLessThan(3_500);
+    await cluster.close();
+  });
+
   it('is handed away by a store that is about to close', async () => {
     const cluster = await TestCluster.start(3);
     await cluster.put('k', 'v');
