@@ -45,7 +45,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   #link: CommandLink | undefined;
   /** What the next batch on the link tells beside its commands. */
   #givenUp: number[] = [];
-  #refusedCalls = 0;
+  #refusedCalls: number | undefined;
   #heardAtMs = Number.NEGATIVE_INFINITY;
   #isOpening = false;
   /** Runs while commands wait for the stream that is being opened. */
@@ -77,9 +77,9 @@ export class CommandStream implements OpenCommands<PendingCommand> {
     return this.isOpen && this.#runtime.clock.monotonicMs() - this.#heardAtMs < aliveMs;
   }
 
-  /** Has the next batch tell the store of calls that the client has refused for overload. */
+  /** Has the next batch tell the store of calls that the client has refused for overload. With 0 it tells that calls pile up. */
   noteRefusedCalls(calls: number): void {
-    this.#refusedCalls = Math.min(this.#refusedCalls + calls, 2 ** 31);
+    this.#refusedCalls = Math.min((this.#refusedCalls ?? 0) + calls, 2 ** 31);
   }
 
   takes({ path }: { readonly path: string }): boolean {
@@ -205,8 +205,8 @@ export class CommandStream implements OpenCommands<PendingCommand> {
 
   #writeBatch(link: CommandLink, commands: PendingCommand[]): void {
     const givenUp = this.#givenUp.length === 0 ? undefined : { ids: this.#givenUp.splice(0) };
-    const refusedCalls = this.#refusedCalls || undefined;
-    this.#refusedCalls = 0;
+    const refusedCalls = this.#refusedCalls;
+    this.#refusedCalls = undefined;
     this.#isBlocked = !link.write({ commands, givenUp, refusedCalls });
   }
 

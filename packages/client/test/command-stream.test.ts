@@ -154,4 +154,8 @@ it('tells the store what its callers have given up and refused, and hears how lo
   expect(notes[1]).toEqual({ givenUp: { ids: [first!.id] }, refusedCalls: 5 });
   calls[0]?.write({ answers: [{ ...answer(second!, 'B'), waitedMs: 30 }], isDraining: false });
   expect(await Promise.all(outcomes)).toMatchObject([{ type: 'broken' }, { type: 'answered', waitedMs: 30 }]);
+  stream.noteRefusedCalls(0);
+  void get(stream, 'c');
+  await until(() => notes.length > 2);
+  expect(notes[2]).toEqual({ refusedCalls: 0 });
 });

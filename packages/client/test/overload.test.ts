@@ -23,7 +23,9 @@ function clientOf(maxWaitMs?: number) {
   const world = new SimulatedWorld(1);
   const runtime = world.createRuntime('client');
   const sleep = (ms: number) => runtime.timers.sleep(ms);
-  const admission = new Admission({ runtime, callsAtOnce: 16, timeoutMs: 10_000, maxWaitMs });
+  const reports: number[] = [];
+  const onRefused = (calls: number) => void reports.push(calls);
+  const admission = new Admission({ runtime, callsAtOnce: 16, timeoutMs: 10_000, maxWaitMs, onRefused });
   const region = new Destination();
   const store = { freeAtMs: 0, costMs: 1 };
   const outcomes: Outcome[] = [];
@@ -50,7 +52,7 @@ function clientOf(maxWaitMs?: number) {
     const made = outcomes.filter(({ atMs }) => atMs >= fromMs && atMs < toMs);
     return { served: made.filter(({ error }) => !error), refused: made.filter(({ error }) => error) };
   };
-  return { admission, call, madeIn, offer, store, world };
+  return { admission, call, madeIn, offer, reports, store, world };
 }
 
 const slowest = (outcomes: readonly Outcome[]) => outcomes.reduce((most, { tookMs }) => Math.max(most, tookMs), 0);
@@ -81,6 +83,23 @@ test.each([
   await offer(perSecond, forMs);
   await world.advance(10_000);
   expect(madeIn(0).served).toHaveLength((perSecond * forMs) / 1_000);
+});
+
+test('lasting overload keeps only the calls that can be served, and refuses the others sooner', async () => {
+  const { admission, madeIn, offer } = clientOf();
+  await offer(10_000, 8_000);
+  expect(admission.figures().waiting).toBeLessThan(250);
+  const { refused } = madeIn(7_000, 7_800);
+  expect(refused.filter(({ tookMs }) => tookMs <= 50).length).toBeGreaterThan(0.9 * refused.length);
+});
+
+test('calls that pile up are reported before any is refused, and a burst that was made at once is not', async () => {
+  const [flooded, burst] = [clientOf(), clientOf()];
+  await flooded.offer(3_000, 3_000);
+  expect(new Set(flooded.reports)).toEqual(new Set([0]));
+  await burst.offer(900_000, 10);
+  await burst.world.advance(10_000);
+  expect(burst.reports).toEqual([]);
 });
 
 test('a burst succeeds whole just after an overload, and a call with a long timeout during one', async () => {

@@ -14,6 +14,8 @@ const calmToForgetMs = 2_000;
 /** While calls are shed, a call waits this part of its timeout, or this long. */
 const shedWaitShare = 0.01;
 const leastShedWaitMs = 100;
+/** Operators are told of a backlog that has grown for this long, and takes this long to serve. */
+const piledUp = { growingMs: 2_000, drainMs: 1_000 };
 
 /**
  * Tells a burst from lasting overload, for calls that wait in a program's memory. A burst ends, and all of its calls may wait for as long
@@ -46,6 +48,13 @@ export class Backlog {
   /** Whether a call behind `weight` is known not to begin within `leftMs`. A program that still makes calls takes time from serving them. */
   isHopeless(weight: number, leftMs: number): boolean {
     return this.timeFor(weight) > (this.#growingMs > 0 ? 4 : 2) * Math.max(0, leftMs);
+  }
+
+  /** Whether calls keep piling up. That may still be a burst, which is served whole. */
+  get isPilingUp(): boolean {
+    return (
+      this.#growingWindows > 0 && this.#growingMs >= piledUp.growingMs && this.timeFor(this.weight) >= piledUp.drainMs
+    );
   }
 
   /** What a refused caller is advised to wait. */

@@ -186,4 +186,7 @@ test('the refusals of all stores are one finding of overload', () => {
     headline: 'The cluster is overloaded: 1,200 calls refused within 6 s',
     findings: [{ kind: 'overloaded', severity: 'trouble' }],
   });
+  expect(judge([up(1, { overload: { refusals: 0, forMs: 2_000 } }), up(2), up(3)], [regionOn(1, 2, 3)]).headline).toBe(
+    'The cluster is overloaded: calls have been piling up in its clients for 2 s',
+  );
 });

@@ -137,6 +137,9 @@ export class Admission {
     }
     const nowMs = this.#options.runtime.clock.monotonicMs();
     const { signal, sinceMs = nowMs, timeoutMs = this.#options.timeoutMs } = limits ?? {};
+    const lines = this.#lines[kind.line];
+    const refusal = this.#queue.turnAway(this.#weightAhead(lines, weight), weight, timeoutMs, errors);
+    if (refusal !== undefined) return refusal;
     if (!this.isCrowded) this.#round = { startMs: nowMs, weight: 0, lastMs: 0, usualMs: 0 };
     admitted.sinceMs = sinceMs;
     const arrival = {
@@ -147,7 +150,7 @@ export class Admission {
       deadlineMs: sinceMs + timeoutMs,
       errors,
     };
-    const [lines, name] = [this.#lines[kind.line], kind.key && keyText(kind.key())];
+    const name = kind.key && keyText(kind.key());
     const turn = this.#queue.join(lines.join(this.#turn, name), arrival, signal);
     this.#options.onCallWaits?.();
     this.#tickSoon();
@@ -193,7 +196,7 @@ export class Admission {
     const onResize = (change: number): void => {
       this.#waitingCalls += change;
     };
-    return new WaitQueue({ runtime, maxWaitMs, onResize, onRefused: (calls) => this.noteRefused(calls) });
+    return new WaitQueue({ runtime, maxWaitMs, onResize, onRefused: (calls) => this.noteRefused(calls, calls > 0) });
   }
 
   figures(): AdmissionFigures {
@@ -220,6 +223,11 @@ export class Admission {
   /** The weight that may begin. While stores are crowded, a request that is slow is no sign that those behind it are stuck. */
   get #room(): number {
     return this.#limit - (this.isSlowed ? this.workload.youngWeight : this.workload.work);
+  }
+
+  /** The least weight that has to be served before a new call begins. The next round is left out, so that a line is never too short to fill it. */
+  #weightAhead(lines: BurstLines<WaitingCall>, weight: number): number {
+    return Math.min(lines.size * weight, this.#queue.backlog.weight) - this.#limit;
   }
 
   /** False for a call that its client will refuse, or that asks for one attempt at once. */

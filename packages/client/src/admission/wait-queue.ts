@@ -1,4 +1,4 @@
-import { DeadlineQueue, joinAbort, type QueuedDeadline, type Runtime } from '@flotilla/runtime';
+import { DeadlineQueue, joinAbort, type QueuedDeadline, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import { Backlog, Line, type Link } from '@flotilla/runtime/internal';
 import { overloadedError, type UnavailableError } from '../client-error.ts';
 
@@ -48,14 +48,25 @@ export interface Waiter<Call> extends Arrival<Call> {
   unlisten: (() => void) | undefined;
 }
 
+/** Calls that were turned away one after the other, and end alike. */
+interface TurnedAway extends Ending {
+  calls: number;
+  readonly refusal: Promise<never>;
+  readonly reject: (error: unknown) => void;
+}
+
+type Ending = Pick<Waiter<unknown>, 'end' | 'errors' | 'timeoutMs'>;
+
 /** After a burst that the program took seconds to make, refusing its first calls all at once would use up the time of its last ones. */
 const refusalsPerTurn = 256;
+/** Calls that were turned away are refused together after this time, so that callers who try again at once do not spin. */
+const turnAwayMs = 50;
 
 /** The settings of a `WaitQueue`. */
 export interface WaitQueueOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly maxWaitMs?: number | undefined;
-  /** Hears how many calls have been refused for overload. */
+  /** Hears how many calls have been refused for overload. Hears 0 while calls pile up. */
   readonly onRefused?: ((calls: number) => void) | undefined;
   readonly onResize?: ((change: number) => void) | undefined;
 }
@@ -78,10 +89,42 @@ export class WaitQueue<Call> {
   /** The calls that have come since the latest refusals. As many more are refused, so that a lasting overload leaves no backlog. */
   #arrivals = 0;
   #takenAtMs = Number.NEGATIVE_INFINITY;
+  /** Invariant: the timer runs unless this is empty. */
+  readonly #turnedAway: TurnedAway[] = [];
+  #turnAwayTimer: TimerHandle | undefined;
 
   constructor(options: WaitQueueOptions) {
     this.#options = options;
     this.#deadlines = new DeadlineQueue(options.runtime, (waiter) => this.#expire(waiter));
+  }
+
+  /**
+   * The refusal of a call that would be shed before the `weightAhead` of it is served; `undefined` if the call should join. Nothing of such a
+   * call is kept. Waiters outlive V8's young generation, and collecting those of a flood took more time than serving the others.
+   */
+  turnAway(
+    weightAhead: number,
+    weight: number,
+    timeoutMs: number,
+    errors: AdmissionErrors,
+  ): Promise<never> | undefined {
+    const { backlog } = this;
+    if (backlog.timeFor(weightAhead) <= backlog.longestWaitMs(timeoutMs)) return undefined;
+    backlog.arrive(weight, this.#options.runtime.clock.monotonicMs());
+    backlog.leave(weight, false);
+    let group = this.#turnedAway.at(-1);
+    if (group?.errors !== errors || group.timeoutMs !== timeoutMs) {
+      let reject!: TurnedAway['reject'];
+      const refusal = new Promise<never>((_, fail) => {
+        reject = fail;
+      });
+      group = { end: 'shed', errors, timeoutMs, calls: 0, refusal, reject };
+      this.#turnedAway.push(group);
+      this.#turnAwayTimer ??= this.#options.runtime.timers.after(turnAwayMs, () => this.#refuseTurnedAway());
+    }
+    group.calls += 1;
+    // A promise of its own, so that a caller who ignores the refusal hears of an unhandled rejection.
+    return group.refusal.then();
   }
 
   /** Settles as the waiter does. */
@@ -152,6 +195,7 @@ export class WaitQueue<Call> {
   review(lines: readonly Line<Waiter<Call>>[], nowMs: number): void {
     const { backlog } = this;
     const isShorter = backlog.review(nowMs);
+    if (backlog.isPilingUp) this.#options.onRefused?.(0);
     for (const line of lines) {
       for (let last = line.newest?.item; last !== undefined; last = line.newest?.item) {
         const weightAhead = line.size * Math.min(last.weight, backlog.weight / this.size);
@@ -165,6 +209,8 @@ export class WaitQueue<Call> {
   /** Ends all waits with an error. */
   close(): void {
     this.#deadlines.close();
+    this.#turnAwayTimer?.cancel();
+    for (const { errors, reject } of this.#turnedAway.splice(0)) reject(errors.closed());
     for (let link = this.#overdue.oldest; link !== undefined; link = this.#overdue.oldest)
       this.refuse(link.item, link.item.errors.closed());
   }
@@ -185,6 +231,14 @@ export class WaitQueue<Call> {
     this.giveUp(waiter, waiter.end === 'outage' && wasServed ? 'hopeless' : waiter.end);
   }
 
+  #refuseTurnedAway(): void {
+    this.#turnAwayTimer = undefined;
+    for (const group of this.#turnedAway.splice(0)) {
+      this.#options.onRefused?.(group.calls);
+      group.reject(this.#errorOf(group));
+    }
+  }
+
   #refuseOverdue(): void {
     let latest: { readonly waiter: Waiter<Call>; readonly error: Error } | undefined;
     let overloaded = 0;
@@ -200,7 +254,7 @@ export class WaitQueue<Call> {
     if (this.#isRefusalDue) this.#options.runtime.timers.defer(() => this.#refuseOverdue());
   }
 
-  #errorOf({ end, errors, timeoutMs }: Waiter<Call>): Error {
+  #errorOf({ end, errors, timeoutMs }: Ending): Error {
     const late = `the call was not done within ${Math.round(timeoutMs)} ms`;
     if (end === 'outage')
       return errors.timeout(
@@ -238,6 +292,6 @@ export class WaitQueue<Call> {
   }
 }
 
-function endAlike<Call>(one: Waiter<Call>, other: Waiter<Call>): boolean {
+function endAlike(one: Ending, other: Ending): boolean {
   return one.end === other.end && one.timeoutMs === other.timeoutMs && one.errors === other.errors;
 }

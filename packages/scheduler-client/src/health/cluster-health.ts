@@ -159,11 +159,13 @@ function overloadFindings({ stores }: ClusterCondition): Finding[] {
   if (reports.length === 0) return [];
   const refusals = reports.reduce((sum, report) => sum + report.refusals, 0);
   const seconds = Math.round(Math.max(...reports.map(({ forMs }) => forMs)) / 1_000);
+  const sign =
+    refusals === 0 ? 'calls have been piling up in its clients for' : `${counted(refusals, 'call')} refused within`;
   return [
     {
       kind: 'overloaded',
       severity: 'trouble',
-      what: `The cluster is overloaded: ${counted(refusals, 'call')} refused within ${seconds} s`,
+      what: `The cluster is overloaded: ${sign} ${seconds} s`,
       todo: 'Programs ask for more than the cluster can do. Refused calls have no effect, and the others are served. Slow the programs down, or add nodes.',
     },
   ];

@@ -17,6 +17,7 @@ export class RefusalSpell {
     this.#clock = clock;
   }
 
+  /** A client whose calls pile up reports 0 refusals. */
   note(refusals: number): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#latestAtMs >= quietMs) {
