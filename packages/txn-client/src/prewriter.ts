@@ -2,6 +2,7 @@ import { DamagedDataError, InvalidArgumentError } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
+import { isOverloaded } from '@flotilla/runtime/internal';
 import { laterOf, leaderTimestamp, timestampAfter } from '@flotilla/txn-format';
 import { maxBatchItems, maxWideItems } from './batching.ts';
 import type { CallTime } from './call-time.ts';
@@ -92,7 +93,7 @@ interface Blocked {
  * transaction, so a second would hide a deadlock. And no wait keeps the locks of a transaction that has lost in another region.
  */
 export class Prewriter {
-  /** `undefined` while no request has met a conflict. */
+  /** `undefined` while no request has met a conflict, or a refusal that is as final. */
   leftByConflict: LeftByConflict | undefined;
   /** Whether the answer to a prewrite was lost. That prewrite may have locked or committed its keys, or may yet. */
   hasLostAnswer = false;
@@ -121,6 +122,18 @@ export class Prewriter {
 
   /** @throws {TransactionError} with code `conflict`, `deadlock`, `lockTimeout` or `snapshotExpired`; or what a request failed of. */
   async run(groups: readonly (readonly RoutableMutation[])[]): Promise<void> {
+    try {
+      await this.#lockAll(groups);
+    } catch (error) {
+      // A refused batch is never locked, and all others have been answered. Rollbacks pass a store's door, so needless ones would keep out
+      // the work for which the refusal was to make room.
+      if (isOverloaded(error) && !this.hasLostAnswer && this.#plan.earlierLocks === 'none')
+        this.leftByConflict = this.#locked.length > 0 ? 'locks' : 'nothing';
+      throw error;
+    }
+  }
+
+  async #lockAll(groups: readonly (readonly RoutableMutation[])[]): Promise<void> {
     const { primary, start } = this.#plan;
     for (let open = groups; open.length > 0; ) {
       const blocked: Blocked[] = [];
