@@ -47,7 +47,10 @@ export class CountedRequest {
   /** Tells the client's pace of the store's answer to an attempt that was sent at `sentMs`. */
   noteAnswer(response: Obstacles, sentMs: number, waitedMs = 0): void {
     const { regionError } = response;
-    if (regionError?.serverIsBusy?.retryAfterMs !== undefined) this.#admission.noteStoreRefusal(sentMs);
+    const isRefused = regionError?.serverIsBusy?.retryAfterMs !== undefined;
+    if (isRefused) this.#admission.noteStoreRefusal(sentMs);
+    if (this.#open !== undefined && (isRefused || (waitedMs > 0 && regionError === undefined)))
+      this.#admission.noteCrowd(this.#open.destination);
     if (regionError !== undefined || this.#weight === 0) return;
     const wasWork = this.#open?.state !== 'stuck' && !hasObstacle(response);
     this.#admission.noteAnswer(this.#weight, sentMs, waitedMs, wasWork);

@@ -38,7 +38,7 @@ function admissionOf(callsAtOnce: number, timeoutMs = 10_000) {
     expect(await world.runUntilIdle()).toBe(true);
     return Promise.all(calls);
   };
-  return { admission, all, ask, askBusy, run, sleep, world };
+  return { admission, all, ask, askBusy, regions, run, sleep, world };
 }
 
 const times = <Item>(count: number, make: (at: number) => Item) => Array.from({ length: count }, (_, at) => make(at));
@@ -130,6 +130,22 @@ test('writes stay behind the stuck writes of their region, in their order, and t
   expect(begun).toEqual([0, 1]);
   await all([...stuck, run(() => write(1_000), undefined, writeTo(0))]);
   expect(begun).toEqual(times(1_001, (n) => n));
+});
+
+test.each([
+  [false, /has not served/],
+  [true, /overloaded/],
+])('a write behind stuck writes fails of overload only if their store tells of a crowd: %s', async (tells, message) => {
+  const { admission, all, ask, regions, run } = admissionOf(2, 2_000);
+  const write = async () => {
+    await ask(1_600);
+    if (tells) admission.noteCrowd(regions[0]);
+  };
+  expect(await all(times(3, () => run(write, undefined, writeTo(0))))).toEqual([
+    1_600,
+    1_600,
+    expect.stringMatching(message),
+  ]);
 });
 
 test('a burst of one kind hardly delays a call of another, and is not starved by those', async () => {

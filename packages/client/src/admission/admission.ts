@@ -175,6 +175,11 @@ export class Admission {
     this.#pace.noteRefusal(sentMs);
   }
 
+  /** Takes in that a request has waited for admission at the store of its destination, or was refused there. */
+  noteCrowd(destination: Destination): void {
+    destination.crowdedAtMs = this.#options.runtime.clock.monotonicMs();
+  }
+
   /** Whether a call was refused for overload after this monotonic time. */
   hasRefusedSince(sinceMs: number): boolean {
     return this.#refusedAtMs >= sinceMs;
@@ -280,7 +285,7 @@ export class Admission {
       const { admitted, kind } = waiter.call;
       const neededMs = Math.min(Math.max(leastNeededMs, 3 * this.#round.usualMs), waiter.timeoutMs / 2);
       if (waiter.deadlineMs - nowMs <= neededMs) {
-        this.#queue.giveUp(waiter, waiter.isBehindStuck ? 'outage' : 'hopeless');
+        this.#queue.giveUp(waiter, waiter.stuckAt === undefined ? 'hopeless' : 'outage');
         continue;
       }
       if (kind.isRequestsOnly !== true) this.#running += admitted.weight;
@@ -351,7 +356,7 @@ export class Admission {
       if (this.workload.isServing(destination) && this.#isLone(waiter)) return waiter;
       const behind = this.#behindStuck.get(destination) ?? new Line();
       this.#behindStuck.set(destination, behind);
-      this.#queue.putBehindStuck(waiter, behind);
+      this.#queue.putBehindStuck(waiter, behind, destination);
     }
     return undefined;
   }

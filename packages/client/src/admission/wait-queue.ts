@@ -1,6 +1,7 @@
 import { DeadlineQueue, joinAbort, type QueuedDeadline, type Runtime } from '@flotilla/runtime';
 import { Backlog, Line, type Link } from '@flotilla/runtime/internal';
 import { overloadedError, type UnavailableError } from '../client-error.ts';
+import type { Destination } from './workload.ts';
 
 /** Makes the errors of calls that end before they have begun. */
 export interface AdmissionErrors {
@@ -36,8 +37,8 @@ export type WaitEnd = 'outage' | 'hopeless' | 'shed' | 'maxWait';
 export interface Waiter<Call> extends Arrival<Call> {
   line: Line<Waiter<Call>> | undefined;
   link: Link<Waiter<Call>> | undefined;
-  /** Whether it waits for a region that serves nothing, which is no overload. */
-  isBehindStuck: boolean;
+  /** The region that serves nothing, if it waits for one. That is no overload, unless the region's store tells of a crowd meanwhile. */
+  stuckAt: Pick<Destination, 'crowdedAtMs'> | undefined;
   deadline: QueuedDeadline<Waiter<Call>> | undefined;
   /** Why it is refused when `deadline` has come. */
   end: WaitEnd;
@@ -97,7 +98,7 @@ export class WaitQueue<Call> {
         weight,
         line,
         link: undefined,
-        isBehindStuck: false,
+        stuckAt: undefined,
         deadline: undefined,
         end: 'outage',
         overdue: undefined,
@@ -116,9 +117,9 @@ export class WaitQueue<Call> {
   }
 
   /** Moves a waiter to the end of the line behind a region's stuck requests. */
-  putBehindStuck(waiter: Waiter<Call>, line: Line<Waiter<Call>>): void {
+  putBehindStuck(waiter: Waiter<Call>, line: Line<Waiter<Call>>, destination: Destination): void {
     this.#leaveLine(waiter);
-    waiter.isBehindStuck = true;
+    waiter.stuckAt = destination;
     waiter.line = line;
     waiter.link = line.add(waiter);
     this.#resize(1);
@@ -140,7 +141,8 @@ export class WaitQueue<Call> {
   giveUp(waiter: Waiter<Call>, end: WaitEnd): void {
     this.#leaveLine(waiter);
     if (waiter.deadline !== undefined) this.#deadlines.delete(waiter.deadline);
-    waiter.end = end;
+    const wasCrowded = waiter.stuckAt !== undefined && waiter.stuckAt.crowdedAtMs >= waiter.arrivedAtMs;
+    waiter.end = end === 'outage' && wasCrowded ? 'hopeless' : end;
     waiter.overdue = this.#overdue.add(waiter);
     if (this.#isRefusalDue) return;
     this.#isRefusalDue = true;
@@ -181,7 +183,7 @@ export class WaitQueue<Call> {
   }
 
   #expire(waiter: Waiter<Call>): void {
-    const wasServed = !waiter.isBehindStuck && this.#takenAtMs > (waiter.arrivedAtMs + waiter.deadlineMs) / 2;
+    const wasServed = waiter.stuckAt === undefined && this.#takenAtMs > (waiter.arrivedAtMs + waiter.deadlineMs) / 2;
     this.giveUp(waiter, waiter.end === 'outage' && wasServed ? 'hopeless' : waiter.end);
   }
 
@@ -221,7 +223,7 @@ export class WaitQueue<Call> {
     waiter.line = undefined;
     waiter.link = undefined;
     this.#resize(-1);
-    if (!waiter.isBehindStuck) this.backlog.leave(waiter.weight, hasBegun);
+    if (waiter.stuckAt === undefined) this.backlog.leave(waiter.weight, hasBegun);
   }
 
   #resize(change: number): void {

@@ -26,6 +26,8 @@ export class Destination {
   patientUntilTick = 0;
   /** The tick at which a request was last served. */
   servedAtTick = Number.NEGATIVE_INFINITY;
+  /** The monotonic time at which its store last told of a wait for admission, or refused a request for overload. */
+  crowdedAtMs = Number.NEGATIVE_INFINITY;
   readonly retries = new RetryTurns();
 
   get work(): number {
