@@ -1,4 +1,4 @@
-export { demandFor } from './door/demands.ts';
+export { demandFor, demandOf } from './door/demands.ts';
 export { Door, type DoorFigures, type DoorRules, defaultDoorRules, doorOf, openDoor } from './door/door.ts';
 export type { Rank } from './door/ticket.ts';
 export { handOver, type NodeDuties } from './hand-over.ts';

@@ -18,6 +18,7 @@ import { logMutants } from './mutants/log-mutants.ts';
 import { memberMutants } from './mutants/member-mutants.ts';
 import { nearbyMutants } from './mutants/nearby-mutants.ts';
 import { orderMutants } from './mutants/order-mutants.ts';
+import { overloadMutants } from './mutants/overload-mutants.ts';
 import { queueMutants } from './mutants/queue-mutants.ts';
 import { readMutants } from './mutants/read-mutants.ts';
 import { recoveryMutants } from './mutants/recovery-mutants.ts';
@@ -60,6 +61,7 @@ export const mutants: readonly Mutant[] = [
   ...recoveryMutants,
   ...livenessMutants,
   ...diskMutants,
+  ...overloadMutants,
 ];
 
 /** @throws {RangeError} when there is no mutant `id`. */

@@ -7,6 +7,7 @@ export function withAttempts(
   return (inner) => ({
     attempt: attemptOver(inner),
     stream: (storeId, method, request) => inner.stream(storeId, method, request),
+    isAnswering: (storeId) => inner.isAnswering?.(storeId) === true,
     doubt: (storeId) => inner.doubt(storeId),
     close: () => inner.close(),
   });

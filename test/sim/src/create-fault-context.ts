@@ -2,6 +2,7 @@ import { Ambushes } from './ambushes.ts';
 import { crashFor } from './crashes.ts';
 import type { FaultContext } from './fault-context.ts';
 import { Losses } from './losses.ts';
+import { Floods } from './overload/floods.ts';
 import { Rivals } from './rivals.ts';
 import type { Histories } from './sim-client.ts';
 
@@ -21,6 +22,7 @@ export function createFaultContext(
     areMembersFrozen: () => losses.areMembersFrozen,
     crashFor: (node, ms) => crashFor(context, node, ms, random),
   });
-  const context: FaultContext = { ...base, rivals, ambushes, losses, opening: new Set(), paused: new Set() };
+  const floods = new Floods(base);
+  const context: FaultContext = { ...base, floods, rivals, ambushes, losses, opening: new Set(), paused: new Set() };
   return context;
 }

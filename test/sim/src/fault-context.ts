@@ -4,6 +4,7 @@ import type { Ambushes } from './ambushes.ts';
 import type { EventTrace } from './event-trace.ts';
 import type { FaultyCluster } from './faulty-cluster.ts';
 import type { Losses } from './losses.ts';
+import type { Floods } from './overload/floods.ts';
 import type { Rivals } from './rivals.ts';
 
 /** The cluster and the state that faults act on. */
@@ -13,6 +14,7 @@ export interface FaultContext extends FaultyCluster {
   readonly isOver: () => boolean;
   readonly losses: Losses;
   readonly ambushes: Ambushes;
+  readonly floods: Floods;
 }
 
 /** One kind of fault, as a function that injects it once. */

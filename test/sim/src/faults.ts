@@ -34,6 +34,7 @@ export async function calmStores(context: FaultContext): Promise<void> {
   const { cluster } = context;
   for (const node of [...cluster.nodes]) {
     node.clockRate = 1;
+    node.requestMs = 0;
     node.taskFate = undefined;
     node.schedulerLink?.replace();
     cluster.resume(node);
@@ -193,6 +194,10 @@ const faults: Partial<Record<Disturbance, Fault>> = {
 
   ambushes({ ambushes }, random) {
     return ambushes.lay(random);
+  },
+
+  floods({ floods }, random) {
+    return floods.strike(random);
   },
 
   merges({ rivals }, random) {

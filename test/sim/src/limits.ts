@@ -5,6 +5,7 @@ import type { RaftStoreConfig } from '@flotilla/raftstore';
 import { createSeededRandom } from '@flotilla/runtime';
 import { type Counts, TestCluster, type TestClusterOptions } from '@flotilla/test-harness';
 import type { TransactionLimits } from '@flotilla/transaction/store';
+import { doorRulesOf } from './overload/doors.ts';
 
 /** What a limit may be besides its default. */
 interface Choices {
@@ -96,6 +97,10 @@ const client: Record<'callsAtOnce', Choices> = {
   callsAtOnce: { tiny: [1], isRare: true },
 };
 
+const door: Record<'doorLimit', Choices> = {
+  doorLimit: { tiny: [2, 4, 8], loadsDisk: true, isRare: true },
+};
+
 /** Users never turn the clients' fast path off, so few seeds do. */
 const fastPaths = ['off', 'connected', 'connected', 'embedded', 'embedded'] as const;
 
@@ -121,6 +126,8 @@ export interface DrawnClusterOptions extends TestClusterOptions {
   readonly coordinates?: boolean;
   /** Whether several callers share a client, and may wait for each other. */
   readonly sharesClients?: boolean;
+  /** Whether floods come. To fill a door of the default size, they would need more calls than a seed can afford. */
+  readonly isFlooded?: boolean;
   /** How long the clients work. With it, half of the seeds begin in the former layout of transactions' keys, and convert on the way. */
   readonly upgradesWithinMs?: number;
 }
@@ -129,13 +136,21 @@ export interface DrawnClusterOptions extends TestClusterOptions {
 export class DrawnCluster extends TestCluster {
   readonly #limits: string;
 
-  constructor({ coordinates = false, sharesClients = false, upgradesWithinMs = 0, ...options }: DrawnClusterOptions) {
+  constructor({
+    coordinates = false,
+    isFlooded = false,
+    sharesClients = false,
+    upgradesWithinMs = 0,
+    ...options
+  }: DrawnClusterOptions) {
     const isDiskSlow = (options.syncMs?.max ?? 0) > quickSyncMs;
     const draw = (table: Readonly<Record<string, Choices>>) =>
       options.hasDefaultLimits ? {} : drawLimits(options.seed, table, isDiskSlow);
     const [engineLimits, transactionLimits, config] = [draw(engine), draw(transaction), draw(raftstore)];
     const machineConfig = coordinates ? draw(coordination) : {};
     const clientLimits = sharesClients ? draw(client) : {};
+    const floodedLimit = createSeededRandom(options.seed).fork('flooded door').integer(2, 9) * (isDiskSlow ? 4 : 1);
+    const doorLimits = isFlooded ? { doorLimit: floodedLimit } : draw(door);
     const machines = coordinates ? [createCoordinationMachine(machineConfig)] : [];
     const fastPath = fastPaths[createSeededRandom(options.seed).fork('fast path').integer(0, fastPaths.length)];
     const upgradeMs = Math.floor(
@@ -147,6 +162,7 @@ export class DrawnCluster extends TestCluster {
       ...layout,
       ...clientLimits,
       fastPath,
+      doorRules: doorRulesOf(doorLimits['doorLimit']),
       engineLimits,
       transactionLimits,
       machines,
@@ -158,6 +174,7 @@ export class DrawnCluster extends TestCluster {
       ...transactionLimits,
       ...machineConfig,
       ...clientLimits,
+      ...doorLimits,
       ...layout,
       fastPath,
     });

@@ -28,6 +28,7 @@ export const disturbances = [
   'merges',
   'nonsense',
   'stops',
+  'floods',
 ] as const;
 
 /** One kind of fault or change. */
@@ -66,6 +67,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
     ...(['clockJumps', 'clockDrift', 'members', 'transfers', 'splits'] as const),
     ...(['shortLogs', 'leaseReads', 'hibernation', 'smallMessages'] as const),
   ],
+  /** Many clients ask for several times what the stores can do: first without another fault, and then beside any. */
+  overload: ['floods'],
   /** Collections with counters, expiry and watches. The profile also splits, merges and moves their regions by itself. */
   collections: ['transfers', 'crashes', 'partitions', 'clientLoss'],
   /** The same beside a user of another collection, who sends arbitrary values. */
@@ -126,6 +129,9 @@ export interface SimulationPlan {
   readonly syncMs: { readonly min: number; readonly max: number };
 }
 
+/** A seed whose other draws were changed by one kind more would show something else. */
+const withOwnStream: ReadonlySet<Disturbance> = new Set(['nonsense', 'stops', 'floods']);
+
 /** Draws a plan. A profile's own kinds are on, others with a chance that differs from seed to seed, unless it is `without` them. */
 export function drawPlan(
   seed: number,
@@ -137,9 +143,8 @@ export function drawPlan(
   if (always === undefined) throw new Error(`there is no profile ${profile}`);
   const random = createSeededRandom(seed).fork('plan');
   const chance = profile === 'swarm' ? 0.2 + random.fraction() * 0.6 : 0.15;
-  // Its own stream: a seed whose other draws were changed by one kind more would show something else.
   const isDrawn = (kind: Disturbance): boolean => {
-    const { fraction } = kind === 'nonsense' || kind === 'stops' ? createSeededRandom(seed).fork(kind) : random;
+    const { fraction } = withOwnStream.has(kind) ? createSeededRandom(seed).fork(kind) : random;
     return fraction() < chance;
   };
   const active = new Set(disturbances.filter((kind) => isDrawn(kind) || always.includes(kind)));

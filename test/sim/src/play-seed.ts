@@ -12,6 +12,7 @@ import { firstActionOf, simulateLife } from './life/life-simulation.ts';
 import { simulateLiveness } from './liveness/liveness-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
 import { drawNearbyPlan, simulateNearby } from './nearby/nearby-simulation.ts';
+import { drawOverloadPlan, simulateOverload } from './overload/overload-simulation.ts';
 import { overtakenCommit } from './overtaken-commit.ts';
 import { describePlan, drawPlan } from './plan.ts';
 import { drawQueuesPlan, simulateQueues } from './queues/queue-simulation.ts';
@@ -72,6 +73,9 @@ const lifeProfile = 'life';
 /** The profile whose faults freeze. */
 const livenessProfile = 'liveness';
 
+/** The profile whose seeds begin with a flood beside no other fault. */
+const overloadProfile = 'overload';
+
 /** Every tenth seed of the default profile plays a turnover too, so that a run without options has long-lived clients. */
 function addsTurnover(seed: number, profile: string): boolean {
   return profile === 'swarm' && seed % 10 === 0;
@@ -95,6 +99,7 @@ export function describeSeed(seed: number, profile: string): string {
   if (profile === applicationProfile) return describePlan(drawApplicationPlan(seed));
   if (profile === hostileProfile) return describePlan(drawHostilePlan(seed));
   if (profile === queuesProfile) return describePlan(drawQueuesPlan(seed));
+  if (profile === overloadProfile) return describePlan(drawOverloadPlan(seed));
   const plan = describePlan(
     profile === balancingProfile ? drawBalancingPlan(seed) : withGrowth(drawPlan(seed, profile)),
   );
@@ -117,6 +122,7 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === applicationProfile) return simulateApplication(seed);
   if (profile === hostileProfile) return simulateHostile(seed, keepsHistory);
   if (profile === queuesProfile) return simulateQueues(seed);
+  if (profile === overloadProfile) return simulateOverload(seed, keepsHistory);
   if (profile === transactionsProfile)
     return simulate(drawPlan(seed, profile), { keepsHistory, extension: overtakenCommit });
   if (profile === membersProfile) return simulateMembers(seed);

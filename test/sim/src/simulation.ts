@@ -135,6 +135,7 @@ class Simulation {
       seed,
       config,
       hasDefaultLimits,
+      isFlooded: plan.active.has('floods'),
       sweepsExpiredKeys,
       syncMs,
       marksDatabases: true,
@@ -181,6 +182,7 @@ class Simulation {
     const restByMs = cluster.world.nowMs + restWithinMs * this.#plan.timeScale;
     if (this.#plan.probesRegions !== false) await this.#quietPhase();
     if (extension !== undefined) await extension.settle(context, restByMs);
+    await context.floods.judge();
     // The users of an extension may work beyond that minute, and their last write still has to reach every disk.
     const lastWriteByMs = extension === undefined ? 0 : cluster.world.nowMs + 2_000 * this.#plan.timeScale;
     await awaitNoUnrest(cluster, Math.max(restByMs, lastWriteByMs), () => this.#unrest());

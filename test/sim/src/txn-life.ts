@@ -120,6 +120,7 @@ export class Life {
         const next = () => stream.next().then((event) => (this.#messagesLeft > 0 ? event : never));
         return { next, close: () => stream.close() };
       },
+      isAnswering: (storeId) => inner.isAnswering?.(storeId) === true,
       doubt: (storeId) => inner.doubt(storeId),
       close: () => inner.close(),
     };

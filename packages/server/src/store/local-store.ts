@@ -93,6 +93,7 @@ function callsOf(
   const machines = createMachineCalls(store, config);
   const { Feeds, Machines } = flotillapb;
   const own = door?.visitorOf(handlers);
+  const visitorOf = (sender?: SenderAtDoor) => (sender?.client === undefined ? own : door?.visitorOf(sender.client));
   const execute = (command: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void): void => {
     if (store.submit === undefined) void store.execute(command).then(hear);
     else store.submit(command, hear);
@@ -102,11 +103,13 @@ function callsOf(
     call(path, request, sender) {
       const handle = handlers.get(path);
       if (handle === undefined) return backups?.call(path, request);
-      const visitor = sender?.client === undefined ? own : door?.visitorOf(sender.client);
+      const visitor = visitorOf(sender);
       return visitor === undefined ? handle(request as never) : callInTurn(visitor, path, request, handle, sender);
     },
     execute:
-      own === undefined ? execute : (command, hear, sender) => executeInTurn(own, command, execute, hear, sender),
+      own === undefined
+        ? execute
+        : (command, hear, sender) => executeInTurn(visitorOf(sender) ?? own, command, execute, hear, sender),
     stream(path, request) {
       if (path === Feeds.readFeed.path)
         return transactions && readFeed(transactions, config, request as kvrpcpb.FeedRequest);

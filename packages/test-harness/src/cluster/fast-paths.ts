@@ -1,7 +1,7 @@
 // What a client needs to take its fast path in a test cluster. Only first attempts come this way, so the hits are counted here.
 import type { LocalStore, OpenCommands, StoreChannels } from '@flotilla/client';
 import { commandMethods, errorpb, raft_cmdpb } from '@flotilla/protocol';
-import type { InProcessChannelsOptions } from './in-process-channels.ts';
+import { embeddedSenders, type InProcessChannelsOptions } from './in-process-channels.ts';
 
 /**
  * Where the clients of a test cluster may make first attempts.
@@ -47,6 +47,7 @@ export function withOpenCommands(inner: StoreChannels, hits: FastPathHits): Stor
     },
     stream: (storeId, method, request) => inner.stream(storeId, method, request),
     commandsTo: (storeId) => open.get(storeId),
+    ...(inner.isAnswering && { isAnswering: (storeId) => inner.isAnswering?.(storeId) === true }),
     doubt(storeId) {
       open.delete(storeId);
       inner.doubt(storeId);
@@ -66,10 +67,11 @@ const storeEnded = {
 
 /**
  * The store in a client's process, which `channels` reach without a link. The client outlives the store's runs, and the store has the id 0
- * while it does not run.
+ * while it does not run. `client` stands for the client at the store's door.
  */
 export function embeddedStore(
   channels: StoreChannels,
+  client: object,
   { arrive, hostId, nowMs, storeOf }: InProcessChannelsOptions & { readonly hostId: () => number },
   hits: FastPathHits,
 ): LocalStore {
@@ -77,25 +79,34 @@ export function embeddedStore(
     get storeId() {
       return storeOf(hostId()) === undefined ? 0 : hostId();
     },
-    call(path, request) {
+    call(path, request, sender) {
       const method = methodsByPath.get(path);
       if (method === undefined) return undefined;
       hits.embeddedFirstAttempts += 1;
-      return channels.attempt(hostId(), method, request, new AbortController().signal).then((outcome) => {
+      const { signal } = new AbortController();
+      if (sender !== undefined) embeddedSenders.set(signal, sender);
+      return channels.attempt(hostId(), method, request, signal).then((outcome) => {
         if (outcome.type !== 'answered') throw outcome.cause;
+        if (outcome.waitedMs !== undefined) sender?.onWaited?.(outcome.waitedMs);
         return outcome.response;
       });
     },
-    execute(command, hear) {
+    execute(command, hear, sender) {
       hits.embeddedCommands += 1;
       const storeId = hostId();
       arrive(storeId, () => {
         const store = storeOf(storeId);
         if (store === undefined) return hear(storeEnded);
         const answered = store.ledger.begin(`a command since ${Math.round(nowMs())} ms`, () => hear(storeEnded));
-        store.calls.execute?.(command, (result) => {
+        const answer: typeof hear = (result) => {
           answered();
           hear(result);
+        };
+        store.calls.execute?.(command, answer, {
+          client,
+          maxWaitMs: sender?.maxWaitMs,
+          onWaited: (waitedMs) => sender?.onWaited?.(waitedMs),
+          isGone: () => sender?.isGone?.() === true,
         });
       });
     },

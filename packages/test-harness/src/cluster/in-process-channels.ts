@@ -1,4 +1,4 @@
-import type { AttemptOutcome, StoreChannels, StoreStream } from '@flotilla/client';
+import type { AttemptOutcome, LocalStore, StoreChannels, StoreStream } from '@flotilla/client';
 import type { MethodDefinition } from '@flotilla/protocol';
 import { onceAborted } from '@flotilla/runtime';
 import type { LocalStoreCalls } from '@flotilla/server/local-store';
@@ -23,10 +23,23 @@ export interface InProcessChannelsOptions extends ClientLinkOptions {
 /** Gives the request that is to run, or throws the refusal. */
 export type Admit = <Request>(path: string, request: Request) => Request;
 
-/** Carries a client's requests to the stores of a test cluster, in virtual time; a store's end breaks its pending calls. */
+/** What the sender of a request has to do with the request's wait at a store's door. */
+type Sender = NonNullable<Parameters<LocalStore['call']>[2]>;
+
+/** A store counts as answering for this long after an answer, as it does on a real command stream. */
+const aliveMs = 500;
+
+/** The senders of calls to an embedded store, by the signals of their attempts. They give up without an abort, and have to be asked. */
+export const embeddedSenders = new WeakMap<AbortSignal, Sender>();
+
+/**
+ * Carries a client's requests to the stores of a test cluster, in virtual time; a store's end breaks its pending calls. The channels are
+ * one visitor at the door of each store.
+ */
 export class InProcessChannels implements StoreChannels {
   readonly #options: InProcessChannelsOptions;
   readonly #link: ClientLink;
+  readonly #heardAtMs = new Map<number, number>();
 
   constructor(options: InProcessChannelsOptions) {
     this.#options = options;
@@ -40,7 +53,7 @@ export class InProcessChannels implements StoreChannels {
     signal: AbortSignal,
     timeoutMs?: number,
   ): Promise<AttemptOutcome<Response>> {
-    const { timers } = this.#options;
+    const { faults, nowMs, timers } = this.#options;
     return new Promise((resolve) => {
       if (signal.aborted) {
         resolve({ type: 'notSent', cause: signal.reason });
@@ -51,11 +64,17 @@ export class InProcessChannels implements StoreChannels {
         signal.removeEventListener('abort', giveUp);
         resolve(outcome);
       };
-      const giveUp = (): void => end({ type: 'broken', cause: new Error('the caller gave up') });
+      // The news has to travel to the store.
+      let goneAtMs = Number.POSITIVE_INFINITY;
+      const giveUp = (): void => {
+        goneAtMs = nowMs() + (this.#isHost(storeId) ? 0 : faults().minDelayMs);
+        end({ type: 'broken', cause: new Error('the caller gave up') });
+      };
+      const isGone = (): boolean => nowMs() >= goneAtMs || embeddedSenders.get(signal)?.isGone?.() === true;
       const timer = timeoutMs === undefined ? undefined : timers.after(timeoutMs, giveUp);
       onceAborted(signal, giveUp);
       if (this.#options.isCut?.(storeId, method.path) === true) return;
-      this.#carry(storeId, () => this.#run(storeId, method, request, end), end);
+      this.#carry(storeId, () => this.#run(storeId, method, request, isGone, end), end);
     });
   }
 
@@ -68,6 +87,12 @@ export class InProcessChannels implements StoreChannels {
     return new InProcessStream({ storeId, method, request, link: this.#link, nowMs, storeOf, arrive, admit });
   }
 
+  isAnswering(storeId: number): boolean {
+    const { nowMs, storeOf } = this.#options;
+    if (storeOf(storeId) === undefined) return false;
+    return this.#isHost(storeId) || nowMs() - (this.#heardAtMs.get(storeId) ?? Number.NEGATIVE_INFINITY) < aliveMs;
+  }
+
   doubt(): void {}
 
   close(): void {}
@@ -77,6 +102,7 @@ export class InProcessChannels implements StoreChannels {
     storeId: number,
     method: MethodDefinition<Request, Response>,
     request: Request,
+    isGone: () => boolean,
     end: (outcome: AttemptOutcome<Response>) => void,
   ): void {
     const { admit, arrive, nowMs, storeOf } = this.#options;
@@ -94,10 +120,18 @@ export class InProcessChannels implements StoreChannels {
       const answered = store.ledger.begin(`${method.path} since ${Math.round(nowMs())} ms`, isLost);
       const answer = (outcome: AttemptOutcome<Response>): void => {
         answered();
-        this.#carry(storeId, () => end(outcome), end);
+        const hear = (): void => {
+          this.#heardAtMs.set(storeId, nowMs());
+          end(outcome);
+        };
+        this.#carry(storeId, hear, end);
       };
-      callStore(store.calls, method, request, this.#isHost(storeId), admit).then(
-        (response) => answer({ type: 'answered', response }),
+      let waited: { readonly waitedMs: number } | undefined;
+      const onWaited = (waitedMs: number): void => {
+        waited = { waitedMs };
+      };
+      callStore(store.calls, method, request, this.#isHost(storeId), admit, { client: this, isGone, onWaited }).then(
+        (response) => answer({ type: 'answered', response, ...waited }),
         (cause: Error & { readonly code?: unknown }) => {
           const isInvalid = cause.code === 'invalidArgument';
           const isRefused = isInvalid || cause.code === 'permissionDenied';
@@ -125,9 +159,10 @@ async function callStore<Request, Response>(
   request: Request,
   isHost: boolean,
   admit: Admit | undefined,
+  sender: Sender,
 ): Promise<Response> {
   const arrived = isHost ? request : method.requestDeserialize(method.requestSerialize(request));
-  const answer = calls.call(method.path, admit?.(method.path, arrived) ?? arrived);
+  const answer = calls.call(method.path, admit?.(method.path, arrived) ?? arrived, sender);
   if (answer === undefined) throw new Error(`${method.path} is not offered in process`);
   const response = (await answer) as Response;
   return isHost ? response : method.responseDeserialize(method.responseSerialize(response));

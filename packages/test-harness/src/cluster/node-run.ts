@@ -1,7 +1,11 @@
 import type { LocalStream } from '@flotilla/client';
 import type { RaftStoreError, Transport } from '@flotilla/raftstore';
 import { InvariantError } from '@flotilla/runtime';
+import { demandOf } from '@flotilla/server/internal';
 import type { LocalStoreCalls } from '@flotilla/server/local-store';
+
+/** Renewals and waits come by the clock, and not with the work. At the cost of a write they alone would fill a store that is made slow. */
+const weightOfUpkeep = 0.02;
 
 /** A promise that never settles. Each call makes a new one, because a shared promise would keep all its waiters in memory. */
 export function never(): Promise<never> {
@@ -17,6 +21,8 @@ export class NodeRun {
   onEffect: (() => void) | undefined;
   /** Hears of a call that has broken an assertion, or met a mistake in the code. Its client only sees a failure, and would hide that by another attempt. */
   onBrokenInvariant: ((error: Error) => void) | undefined;
+  /** Hears of each request that the store has worked on, with its weight at the door. One that its door or its region has turned away is none. */
+  onWork: ((weight: number) => void) | undefined;
   #isOver = false;
 
   get isOver(): boolean {
@@ -46,15 +52,23 @@ export class NodeRun {
   calls(inner: Required<LocalStoreCalls>): Required<LocalStoreCalls>;
   calls(inner: LocalStoreCalls): LocalStoreCalls;
   calls(inner: LocalStoreCalls): LocalStoreCalls {
-    const execute: LocalStoreCalls['execute'] = (command, hear) => {
-      inner.execute?.(command, (result) => {
-        if (this.step()) hear(result);
-      });
+    const execute: LocalStoreCalls['execute'] = (command, hear, sender) => {
+      const answer: typeof hear = (result) => {
+        if (!this.step()) return;
+        if (result.response.header?.error === undefined) this.onWork?.(1);
+        hear(result);
+      };
+      inner.execute?.(command, answer, sender);
     };
     return {
       storeId: inner.storeId,
-      call: (path, request) => {
-        const answer = inner.call(path, request);
+      call: (path, request, sender) => {
+        const answer = inner.call(path, request, sender);
+        const noteWork = (response: unknown): void => {
+          if ((response as { readonly regionError?: unknown }).regionError === undefined)
+            this.onWork?.(demandOf(path, request)?.weight ?? weightOfUpkeep);
+        };
+        answer?.then(noteWork, () => {});
         return answer === undefined ? undefined : this.answer(answer, true);
       },
       ...(inner.execute === undefined ? {} : { execute }),

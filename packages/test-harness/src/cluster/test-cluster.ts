@@ -21,6 +21,7 @@ import {
 } from '@flotilla/raftstore';
 import { assert, createMemoryLogger, type SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
 import { MockScheduler, type SchedulerClient } from '@flotilla/scheduler-client';
+import { type DoorRules, openDoor } from '@flotilla/server/internal';
 import { createLocalStore } from '@flotilla/server/local-store';
 import {
   createTransactionClient,
@@ -40,6 +41,7 @@ import { NodeRun } from './node-run.ts';
 import { RegionOrders } from './region-orders.ts';
 import { SchedulerLink } from './scheduler-link.ts';
 import { SimulatedClient } from './simulated-client.ts';
+import { StoreThread } from './store-thread.ts';
 import { Tally } from './tally.ts';
 import { TaskLife } from './task-life.ts';
 import type { TestNode } from './test-node.ts';
@@ -66,6 +68,8 @@ export interface TestClusterOptions {
   /** Other sizes of the caches and pages of the stores' engines, and of their transactions, than the defaults. */
   readonly engineLimits?: Partial<EngineLimits> | undefined;
   readonly transactionLimits?: Partial<TransactionLimits> | undefined;
+  /** Other limits of the stores' admission than the defaults. */
+  readonly doorRules?: DoorRules | undefined;
   /** @deprecated Use `transactionLimits.walkedVersions`. */
   readonly maxWalkedVersions?: number | undefined;
   /** Until this time of the world, stores write transactions' keys in the former layout, as in a cluster that is being upgraded. */
@@ -129,10 +133,12 @@ export class TestCluster implements AsyncDisposable {
   readonly #marksDatabases: boolean;
   readonly #limits: Pick<
     TestClusterOptions,
-    'engineLimits' | 'transactionLimits' | 'maxWalkedVersions' | 'formerLayoutUntilMs'
+    'engineLimits' | 'transactionLimits' | 'doorRules' | 'maxWalkedVersions' | 'formerLayoutUntilMs'
   >;
   /** For each running store, what ends its place in the tallies. */
   readonly #tallied = new Map<TestNode, readonly (() => void)[]>();
+  /** The thread of each running store. */
+  readonly #threads = new Map<TestNode, StoreThread>();
   readonly #sweepsExpiredKeys: boolean;
   readonly #slowReads: boolean;
   readonly #fastPath: FastPath;
@@ -250,6 +256,13 @@ export class TestCluster implements AsyncDisposable {
     node.schedulerLink = new SchedulerLink(this.#connectScheduler(node.runtime), run);
     const store = await this.run(this.#openStore(node, run, node.schedulerLink));
     node.store = store;
+    openDoor(store, node.runtime, this.#limits.doorRules);
+    const thread = new StoreThread(this.clock.timers, {
+      hold: () => this.#hold(node),
+      release: () => this.#release(node),
+    });
+    this.#threads.set(node, thread);
+    run.onWork = (weight) => thread.spend(weight * (node.requestMs ?? 0));
     const runtime = { ...withClockRate(node.runtime, () => node.clockRate), logger: node.logger };
     const untilMs = this.#limits.formerLayoutUntilMs;
     // A replica that is cut off from its leader gets no watermark either.
@@ -369,7 +382,7 @@ export class TestCluster implements AsyncDisposable {
       schedulerClient: this.#connectScheduler(runtime),
       runtime,
       channels: this.#fastPath === 'off' ? channels : withOpenCommands(channels, this.#fastPathHits),
-      localStore: isEmbedded ? embeddedStore(channels, links, this.#fastPathHits) : undefined,
+      localStore: isEmbedded ? embeddedStore(channels, direct, links, this.#fastPathHits) : undefined,
       onCallWaits: () => {
         this.#waitedCalls += 1;
       },
@@ -457,6 +470,7 @@ export class TestCluster implements AsyncDisposable {
   async stop(node: TestNode): Promise<void> {
     const { store } = node;
     assert(store !== undefined, 'the node runs');
+    this.#endThread(node);
     this.network.resume(node.storeId);
     node.runtime.resume();
     this.network.detach(node.storeId);
@@ -470,13 +484,15 @@ export class TestCluster implements AsyncDisposable {
 
   /** Stops a node as SIGSTOP does: what falls due or arrives waits for `resume`. */
   pause(node: TestNode): void {
-    node.runtime.pause();
-    this.network.pause(node.storeId);
+    const thread = this.#threads.get(node);
+    if (thread === undefined) this.#hold(node);
+    else thread.pause();
   }
 
   resume(node: TestNode): void {
-    node.runtime.resume();
-    this.network.resume(node.storeId);
+    const thread = this.#threads.get(node);
+    if (thread === undefined) this.#release(node);
+    else thread.resume();
   }
 
   /** Closes every store that runs. */
@@ -589,6 +605,21 @@ export class TestCluster implements AsyncDisposable {
     return this.statusOf(node)?.region ?? this.region;
   }
 
+  #hold(node: TestNode): void {
+    node.runtime.pause();
+    this.network.pause(node.storeId);
+  }
+
+  #release(node: TestNode): void {
+    node.runtime.resume();
+    this.network.resume(node.storeId);
+  }
+
+  #endThread(node: TestNode): void {
+    this.#threads.get(node)?.end();
+    this.#threads.delete(node);
+  }
+
   #forget(node: TestNode): void {
     for (const end of this.#tallied.get(node) ?? []) end();
     this.#tallied.delete(node);
@@ -596,6 +627,7 @@ export class TestCluster implements AsyncDisposable {
     node.store = undefined;
     node.calls = undefined;
     node.ledger.end();
+    this.#endThread(node);
   }
 
   #slowDisks(node: TestNode): void {

@@ -40,4 +40,6 @@ export interface TestNode {
   config: Partial<RaftStoreConfig>;
   /** How fast its monotonic clock runs; 1 is the world's speed. */
   clockRate: number;
+  /** How long a request on one small key keeps the store's thread busy, and larger ones in proportion; no time unless set. */
+  requestMs?: number;
 }

@@ -134,7 +134,7 @@ class EverythingUsers implements SimulationExtension {
     this.counts = { ...regions.counts, 'dead clients': this.#lives };
   }
 
-  async settle({ cluster, plan }: FaultContext): Promise<void> {
+  async settle({ cluster, floods, plan }: FaultContext): Promise<void> {
     const workload = this.#workload as Workload;
     cancelOrders(cluster);
     for (const end of this.#outageEnds) end(recoveryMs);
@@ -143,6 +143,7 @@ class EverythingUsers implements SimulationExtension {
       await cluster.run(this.#purger.finish(), limitMs);
       this.counts['purges'] = this.#purger.successes;
     }
+    Object.assign(this.counts, floods.counts);
     await cluster.run(workload.finish(), limitMs);
     const { blockade, hasFaults } = this.#plan.workload;
     if (this.#goingBack !== undefined)

@@ -52,6 +52,7 @@ export class GoingBack {
         return this.#isBack ? lost : outcome;
       },
       stream: (storeId, method, request) => inner.stream(storeId, method, request),
+      isAnswering: (storeId) => inner.isAnswering?.(storeId) === true,
       doubt: (storeId) => inner.doubt(storeId),
       close: () => inner.close(),
     };

@@ -68,6 +68,7 @@ export function drawSimulatedPlan(seed: number): SimulatedPlan {
       'taskDeaths',
       'diskFailures',
       'merges',
+      'floods',
       ...(workload.hasFaults ? [] : (['stops'] as const)),
     ],
     1,
@@ -76,9 +77,12 @@ export function drawSimulatedPlan(seed: number): SimulatedPlan {
   if (isSole && canGoBack(workload) && random.fork('going back').fraction() < 0.7) extras.add('going back');
   if (extras.has('garbage collection') && !extras.has('going back') && random.fork('purged').fraction() < 0.5)
     extras.add('purges');
+  // The clients of a flood would not notice that their node has gone back.
+  const isFlooded = workload.hasFaults && !extras.has('going back') && random.fork('floods').fraction() < 0.25;
   const busyMs = random.integer(1_000, 1_500) * (workload.hasFaults || extras.has('reshaping') ? 3 : 1);
   const cluster = {
     ...plan,
+    active: isFlooded ? new Set([...plan.active, 'floods' as const]) : plan.active,
     stores: isSole ? 1 : extras.has('reshaping') || active.has('members') ? 4 : 3,
     replicas: isSole ? 1 : 3,
     clients: 0,

@@ -63,6 +63,7 @@ export function overMesh(inner: StoreChannels, host: MeshHost, runtime: Runtime)
         },
       };
     },
+    isAnswering: (storeId) => inner.isAnswering?.(storeId) === true,
     doubt: (storeId) => inner.doubt(storeId),
     close: () => inner.close(),
   };
