@@ -155,7 +155,8 @@ export class Claim {
       // The leader would only tell of the same lock, and each of thousands of claims would spend its patience on that.
       const known = this.#wanted.firstWritten((key) => resolver.waits.lockOf(key));
       const asking = known === undefined && clusterVersion.allows('claims') ? this.#askLeaders(stay, time) : undefined;
-      const outcome = (await asking) ?? (known === undefined ? 'local' : [known]);
+      // A known lock's wait is joined in this turn. Later it may have ended, and a new one would keep the lock known to other claims for ever.
+      const outcome = known === undefined ? ((await asking) ?? 'local') : [known];
       if (typeof outcome === 'string') {
         stay.run = { startMs: runtime.clock.monotonicMs(), end: this.#limitRun(time), time };
         return outcome;

@@ -1,0 +1,34 @@
+import { kvrpcpb } from '@flotilla/protocol';
+import { Deadline, SimulatedWorld } from '@flotilla/runtime';
+import { ClaimLine } from '@flotilla/txn-format';
+import { expect, test } from 'vitest';
+import { CallTime } from '../src/call-time.ts';
+import { Claim } from '../src/claim.ts';
+import type { ClientDependencies } from '../src/client-dependencies.ts';
+import { SharedLockWaits } from '../src/shared-lock-waits.ts';
+
+const key = Buffer.from('k');
+
+// Two claims could otherwise hand such a wait to each other for ever, and a store in their process would leave no turn to anything else.
+test('a claim begins no wait for a lock that it knows only from a wait that has ended', async () => {
+  for (let continuations = 0; continuations < 8; continuations += 1) {
+    const runtime = new SimulatedWorld(1).createRuntime('client');
+    const waits = new SharedLockWaits();
+    const asked: string[] = [];
+    const deps = {
+      runtime,
+      config: { timeoutMs: 10_000 },
+      maxWaitMs: 500,
+      clusterVersion: { allows: () => false },
+      resolver: { waits, claims: new ClaimLine(), hasEnded: () => false },
+      requests: { single: async (name: string) => asked.push(name) },
+    } as unknown as ClientDependencies;
+    const lock = kvrpcpb.LockInfo.create({ key, primaryLock: key, lockVersion: 2n });
+    const waiting = waits.join(lock, new Deadline(runtime, {}), async () => {
+      for (let left = continuations; left > 0; left -= 1) await undefined;
+    });
+    const claim = new Claim(1n, deps).add({ written: [key], read: [], ranges: [] });
+    expect(await Promise.all([claim.take(new CallTime(deps)), waiting])).toEqual(['local', 0]);
+    expect(asked).toEqual([]);
+  }
+});
