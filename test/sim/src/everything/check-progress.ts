@@ -41,10 +41,13 @@ export async function checkProgress(cluster: TestCluster, stage: SimulatedStage)
   }
   const busy = await stage.connect('busy client');
   const progress = new Progress(() => stage.nowMs());
+  const regions = (): number => cluster.scheduler.regions().length;
+  const regionsBefore = regions();
   const scene: RushScene = {
     random,
     timers: stage.timers,
     nowMs: () => stage.nowMs(),
+    splits: () => Math.max(0, regions() - regionsBefore),
     busy: { database: busy.database, compute: (forMs) => stage.keepBusy(busy, forMs) },
     callers: oneOf(random, [4, 8, 8, 12, 12, 30]),
     databaseOf: (caller) => databases[caller % databases.length] as Database,

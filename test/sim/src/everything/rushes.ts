@@ -20,6 +20,8 @@ export interface RushScene {
   /** The number of calls that begin together. */
   readonly callers: number;
   nowMs(): number;
+  /** How many regions have split for their size since the rush began. Each split may cost a transaction its claim, and so a run. */
+  splits(): number;
   /** A further client, whose thread a closure can keep busy. */
   readonly busy: { readonly database: Database; compute(forMs: number): Promise<void> };
   /** The client of a caller. */

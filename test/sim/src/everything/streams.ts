@@ -96,7 +96,8 @@ function contend(
   let runs = 0;
   return scene.transact(0, isolation, (tx) => {
     runs += 1;
-    if (runs > most) throw new ViolationError(`a transaction beside streams has lost ${most} runs`);
+    if (runs > most + scene.splits())
+      throw new ViolationError(`a transaction beside streams has lost ${runs - 1} runs`);
     return body(tx.in(countersOf(scene, 0)), tx);
   });
 }
