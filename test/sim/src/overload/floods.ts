@@ -1,8 +1,9 @@
 // A flood is many programs that call at a fixed rate, whatever becomes of their calls. Requests take time at the stores meanwhile, and so
 // much of it that a few hundred calls are several times the capacity.
 import type { Random } from '@flotilla/runtime';
+import type { EventTrace } from '../event-trace.ts';
 import { someOf } from '../everything/everything-plan.ts';
-import type { FaultContext } from '../fault-context.ts';
+import type { FaultyCluster } from '../faulty-cluster.ts';
 import { oneOf } from '../hostile/draws.ts';
 import { ViolationError } from '../violation-error.ts';
 import { checkEffects, describeFloodCall } from './check-effects.ts';
@@ -10,6 +11,8 @@ import { drawFlooderSettings, type FloodCall, Flooder, type FloodKind, floodKind
 
 /** The floods of a seed beside its other faults. More would only make the seed dear. */
 const mostFloods = 2;
+
+type FloodedCluster = Pick<FaultyCluster, 'cluster' | 'plan'> & { readonly trace: EventTrace };
 
 /** The size of one flood. */
 export interface Flood {
@@ -32,13 +35,13 @@ export function drawFlood(random: Random, calls: number): Flood {
 
 /** The floods of one simulation, and all their calls. */
 export class Floods {
-  readonly #context: Pick<FaultContext, 'cluster' | 'plan' | 'trace'>;
+  readonly #context: FloodedCluster;
   readonly #calls: FloodCall[] = [];
   #flooders: readonly Flooder[] | undefined;
   #begun = 0;
   #strikes = 0;
 
-  constructor(context: Pick<FaultContext, 'cluster' | 'plan' | 'trace'>) {
+  constructor(context: FloodedCluster) {
     this.#context = context;
     context.cluster.upkeep.follow(() => this.counts);
   }
