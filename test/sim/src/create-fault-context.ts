@@ -1,8 +1,8 @@
 import { Ambushes } from './ambushes.ts';
 import { crashFor } from './crashes.ts';
 import type { FaultContext } from './fault-context.ts';
+import { Floods } from './floods/floods.ts';
 import { Losses } from './losses.ts';
-import { Floods } from './overload/floods.ts';
 import { Rivals } from './rivals.ts';
 import type { Histories } from './sim-client.ts';
 

@@ -3,8 +3,8 @@ import type { TestNode } from '@flotilla/test-harness';
 import type { Ambushes } from './ambushes.ts';
 import type { EventTrace } from './event-trace.ts';
 import type { FaultyCluster } from './faulty-cluster.ts';
+import type { Floods } from './floods/floods.ts';
 import type { Losses } from './losses.ts';
-import type { Floods } from './overload/floods.ts';
 import type { Rivals } from './rivals.ts';
 
 /** The cluster and the state that faults act on. */

@@ -5,7 +5,7 @@ import type { RaftStoreConfig } from '@flotilla/raftstore';
 import { createSeededRandom } from '@flotilla/runtime';
 import { type Counts, TestCluster, type TestClusterOptions } from '@flotilla/test-harness';
 import type { TransactionLimits } from '@flotilla/transaction/store';
-import { doorRulesOf } from './overload/doors.ts';
+import { doorRulesOf } from './floods/doors.ts';
 
 /** What a limit may be besides its default. */
 interface Choices {

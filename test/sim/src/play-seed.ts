@@ -12,7 +12,7 @@ import { firstActionOf, simulateLife } from './life/life-simulation.ts';
 import { simulateLiveness } from './liveness/liveness-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
 import { drawNearbyPlan, simulateNearby } from './nearby/nearby-simulation.ts';
-import { drawOverloadPlan, simulateOverload } from './overload/overload-simulation.ts';
+import { drawOverloadPlan, simulateOverload } from './overload-simulation.ts';
 import { overtakenCommit } from './overtaken-commit.ts';
 import { describePlan, drawPlan } from './plan.ts';
 import { drawQueuesPlan, simulateQueues } from './queues/queue-simulation.ts';

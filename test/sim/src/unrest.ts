@@ -2,7 +2,7 @@ import { dataRange, storedFamilies } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { type ClusterActivity, findUnrest, storedPeers, type TestCluster, type TestNode } from '@flotilla/test-harness';
-import { busyDoorsOf } from './overload/doors.ts';
+import { busyDoorsOf } from './floods/doors.ts';
 import { ViolationError } from './violation-error.ts';
 
 /** With ticks of 100 ms, a cluster has to be at rest this long after its last fault. */

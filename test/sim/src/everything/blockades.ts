@@ -1,6 +1,7 @@
 // In a blockade a crowd of one client's calls is stuck, and a bystander in the same client makes calls that need nothing which is blocked.
 // The blockade lasts until the bystander is done. So a bystander that waits behind the crowd runs into its timeout, on any machine.
-import { oneOf } from '../hostile/draws.ts';
+
+import { oneOf } from '../draws.ts';
 import { type Caller, usualNeeds } from './caller.ts';
 import type { Blockade } from './everything-plan.ts';
 import type { Need, View } from './history.ts';

@@ -1,7 +1,7 @@
 import type { Random, Timers } from '@flotilla/runtime';
 import type { IndexedCollection, IndexingClient } from '@flotilla/transaction';
 import type { QueueCalls } from '@flotilla/transaction/internal';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf } from '../draws.ts';
 import { type IndexModel, indexModelsOf, userOf } from '../index-models.ts';
 import type { EverythingPlan } from './everything-plan.ts';
 import { type Call, type History, type Need, never, Run, type View } from './history.ts';

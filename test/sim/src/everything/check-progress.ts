@@ -3,10 +3,9 @@
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import type { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf, someOf } from '../draws.ts';
 import { ViolationError } from '../violation-error.ts';
 import type { Database } from './caller.ts';
-import { someOf } from './everything-plan.ts';
 import { type RushScene, rushCollection, rushes, rushKeys } from './rushes.ts';
 import type { SimulatedStage } from './simulated-stage.ts';
 import { streams } from './streams.ts';

@@ -1,7 +1,7 @@
 import type { schedulerpb } from '@flotilla/protocol';
 import type { TestCluster } from '@flotilla/test-harness';
 import { physicalOf, timestampOf } from '@flotilla/transaction';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf } from '../draws.ts';
 import { ViolationError } from '../violation-error.ts';
 import type { Report } from './history.ts';
 import { pastMs } from './read-calls.ts';

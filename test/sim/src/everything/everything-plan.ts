@@ -1,6 +1,6 @@
 // A seed draws a subset of everything. With all features and kinds of call at once, most races would be too rare to happen.
-import { createSeededRandom, type Random } from '@flotilla/runtime';
-import { oneOf } from '../hostile/draws.ts';
+import { createSeededRandom } from '@flotilla/runtime';
+import { oneOf, someOf } from '../draws.ts';
 
 /** The kinds of call that write. */
 export const writeKinds = [
@@ -132,13 +132,4 @@ export function describeEverythingPlan(plan: EverythingPlan): string {
     `clocks: ${clocks}`,
     `blockade: ${blockade ?? 'none'}`,
   ].join('; ');
-}
-
-/** `count` of the values, none twice. */
-export function someOf<Value>(random: Random, values: readonly Value[], count: number): Value[] {
-  const left = [...values];
-  return Array.from(
-    { length: Math.min(count, left.length) },
-    () => left.splice(random.integer(0, left.length), 1)[0] as Value,
-  );
 }

@@ -1,6 +1,7 @@
 // One client writes two entries, and another learns of the second in a drawn way before it reads the first nearby. Among callers that all
 // write and read the same keys this hardly ever matters: by then the reader has mostly learnt of something later.
-import { oneOf } from '../hostile/draws.ts';
+
+import { oneOf } from '../draws.ts';
 import type { Caller } from './caller.ts';
 import { readCalls } from './read-calls.ts';
 import { writeCalls } from './write-calls.ts';

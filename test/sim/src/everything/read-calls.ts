@@ -1,5 +1,5 @@
 import type { Entry, IndexedCollection, ReadOptions } from '@flotilla/transaction';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf } from '../draws.ts';
 import { all, type Caller, type Database, type Intent, itemAt } from './caller.ts';
 import type { readKinds } from './everything-plan.ts';
 import type { Read, Run, View } from './history.ts';

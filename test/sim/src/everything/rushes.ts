@@ -1,10 +1,9 @@
 // In a rush, calls of several clients begin together and want the same keys. Each call wants the same keys in every run.
 import { assert, type Random, type Timers } from '@flotilla/runtime';
 import type { TransactionOptions, WholeCollectionCalls } from '@flotilla/transaction';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf, someOf } from '../draws.ts';
 import { ViolationError } from '../violation-error.ts';
 import { all, type Database } from './caller.ts';
-import { someOf } from './everything-plan.ts';
 
 /** The collection of all rushes. */
 export const rushCollection = 'rush';

@@ -1,15 +1,9 @@
 import { createSeededRandom } from '@flotilla/runtime';
+import { oneOf, someOf } from '../draws.ts';
 import { drawsGrowth, withGrowth } from '../growing-regions.ts';
-import { oneOf } from '../hostile/draws.ts';
 import { indexModelsOf, plainIndexes } from '../index-models.ts';
 import { type Disturbance, describePlan, drawPlan, profiles, type SimulationPlan } from '../plan.ts';
-import {
-  describeEverythingPlan,
-  drawEverythingPlan,
-  type EverythingPlan,
-  rushPeriodOf,
-  someOf,
-} from './everything-plan.ts';
+import { describeEverythingPlan, drawEverythingPlan, type EverythingPlan, rushPeriodOf } from './everything-plan.ts';
 
 /** What only the simulation can do to the workload. */
 export type Extra =

@@ -3,7 +3,7 @@ import { collectionPrefix } from '@flotilla/region';
 import type { Random, SimulatedRuntime, Timers } from '@flotilla/runtime';
 import type { TestCluster, TransactionClientPlan } from '@flotilla/test-harness';
 import { clusterKeyOf, type TransactionClient } from '@flotilla/transaction';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf } from '../draws.ts';
 import type { RestartingOracle } from '../queues/restarting-oracle.ts';
 import type { Client } from './caller.ts';
 import type { Blockade } from './everything-plan.ts';

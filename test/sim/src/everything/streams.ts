@@ -2,9 +2,8 @@
 // sides are judged: the transaction commits in a few runs, no other call fails, and a write to other keys does not wait.
 import { assert } from '@flotilla/runtime';
 import type { TransactionCollection, WholeCollectionCalls } from '@flotilla/transaction';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf, someOf } from '../draws.ts';
 import { ViolationError } from '../violation-error.ts';
-import { someOf } from './everything-plan.ts';
 import { type RushScene, rushCollection, rushKeys } from './rushes.ts';
 
 type Counters = TransactionCollection<number>;

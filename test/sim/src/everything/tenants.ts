@@ -1,7 +1,7 @@
 // A tenant leaves, again and again, while its entries change and its jobs run. Its entries go by an index's `clear`, and its jobs by a queue's.
 // Nothing that the tenant had before such a call may be there afterwards, and the tenant that stays must lose nothing.
 import { type Job, PermanentError, type QueueWorker } from '@flotilla/transaction';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf } from '../draws.ts';
 import { all, type Caller } from './caller.ts';
 
 interface Owned {

@@ -1,6 +1,6 @@
 import { createSeededRandom, type Random, type Timers } from '@flotilla/runtime';
 import type { QueueWorker } from '@flotilla/transaction';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf } from '../draws.ts';
 import type { User } from '../index-models.ts';
 import { ViolationError } from '../violation-error.ts';
 import { type Blocker, playBlockade } from './blockades.ts';

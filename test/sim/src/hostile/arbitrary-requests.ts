@@ -12,7 +12,8 @@ import {
 import type { Random } from '@flotilla/runtime';
 import { maxTimestamp, physicalOf, timestampOf } from '@flotilla/transaction';
 import { leaderTimestamp } from '@flotilla/transaction/store';
-import { oneOf, weighted } from './draws.ts';
+import { oneOf } from '../draws.ts';
+import { weighted } from './draws.ts';
 import { usersName } from './index-workload.ts';
 
 /** A key of an honest client, with the start of a transaction that has used it. */

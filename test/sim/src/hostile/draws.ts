@@ -3,11 +3,6 @@ import type { Random } from '@flotilla/runtime';
 /** Ways to make a value, each with its weight. */
 export type Choices<Value> = readonly (readonly [weight: number, make: () => Value])[];
 
-/** One of the values, each as likely as the others. */
-export function oneOf<Value>(random: Random, values: readonly Value[]): Value {
-  return values[random.integer(0, values.length)] as Value;
-}
-
 /** Makes one of the choices, by their weights. */
 export function weighted<Value>(random: Random, choices: Choices<Value>): Value {
   let left = random.fraction() * choices.reduce((sum, [weight]) => sum + weight, 0);

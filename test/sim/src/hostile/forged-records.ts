@@ -9,7 +9,8 @@ import {
 } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
 import { encodeTuple, queueCollectionPrefix } from '@flotilla/transaction';
-import { oneOf, weighted } from './draws.ts';
+import { oneOf } from '../draws.ts';
+import { weighted } from './draws.ts';
 import { secretFields } from './secrets.ts';
 
 /** A stored key with its value, and for an entry the schema version that the write claims to keep. */

@@ -5,10 +5,10 @@ import type { Random } from '@flotilla/runtime';
 import type { TimestampOracle } from '@flotilla/scheduler';
 import { type Admit, ProtocolClient, type TestCluster, userOf } from '@flotilla/test-harness';
 import { clusterKeyOf, timestampOf } from '@flotilla/transaction';
+import { oneOf } from '../draws.ts';
 import type { FaultContext } from '../fault-context.ts';
 import { ViolationError } from '../violation-error.ts';
 import { ArbitraryRequests, type Sighting } from './arbitrary-requests.ts';
-import { oneOf } from './draws.ts';
 import { type ForgedRecord, ForgedRecords } from './forged-records.ts';
 import { collectionOf, holdsSecret } from './secrets.ts';
 

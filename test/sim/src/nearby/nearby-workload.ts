@@ -1,6 +1,6 @@
 import type { Random } from '@flotilla/runtime';
 import { type IndexingClient, TransactionError } from '@flotilla/transaction';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf } from '../draws.ts';
 import { CounterLedger, type Counters } from './counter-ledger.ts';
 
 /** A client with the name under which the ledger knows it. */

@@ -1,10 +1,9 @@
 // A flood is many programs that call at a fixed rate, whatever becomes of their calls. Requests take time at the stores meanwhile, and so
 // much of it that a few hundred calls are several times the capacity.
 import type { Random } from '@flotilla/runtime';
+import { oneOf, someOf } from '../draws.ts';
 import type { EventTrace } from '../event-trace.ts';
-import { someOf } from '../everything/everything-plan.ts';
 import type { FaultyCluster } from '../faulty-cluster.ts';
-import { oneOf } from '../hostile/draws.ts';
 import { ViolationError } from '../violation-error.ts';
 import { checkEffects, describeFloodCall } from './check-effects.ts';
 import { drawFlooderSettings, type FloodCall, Flooder, type FloodKind, floodKinds } from './flooder.ts';

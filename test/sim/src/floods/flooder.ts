@@ -1,7 +1,7 @@
 import type { Random } from '@flotilla/runtime';
 import type { SimulatedClient, TestCluster } from '@flotilla/test-harness';
 import type { IndexingClient } from '@flotilla/transaction';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf } from '../draws.ts';
 
 /** The kinds of call of which floods are made. */
 export const floodKinds = ['raw put', 'raw get', 'put', 'get', 'increment', 'transaction', 'count'] as const;

@@ -3,15 +3,15 @@
 import { collectionPrefix } from '@flotilla/region';
 import type { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
-import type { FaultContext } from '../fault-context.ts';
-import { oneOf } from '../hostile/draws.ts';
-import { drawPlan, type SimulationPlan } from '../plan.ts';
-import { type SimulationOutcome, simulate } from '../simulation.ts';
-import { ViolationError } from '../violation-error.ts';
-import { describeFloodCall } from './check-effects.ts';
-import { busyDoorsOf, doorCountsOf } from './doors.ts';
-import { type FloodCall, Flooder, floodCollections, floodKinds, floodLockTtlMs } from './flooder.ts';
-import { drawFlood } from './floods.ts';
+import { oneOf } from './draws.ts';
+import type { FaultContext } from './fault-context.ts';
+import { describeFloodCall } from './floods/check-effects.ts';
+import { busyDoorsOf, doorCountsOf } from './floods/doors.ts';
+import { type FloodCall, Flooder, floodCollections, floodKinds, floodLockTtlMs } from './floods/flooder.ts';
+import { drawFlood } from './floods/floods.ts';
+import { drawPlan, type SimulationPlan } from './plan.ts';
+import { type SimulationOutcome, simulate } from './simulation.ts';
+import { ViolationError } from './violation-error.ts';
 
 const limitMs = 120_000;
 /** The doors are empty this long after the last call of a flood. */
