@@ -6,7 +6,7 @@ export { DelayLimit, type LimitBounds } from './delay-limit.ts';
 export { removeDrafts } from './durable-files.ts';
 export { Line, type Link } from './line.ts';
 export type { AskConnection } from './links.ts';
-export { asOverloaded, inheritOverload, isOverloaded, type Overload } from './overload.ts';
+export { asOverloaded, inheritOverload, isOverloaded, type Overload, textOfRepetitionFailure } from './overload.ts';
 export { followWaits, noteWait } from './request-waits.ts';
 export { StandardLog } from './standard-log.ts';
 export { utf8TextFrom } from './utf8-text.ts';

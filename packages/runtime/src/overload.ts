@@ -10,6 +10,11 @@ export function isOverloaded(error: unknown): error is Error & Overload {
   return error instanceof Error && (error as Partial<Overload>).reason === 'overloaded';
 }
 
+/** The message of a repetition's failure, for the error of a write whose outcome is unknown. A refusal's own says that nothing was applied. */
+export function textOfRepetitionFailure(error: Error): string {
+  return isOverloaded(error) ? 'its repetition was refused, because the database is overloaded' : error.message;
+}
+
 /** Makes `error` one of overload. */
 export function asOverloaded<Failure extends Error>(error: Failure, retryAfterMs: number): Failure & Overload {
   return Object.assign(error, { reason: 'overloaded', retryAfterMs } as const);

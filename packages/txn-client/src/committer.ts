@@ -1,6 +1,7 @@
 import { RegionRefusalError } from '@flotilla/client';
 import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
+import { textOfRepetitionFailure } from '@flotilla/runtime/internal';
 import { describedKey, leaderTimestamp, type TransactionFate } from '@flotilla/txn-format';
 import { batchLimitOf, maxWideItems } from './batching.ts';
 import { CallTime } from './call-time.ts';
@@ -170,7 +171,8 @@ export class Committer {
    */
   async #findOut(groups: Groups, cause: unknown, time: CallTime): Promise<void> {
     // A refused presumption may be the answer to a repetition, and tells a caller nothing.
-    const reason = cause instanceof Error && !(cause instanceof PresumptionError) ? ` (${cause.message})` : '';
+    const reason =
+      cause instanceof Error && !(cause instanceof PresumptionError) ? ` (${textOfRepetitionFailure(cause)})` : '';
     let fate: TransactionFate;
     try {
       fate = await this.#askForFate(time);

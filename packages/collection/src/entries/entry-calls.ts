@@ -2,6 +2,7 @@
 // leader fetches no timestamp asks the scheduler first.
 import { weightOf } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { textOfRepetitionFailure } from '@flotilla/runtime/internal';
 import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
 import { TransactionError, yieldTo } from '@flotilla/txn-client';
 import { claimIn, yieldToClaim } from '@flotilla/txn-client/internal';
@@ -138,7 +139,7 @@ export async function writeEntry(
   } catch (cause) {
     // A store refuses a repetition for the sake of indexes only after it has made sure that no copy is applied.
     if (!isRepeated || mismatchIn(cause) !== undefined) throw cause;
-    const text = `the write was sent and no answer came; it may or may not have been applied (${(cause as Error).message})`;
+    const text = `the write was sent and no answer came; it may or may not have been applied (${textOfRepetitionFailure(cause as Error)})`;
     throw new TransactionError('outcomeUnknown', text, { cause });
   }
 }

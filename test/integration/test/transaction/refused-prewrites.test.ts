@@ -37,3 +37,23 @@ test.each([
   const reading = client.transaction((tx) => Promise.all([tx.get('a'), tx.get('z')]), { timeoutMs: 100 });
   expect(await cluster.run(reading)).toEqual([undefined, undefined]);
 });
+
+test('a write whose answer was lost does not say that nothing was applied when its repetition is refused', async () => {
+  await using cluster = await TestCluster.start(1);
+  let sent = 0;
+  const through = intercepting('KvWriteEntry', async (send) => {
+    sent += 1;
+    return sent === 1
+      ? send().then(() => lostAnswer)
+      : { ...refusal, response: kvrpcpb.WriteEntryResponse.create({ regionError }) };
+  });
+  const notes = cluster
+    .createTransactionClient('refused', { through, routing: { maxWaitMs: 200 } })
+    .collection('notes');
+  const error = await cluster.run(notes.put('a', 1).catch((failure: unknown) => failure));
+  expect(error).toMatchObject({
+    code: 'outcomeUnknown',
+    message: expect.stringMatching(/its repetition was refused, because the database is overloaded\)$/),
+  });
+  expect(await cluster.run(notes.get('a'))).toBe(1);
+});
