@@ -14,7 +14,7 @@ import { OverloadSystem } from './systems.ts';
  */
 export async function runOverloadSuite(print: (line: string) => void, args: readonly string[]): Promise<void> {
   const options = parseOverloadOptions(args);
-  const { factors, out, processes, rounds, systems, valueBytes } = options;
+  const { out, processes, rounds, systems, valueBytes } = options;
   // A file that cannot be written is found before the measuring.
   writeFileSync(out, '');
   print(
@@ -22,14 +22,14 @@ export async function runOverloadSuite(print: (line: string) => void, args: read
   );
   const trials: Trial[] = [];
   for (let round = 1; round <= rounds; round += 1)
-    for (const factor of factors) for (const name of systems) trials.push(...(await runTrial(name, factor, options)));
+    for (const name of systems) trials.push(...(await runTrials(name, options)));
   for (const line of reportTrials(trials)) print(line);
   writeFileSync(out, drawTrials(trials));
   print(`\nThe picture is in ${out}.`);
 }
 
-/** Each flood gets new servers, so that no trial pays for the compactions or the backlog of another. */
-async function runTrial(name: OverloadSystemName, factor: number, options: OverloadOptions): Promise<Trial[]> {
+/** The capacity is measured only after a long warm-up. New servers are quicker than they can stay, since they have nothing to compact. */
+async function runTrials(name: OverloadSystemName, options: OverloadOptions): Promise<Trial[]> {
   const trials: Trial[] = [];
   await runInWorkshop(async (parts) => {
     const system = await OverloadSystem.start(name, options, parts);
@@ -37,12 +37,14 @@ async function runTrial(name: OverloadSystemName, factor: number, options: Overl
       parts.note(`${systemTitles[name]} is not installed, and is left out`);
       return;
     }
-    const { seconds } = options;
-    await system.measureCapacity(seconds / 4);
-    const capacity = await system.measureCapacity(seconds / 4);
-    const flood = await system.flood(capacity.rate, factor, seconds);
-    parts.note(`${systemTitles[name]} at ${factor} × ${whole(capacity.rate)}/s: ${whole(flood.rate)}/s done`);
-    trials.push({ name, factor, capacity, flood });
+    const { factors, seconds } = options;
+    await system.measureCapacity(seconds);
+    const capacity = await system.measureCapacity(seconds / 2);
+    for (const factor of factors) {
+      const flood = await system.flood(capacity.rate, factor, seconds);
+      parts.note(`${systemTitles[name]} at ${factor} × ${whole(capacity.rate)}/s: ${whole(flood.rate)}/s done`);
+      trials.push({ name, factor, capacity, flood });
+    }
   });
   return trials;
 }
