@@ -4,6 +4,7 @@ import type { schedulerpb } from '@flotilla/protocol';
 import { hostOf, isLoopback, type Runtime } from '@flotilla/runtime';
 import { findLostMajority, OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import { createLocalStore, defaultServerConfig } from '@flotilla/server';
+import { troublesOf } from '@flotilla/server/internal';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { ClusterLook } from './cluster-look.ts';
 import type { StorageNodeConfig } from './config.ts';
@@ -60,7 +61,7 @@ export class NodeConsole {
     const { runtime, cleanup } = this.#parts;
     // It uses the store and the scheduler, and so ends before them.
     cleanup.push('the console', () => this.pages.close());
-    history.follow(store, damage);
+    history.follow(store, damage, () => troublesOf(store, runtime));
     const stopCopying = copyHistories({ history, runtime, schedulerClient: link.client, storeId: store.storeId });
     cleanup.push("the copies of other stores' histories", stopCopying);
     this.#cluster = {

@@ -5,3 +5,4 @@ export { handOver, type NodeDuties } from './hand-over.ts';
 export { type Predecessors, sessionFileName } from './local-node/session-file.ts';
 export { UpkeepFile, upkeepFileName } from './local-node/upkeep-file.ts';
 export { sharingConnections } from './port-neighbour.ts';
+export { troublesOf } from './store/admin-service.ts';

@@ -18,6 +18,8 @@ export interface StoreHistoryOptions {
   readonly directory: string;
 }
 
+type Troubles = Pick<flotillapb.StoreHistoryResponse, 'diskTrouble' | 'links' | 'overload'>;
+
 /** The interval between traffic samples. */
 export const trafficIntervalMs = 10_000;
 const minuteMs = 60_000;
@@ -42,6 +44,7 @@ export class StoreHistory {
   #minuteAtMs: number;
   #store: RememberedStore | undefined;
   #damage: (() => flotillapb.DamageReport) | undefined;
+  #troubles: (() => Troubles) | undefined;
   #stopSampling = (): void => {};
 
   private constructor({ runtime, directory }: StoreHistoryOptions) {
@@ -61,12 +64,13 @@ export class StoreHistory {
     return history;
   }
 
-  /** Begins to take samples of a store. `damage` tells what its node knows of damage to its data. */
-  follow(store: RememberedStore, damage?: () => flotillapb.DamageReport): void {
+  /** Begins to take samples of a store. `damage` tells what its node knows of damage to its data, and `troubles` what else ails the store. */
+  follow(store: RememberedStore, damage?: () => flotillapb.DamageReport, troubles?: () => Troubles): void {
     const { clock, timers } = this.#runtime;
     const counter = new TrafficCounter(store.metrics(), clock.wallMs());
     this.#store = store;
     this.#damage = damage;
+    this.#troubles = troubles;
     const timer = timers.every(trafficIntervalMs, () => this.#sample(counter.next(store.metrics(), clock.wallMs())));
     this.#stopSampling = () => timer.cancel();
   }
@@ -88,6 +92,7 @@ export class StoreHistory {
       heat: heat.map(({ atMs, regions }) => ({ atMs, regions: busiest(regions, most) })),
       inconsistencies: this.#store?.metrics().inconsistencies ?? 0,
       damage: this.#damage?.(),
+      ...this.#troubles?.(),
     };
   }
 

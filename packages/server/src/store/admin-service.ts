@@ -35,7 +35,6 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
   const { runtime, config, observe } = options;
   const { storeStatus: status, regionHash: hash, storeHistory } = flotillapb.Admin;
   const history = options.history ?? (() => flotillapb.StoreHistoryResponse.create({}));
-  const links = () => ({ down: (runtime.links?.down ?? []).map(({ address, via = '' }) => ({ address, via })) });
   const context = {
     clusterId: options.store.clusterId,
     logger: runtime.logger,
@@ -52,7 +51,7 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
     implementation: {
       storeStatus: serveUnary(status, context, async () => ({
         ...storeStatus(options),
-        links: links(),
+        links: linksOf(runtime),
         archive: options.archive?.(),
         ...options.backups?.(),
         isStopping: options.isStopping?.() ?? false,
@@ -60,12 +59,22 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
       regionHash: serveUnary(hash, context, (request) => regionHash(options.store, request)),
       storeHistory: serveUnary(storeHistory, context, async (request) => ({
         ...history(request),
-        diskTrouble: options.store.diskTrouble?.(),
-        overload: doorOf(options.store)?.spell.report,
-        links: links(),
+        ...troublesOf(options.store, runtime),
       })),
     },
   };
+}
+
+/** What ails a store now. It goes with the store's history to every console, the node's own included. */
+export function troublesOf(
+  store: Pick<RaftStore, 'diskTrouble'>,
+  runtime: Runtime,
+): Pick<flotillapb.StoreHistoryResponse, 'diskTrouble' | 'links' | 'overload'> {
+  return { diskTrouble: store.diskTrouble?.(), overload: doorOf(store)?.spell.report, links: linksOf(runtime) };
+}
+
+function linksOf({ links }: Runtime): NonNullable<flotillapb.StoreHistoryResponse['links']> {
+  return { down: (links?.down ?? []).map(({ address, via = '' }) => ({ address, via })) };
 }
 
 /** The hash that a store has of a region, after a new check when one is asked for. */
