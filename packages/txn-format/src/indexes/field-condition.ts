@@ -40,11 +40,20 @@ export function isCondition(condition: FieldCondition): boolean {
 /** Makes the function that tells whether an entry's value meets a condition. */
 export function testOf(condition: FieldCondition): (value: unknown) => boolean {
   const path = condition.path.split('.');
-  const wanted = fieldOfCondition(condition);
-  if (wanted === null || typeof wanted !== 'object') return (value) => (valueAt(value, path) ?? null) === wanted;
-  const wantedText = fieldText(wanted, plainField);
-  return (value) => {
-    const found = valueAt(value, path);
-    return typeof found === 'object' && isIndexPart(found) && fieldText(found, plainField) === wantedText;
+  const isWanted = equalityOf([fieldOfCondition(condition)]);
+  return (value) => isWanted(valueAt(value, path));
+}
+
+/** Makes the function that tells whether what a value has at a path equals one of some fields. Null also stands for a missing field. */
+export function equalityOf(fields: readonly RowField[]): (found: unknown) => boolean {
+  const primitives = new Set<unknown>();
+  const texts = new Set<string>();
+  for (const field of fields) {
+    if (field === null || typeof field !== 'object') primitives.add(field);
+    else texts.add(fieldText(field, plainField));
+  }
+  return (found) => {
+    if (found === null || typeof found !== 'object') return primitives.has(found ?? null);
+    return texts.size > 0 && isIndexPart(found) && texts.has(fieldText(found, plainField));
   };
 }

@@ -90,6 +90,15 @@ export function fieldText(field: RowField, kind: FieldKind): string {
   return descendingText(typeof field === 'string' || types.isUint8Array(field) ? `${text}\0` : text);
 }
 
+/** Below, at or above 0, as a field lies before, at or behind another in an ascending index. */
+export function compareFields(left: RowField, right: RowField): number {
+  // The texts of numbers sort as the numbers do, and take far longer to make.
+  const areNumbers = typeof left === 'number' && typeof right === 'number';
+  const one = areNumbers ? left : ascendingText(left);
+  const other = areNumbers ? right : ascendingText(right);
+  return one < other ? -1 : Number(one > other);
+}
+
 /** The `keyText` with which the fields of all strings begin that begin with `beginning`. */
 export function beginningText(beginning: string, kind: FieldKind): string {
   return fieldText(beginning, kind).slice(0, kind.descending ? -2 : -1);
