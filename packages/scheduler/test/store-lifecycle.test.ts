@@ -184,5 +184,5 @@ test('a store can go back to any release that has all features of the cluster ve
   expect(clusterVersionOf(core.getAllStores().map((view) => view.store))).toBe(4);
   await core.putStore({ ...store(2), ...versionFieldsOf(5) });
   await core.putStore({ ...store(1), ...versionFieldsOf(5) });
-  await expect(core.putStore(ofRelease4)).rejects.toThrow('upgrade it to release 0.7 or later');
+  await expect(core.putStore(ofRelease4)).rejects.toThrow('upgrade it to release 0.8 or later');
 });

@@ -173,7 +173,7 @@ test.for(testedReleases)(
     const releasedFlotilla = (...args: readonly string[]) => run(released.get('flotilla')!, cluster, args);
     const hasCollections = isAtLeast(number, '0.3');
     const hasFormat5 = isAtLeast(number, '0.4');
-    const hasEarlierVersion = !isAtLeast(number, '0.7');
+    const hasEarlierVersion = !isAtLeast(number, '0.8');
     const orders: string[] = [];
     const backup = join(cluster.directory, 'backup');
     for (const member of [0, 1, 2, 'scheduler'] as const) {
@@ -217,7 +217,7 @@ test.for(testedReleases)(
     const putInCollection = async () => (await flotilla(cluster, 'put', 'late', '1', '--in', 'orders')).code;
     await expect.poll(putInCollection, { timeout: minute }).toBe(0);
     const status = () => outputOf(flotilla(cluster, 'status'));
-    await expect.poll(status, { timeout: minute }).toMatch(/^cluster version 7 \(release 0\.7\)\ntolerates/m);
+    await expect.poll(status, { timeout: minute }).toMatch(/^cluster version 8 \(release 0\.8\)\ntolerates/m);
     expect(await formatsOf(cluster)).toEqual([5, 5, 5]);
     const log = await readFile(cluster.planOf(0).logPath, 'utf8');
     expect(log.includes('all nodes are upgraded, and this store begins to write format 5')).toBe(!hasFormat5);
@@ -245,12 +245,12 @@ test.for(testedReleases)(
     const limits = await coordinator.configCenter().get('app/limits');
     expect(limits?.value).toBe(String(load.versions));
 
-    if (number === '0.6') {
+    if (number === '0.7') {
       // The way back is closed, and the attempt does no harm.
       await cluster.stop(0);
       current.node = released.get('flotilla-node')!;
       expect((await cluster.spawn(0).ended).code).not.toBe(0);
-      expect(await cluster.logTail(0)).toContain('upgrade it to release 0.7 or later');
+      expect(await cluster.logTail(0)).toContain('upgrade it to release 0.8 or later');
       current.node = programs.node;
       cluster.spawn(0);
       await cluster.awaitReady(0);
@@ -311,7 +311,7 @@ test.for(waysBack.filter(([number]) => testedReleases.includes(number)))(
     const { clusterVersion } = JSON.parse(await outputOf(flotilla(cluster, 'status', '--json')));
     expect(clusterVersion.version).toBe(version);
     const holders = clusterVersion.heldBackBy.map(({ address }: { address: string }) => address);
-    const earlier = number === '0.7' ? [] : [cluster.planOf(1).listen, cluster.planOf(2).listen];
+    const earlier = [cluster.planOf(1).listen, cluster.planOf(2).listen];
     expect(holders.sort()).toEqual(earlier.sort());
     if (number === '0.3') {
       const [, named = ''] = (await createIndex()).errors.split('still has older nodes: ');

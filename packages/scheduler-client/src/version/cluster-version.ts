@@ -27,6 +27,7 @@ const versions = [
   { version: 5, release: '0.5', directoryFormat: 5 },
   { version: 6, release: '0.6', directoryFormat: 5 },
   { version: 7, release: '0.7', directoryFormat: 5 },
+  { version: 8, release: '0.8', directoryFormat: 5 },
 ] as const;
 
 /** The first cluster version that allows each feature. */
@@ -63,6 +64,8 @@ const firstVersions = {
   purges: 7,
   /** Regions that cannot move grow and join. An earlier store would cut them again, without harm. */
   grownRegions: 7,
+  /** A leader filters, counts and totals the rows of a range. An earlier store lacks the call. */
+  passes: 8,
 } as const;
 
 /** Something that a cluster may use only from some version on. */
