@@ -34,6 +34,11 @@ export function invalid(message: string): TransactionError {
   return new TransactionError('invalidArgument', message);
 }
 
+/** For a scan, between the items of a page. @throws {TransactionError} with code `cancelled`. */
+export function throwIfCancelled(signal: AbortSignal | undefined): void {
+  if (signal?.aborted === true) throw new TransactionError('cancelled', 'the caller gave up', { cause: signal.reason });
+}
+
 /** A value as an error message shows it: short, and with control characters escaped. */
 export function shown(value: unknown): string {
   return inspect(value, { depth: 1, maxArrayLength: 8, maxStringLength: 64, breakLength: Number.POSITIVE_INFINITY });

@@ -6,8 +6,9 @@ import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import type { AddOptions } from './entries/new-key.ts';
 import type { Page, PageOptions } from './entries/pager.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
-import type { ClearableIndexes, IndexCalls } from './indexes/index-calls.ts';
+import type { ClearableIndexes, IndexCalls, QueryableIndexes } from './indexes/index-calls.ts';
 import type { RewriteOptions, RewriteResult } from './rewrite.ts';
+import type { AggregateCall, WhereOption } from './rows/where-calls.ts';
 import type { TupleKey } from './values/tuple-key.ts';
 import type { ValueCodec } from './values/value-codec.ts';
 import type { TypedSchema, ValueSchema } from './values/value-schema.ts';
@@ -134,13 +135,40 @@ export type IndexedCollection<Value = unknown, Key = string, Input = Value> = Pr
   KeylessWrites<Value, Key, Input> &
   IndexCalls<Value, Key>;
 
-/** A collection as `db.collection` gives it: an `IndexedCollection` whose indexes have `clear`. */
+/** An `IndexedCollection` whose indexes have `clear`. */
 export type ClearableCollection<Value = unknown, Key = string, Input = Value> = ClearableIndexes<Value, Key> &
   IndexedCollection<Value, Key, Input>;
 
-/** What a factory makes. The collections of a factory that a program supplies need no `clear` in their indexes. */
+/**
+ * The calls with `where`. They are overloads of their own, so that the released ones stay independent of the type of the values: programs call
+ * `count` on a union of collections, and pass a collection as one of a wider type.
+ */
+export interface WhereCalls<Value, Key> {
+  scan<Same = Value>(
+    range?: Reading<EntryRange<Bound<Key>> & WhereOption<Same>>,
+    options?: Reading,
+  ): AsyncGenerator<Entry<Value, Key>>;
+  keys<Same = Value>(
+    range?: Reading<EntryRange<Bound<Key>> & WhereOption<Same>>,
+    options?: Reading,
+  ): AsyncGenerator<Key>;
+  page<Same = Value>(
+    range?: Reading<KeyRange<Bound<Key>> & PageOptions<Value, Key> & WhereOption<Same>>,
+    options?: Reading,
+  ): Promise<Page<Value, Key>>;
+  count<Same = Value>(range?: Reading<KeyRange<Bound<Key>> & WhereOption<Same>>, options?: Reading): Promise<number>;
+  clear<Same = Value>(range?: Options<KeyRange<Bound<Key>> & WhereOption<Same>>, options?: Options): Promise<number>;
+}
+
+/** A collection as `db.collection` gives it: a `ClearableCollection` with `where` and `aggregate`, which its indexes have too. */
+export type QueryableCollection<Value = unknown, Key = string, Input = Value> = QueryableIndexes<Value, Key> &
+  WhereCalls<Value, Key> &
+  AggregateCall<Value, Key, KeyRange<Bound<Key>>, ReadOptions> &
+  ClearableCollection<Value, Key, Input>;
+
+/** What a factory makes. The collections of a factory that a program supplies need neither `aggregate` nor `clear` in their indexes. */
 type Made<HasClear, Value, Key = string, Input = Value> = HasClear extends true
-  ? ClearableCollection<Value, Key, Input>
+  ? QueryableCollection<Value, Key, Input>
   : IndexedCollection<Value, Key, Input>;
 
 interface KeyTypes {
@@ -215,11 +243,11 @@ interface TupleSchemaOverloads {
       readonly keys: 'tuple';
       readonly updateSchema: ValueSchema<NoInfer<Value>> | TypedSchema<NoInfer<Value>, UpdateInput>;
     },
-  ): ClearableCollection<Value, Key, Input> & InputUpdate<Value, Key, UpdateInput>;
+  ): QueryableCollection<Value, Key, Input> & InputUpdate<Value, Key, UpdateInput>;
   <Value, Key extends TupleKey, Input = Value>(
     name: string,
     options: SchemaOptions<Value, 'tuple', Input> & { readonly keys: 'tuple' },
-  ): ClearableCollection<Value, Key, Input>;
+  ): QueryableCollection<Value, Key, Input>;
 }
 
 /** The compiler reports a mistake against the last overload. */

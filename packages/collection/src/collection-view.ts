@@ -9,13 +9,18 @@ import { boundsOf, type IncrementOptions, incrementOptions } from './entries/inc
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { type AddOptions, addOptions, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
+import { preparedNow } from './entries/prepared-items.ts';
 import { type ExpiryOptions, expiryOfWrite, expiryOptions } from './entries/write-expiry.ts';
-import type { Index, NoClear } from './indexes/index-calls.ts';
+import type { Index, IndexQueries, NoClear } from './indexes/index-calls.ts';
 import { IndexView } from './indexes/index-view.ts';
 import type { PendingUpdates } from './pending-updates.ts';
+import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
+import { aggregateRange, selectedRuns } from './rows/selected-reads.ts';
+import { type Selector, selectorOf, whereOption } from './rows/where.ts';
+import type { Aggregated, FieldPaths, Groupings, SumPaths, TotalsOptions, WhereOption } from './rows/where-calls.ts';
 
 /** The names of the options of a scan. */
-export const scanOptions: object = { ...boundOptions, limit: true, reverse: true };
+export const scanOptions: object = { ...boundOptions, ...whereOption, limit: true, reverse: true };
 
 /** A collection in one snapshot. */
 export class CollectionView<Value, Key = string> {
@@ -56,17 +61,22 @@ export class CollectionView<Value, Key = string> {
   }
 
   /** The entries of a range. A transaction's own writes have an empty version. */
+  scan<Same = Value>(range?: EntryRange<Bound<Key>> & WhereOption<Same>): AsyncGenerator<Entry<Value, Key>>;
   scan(range?: EntryRange<Bound<Key>>): AsyncGenerator<Entry<Value, Key>>;
   scan(range: EntryRange<Bound<Key>> = {}, options?: unknown): AsyncGenerator<Entry<Value, Key>> {
     return this.#walk('scan', range, options, (pair) => this.#shape.entryOf(pair));
   }
 
+  keys<Same = Value>(range?: EntryRange<Bound<Key>> & WhereOption<Same>): AsyncGenerator<Key>;
   keys(range?: EntryRange<Bound<Key>>): AsyncGenerator<Key>;
   keys(range: EntryRange<Bound<Key>> = {}, options?: unknown): AsyncGenerator<Key> {
     return this.#walk('keys', range, options, ({ key }) => this.#shape.keyOf(key));
   }
 
   /** Some entries of a range, with the cursor that leads to the next ones. */
+  page<Same = Value>(
+    range?: KeyRange<Bound<Key>> & PageOptions<Value, Key> & WhereOption<Same>,
+  ): Promise<Page<Value, Key>>;
   page(range?: KeyRange<Bound<Key>> & PageOptions<Value, Key>): Promise<Page<Value, Key>>;
   async page(range: KeyRange<Bound<Key>> & PageOptions<Value, Key> = {}, options?: unknown): Promise<Page<Value, Key>> {
     refuseStaleness('page', options);
@@ -74,25 +84,44 @@ export class CollectionView<Value, Key = string> {
     const shape = this.#shape;
     const pager = new Pager(range);
     const rest = pager.rest(shape.prefix, shape.storedRange(range, range.reverse));
-    const pairs = (await this.#reader()).scanPairs(rest, pager.scanLimit);
+    const pairs = itemsOf(this.#reader, rest, selectorOf(shape, range), pager.scanLimit, (pair) => pair);
     return pager.read(pairs, (pair) => shape.entryOf(pair));
   }
 
-  /** Counts the keys of a range by reading them, with a transaction's own writes. */
+  /** Counts the entries of a range, with a transaction's own writes. */
+  count<Same = Value>(range?: KeyRange<Bound<Key>> & WhereOption<Same>): Promise<number>;
   count(range?: KeyRange<Bound<Key>>): Promise<number>;
   async count(range: KeyRange<Bound<Key>> = {}, options?: unknown): Promise<number> {
-    refuseStaleness('count', options);
-    checkRange('count', range, boundOptions);
-    const stored = { ...this.#shape.storedRange(range), keysOnly: true };
-    let count = 0;
-    for await (const run of (await this.#reader()).scanRuns(stored, Number.POSITIVE_INFINITY))
-      for (const _ of run) count += 1;
-    return count;
+    return (await this.#aggregate('count', range, whereOption, options)).totals.count;
+  }
+
+  /** Counts and adds up the entries of a range, with a transaction's own writes. */
+  aggregate<
+    const Sum extends SumPaths<Value> = never,
+    const Min extends FieldPaths<Value> = never,
+    const Max extends FieldPaths<Value> = never,
+    const By extends Groupings<Value> = never,
+    Same = Value,
+  >(
+    range?: KeyRange<Bound<Key>> & WhereOption<Same> & TotalsOptions<Sum, Min, Max, By>,
+  ): Promise<NoInfer<Aggregated<Value, Key, Sum, Min, Max, By>>>;
+  async aggregate(range: KeyRange<Bound<Key>> = {}, options?: unknown): Promise<unknown> {
+    return (await this.#aggregate('aggregate', range, aggregateOptions, options)).result();
   }
 
   /** The lookups of an index, which see a transaction's own writes. */
-  by(name: string): Index<Value, Key, Record<never, never>> & NoClear {
+  by(name: string): IndexQueries<Value, Key, Record<never, never>> & Index<Value, Key, Record<never, never>> & NoClear {
     return new IndexView(this.#shape, name, { options: {}, reader: this.#reader });
+  }
+
+  async #aggregate(call: string, range: KeyRange<Bound<Key>>, known: object, options: unknown): Promise<Aggregation> {
+    refuseStaleness(call, options);
+    checkRange(call, range, { ...boundOptions, ...known });
+    const stored = this.#shape.storedRange(range);
+    const aggregation = new Aggregation(this.#shape, range);
+    const coming = this.#reader();
+    await aggregateRange(coming instanceof Promise ? await coming : coming, stored, aggregation);
+    return aggregation;
   }
 
   #read(keys: readonly Key[]): Promise<(BytePair | undefined)[]> {
@@ -116,20 +145,21 @@ export class CollectionView<Value, Key = string> {
       checkRange(call, range, scanOptions);
       const limit = checkedLimit(range);
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
-      return itemsOf(reader, stored, limit, itemOf);
+      return itemsOf(reader, stored, selectorOf(this.#shape, range), limit, itemOf);
     });
   }
 }
 
 /** The only layer of a scan that hands out single entries. */
-async function* itemsOf<Item>(
+export async function* itemsOf<Item>(
   reader: () => PairReader | Promise<PairReader>,
   range: ByteRange,
+  selector: Selector | undefined,
   limit: number,
   itemOf: (pair: BytePair) => Item,
 ): AsyncGenerator<Item> {
   const coming = reader();
-  const runs = (coming instanceof Promise ? await coming : coming).scanRuns(range, limit);
+  const runs = selectedRuns(coming instanceof Promise ? await coming : coming, range, selector, limit);
   for await (const run of runs) for (const pair of run) yield itemOf(pair);
 }
 
@@ -246,18 +276,4 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
       return Promise.reject(error);
     }
   }
-}
-
-/** Makes a generator at once, so that it copies its arguments as they are. A wrong argument fails the first step, as other errors do. */
-export function preparedNow<Item>(make: () => AsyncGenerator<Item>): AsyncGenerator<Item> {
-  try {
-    return make();
-  } catch (error) {
-    return failingWith(error);
-  }
-}
-
-/** A generator whose first step fails. */
-export async function* failingWith<Item>(error: unknown): AsyncGenerator<Item> {
-  yield await Promise.reject<Item>(error);
 }

@@ -1,7 +1,7 @@
 import { type CallKind, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
-import type { BytePair } from '@flotilla/txn-client';
+import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { admit, CallTime, goesNearby, NearbyReader, TransactionError } from '@flotilla/txn-client';
 import { clusterKeyOf, describedKey, entryValue, expiryOf } from '@flotilla/txn-format';
 import { fieldsOfBounds, hasTimeToLive } from '@flotilla/txn-format/internal';
@@ -15,10 +15,11 @@ import {
   type ReadOptions,
   readOptions,
   shown,
+  throwIfCancelled,
 } from './call-options.ts';
-import type { ClearableCollection } from './collection-calls.ts';
+import type { QueryableCollection } from './collection-calls.ts';
 import type { CollectionDependencies } from './collection-dependencies.ts';
-import { failingWith, preparedNow, scanOptions } from './collection-view.ts';
+import { itemsOf, scanOptions } from './collection-view.ts';
 import { admittedItems } from './entries/admitted-items.ts';
 import type { BatchWrite, Condition } from './entries/batch-write.ts';
 import { emptyBoundOf, warnOfClear } from './entries/clear-warning.ts';
@@ -36,18 +37,22 @@ import { nearbyReaderOf, readEntryNearby } from './entries/nearby-reads.ts';
 import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
 import { comparisons, hasEquals } from './entries/part-bounds.ts';
+import { failingWith, preparedNow } from './entries/prepared-items.ts';
 import { freshReader, withinTime } from './entries/timed-call.ts';
 import type { UpdatePlace } from './entries/update-lines.ts';
 import { formatVersion, looksLikeVersion, parseVersion } from './entries/version.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
 import { expiryOfWrite, expiryOptions, withExpiry } from './entries/write-expiry.ts';
-import type { CollectionIndex, IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions } from './indexes/index-calls.ts';
+import type { IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions, QueryableIndex } from './indexes/index-calls.ts';
 import { checkIndex } from './indexes/index-check.ts';
 import { ClearableIndexView } from './indexes/index-clear.ts';
 import { createIndex, dropIndex, listIndexes } from './indexes/index-management.ts';
 import { changeInTransaction, clearAnyEntries, writeAnyEntry } from './indexes/indexed-writes.ts';
 import { lookUpLatest } from './indexes/unique-lookup.ts';
 import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewrite.ts';
+import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
+import { aggregateRange } from './rows/selected-reads.ts';
+import { selectorOf, whereOption } from './rows/where.ts';
 import { CollectionWatch } from './watch/collection-watch.ts';
 import type { ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';
 
@@ -66,19 +71,20 @@ const known = {
   increment: { ...callOptions, ...incrementOptions },
   scan: { ...readOptions, ...scanOptions },
   page: { ...readOptions, ...scanOptions, ...pageOptions },
-  count: { ...readOptions, ...boundOptions },
+  count: { ...readOptions, ...boundOptions, ...whereOption },
+  aggregate: { ...readOptions, ...boundOptions, ...aggregateOptions },
   clear: { ...callOptions, ...boundOptions },
   watch: { ...callOptions, after: true, initial: true, previous: true },
   watched: { ...callOptions, ...boundOptions, key: true, initial: true, previous: true },
 };
 
 /** A collection whose calls go to the regions of their keys. */
-export class RoutedCollection<Value, Key> implements ClearableCollection<Value, Key> {
+export class RoutedCollection<Value, Key> implements QueryableCollection<Value, Key> {
   readonly name: string;
   readonly #shape: CollectionShape<Value, Key>;
   readonly #deps: CollectionDependencies;
   readonly #lacksWriteId = (): boolean => !this.#deps.leaderTimestamps.hasWriteId;
-  #lastIndex: { readonly name: string; readonly view: CollectionIndex<Value, Key> } | undefined;
+  #lastIndex: { readonly name: string; readonly view: QueryableIndex<Value, Key> } | undefined;
 
   constructor(shape: CollectionShape<Value, Key>, deps: CollectionDependencies) {
     this.name = shape.name;
@@ -236,11 +242,18 @@ export class RoutedCollection<Value, Key> implements ClearableCollection<Value, 
   async count(range: ReadOptions & KeyRange<Bound<Key>> = {}, options?: ReadOptions): Promise<number> {
     checkRange('count', range, known.count);
     checkOptions('count', options, readOptions);
+    if ('where' in range) return (await this.#aggregate(range, options)).totals.count;
     const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const stored = this.#shape.storedRange(range);
     return admit(this.#deps, limits, weightOfRange(undefined), () =>
       visitEntries(this.#deps, stored, false, limits, nearbyReaderOf(this.#deps, this.#shape.prefix, limits)),
     );
+  }
+
+  async aggregate<Result>(range: ReadOptions & KeyRange<Bound<Key>> = {}, options?: ReadOptions): Promise<Result> {
+    checkRange('aggregate', range, known.aggregate);
+    checkOptions('aggregate', options, readOptions);
+    return (await this.#aggregate(range, options)).result();
   }
 
   async clear(...args: [range?: Options & KeyRange<Bound<Key>>, options?: Options]): Promise<number> {
@@ -314,20 +327,18 @@ export class RoutedCollection<Value, Key> implements ClearableCollection<Value, 
     return checkIndex(this.#deps, this.#shape, name, options);
   }
 
-  by(name: string): CollectionIndex<Value, Key> {
+  by(name: string): QueryableIndex<Value, Key> {
     // Programs call `by` for each lookup, and mostly with the name of the call before.
     if (this.#lastIndex === undefined || this.#lastIndex.name !== name)
       this.#lastIndex = { name, view: this.#indexView(name) };
     return this.#lastIndex.view;
   }
 
-  #indexView(name: string): CollectionIndex<Value, Key> {
-    const { indexes, snapshotReader } = this.#deps;
+  #indexView(name: string): QueryableIndex<Value, Key> {
+    const { indexes } = this.#deps;
     return new ClearableIndexView(this.#shape, name, this.#deps, {
       options: readOptions,
-      reader: (options, first) =>
-        nearbyReaderOf(this.#deps, this.#shape.prefix, options)?.forLookup(options, first) ??
-        snapshotReader(options, first),
+      reader: (options, first) => this.#snapshot(options, first),
       knownIndexes: indexes.knownIndexes,
       latest: (known, key, fields, options) =>
         !goesNearby(this.#deps, options?.maxStaleMs)
@@ -335,6 +346,24 @@ export class RoutedCollection<Value, Key> implements ClearableCollection<Value, 
           : undefined,
       admit: (limits, weight, work) => admit(this.#deps, limits, weight, () => work(), kindOfRead(limits)),
     });
+  }
+
+  #snapshot(options: ReadOptions, first?: FirstScan): Promise<PairReader> {
+    return (
+      nearbyReaderOf(this.#deps, this.#shape.prefix, options)?.forLookup(options, first) ??
+      this.#deps.snapshotReader(options, first)
+    );
+  }
+
+  #aggregate(range: ReadOptions & KeyRange<Bound<Key>>, options: ReadOptions | undefined): Promise<Aggregation> {
+    const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
+    const stored = this.#shape.storedRange(range);
+    const aggregation = new Aggregation(this.#shape, range);
+    const read = async () => {
+      await aggregateRange(await this.#snapshot(limits), stored, aggregation);
+      return aggregation;
+    };
+    return admit(this.#deps, limits, weightOfRange(undefined), read, kindOfRead(limits));
   }
 
   #read(call: string, key: Key, options: ReadOptions | undefined): Promise<BytePair | undefined> {
@@ -472,8 +501,17 @@ export class RoutedCollection<Value, Key> implements ClearableCollection<Value, 
       };
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
       const rest = pager?.rest(this.#shape.prefix, stored) ?? stored;
-      const nearby = nearbyReaderOf(deps, this.#shape.prefix, limits);
-      const items = scanEntries(deps, nearby, rest, { ...limits, limit: pager?.scanLimit ?? limits.limit }, itemOf);
+      const limit = pager?.scanLimit ?? limits.limit;
+      const selector = selectorOf(this.#shape, range);
+      const { maxStaleMs, signal, timeoutMs } = limits;
+      const unlessCancelled = (pair: BytePair): Item => {
+        throwIfCancelled(signal);
+        return itemOf(pair);
+      };
+      const items =
+        selector === undefined
+          ? scanEntries(deps, nearbyReaderOf(deps, this.#shape.prefix, limits), rest, { ...limits, limit }, itemOf)
+          : itemsOf(() => this.#snapshot({ maxStaleMs, signal, timeoutMs }), rest, selector, limit, unlessCancelled);
       return admittedItems(items, (first) =>
         admit(deps, limits, weightOfRange(range.limit), () => first(), kindOfRead(limits)),
       );

@@ -75,6 +75,22 @@ export {
   takeBackStep,
   textOfField,
 } from '@flotilla/collection';
+export {
+  allOf,
+  anyOf,
+  type GroupBy,
+  gt,
+  gte,
+  has,
+  lt,
+  lte,
+  not,
+  oneOf,
+  type QueryableCollection,
+  type QueryableIndex,
+  startsWith,
+  type Where,
+} from '@flotilla/collection/internal';
 export type {
   ClearableQueue,
   FailedJob,

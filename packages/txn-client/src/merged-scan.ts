@@ -1,4 +1,5 @@
 import { compareKeys, isReservedKey, isReservedRange } from '@flotilla/region';
+import { matcherOf } from '@flotilla/txn-format/internal';
 import type { BytePair } from './byte-pair.ts';
 import type { ByteRange } from './range-scan.ts';
 import type { ReadSet, ScanProgress } from './read-set.ts';
@@ -64,8 +65,12 @@ export class MergedScan {
   }
 }
 
-/** The reader's own writes in a range. Only a scan of a collection sees those to collections. */
+/** The reader's own writes in a range. Only a scan of a collection sees those to collections. A value that fails `where` hides its key, as a deletion does. */
 function* visibleWrites(writes: WriteBuffer, range: ByteRange): Generator<BufferedWrite, undefined> {
   const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
-  for (const write of writes.within(range)) if (isOfCollections || !isReservedKey(write.key)) yield write;
+  const matches = range.where && matcherOf(range.where);
+  for (const write of writes.within(range)) {
+    if (!isOfCollections && isReservedKey(write.key)) continue;
+    yield write.value !== undefined && matches?.(write.value) === false ? { key: write.key, value: undefined } : write;
+  }
 }

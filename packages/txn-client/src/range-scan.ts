@@ -2,6 +2,7 @@ import type { kvrpcpb, metapb } from '@flotilla/protocol';
 import { compareKeys, isReservedRange, successorOf } from '@flotilla/region';
 import { nextTurn } from '@flotilla/runtime';
 import { clusterKeyOf } from '@flotilla/txn-format';
+import type { Condition } from '@flotilla/txn-format/internal';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
@@ -17,6 +18,8 @@ export interface ByteRange {
   readonly isReverse: boolean;
   /** Leaves the values out. */
   readonly keysOnly?: boolean | undefined;
+  /** For the scans of a `ViewReader` over entries: only those that meet this condition. */
+  readonly where?: Condition | undefined;
   /** For rows of an index: the caller will get their entries next, and the collection's catalog. */
   readonly withEntries?: boolean | undefined;
   readonly withCatalog?: boolean | undefined;

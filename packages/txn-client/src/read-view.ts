@@ -1,5 +1,6 @@
-import { prefixEnd } from '@flotilla/region';
-import { optionCheck, rangeFlawOf, withOwnBytes } from '@flotilla/runtime';
+import { compareKeys, keyText, prefixEnd, successorOf } from '@flotilla/region';
+import { optionCheck, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
+import { type Condition, matcherOf, type Totals } from '@flotilla/txn-format/internal';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
@@ -8,6 +9,7 @@ import { MergedScan } from './merged-scan.ts';
 import type { ByteRange } from './range-scan.ts';
 import type { PairAhead } from './read-memory.ts';
 import type { ReadSet } from './read-set.ts';
+import { addKeys, addPairs, addRange, countLasting, matchingPages, matchingPairs } from './row-reads.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 import { checkKeySize, type WriteBuffer } from './write-buffer.ts';
@@ -65,6 +67,10 @@ const checkOptionsOf = {
 
 /** Pairs that the first request of a scan asks for, where the caller does not say how many it wants. */
 const firstPagePairs = 64;
+
+/** Totals leave out each own write by a further request. Among more writes than this, the client reads the entries instead. */
+const maxWritesLeftOut = 32;
+const maxRangesUnderWay = 8;
 
 /** The most keys that one call reads at a time. */
 export const maxReadsUnderWay = 256;
@@ -134,7 +140,77 @@ export class ViewReader<Data> implements ReadView<Data> {
     const { reads, time, writes } = this.#options;
     const merged = new MergedScan(range, limit, writes, reads);
     const firstPairs = Number.isFinite(limit) ? limit + Math.min(limit, writes?.size ?? 0) : firstPagePairs;
-    return { merged, pages: this.#reader.pages(range, time, firstPairs) };
+    const { where } = range;
+    if (where === undefined) return { merged, pages: this.#reader.pages(range, time, firstPairs) };
+    return { merged, pages: matchingPages(this.#reader, range, where, time, firstPairs) };
+  }
+
+  /** Adds the entries of a range to totals, with the reader's own writes as they are at the call. The whole range counts as read. */
+  addRange(range: ByteRange & { readonly end: Uint8Array }, totals: Totals): Promise<void> {
+    const { guard, reads, time, writes } = this.#options;
+    const reader = this.#reader;
+    const own = writes?.size ? [...writes.within(range)] : [];
+    reads?.addScan({ range, last: undefined, isWhole: true });
+    const addPart = async (start: Uint8Array, end: Uint8Array) => {
+      if (compareKeys(start, end) < 0) await addRange(reader, { start, end, isReverse: false }, totals, time);
+    };
+    const addAmongWrites = async (start: Uint8Array, end: Uint8Array) => {
+      const written = new Set(own.map(({ key }) => keyText(key)));
+      const part = { start, end, isReverse: false, keysOnly: !totals.needsValues };
+      const { where } = totals;
+      const pages = where
+        ? matchingPages(reader, part, where, time, firstPagePairs)
+        : reader.pages(part, time, firstPagePairs);
+      while (!pages.isDone)
+        addPairs(
+          (await pages.next()).filter(({ key }) => !written.has(keyText(key))),
+          totals,
+        );
+    };
+    return guard(async () => {
+      addPairs(
+        own.map(({ key, value }) => value && { key, value }),
+        totals,
+      );
+      const isAmongMany = own.length > maxWritesLeftOut;
+      const cuts = own.map(({ key }) => key).filter((_, at) => !isAmongMany || at === 0 || at === own.length - 1);
+      const starts = [range.start, ...cuts.map(successorOf)];
+      await runBounded([...starts.entries()], maxRangesUnderWay, ([at, start]) =>
+        (isAmongMany && at === 1 ? addAmongWrites : addPart)(start, cuts[at] ?? range.end),
+      );
+    });
+  }
+
+  /** Counts the stored rows of an index that have no expiry, and gives the others to `onExpiring`. The whole range counts as read. */
+  countLasting(range: ByteRange, onExpiring: (rows: readonly BytePair[]) => Promise<void>): Promise<number> {
+    const { guard, reads, time } = this.#options;
+    reads?.addScan({ range, last: undefined, isWhole: true });
+    return guard(() => countLasting(this.#reader, range, time, onExpiring));
+  }
+
+  /** Adds the entries with these keys to totals. The reader's own writes count as they are at the call. */
+  addKeys(keys: readonly Uint8Array[], totals: Totals): Promise<void> {
+    const known = keys.map((key) => this.#knownOf(key));
+    const unread = keys.filter((_, at) => known[at] === 'unread');
+    return this.#options.guard(async () => {
+      if (unread.length > 0) await addKeys(this.#reader, unread, totals, this.#options.time);
+      addPairs(await Promise.all(known.filter((one) => one !== 'unread')), totals);
+    });
+  }
+
+  /** As `readPairs`, with `undefined` also for the entries that do not meet a condition. Those count as read too. */
+  readMatching(keys: readonly Uint8Array[], where: Condition): Promise<(BytePair | undefined)[]> {
+    const known = keys.map((key) => this.#knownOf(key));
+    const unread = keys.filter((_, at) => known[at] === 'unread');
+    const matches = matcherOf(where);
+    return this.#options.guard(async () => {
+      const fetched = unread.length === 0 ? [] : await matchingPairs(this.#reader, unread, where, this.#options.time);
+      let next = 0;
+      return (await Promise.all(known)).map((one) => {
+        if (one === 'unread') return fetched[next++];
+        return one && matches(one.value) ? one : undefined;
+      });
+    });
   }
 
   /** The first `limit` pairs of a range. The page with which a snapshot has begun costs no further step. */

@@ -18,8 +18,9 @@ export interface TransactionBody<Data> extends ReadView<Data> {
   getForUpdate(key: DataInput, options?: LockOptions): Promise<Data | undefined>;
 }
 
-/** Reads stored keys in one snapshot. */
-export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPage' | 'readPairs' | 'scanPairs' | 'scanRuns'>;
+/** Reads stored keys in one snapshot. Where a call that works at the stores is missing, its caller reads the pairs. */
+export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPage' | 'readPairs' | 'scanPairs' | 'scanRuns'> &
+  Partial<Pick<ViewReader<unknown>, 'addKeys' | 'addRange' | 'countLasting' | 'readMatching'>>;
 
 /** Reads, writes and locks the stored keys of collections in one transaction. */
 export interface EntryAccess {

@@ -1,8 +1,16 @@
 import type { Entries } from './entry-comparison.ts';
 import { isAtLeast, type ReleaseNumber, testedReleases } from './released-build.ts';
 
+const whereNames = [
+  ...['allOf', 'anyOf', 'gt', 'gte', 'has', 'lt', 'lte', 'not', 'oneOf', 'startsWith'],
+  ...['GroupBy', 'QueryableCollection', 'QueryableIndex', 'Where'],
+];
+
 /** The names that public entries have gained since the latest release. Users are meant to call each, and the next release freezes it. */
-export const additions: readonly string[] = ['flotilla/runtime: guardWorkerThreads'];
+export const additions: readonly string[] = [
+  'flotilla/runtime: guardWorkerThreads',
+  ...['flotilla', 'flotilla/transaction'].flatMap((entry) => whereNames.map((name) => `${entry}: ${name}`)),
+];
 
 /** The last release whose workspace packages count as released. Of a later one, only the packed package does. */
 const lastOpenRelease = '0.6';

@@ -2,7 +2,7 @@ import type { CollectionCallOptions, ReadOptions } from '../call-options.ts';
 import type { Entry } from '../entries/entry.ts';
 import type { Comparisons } from '../entries/key-range.ts';
 import type { Page, PageOptions } from '../entries/pager.ts';
-
+import type { AggregateCall, WhereOption } from '../rows/where-calls.ts';
 import type { ElementPath, IndexPart, IndexPath, IndexWhere } from './index-paths.ts';
 
 export type { IndexPart, IndexPath } from './index-paths.ts';
@@ -148,6 +148,24 @@ export interface Index<Value = unknown, Key = string, Options = ReadOptions> {
   page(range?: WholeIndexRange<Key> & PageOptions<Value, Key> & Options, options?: Options): Promise<Page<Value, Key>>;
 }
 
+/** What the indexes of a database have beyond `Index`, which programs may implement. */
+export interface IndexQueries<Value, Key, Options> extends AggregateCall<Value, Key, WholeIndexRange<Key>, Options> {
+  count<Same = Value>(range?: WholeIndexRange<Key> & WhereOption<Same> & Options, options?: Options): Promise<number>;
+  scan<Same = Value>(
+    range?: WholeIndexScan<Key> & WhereOption<Same> & Options,
+    options?: Options,
+  ): AsyncGenerator<Entry<Value, Key>>;
+  /** As `scan`, for the keys of the entries. */
+  keys<Same = Value>(
+    range?: WholeIndexValue | (WholeIndexScan<Key> & WhereOption<Same> & Options),
+    options?: Options,
+  ): AsyncGenerator<Key>;
+  page<Same = Value>(
+    range?: WholeIndexRange<Key> & PageOptions<Value, Key> & WhereOption<Same> & Options,
+    options?: Options,
+  ): Promise<Page<Value, Key>>;
+}
+
 /** An index outside transactions and snapshots, which can also delete. */
 export interface CollectionIndex<Value = unknown, Key = string> extends Index<Value, Key> {
   /**
@@ -184,8 +202,27 @@ export interface IndexCalls<Value = unknown, Key = string> {
   by(name: string): Index<Value, Key>;
 }
 
-/** The `by` of a collection that a database has made. */
+/** The `by` of a `ClearableCollection`. */
 export interface ClearableIndexes<Value, Key> {
   /** The lookups of an index, and its `clear`. This makes no call. */
   by(name: string): CollectionIndex<Value, Key>;
+}
+
+/** The `clear` of an index with `where`. */
+export interface IndexClearWhere<Value, Key> {
+  clear<Same = Value>(
+    range?: WholeIndexRange<Key> & WhereOption<Same> & CollectionCallOptions,
+    options?: CollectionCallOptions,
+  ): Promise<number>;
+}
+
+/** An index as `by` gives it outside transactions and snapshots. */
+export type QueryableIndex<Value = unknown, Key = string> = IndexQueries<Value, Key, ReadOptions> &
+  IndexClearWhere<Value, Key> &
+  CollectionIndex<Value, Key>;
+
+/** The `by` of a `QueryableCollection`. */
+export interface QueryableIndexes<Value, Key> {
+  /** The lookups of an index, its `aggregate` and its `clear`. This makes no call. */
+  by(name: string): QueryableIndex<Value, Key>;
 }

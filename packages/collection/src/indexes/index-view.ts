@@ -4,14 +4,26 @@ import { rangeFlawOf } from '@flotilla/runtime';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, IndexRows, RowSelection } from '@flotilla/txn-format';
-import { checkOptions, checkRange, copyOfRange, invalid, type ReadOptions, shown } from '../call-options.ts';
+import {
+  checkOptions,
+  checkRange,
+  copyOfRange,
+  invalid,
+  type ReadOptions,
+  shown,
+  throwIfCancelled,
+} from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from '../entries/pager.ts';
 import { partsIn } from '../entries/part-bounds.ts';
+import { preparedNow } from '../entries/prepared-items.ts';
+import { Aggregation, aggregateOptions } from '../rows/aggregation.ts';
+import { aggregateKeys, selectedPairs } from '../rows/selected-reads.ts';
+import { type Selector, selectorOf, whereOption } from '../rows/where.ts';
 import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';
-import type { Index, WholeIndexRange, WholeIndexScan, WholeIndexValue } from './index-calls.ts';
+import type { Index, IndexQueries, WholeIndexRange, WholeIndexScan, WholeIndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
 import { isRange, type RowRange, rowRange, wholeFieldsOf, withoutEquals } from './index-range.ts';
 import { checkedFields } from './index-row.ts';
@@ -46,14 +58,19 @@ interface RowReading {
   readonly rows: IndexRows;
   readonly selection: RowSelection;
   readonly shape: EntryDecoder;
+  readonly selector?: Selector | undefined;
 }
+
+type CallArguments<Options> = readonly [given?: unknown, options?: Options | undefined];
 
 /** The entries of a page are in memory together. */
 const firstPageRows = 32;
 const maxPageRows = 256;
 const countedPerPage = 1_024;
 
-const scanOptions = { ...boundOptions, limit: true, reverse: true };
+const countOptions = { ...boundOptions, ...whereOption };
+const totalsOptions = { ...boundOptions, ...aggregateOptions };
+const scanOptions = { ...countOptions, limit: true, reverse: true };
 const pagedOptions = { ...scanOptions, ...pageOptions };
 
 /** The results of `namesOf`. Its arguments are constants, and joining them takes microseconds. */
@@ -100,11 +117,13 @@ function readyIndexIn(catalog: BytePair | undefined, collection: string, name: s
 
 /** The entries that rows give, in the order of the rows. Each is checked and decoded when the caller takes it. */
 async function entriesOfRows(
-  { reader, rows, selection, shape }: RowReading,
+  { reader, rows, selection, selector, shape }: RowReading,
   found: readonly FoundRow[],
 ): Promise<Generator<FoundEntry, undefined>> {
   const open = found.filter((row) => !selection.isRepeat(row));
-  const pairs = open.length === 0 ? [] : await reader.readPairs(open.map(({ value }) => rows.entryKeyOf(value)));
+  const keys = open.map(({ value }) => rows.entryKeyOf(value));
+  const pairs =
+    keys.length === 0 ? [] : await (selector ? selectedPairs(reader, keys, selector) : reader.readPairs(keys));
   return entriesGivenBy(open, pairs, selection, shape);
 }
 
@@ -156,10 +175,15 @@ async function uniqueEntry(
   return (await entriesOfRows({ reader, rows, selection, shape }, found)).next().value;
 }
 
-/** The first scan of a lookup that gives up to `limit` entries. */
-function scanForEntries(range: StoredRange, limit: number): FirstScan & { readonly range: StoredRange } {
+/** The first scan of a lookup that gives up to `limit` entries. With a selector no entry comes with its row, since it may not be wanted. */
+function scanForEntries(
+  range: StoredRange,
+  limit: number,
+  selector?: Selector,
+): FirstScan & { readonly range: StoredRange } {
   const pairs = Number.isFinite(limit) ? Math.min(limit, maxPageRows) : firstPageRows;
-  return { range: { start: range.start, end: range.end, isReverse: range.isReverse, withEntries: true }, pairs };
+  const withEntries = selector === undefined || undefined;
+  return { range: { start: range.start, end: range.end, isReverse: range.isReverse, withEntries }, pairs };
 }
 
 /** Stands in for a snapshot that has not begun. Hardly any bound needs one. */
@@ -173,7 +197,7 @@ function givenIn(call: string, args: readonly unknown[]): unknown {
 }
 
 /** The lookups of one index, in new snapshots or in that of a transaction. */
-export class IndexView<Value, Key, Options> implements Index<Value, Key, Options> {
+export class IndexView<Value, Key, Options> implements Index<Value, Key, Options>, IndexQueries<Value, Key, Options> {
   readonly #shape: CollectionShape<Value, Key>;
   readonly #name: string;
   readonly #source: LookupSource;
@@ -201,39 +225,58 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   async count(
     ...args: [given?: WholeIndexValue | (WholeIndexRange<Key> & Options), options?: Options]
   ): Promise<number> {
-    return this.#admitRange(args, () => this.#count(args));
+    return (await this.#aggregate('count', args, countOptions)).totals.count;
   }
 
-  async #count(args: readonly [given?: unknown, options?: Options | undefined]): Promise<number> {
-    const { fields, range, reader, rows } = await this.#open(
-      'count',
-      givenIn('count', args),
-      boundOptions,
-      args[1],
-      (all) => ({ range: all, pairs: countedPerPage }),
-    );
-    const selection = new RowSelection(rows, range, fields);
-    const reading = { reader, rows, selection, shape: this.#shape };
-    let count = 0;
-    for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
-      range.inspect?.(page);
-      const doubtful = page.filter((row) => !selection.isCertain(row));
-      count += page.length - doubtful.length;
-      for (let from = 0; from < doubtful.length; from += maxPageRows) {
-        for (const _ of await entriesOfRows(reading, doubtful.slice(from, from + maxPageRows))) count += 1;
+  async aggregate<Result>(...args: [range?: WholeIndexRange<Key> & Options, options?: Options]): Promise<Result> {
+    return (await this.#aggregate('aggregate', args, totalsOptions)).result();
+  }
+
+  /** A row that is certain stands for its entry, which the client then never sees. Other rows are checked against their entries. */
+  #aggregate(call: string, args: CallArguments<Options>, known: object): Promise<Aggregation> {
+    const given = givenIn(call, args);
+    if (isRange(given)) checkRange(call, given, namesOf(known, this.#source.options));
+    const aggregation = new Aggregation(this.#shape, isRange(given) ? given : {});
+    const selector = this.#selectorIn(given);
+    return this.#admitRange(args, async () => {
+      const { fields, range, reader, rows } = await this.#open(call, given, known, args[1], (all) => ({
+        range: all,
+        pairs: countedPerPage,
+      }));
+      const { totals } = aggregation;
+      const selection = new RowSelection(rows, range, fields);
+      const reading = { reader, rows, selection, selector, shape: this.#shape };
+      const addDoubtful = async (doubtful: readonly FoundRow[]) => {
+        for (let from = 0; from < doubtful.length; from += maxPageRows) {
+          for (const pair of await entriesOfRows(reading, doubtful.slice(from, from + maxPageRows))) aggregation.add(pair);
+        }
+      };
+      const needsRows =
+        !totals.isCount || !selection.trustsLastingRows || range.inspect || ownRowsOf(reader.ownWrites, rows);
+      for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
+        range.inspect?.(page);
+        const certain = page.filter((row) => selection.isCertain(row));
+        if (totals.isCount) totals.addCount(certain.length);
+        else await aggregateKeys(reader, certain.map(({ value }) => rows.entryKeyOf(value)), aggregation);
+        if (certain.length < page.length) await addDoubtful(page.filter((row) => !selection.isCertain(row)));
+        // The first page has come with the snapshot, and mostly is all. The stores count the rest.
+        const last = page[countedPerPage - 1];
+        if (needsRows || last === undefined || reader.countLasting === undefined) continue;
+        totals.addCount(await reader.countLasting({ ...range, start: successorOf(last.key) }, addDoubtful));
+        break;
       }
-    }
-    return count;
+      return aggregation;
+    });
   }
 
   scan(
     ...args: [given?: WholeIndexValue | (WholeIndexScan<Key> & Options), options?: Options]
   ): AsyncGenerator<Entry<Value, Key>> {
-    const [given, options] = args;
-    const known = namesOf(scanOptions, this.#source.options);
-    if (!isRange(given) || rangeFlawOf(given, known) !== undefined) return this.#admitScan(args);
-    // A copy, because the generator reads its arguments only at its first step.
-    return this.#admitScan([copyOfRange(given, known), options]);
+    return this.#walk('scan', args, (pair) => this.#shape.entryOf(pair));
+  }
+
+  keys(...args: [given?: WholeIndexValue | (WholeIndexScan<Key> & Options), options?: Options]): AsyncGenerator<Key> {
+    return this.#walk('keys', args, ({ key }) => this.#shape.keyOf(key));
   }
 
   async page(
@@ -242,7 +285,9 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     const given = givenIn('page', args);
     const pager = new Pager<Value, Key>(isRange(given) ? given : {});
     // As in a scan, only the first step counts as admitted: the filter may wait for anything, also for other calls.
-    const pairs = admittedItems(this.#pagePairs(given, args[1], pager), (first) => this.#admitRange(args, first));
+    const pairs = admittedItems(this.#pagePairs(given, args[1], pager, this.#selectorIn(given)), (first) =>
+      this.#admitRange(args, first),
+    );
     return pager.read(pairs, (pair) => this.#shape.entryOf(pair));
   }
 
@@ -254,29 +299,45 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     given: unknown,
     options: Options | undefined,
     pager: Pager<Value, Key>,
+    selector: Selector | undefined,
   ): AsyncGenerator<FoundEntry> {
     const { fields, range, reader, rows } = await this.#open(
       'page',
       given,
       pagedOptions,
       options,
-      (all, _limit, { prefix }) => scanForEntries(pager.rest(prefix, all), pager.scanLimit),
+      (all, _limit, { prefix }) => scanForEntries(pager.rest(prefix, all), pager.scanLimit, selector),
     );
-    const runs = this.#entryRuns(reader, rows, range, fields, pager.scanLimit, pager.rest(rows.prefix, range));
+    const runs = this.#entryRuns(
+      reader,
+      rows,
+      range,
+      fields,
+      pager.scanLimit,
+      selector,
+      pager.rest(rows.prefix, range),
+    );
     for await (const run of runs) for (const pair of run) yield pair;
   }
 
-  #admitScan(args: readonly [given?: unknown, options?: Options | undefined]): AsyncGenerator<Entry<Value, Key>> {
-    const entries = this.#scan(args);
-    return this.#source.admit === undefined
-      ? entries
-      : admittedItems(entries, (first) => this.#admitRange(args, first));
+  #walk<Item>(call: string, args: CallArguments<Options>, itemOf: (pair: FoundEntry) => Item): AsyncGenerator<Item> {
+    return preparedNow(() => {
+      const given = givenIn(call, args);
+      const known = namesOf(scanOptions, this.#source.options);
+      // A copy, because the generator reads its arguments only at its first step.
+      const own = isRange(given) && rangeFlawOf(given, known) === undefined ? copyOfRange(given, known) : given;
+      const items = this.#scan(call, own, args[1], this.#selectorIn(own), itemOf);
+      return this.#source.admit === undefined
+        ? items
+        : admittedItems(items, (first) => this.#admitRange([own, args[1]], first));
+    });
   }
 
-  #admitRange<Result>(
-    [given, options]: readonly [given?: unknown, options?: Options | undefined],
-    work: () => Promise<Result>,
-  ): Promise<Result> {
+  #selectorIn(given: unknown): Selector | undefined {
+    return isRange(given) ? selectorOf(this.#shape, given) : undefined;
+  }
+
+  #admitRange<Result>([given, options]: CallArguments<Options>, work: () => Promise<Result>): Promise<Result> {
     const { limit, maxStaleMs, signal, timeoutMs }: WholeIndexScan<Key> & ReadOptions = isRange(given) ? given : {};
     // Each row leads to an entry.
     return (
@@ -289,19 +350,24 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     return this.#source.admit?.({ ...options }, 1, find) ?? find();
   }
 
-  async *#scan(args: readonly [given?: unknown, options?: Options | undefined]): AsyncGenerator<Entry<Value, Key>> {
+  async *#scan<Item>(
+    call: string,
+    given: unknown,
+    options: Options | undefined,
+    selector: Selector | undefined,
+    itemOf: (pair: FoundEntry) => Item,
+  ): AsyncGenerator<Item> {
     const { fields, limit, range, reader, rows, signal } = await this.#open(
-      'scan',
-      givenIn('scan', args),
+      call,
+      given,
       scanOptions,
-      args[1],
-      scanForEntries,
+      options,
+      (all, most) => scanForEntries(all, most, selector),
     );
-    for await (const run of this.#entryRuns(reader, rows, range, fields, limit)) {
+    for await (const run of this.#entryRuns(reader, rows, range, fields, limit, selector)) {
       for (const pair of run) {
-        if (signal?.aborted === true)
-          throw new TransactionError('cancelled', 'the caller gave up', { cause: signal.reason });
-        yield this.#shape.entryOf(pair);
+        throwIfCancelled(signal);
+        yield itemOf(pair);
       }
     }
   }
@@ -414,12 +480,13 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     range: RowRange,
     fields: readonly unknown[],
     limit: number,
+    selector?: Selector,
     rest: StoredRange = range,
   ): AsyncGenerator<Iterable<FoundEntry>> {
     if (limit === 0) return;
     const budget = { left: limit };
-    const first = scanForEntries(rest, limit);
-    const reading = { reader, rows, selection: new RowSelection(rows, range, fields), shape: this.#shape };
+    const first = scanForEntries(rest, limit, selector);
+    const reading = { reader, rows, selection: new RowSelection(rows, range, fields), selector, shape: this.#shape };
     for await (const page of this.#rowPages(reader, rows, first.range, first.pairs, maxPageRows)) {
       range.inspect?.(page);
       yield within(budget, await entriesOfRows(reading, page));

@@ -36,9 +36,14 @@ export class RowSelection {
     this.#hasRepeats = rows.eachAt >= fields.length;
   }
 
+  /** Whether each row without an expiry is certain. */
+  get trustsLastingRows(): boolean {
+    return !this.#hasRepeats && this.#variant === '';
+  }
+
   /** Whether a row counts without a look at its entry. */
   isCertain(row: StoredPair): boolean {
-    return !this.#hasRepeats && this.#variant === '' && expiryOf(row.value) === undefined;
+    return this.trustsLastingRows && expiryOf(row.value) === undefined;
   }
 
   /** Whether a row is known to repeat an entry, which then need not be read. */

@@ -47,6 +47,8 @@ const maxEncodedBytes = 8 * rowWorkLimits.totalsBytes;
  * on their order. After an error the totals are of no use.
  */
 export class Totals {
+  readonly spec: TotalsSpec;
+  readonly where: Condition | undefined;
   /** Whether `add` looks at the values. */
   readonly needsValues: boolean;
   /** Whether `add` looks at the keys. */
@@ -64,7 +66,10 @@ export class Totals {
   #bytes = 0;
 
   /** @throws {RowWorkError} for an unknown time zone. */
-  constructor({ groupBy, max, min, sum }: TotalsSpec, where?: Condition) {
+  constructor(spec: TotalsSpec, where?: Condition) {
+    const { groupBy, max, min, sum } = spec;
+    this.spec = spec;
+    this.where = where;
     this.needsKeys = groupBy.some(({ of }) => typeof of === 'number');
     this.needsValues =
       where !== undefined ||
@@ -76,6 +81,11 @@ export class Totals {
     this.#max = max.map(namesOf);
     this.#groupBy = groupBy.map(readerOf);
     this.#only = groupBy.length === 0 ? this.#groupOf([]) : undefined;
+  }
+
+  /** Whether the number of entries is all that is needed, so that `addCount` serves. */
+  get isCount(): boolean {
+    return !this.needsKeys && !this.needsValues;
   }
 
   /** The entries in all groups. */

@@ -1,0 +1,117 @@
+// From the options of `aggregate` to totals, and from those to its result.
+import type { StoredPair } from '@flotilla/txn-format';
+import {
+  type Grouping,
+  type GroupTotals,
+  isFieldPath,
+  maxTimeZoneLength,
+  RowWorkError,
+  rowWorkLimits,
+  Totals,
+} from '@flotilla/txn-format/internal';
+import { invalid, shown } from '../call-options.ts';
+import type { CollectionShape } from '../entries/collection-shape.ts';
+import { isPlainObject } from '../values/value-flaw.ts';
+import { conditionIn, type ValueShape, whereOption } from './where.ts';
+
+type TotalName = (typeof totalNames)[number];
+type Asked = { readonly [Name in TotalName | 'groupBy']?: unknown };
+type Shape = ValueShape & Pick<CollectionShape<unknown, unknown>, 'keyKind'>;
+
+const totalNames = ['sum', 'min', 'max'] as const;
+
+/** The names of the options that `aggregate` has beyond the bounds. */
+export const aggregateOptions = { ...whereOption, sum: true, min: true, max: true, groupBy: true } as const;
+
+/** One call of `aggregate` or `count`. */
+export class Aggregation {
+  readonly totals: Totals;
+  /** Whether stores can do the work. They cannot read the values of a program's own codec. */
+  readonly isForStores: boolean;
+  readonly #shape: Shape;
+  /** The options that were given, and whether each was a list. */
+  readonly #isList = new Map<keyof Asked, boolean>();
+
+  /** @throws {TransactionError} with code `invalidArgument`. */
+  constructor(shape: Shape, asked: object) {
+    const listOf = <Item>(name: keyof Asked, itemOf: (given: unknown, name: string) => Item): Item[] => {
+      const given = (asked as Asked)[name];
+      if (given === undefined) return [];
+      this.#isList.set(name, Array.isArray(given));
+      const items: readonly unknown[] = Array.isArray(given) ? given : [given];
+      if (items.length > 0 && items.length <= rowWorkLimits.paths) return Array.from(items, (one) => itemOf(one, name));
+      throw invalid(`${name}: a list has 1 to ${rowWorkLimits.paths} items, got ${shown(given)}`);
+    };
+    const spec = {
+      sum: listOf('sum', pathIn),
+      min: listOf('min', pathIn),
+      max: listOf('max', pathIn),
+      groupBy: listOf('groupBy', (given) => groupingIn(shape, given)),
+    };
+    try {
+      this.totals = new Totals(spec, conditionIn(shape, asked));
+    } catch (error) {
+      throw asCallError(error);
+    }
+    this.isForStores = !shape.hasOwnCodec || !this.totals.needsValues;
+    this.#shape = shape;
+  }
+
+  /** Adds an entry that the client has, if it meets the condition. */
+  add({ key, value }: StoredPair): void {
+    try {
+      if (this.isForStores) this.totals.add(key, value);
+      else this.totals.addDecoded(key, this.#shape.decode(key, value));
+    } catch (error) {
+      throw asCallError(error);
+    }
+  }
+
+  /** What `aggregate` resolves with. Its type follows from the options, and so is the caller's to name. */
+  result<Result>(): Result {
+    const groups = this.totals.groups().map((group) => this.#resultOf(group));
+    return (this.#isList.has('groupBy') ? groups : groups[0]) as Result;
+  }
+
+  #resultOf(totals: GroupTotals): object {
+    const { count, group } = totals;
+    const isList = this.#isList;
+    const result: Record<string, unknown> = isList.has('groupBy')
+      ? { group: isList.get('groupBy') ? group : group[0], count }
+      : { count };
+    for (const name of totalNames.filter((one) => isList.has(one))) {
+      const byPath = this.totals.spec[name].map((path, at) => [path, totals[name][at]]);
+      result[name] = isList.get(name) ? Object.fromEntries(byPath) : totals[name][0];
+    }
+    return result;
+  }
+}
+
+function asCallError(error: unknown): unknown {
+  return error instanceof RowWorkError ? invalid(error.message) : error;
+}
+
+function pathIn(given: unknown, option: string): string {
+  if (isFieldPath(given)) return given;
+  throw invalid(`${option}: expected a path such as 'cents' or 'price.net', got ${shown(given)}`);
+}
+
+function groupingIn(shape: Shape, given: unknown): Grouping {
+  const unit = isPlainObject(given) ? (['day', 'month'] as const).find((name) => name in given) : undefined;
+  if (unit === undefined) return { by: 'value', of: sourceIn(shape, given) };
+  const { [unit]: source, timeZone, ...others } = given as Readonly<Record<string, unknown>>;
+  if (typeof timeZone === 'string' && timeZone.length <= maxTimeZoneLength && Object.keys(others).length === 0)
+    return { by: unit, of: sourceIn(shape, source), timeZone };
+  throw invalid(`groupBy: expected { ${unit}, timeZone } with a zone such as 'UTC', got ${shown(given)}`);
+}
+
+function sourceIn(shape: Shape, given: unknown): Grouping['of'] {
+  if (isFieldPath(given)) return given;
+  const { keyPart, ...others } = isPlainObject(given) ? given : { keyPart: undefined };
+  if (!Number.isSafeInteger(keyPart) || (keyPart as number) < 0 || Object.keys(others).length > 0) {
+    const wanted = 'a path, { keyPart } with a position from 0, { day, timeZone } or { month, timeZone }';
+    throw invalid(`groupBy: expected ${wanted}; got ${shown(given)}`);
+  }
+  if (shape.keyKind === 'tuple') return keyPart as number;
+  throw invalid("groupBy: keyPart needs a collection with keys: 'tuple'");
+}

@@ -1,0 +1,100 @@
+// The operators of `where`. They are instances of a class, which no parsed JSON is, so that text from a request always stays a value.
+// A call checks their operands, since only it can name the field.
+import type { IndexPart } from '@flotilla/txn-format';
+
+type OperatorName = 'gt' | 'gte' | 'lt' | 'lte' | 'startsWith' | 'oneOf' | 'has' | 'not' | 'anyOf' | 'allOf';
+
+/** For the compiler alone: a comparison with a field of this type. */
+export interface Compared<Part> {
+  readonly '~compared': Part;
+}
+
+/** For the compiler alone: a test of the elements of a field. */
+export interface OfElements<Test> {
+  readonly '~elements': Test;
+}
+
+/** The type of a field without its literals. */
+export type Widened<Part> = Part extends string
+  ? string
+  : Part extends number
+    ? number
+    : Part extends bigint
+      ? bigint
+      : Part extends boolean
+        ? boolean
+        : Part extends Uint8Array
+          ? Uint8Array
+          : Part;
+
+type PathsIn<Test> =
+  Test extends Operator<unknown, infer Paths> ? Paths : Test extends IndexPart | null | undefined ? never : keyof Test;
+
+/** A part of a condition. `Test` and `Paths` let the compiler check it against the type of the values. */
+export class Operator<Test = unknown, Paths = never> {
+  // Both are enumerable, so that a spread or a copy through JSON is refused. An empty object would select everything.
+  readonly operator: OperatorName;
+  readonly operands: readonly unknown[];
+  declare protected readonly types: readonly [Test, Paths];
+
+  constructor(operator: OperatorName, operands: readonly unknown[]) {
+    this.operator = operator;
+    this.operands = operands;
+  }
+}
+
+/** The field is greater than this. */
+export function gt<Part extends IndexPart>(...limit: [limit: Part]): Operator<Compared<Widened<Part>>> {
+  return new Operator('gt', limit);
+}
+
+/** The field is at least this. */
+export function gte<Part extends IndexPart>(...limit: [limit: Part]): Operator<Compared<Widened<Part>>> {
+  return new Operator('gte', limit);
+}
+
+/** The field is less than this. */
+export function lt<Part extends IndexPart>(...limit: [limit: Part]): Operator<Compared<Widened<Part>>> {
+  return new Operator('lt', limit);
+}
+
+/** The field is at most this. */
+export function lte<Part extends IndexPart>(...limit: [limit: Part]): Operator<Compared<Widened<Part>>> {
+  return new Operator('lte', limit);
+}
+
+/** The field is a string that begins with this. */
+export function startsWith(...beginning: [beginning: string]): Operator<Compared<string>> {
+  return new Operator('startsWith', beginning);
+}
+
+/** The field equals one of the values of a list. An empty list selects nothing. */
+export function oneOf<const Part extends IndexPart | null>(
+  ...values: [values: readonly Part[] | ReadonlySet<Part>]
+): Operator<Part> {
+  return new Operator('oneOf', values);
+}
+
+/** An element of the array or Set equals a value, or meets an operator. The path may lead through arrays, as `'lines.sku'` does. */
+export function has<const Test extends IndexPart | null | Operator>(...test: [test: Test]): Operator<OfElements<Test>> {
+  return new Operator('has', test);
+}
+
+/** The opposite of a value, an operator or a whole condition. It also holds where the field is missing. */
+export function not<const Test>(...test: [test: Test]): Operator<Test, PathsIn<Test>> {
+  return new Operator('not', test);
+}
+
+/** At least one of these holds: whole conditions, or in the place of a field its values and operators. */
+export function anyOf<const Tests extends readonly unknown[]>(
+  ...tests: Tests
+): Operator<Tests[number], PathsIn<Tests[number]>> {
+  return new Operator('anyOf', tests);
+}
+
+/** All of these hold, as in `{ year: allOf(gte(1900), lt(2000)) }`. */
+export function allOf<const Tests extends readonly unknown[]>(
+  ...tests: Tests
+): Operator<Tests[number], PathsIn<Tests[number]>> {
+  return new Operator('allOf', tests);
+}

@@ -1,0 +1,65 @@
+// The scans and totals of a range of entries, in a snapshot or a transaction. What stores cannot do is done here.
+import type { BytePair, ByteRange, PairReader } from '@flotilla/txn-client';
+import type { StoredRange } from '../entries/collection-shape.ts';
+import type { Aggregation } from './aggregation.ts';
+import type { Selector } from './where.ts';
+
+/** The first `limit` selected pairs of a range, in runs as those of `PairReader.scanRuns`. */
+export function selectedRuns(
+  reader: PairReader,
+  range: ByteRange,
+  selector: Selector | undefined,
+  limit: number,
+): AsyncGenerator<Iterable<BytePair>> {
+  if (selector === undefined) return reader.scanRuns(range, limit);
+  if (selector.condition !== undefined) return reader.scanRuns({ ...range, where: selector.condition }, limit);
+  return runsSelectedHere(reader, range, selector, limit);
+}
+
+async function* runsSelectedHere(reader: PairReader, range: ByteRange, selector: Selector, limit: number) {
+  let left = limit;
+  function* selected(run: Iterable<BytePair>): Generator<BytePair> {
+    for (const pair of run) {
+      if (!selector.matches(pair)) continue;
+      left -= 1;
+      yield pair;
+      if (left === 0) return;
+    }
+  }
+  if (left === 0) return;
+  for await (const run of reader.scanRuns({ ...range, keysOnly: false }, Number.POSITIVE_INFINITY)) {
+    yield selected(run);
+    if (left === 0) return;
+  }
+}
+
+/** Adds the entries of a range to an aggregation. */
+export async function aggregateRange(reader: PairReader, range: StoredRange, aggregation: Aggregation): Promise<void> {
+  if (aggregation.isForStores && reader.addRange !== undefined) return reader.addRange(range, aggregation.totals);
+  for await (const run of reader.scanRuns(range, Number.POSITIVE_INFINITY))
+    for (const pair of run) aggregation.add(pair);
+}
+
+/** Adds the entries with these stored keys to an aggregation. All of them exist. */
+export async function aggregateKeys(
+  reader: PairReader,
+  keys: readonly Uint8Array[],
+  aggregation: Aggregation,
+): Promise<void> {
+  if (!aggregation.totals.needsValues) for (const key of keys) aggregation.add({ key, value: noValue });
+  else if (aggregation.isForStores && reader.addKeys !== undefined) await reader.addKeys(keys, aggregation.totals);
+  else for (const pair of await reader.readPairs(keys)) if (pair !== undefined) aggregation.add(pair);
+}
+
+/** The pairs of these stored keys in their order, with `undefined` for those that are absent or not selected. */
+export async function selectedPairs(
+  reader: PairReader,
+  keys: readonly Uint8Array[],
+  selector: Selector,
+): Promise<(BytePair | undefined)[]> {
+  if (selector.condition !== undefined && reader.readMatching !== undefined)
+    return reader.readMatching(keys, selector.condition);
+  return (await reader.readPairs(keys)).map((pair) => (pair && selector.matches(pair) ? pair : undefined));
+}
+
+const noValue = new Uint8Array(0);

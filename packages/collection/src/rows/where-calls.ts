@@ -1,0 +1,186 @@
+// The types of `where` and `aggregate`, by which a path that the values lack, or a value of another type, does not compile.
+import type { IndexPart, TuplePart } from '@flotilla/txn-format';
+import type { Compared, OfElements, Operator, Widened } from './operators.ts';
+
+type Leaf = IndexPart | ReadonlyMap<unknown, unknown> | RegExp;
+type List<Item> = readonly Item[] | ReadonlySet<Item>;
+type ElementOf<Field> = Field extends List<infer Item> ? Item : Field;
+
+/** The paths of all fields, also of those in the elements of arrays. */
+type PathsOf<Value, Depth extends readonly unknown[] = []> = unknown extends Value
+  ? string
+  : Depth['length'] extends 5
+    ? string
+    : Value extends Leaf
+      ? never
+      : Value extends List<infer Item>
+        ? PathsThrough<number, Item, Depth> | (Item extends List<unknown> ? never : PathsOf<Item, Depth>)
+        : Value extends object
+          ? { [Name in keyof Value & (string | number)]: PathsThrough<Name, Value[Name], Depth> }[keyof Value &
+              (string | number)]
+          : never;
+
+type PathsThrough<Name extends string | number, Field, Depth extends readonly unknown[]> =
+  | `${Name}`
+  | `${Name}.${PathsOf<Field, [...Depth, unknown]>}`;
+
+/** Collections of text or bytes may hold JSON, of which their type says nothing. */
+type Shown<Value> = [Value] extends [Uint8Array] ? unknown : [Value] extends [string] ? unknown : Value;
+
+type Property<Value, Name extends string, IsEach> = unknown extends Value
+  ? unknown
+  : Value extends Leaf
+    ? never
+    : Value extends List<infer Item>
+      ? Name extends `${number}`
+        ? Item
+        : IsEach extends true
+          ? Property<Item, Name, false>
+          : never
+      : Name extends keyof Value
+        ? Value[Name]
+        : Name extends `${infer Position extends keyof Value & number}`
+          ? Value[Position]
+          : never;
+
+/** The field at a path. With `IsEach` the path may lead through arrays. */
+type FieldAt<Value, Path, IsEach = false> = string extends Path
+  ? unknown
+  : Path extends ''
+    ? Value
+    : Path extends `${infer Name}.${infer Rest}`
+      ? FieldAt<Property<Value, Name, IsEach>, Rest, IsEach>
+      : Property<Value, Path & string, IsEach>;
+
+type PartOf<Field> = unknown extends Field ? IndexPart : Extract<Field, IndexPart>;
+
+type PartAt<Value, Path> = PartOf<FieldAt<Shown<Value>, Path>>;
+
+type Operand<Part, More> = Part | null | Compared<Widened<Part>> | More | Operator<Operand<Part, More>>;
+
+type FieldTest<Part, Element> = Part | null | Operator<Operand<Part, OfElements<Operand<Element, never>>>>;
+
+type FieldTests<Value> = {
+  readonly [Path in PathsOf<Value> & string]?: FieldTest<
+    PartOf<FieldAt<Value, Path>>,
+    PartOf<ElementOf<FieldAt<Value, Path, true>>>
+  >;
+};
+
+type WholeTest<Value> =
+  | FieldTests<Value>
+  | Operand<PartOf<Value>, OfElements<Operand<PartOf<ElementOf<Value>>, never>>>
+  | Operator<WholeTest<Value>, PathsOf<Value>>;
+
+/**
+ * A condition on the values of a collection: an object of paths, all of which must hold, or an operator for the whole value. A plain value
+ * means equality, and `null` also matches a missing field.
+ */
+export type Where<Value = unknown> =
+  | FieldTests<Shown<Value>>
+  | Operator<WholeTest<Shown<Value>>, PathsOf<Shown<Value>>>;
+
+/**
+ * The option that narrows a range by the values of its entries. A method passes a type parameter of its own, whose default is the type of the values.
+ * The compiler leaves that out when it compares two collections, so that one still fits the type of another with wider values.
+ */
+export interface WhereOption<Value> {
+  /** Only the entries that meet this condition, which the nodes check. `{}` takes all, and `undefined` is refused. */
+  readonly where?: Where<NoInfer<Value>>;
+}
+
+/** The paths at which the values can have one of these types. The empty path is the value itself. */
+type PathTo<Value, Wanted, Path = PathsOf<Shown<Value>> | ''> = Path extends string
+  ? [Extract<PartAt<Value, Path>, Wanted>] extends [never]
+    ? never
+    : Path
+  : never;
+
+type OneOrMore<Item> = Item | readonly Item[];
+
+/** A part of a tuple key, counted from 0. */
+interface KeyPart {
+  readonly keyPart: number;
+}
+
+type TimeSource<Value> = PathTo<Value, Date | number | string> | KeyPart;
+
+/** What the entries of a group share: a field, a part of their tuple key, or the day or month of a time, as `'2024-03-31'` or `'2024-03'`. */
+export type GroupBy<Value = unknown> =
+  | PathTo<Value, IndexPart>
+  | KeyPart
+  | { readonly day: TimeSource<Value>; readonly timeZone: string }
+  | { readonly month: TimeSource<Value>; readonly timeZone: string };
+
+/** Bigints add up to a bigint, but no entries to the number 0. */
+type SumAt<Value, Path> =
+  unknown extends FieldAt<Shown<Value>, Path>
+    ? number
+    : [Extract<PartAt<Value, Path>, bigint>] extends [never]
+      ? number
+      : bigint | ([Extract<PartAt<Value, Path>, number>] extends [never] ? 0 : number);
+
+type Sums<Value, Paths> = Paths extends readonly (infer Path extends string)[]
+  ? { readonly [One in Path]: SumAt<Value, One> }
+  : SumAt<Value, Paths>;
+
+type Extremes<Value, Paths> = Paths extends readonly (infer Path extends string)[]
+  ? { readonly [One in Path]: PartAt<Value, One> | null }
+  : PartAt<Value, Paths> | null;
+
+type KeyPartOf<Key, At> = Key extends readonly unknown[] ? (At extends keyof Key ? Key[At] : TuplePart) : TuplePart;
+
+type GroupPart<Value, Key, By> =
+  | (By extends string ? PartAt<Value, By> : By extends KeyPart ? NonNullable<KeyPartOf<Key, By['keyPart']>> : string)
+  | null;
+
+type GroupOf<Value, Key, By> = By extends readonly unknown[]
+  ? { readonly [At in keyof By]: GroupPart<Value, Key, By[At]> }
+  : GroupPart<Value, Key, By>;
+
+type IfAsked<Paths, Members> = [Paths] extends [never] ? unknown : Members;
+
+type TotalsOf<Value, Sum, Min, Max> = { readonly count: number } & IfAsked<Sum, { readonly sum: Sums<Value, Sum> }> &
+  IfAsked<Min, { readonly min: Extremes<Value, Min> }> &
+  IfAsked<Max, { readonly max: Extremes<Value, Max> }>;
+
+/** Which totals `aggregate` gives beside the count. A list of paths gives an object with a total for each. */
+export interface TotalsOptions<Sum, Min, Max, By> {
+  /** Adds up the numbers at a path, and passes over other fields. */
+  readonly sum?: Sum;
+  /** The lowest field in the order of an index; `null` if no entry has one. */
+  readonly min?: Min;
+  /** The highest field in the order of an index; `null` if no entry has one. */
+  readonly max?: Max;
+  /** Gives a list of up to 10,000 groups, in the order of `group`. */
+  readonly groupBy?: By;
+}
+
+/** What `sum` takes. */
+export type SumPaths<Value> = OneOrMore<PathTo<Value, number | bigint>>;
+
+/** What `min` and `max` take. */
+export type FieldPaths<Value> = OneOrMore<PathTo<Value, IndexPart>>;
+
+/** What `groupBy` takes. */
+export type Groupings<Value> = OneOrMore<GroupBy<Value>>;
+
+/** What `aggregate` resolves with: the totals, or with `groupBy` those of each group. */
+export type Aggregated<Value, Key, Sum, Min, Max, By> = [By] extends [never]
+  ? TotalsOf<Value, Sum, Min, Max>
+  : ({ readonly group: GroupOf<Value, Key, By> } & TotalsOf<Value, Sum, Min, Max>)[];
+
+/** The `aggregate` of a collection or an index. */
+export interface AggregateCall<Value, Key, Range, Options> {
+  /** Counts and adds up the entries of a range in one snapshot. The nodes do that, and send only the totals. */
+  aggregate<
+    const Sum extends SumPaths<Value> = never,
+    const Min extends FieldPaths<Value> = never,
+    const Max extends FieldPaths<Value> = never,
+    const By extends Groupings<Value> = never,
+    Same = Value,
+  >(
+    range?: Range & WhereOption<Same> & TotalsOptions<Sum, Min, Max, By> & Options,
+    options?: Options,
+  ): Promise<NoInfer<Aggregated<Value, Key, Sum, Min, Max, By>>>;
+}

@@ -1,0 +1,225 @@
+import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
+import * as z from 'zod';
+import {
+  allOf,
+  anyOf,
+  type ClearableCollection,
+  type Collection,
+  type CollectionView,
+  type Database,
+  gt,
+  gte,
+  has,
+  type Index,
+  lt,
+  not,
+  oneOf,
+  open,
+  type QueryableCollection,
+  startsWith,
+  type Where,
+} from '../src/index.ts';
+import { collect } from './databases.ts';
+
+interface Order {
+  status: 'open' | 'done';
+  cents: number;
+  at: string;
+  buyer?: { name: string; joined: number } | null;
+  tags: string[];
+  lines: { sku: string; count: number }[];
+}
+
+let db: Database;
+const ordersOf = () => db.collection<Order, [string, number]>('orders', { keys: 'tuple' });
+const refusal = (message: string) => ({ code: 'invalidArgument', message: expect.stringContaining(message) });
+
+beforeAll(async () => {
+  db = await open();
+  const orders = ordersOf();
+  await orders.createIndex('status', { on: 'status' });
+  const rest = { tags: [], lines: [] };
+  const lines = [
+    { sku: 'a', count: 1 },
+    { sku: 'b', count: 5 },
+  ];
+  const buyer = { name: 'Ada', joined: 1833 };
+  await orders.put(['x', 1], { status: 'open', cents: 10, at: '2024-01-31T23:30:00Z', buyer, tags: ['gift'], lines });
+  await orders.put(['x', 2], { status: 'done', cents: 20, at: '2024-02-01T12:00:00Z', buyer: null, ...rest });
+  await orders.put(['y', 3], { status: 'open', cents: 40, at: '2024-01-05T12:00:00Z', ...rest });
+});
+afterAll(() => db.close());
+
+test.each<[Where<Order>, number[]]>([
+  [{}, [1, 2, 3]],
+  [{ status: 'open', cents: gt(10) }, [3]],
+  [{ 'buyer.joined': lt(1900) }, [1]],
+  [{ 'buyer.joined': not(lt(1900)) }, [2, 3]],
+  [{ buyer: null }, [2, 3]],
+  [{ cents: allOf(gte(10), lt(40)), status: startsWith('d') }, [2]],
+  [{ cents: oneOf(new Set([10, 40])) }, [1, 3]],
+  [{ cents: oneOf([]) }, []],
+  [{ tags: has('gift') }, [1]],
+  [{ tags: not(has(startsWith(''))) }, [2, 3]],
+  [{ 'lines.count': has(allOf(gt(1), lt(5))) }, []],
+  [{ 'lines.sku': has('b'), 'lines.0.sku': 'a' }, [1]],
+  [anyOf({ status: 'done' }, { cents: anyOf(40, lt(0)) }), [2, 3]],
+  [not({ status: 'open', cents: 10 }), [2, 3]],
+])('where %o selects %o', async (where, numbers) => {
+  expect((await collect(ordersOf().keys({ where }))).map(([, number]) => number)).toEqual(numbers);
+  expect(await ordersOf().by('status').count({ where })).toBe(numbers.length);
+});
+
+test('what comes from a request stays a value, and mistakes are refused by every call', async () => {
+  const orders = db.collection<unknown, [string, number]>('orders', { keys: 'tuple' });
+  const parsed = JSON.parse(JSON.stringify(not(null)));
+  const cyclic = anyOf();
+  (cyclic.operands as unknown[]).push(cyclic);
+  const wrong: [unknown, string][] = [
+    [undefined, 'where: expected an object of paths and values, or an operator; got undefined'],
+    ["status = 'open'", 'expected an object of paths'],
+    [[{ status: 'open' }], 'expected an object of paths'],
+    [{ status: undefined }, "where: 'status': expected null, a string"],
+    [{ status: parsed }, 'Operators are functions'],
+    [{ status: not({ a: 1 }) }, 'Operators are functions'],
+    [{ tags: has({} as never) }, "'tags': has: expected null"],
+    [{ status: ['open'] }, 'oneOf takes a list'],
+    [parsed, "'operands'"],
+    [{ ...anyOf({ cents: 1 }), status: 'open' }, "'operands'"],
+    [{ cents: gte(undefined as never) }, "'cents': gte: expected"],
+    [{ cents: gte(null as never) }, 'gte takes a value that is not null'],
+    [{ cents: Number.NaN }, 'got NaN'],
+    [{ cents: oneOf([1, undefined as never]) }, 'oneOf: expected'],
+    [{ status: oneOf('open' as never) }, 'oneOf takes one array of values'],
+    [{ at: gte(new Date()) }, 'the values are JSON, so no field is a Date'],
+    [{ 'a..b': 1 }, 'expected a path'],
+    [cyclic, 'more than 16 levels'],
+    [anyOf(...Array.from({ length: 300 }, (_, cents) => ({ cents }))), 'more than 256 operators'],
+    [{ status: 'x'.repeat(300_000) }, 'the limit is 262144'],
+  ];
+  const view = (await db.snapshot()).in(orders);
+  for (const [where, message] of wrong) {
+    for (const target of [orders, view, orders.by('status'), view.by('status')] as (typeof view)[]) {
+      const range = { where: where as Where };
+      const calls = [
+        target.scan(range).next(),
+        target.keys(range).next(),
+        target.page(range),
+        target.count(range),
+        target.aggregate(range),
+      ];
+      await Promise.all(calls.map((call) => expect(call).rejects.toMatchObject(refusal(message))));
+    }
+  }
+});
+
+test('a condition counts as it is at the call', async () => {
+  const cents = [10];
+  const range = { where: { cents: oneOf(cents) } };
+  const scans = [ordersOf().keys(range), ordersOf().by('status').keys(range)];
+  cents.push(20);
+  for (const scan of scans) expect(await collect(scan)).toEqual([['x', 1]]);
+});
+
+test('aggregate gives the totals that were asked for, with their types', async () => {
+  const orders = ordersOf();
+  expect(await orders.aggregate()).toEqual({ count: 3 });
+  const all = await orders.aggregate({ sum: 'cents', min: 'at', max: ['cents', 'buyer.name'] });
+  expect(all).toEqual({ count: 3, sum: 70, min: '2024-01-05T12:00:00Z', max: { cents: 40, 'buyer.name': 'Ada' } });
+  expectTypeOf(all.sum).toEqualTypeOf<number>();
+  expectTypeOf(all.min).toEqualTypeOf<string | null>();
+  expectTypeOf(all.max.cents).toEqualTypeOf<number | null>();
+  expect(await orders.aggregate({ equals: 'z', sum: 'cents', min: 'cents' })).toEqual({ count: 0, sum: 0, min: null });
+  expect(await orders.aggregate({ equals: 'z', groupBy: 'status' })).toEqual([]);
+  const byStatus = await orders.aggregate({ groupBy: 'status', sum: 'cents' });
+  expect(byStatus).toEqual([
+    { group: 'done', count: 1, sum: 20 },
+    { group: 'open', count: 2, sum: 50 },
+  ]);
+  expectTypeOf(byStatus[0]!.group).toEqualTypeOf<'open' | 'done' | null>();
+  const monthly = await orders
+    .by('status')
+    .aggregate({ equals: 'open', groupBy: [{ month: 'at', timeZone: 'Europe/Berlin' }, { keyPart: 1 }] });
+  expect(monthly.map(({ group }) => group)).toEqual([
+    ['2024-01', 3],
+    ['2024-02', 1],
+  ]);
+  expectTypeOf(monthly[0]!.group).toEqualTypeOf<readonly [string | null, number | null]>();
+});
+
+test('aggregate refuses wrong options, and too many groups', async () => {
+  const numbers = db.collection<number>('numbers');
+  await numbers.batch(Array.from({ length: 10_001 }, (_, value) => ({ type: 'put', key: `${value}`, value })));
+  expect(await numbers.aggregate({ where: lt(4), sum: '' })).toEqual({ count: 4, sum: 6 });
+  const wrong: [object, string][] = [
+    [{ groupBy: '' }, 'more than 10000 groups'],
+    [{ groupBy: { keyPart: 0 } }, "keys: 'tuple'"],
+    [{ groupBy: { day: '' } }, 'expected { day, timeZone }'],
+    [{ groupBy: { day: '', timeZone: 'Mars' } }, 'expected a time zone'],
+    [{ groupBy: { week: '' } }, 'groupBy: expected a path'],
+    [{ sum: [] }, 'sum: a list has 1 to 8 items'],
+    [{ min: 5 }, 'min: expected a path'],
+    [{ limit: 5 }, "unknown option 'limit'"],
+  ];
+  for (const [options, message] of wrong)
+    await expect(numbers.aggregate(options)).rejects.toMatchObject(refusal(message));
+});
+
+test('a condition sees what a schema has given, what a codec decodes, and the types of structured values', async () => {
+  const users = db.collection('users', { values: z.object({ role: z.string().default('guest') }) });
+  await users.put('ada', {});
+  expect(await users.count({ where: { role: 'guest' } })).toBe(1);
+
+  const values = {
+    encode: ({ n }: { n: number }) => `{"n":${-n}}`,
+    decode: (bytes: Buffer) => ({ n: -JSON.parse(`${bytes}`).n }),
+  };
+  const coded = db.collection('coded', { values });
+  for (const n of [1, 2, 3]) await coded.put(`${n}`, { n });
+  expect(await collect(coded.keys({ where: { n: gt(1) }, limit: 1 }))).toEqual(['2']);
+  expect(await coded.aggregate({ where: { n: gt(1) }, sum: 'n' })).toEqual({ count: 2, sum: 5 });
+
+  const events = db.collection<{ at: Date; wei: bigint; tags: Set<string> }>('events', { values: 'structured' });
+  for (const n of [1, 2]) await events.put(`${n}`, { at: new Date(n), wei: 2n ** 70n, tags: new Set([`t${n}`]) });
+  expect(await collect(events.keys({ where: { at: gt(new Date(1)), tags: has('t2') } }))).toEqual(['2']);
+  const totals = await events.aggregate({ sum: 'wei', max: 'at' });
+  expect(totals).toEqual({ count: 2, sum: 2n ** 71n, max: new Date(2) });
+  expectTypeOf(totals.sum).toEqualTypeOf<bigint | 0>();
+});
+
+test('paths and values are checked by the compiler, and collections still fit their wider types', () => {
+  type Json = string | number | boolean | null | Json[] | { [name: string]: Json };
+  const orders = ordersOf();
+  const check = (view: CollectionView<Order>) => [
+    // @ts-expect-error: no such path
+    orders.scan({ where: { state: 'open' } }),
+    // @ts-expect-error: no such path among the alternatives
+    orders.count({ where: anyOf({ status: 'open', cent: 1 }) }),
+    // @ts-expect-error: no such status
+    orders.page({ where: { status: not(oneOf(['open', 'closed'])) } }),
+    // @ts-expect-error: a number
+    orders.by('status').scan({ where: { cents: gte('1') } }),
+    // @ts-expect-error: an array needs `has`
+    view.keys({ where: { tags: 'gift' } }),
+    // @ts-expect-error: the elements are strings
+    view.by('status').page({ where: { tags: has(1) } }),
+    // @ts-expect-error: no number
+    orders.aggregate({ sum: 'status' }),
+    // @ts-expect-error: no sum was asked for
+    view.aggregate({ min: 'cents' }).then(({ sum }) => sum),
+    db.collection('any').aggregate({ where: anyOf({ 'a.b': has(1) }, { c: gte('x') }), sum: 'n', groupBy: 'g' }),
+    db.collection<Json>('json').scan({ where: { 'a.b': 1 } }),
+    db.collection<Record<string, number>>('record').scan({ where: { a: gte(1) } }),
+    db.collection<Order>('o') satisfies Collection<unknown>,
+    db.collection<Order>('o') satisfies ClearableCollection<Order>,
+    (one: Collection<Order>): Collection<{ cents: number }> => one,
+    (one: Collection<Order>): Collection => one,
+    (other: QueryableCollection<{ n: 1 }>) =>
+      [other, db.collection<Order>('o')].map((one) => [one.count(), one.clear(), one.keys(), one.by('a').count()]),
+    (one: QueryableCollection<Order>): QueryableCollection<Order & { more?: RegExp }> => one,
+    (one: CollectionView<Order>): CollectionView<{ status: string }> => one,
+    (one: Index<Order>): Index<unknown> => one,
+    (one: CollectionView<Order>): CollectionView<unknown> => one,
+  ];
+  expectTypeOf(check).toBeFunction();
+});

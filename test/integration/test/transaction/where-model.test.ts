@@ -1,0 +1,202 @@
+// `where` and `aggregate` against plain functions over a Map, across regions, with expiry and with a transaction's own writes.
+import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
+import { createSeededRandom } from '@flotilla/runtime';
+import { TestCluster } from '@flotilla/test-harness';
+import {
+  allOf,
+  anyOf,
+  type CollectionView,
+  clusterKeyOf,
+  gt,
+  gte,
+  has,
+  lt,
+  lte,
+  not,
+  oneOf,
+  type QueryableCollection,
+  startsWith,
+  type Where,
+} from '@flotilla/transaction';
+import { expect, test } from 'vitest';
+
+interface Item {
+  readonly owner: number;
+  readonly name?: string;
+  readonly n: number;
+  readonly tags: readonly string[];
+}
+
+type Model = Map<string, Item>;
+type Random = ReturnType<typeof createSeededRandom>;
+type Drawn = readonly [Where<Item>, (item: Item) => boolean];
+
+const names = ['a', 'ab', 'b', 'é'];
+const keyOf = (n: number) => `k${String(n).padStart(4, '0')}`;
+const pick = <One>(random: Random, list: readonly One[]) => list[random.integer(0, list.length - 1)] as One;
+
+function drawItem(random: Random): Item {
+  const item = {
+    owner: random.integer(0, 3),
+    n: random.integer(-20, 20) / 4,
+    tags: names.filter(() => random.fraction() < 0.4),
+  };
+  return random.fraction() < 0.2 ? item : { ...item, name: pick(random, names) };
+}
+
+function drawWhere(random: Random, depth = 0): Drawn {
+  const [n, name] = [random.integer(-5, 5), pick(random, names)];
+  if (depth < 2 && random.fraction() < 0.5) {
+    const [[one, isOne], [other, isOther]] = [drawWhere(random, depth + 1), drawWhere(random, depth + 1)];
+    return pick<Drawn>(random, [
+      [not(one), (item) => !isOne(item)],
+      [anyOf(one, other), (item) => isOne(item) || isOther(item)],
+      [allOf(one, other), (item) => isOne(item) && isOther(item)],
+    ]);
+  }
+  return pick<Drawn>(random, [
+    [{}, () => true],
+    [{ name }, (item) => item.name === name],
+    [{ name: null }, (item) => item.name === undefined],
+    [{ name: startsWith(name), n: gte(n) }, (item) => item.name?.startsWith(name) === true && item.n >= n],
+    [{ name: lte(name) }, (item) => item.name !== undefined && item.name <= name],
+    [{ n: allOf(gt(n), lt(n + 2)) }, (item) => item.n > n && item.n < n + 2],
+    [{ owner: not(oneOf([0, n])) }, (item) => item.owner !== 0 && item.owner !== n],
+    [{ tags: has(name) }, (item) => item.tags.includes(name)],
+  ]);
+}
+
+function totalsOf(items: readonly Item[]) {
+  const numbers = items.map(({ n }) => n).sort((left, right) => left - right);
+  const max =
+    items
+      .flatMap(({ name }) => name ?? [])
+      .sort()
+      .at(-1) ?? null;
+  return { count: items.length, sum: numbers.reduce((sum, n) => sum + n, 0), min: numbers[0] ?? null, max };
+}
+
+/** Draws a range and a condition, and compares every call with the model. */
+async function compare(random: Random, view: CollectionView<Item>, model: Model): Promise<void> {
+  const [where, isWanted] = drawWhere(random);
+  const all = [...model].sort(([left], [right]) => (left < right ? -1 : 1));
+  const [start, owner, tag] = [keyOf(random.integer(0, 60)), random.integer(0, 3), pick(random, names)];
+  const firstTag = ({ tags }: Item) => tags.find((one) => one >= tag) ?? '';
+  const [index, bounds, inRange] = pick(random, [
+    [undefined, {}, all],
+    [undefined, { start }, all.filter(([key]) => key >= start)],
+    ['owner', { gte: owner }, all.filter(([, item]) => item.owner >= owner).sort(([, a], [, b]) => a.owner - b.owner)],
+    ['tag', { equals: tag }, all.filter(([, { tags }]) => tags.includes(tag))],
+    [
+      'tag',
+      { gte: tag },
+      all
+        .filter(([, item]) => firstTag(item))
+        .sort(([, a], [, b]) => names.indexOf(firstTag(a)) - names.indexOf(firstTag(b))),
+    ],
+  ] as const);
+  const target = index === undefined ? view : (view.by(index) as unknown as typeof view);
+  const range = { ...bounds, where };
+  const wanted = inRange.filter(([, item]) => isWanted(item));
+  // Backwards, an entry stands at its last element.
+  const reverse = !(index === 'tag' && 'gte' in bounds) && random.fraction() < 0.5;
+  const ordered = reverse ? wanted.toReversed() : wanted;
+  const limit = pick(random, [1, 7, 5_000]);
+
+  const scanned: unknown[] = [];
+  for await (const { key, value } of target.scan({ ...range, limit, reverse })) scanned.push([key, value]);
+  expect(scanned).toEqual(ordered.slice(0, limit));
+  const keys: string[] = [];
+  for await (const key of target.keys({ ...range, reverse })) keys.push(key);
+  expect(keys).toEqual(ordered.map(([key]) => key));
+  const paged: string[] = [];
+  for (let cursor: string | undefined = ''; cursor !== undefined; ) {
+    const page = await target.page({ ...range, cursor, reverse, limit: Math.ceil(model.size / 5) });
+    paged.push(...page.entries.map(({ key }) => key));
+    cursor = page.cursor as string | undefined;
+  }
+  expect(paged).toEqual(keys);
+  expect([await target.count(range), await target.count(bounds)]).toEqual([wanted.length, inRange.length]);
+
+  const items = wanted.map(([, item]) => item);
+  const asked = { ...range, sum: 'n', min: 'n', max: 'name' } as const;
+  expect(await target.aggregate(asked)).toEqual(totalsOf(items));
+  const groups = [null, ...names].map((group) => ({
+    group,
+    ...totalsOf(items.filter(({ name = null }) => name === group)),
+  }));
+  expect(await target.aggregate({ ...asked, groupBy: 'name' })).toEqual(groups.filter(({ count }) => count > 0));
+}
+
+async function filled(cluster: TestCluster, random: Random, size: number) {
+  const db = cluster.createTransactionClient('client');
+  const items = db.collection<Item>('items') as QueryableCollection<Item>;
+  const splits = [20, 45].map((n) => Buffer.concat([collectionPrefix('items'), Buffer.from(keyOf(n))]));
+  for (const key of [...splits, indexRowsPrefix('items')]) await cluster.orders.split(clusterKeyOf(key));
+  await cluster.run(items.createIndex('owner', { on: 'owner' }));
+  await cluster.run(items.createIndex('tag', { on: { path: 'tags', each: true } }));
+  const writes = Array.from({ length: size }, (_, n) => {
+    const ttlMs = pick(random, [undefined, undefined, undefined, 1_000, 1e9]);
+    return { type: 'put' as const, key: keyOf(n), value: drawItem(random), ttlMs };
+  });
+  await cluster.run(items.batch(writes));
+  await cluster.sleep(2_000);
+  const model: Model = new Map(writes.filter(({ ttlMs }) => ttlMs !== 1_000).map(({ key, value }) => [key, value]));
+  return { db, items, model };
+}
+
+test.each([
+  { seed: 1, size: 90, rounds: 4 },
+  { seed: 2, size: 90, rounds: 4 },
+  { seed: 3, size: 1_500, rounds: 1 },
+])('conditions and totals follow a model (seed $seed, $size entries)', async ({ rounds, seed, size }) => {
+  await using cluster = await TestCluster.start(1);
+  const random = createSeededRandom(seed);
+  const { db, items, model } = await filled(cluster, random, size);
+  const run = async () => {
+    expect(await items.by('owner').count()).toBe(model.size);
+    for (let round = 0; round < rounds; round += 1) {
+      await compare(random, items as unknown as CollectionView<Item>, model);
+      const [snapshot, before] = [await db.snapshot(), new Map(model)];
+      const tx = await db.begin();
+      // Totals take few own writes and many in different ways.
+      for (const writes of [3, 70]) {
+        for (let count = 0; count < writes; count += 1) {
+          const [key, item] = [keyOf(random.integer(0, 100)), drawItem(random)];
+          const deletes = random.fraction() < 0.25;
+          if (deletes) tx.in(items).delete(key);
+          else tx.in(items).put(key, item);
+          if (deletes) model.delete(key);
+          else model.set(key, item);
+        }
+        await compare(random, tx.in(items), model);
+      }
+      await tx.commit();
+      await compare(random, snapshot.in(items), before);
+    }
+  };
+  await cluster.run(run());
+});
+
+const where = { n: 99 };
+const reads: Record<string, (view: CollectionView<Item>) => Promise<unknown>> = {
+  scan: (view) => view.scan({ where }).next(),
+  count: (view) => view.count({ where }),
+  aggregate: (view) => view.aggregate({ max: 'n' }),
+  'a page by an index': (view) => view.by('owner').page({ where }),
+  'totals by an index': (view) => view.by('owner').aggregate({ where, sum: 'n' }),
+};
+
+test.each(Object.keys(reads))('under serializable, %s has read the entries that it has passed over', async (name) => {
+  await using cluster = await TestCluster.start(1);
+  const { db, items, model } = await filled(cluster, createSeededRandom(1), 60);
+  const [key, item] = [...model].at(-1) as [string, Item];
+  const run = async () => {
+    const tx = await db.begin({ isolation: 'serializable' });
+    await reads[name]?.(tx.in(items));
+    tx.put('elsewhere', '');
+    await items.put(key, { ...item, n: 99 });
+    await tx.commit();
+  };
+  await expect(cluster.run(run())).rejects.toMatchObject({ code: 'conflict' });
+});
