@@ -168,8 +168,9 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
     schedulerClient: scheduler,
     runtime,
     localStore,
+    passWorker: 'thread',
   });
-  cleanup.push('the transactions', async () => transactions.close());
+  cleanup.push('the transactions', () => transactions.whenClosed());
   registerTransactionMetrics(parts.registry, transactions);
   const archive = keepArchive(parts, store, transactions);
   await serve(parts, { store, transactions, archive }, describe, startTimeMs);

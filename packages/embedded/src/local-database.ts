@@ -86,6 +86,7 @@ export async function openLocalDatabase(
     schedulerClient,
     runtime,
     localStore: () => localStore,
+    passWorker: 'thread',
   });
   const calls = createLocalStore(store, undefined, transactions, runtime);
   let archive: LocalArchive | undefined;
@@ -96,8 +97,8 @@ export async function openLocalDatabase(
     isOfDeadProcess: predecessors?.isOfDeadProcess,
   };
   const upkeep = new LocalUpkeep({ node, transactions, localStore, runtime, archive: () => archive });
-  const closeNode = (): Promise<void> => {
-    transactions.close();
+  const closeNode = async (): Promise<void> => {
+    await transactions.whenClosed();
     return node.close();
   };
   const close = async (): Promise<void> => {

@@ -12,7 +12,7 @@ import type { LevelEngine } from './level-engine.ts';
 import { toEngineError } from './level-failure.ts';
 import type { PendingOperation } from './pending-writes.ts';
 import { type ThreadWatch, watchThreads } from './shared-databases.ts';
-import { channelOf, type GuestMessage, type HostMessage, packOperations, unpackOperations } from './thread-message.ts';
+import { channelOf, type GuestMessage, type HostMessage, keptCell, packOperations, unpackOperations } from './thread-message.ts';
 
 /** Another thread that has the database open. */
 interface Guest {
@@ -31,8 +31,10 @@ class RemoteKeeper implements ValueKeeper {
   #unsent: PendingOperation[];
   /** What the view is answered once a value that it needs could not be read. */
   loss: HostMessage['error'];
+  readonly #counters: Int32Array;
 
-  constructor(ranges: readonly KeyRange[], pending: readonly PendingOperation[]) {
+  constructor(ranges: readonly KeyRange[], pending: readonly PendingOperation[], counters: Int32Array) {
+    this.#counters = counters;
     this.#known = new KeptValues(ranges);
     this.#unsent = [];
     for (const { key, value } of pending) this.keep(Buffer.from(key), value && Buffer.from(value));
@@ -45,10 +47,12 @@ class RemoteKeeper implements ValueKeeper {
   keep(key: Uint8Array, value: Uint8Array | undefined): void {
     this.#known.keep(key, undefined);
     this.#unsent.push({ key, value });
+    Atomics.add(this.#counters, keptCell, 1);
   }
 
   lose({ code, message }: EngineError): void {
     this.loss = { code, message };
+    Atomics.add(this.#counters, keptCell, 1);
   }
 
   take(): Uint8Array {
@@ -110,7 +114,7 @@ export class DatabaseHost {
         const { view, ranges } = message;
         guest.views.set(
           view,
-          this.#engine.addKeeper(ranges, (pending) => new RemoteKeeper(ranges, pending)),
+          this.#engine.addKeeper(ranges, (pending) => new RemoteKeeper(ranges, pending, guest.answers)),
         );
         return;
       }
@@ -121,9 +125,11 @@ export class DatabaseHost {
         guest.reads.set(message.id, this.#engine.epochs.enter());
         this.#answer(guest, { to: message.from, id: message.id });
         return;
-      case 'endRead': {
-        const { from, id, read, view } = message;
-        this.#endRead(guest, read);
+      case 'endRead':
+        this.#endRead(guest, message.read);
+        return;
+      case 'takeKept': {
+        const { from, id, view } = message;
         const keeper = guest.views.get(view);
         this.#answer(guest, { to: from, id, kept: keeper?.take(), error: keeper?.loss });
         return;

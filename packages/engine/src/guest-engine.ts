@@ -4,18 +4,20 @@ import type { GuestSource } from './guest-source.ts';
 import type { HostLink } from './host-link.ts';
 import { toEngineError } from './level-failure.ts';
 import { type CurrentReader, LevelView, type Slice, type SliceLimit } from './level-view.ts';
-import { type HostMessage, packOperations, unpackOperations } from './thread-message.ts';
+import { type GuestSaying, type HostMessage, packOperations, unpackOperations } from './thread-message.ts';
 import { ViewEngine } from './view-engine.ts';
 import { OperationBatch } from './write-batch.ts';
 
 /**
- * Reads LevelDB for one view. After each read it fetches the values that writes have replaced. Fetching them before the read would be
+ * Reads LevelDB for one view. After each read it fetches the values that writes have replaced, if there are any. Fetching them before the read would be
  * too early, because the host may write between its answer to `beginRead` and the read.
  */
 class GuestReader implements CurrentReader {
   readonly #link: HostLink;
   readonly #reader: CurrentReader;
   readonly #view: number;
+  /** The link's `keptCount` up to which the kept values are here; `undefined` before the first answer. */
+  #takenUpTo: number | undefined;
   onKept: (key: Uint8Array, value: Uint8Array | undefined) => void = () => {};
 
   constructor(link: HostLink, reader: CurrentReader, view: number) {
@@ -28,13 +30,12 @@ class GuestReader implements CurrentReader {
     return this.#reader.path;
   }
 
+  /** Holds no snapshot of LevelDB, and so needs no leave. But the host has to know of the view before its first read. */
   getSync(key: Uint8Array): Uint8Array | undefined {
-    const answer = this.#link.askSync((id) => ({ type: 'beginRead', id }));
-    try {
-      return this.#reader.getSync(key);
-    } finally {
-      this.#take(this.#link.askSync((id) => ({ type: 'endRead', id, read: answer.id, view: this.#view })));
-    }
+    if (this.#takenUpTo === undefined) this.#takeKeptSync();
+    const value = this.#reader.getSync(key);
+    if (this.#link.keptCount !== this.#takenUpTo) this.#takeKeptSync();
+    return value;
   }
 
   get(key: Uint8Array): Promise<Uint8Array | undefined> {
@@ -46,17 +47,25 @@ class GuestReader implements CurrentReader {
   }
 
   async #during<Value>(read: () => Promise<Value>): Promise<Value> {
-    const answer = await this.#link.ask((id) => ({ type: 'beginRead', id }));
-    try {
-      return await read();
-    } finally {
-      this.#take(await this.#link.ask((id) => ({ type: 'endRead', id, read: answer.id, view: this.#view })));
-    }
+    const link = this.#link;
+    const leave = await link.ask((id) => ({ type: 'beginRead', id }));
+    const value = await read().finally(() => link.say({ type: 'endRead', read: leave.id }));
+    const count = link.keptCount;
+    if (count !== this.#takenUpTo) await link.ask(this.#question, (answer) => this.#take(answer, count));
+    return value;
   }
 
-  #take({ kept }: HostMessage): void {
-    if (kept === undefined) return;
-    for (const { key, value } of unpackOperations(kept)) this.onKept(key, value);
+  readonly #question = (id: number): GuestSaying => ({ type: 'takeKept', id, view: this.#view });
+
+  #takeKeptSync(): void {
+    const count = this.#link.keptCount;
+    this.#take(this.#link.askSync(this.#question), count);
+  }
+
+  /** `count` was read before the question, so the answers up to this one have all that it counts. */
+  #take({ kept }: HostMessage, count: number): void {
+    if (kept !== undefined) for (const { key, value } of unpackOperations(kept)) this.onKept(key, value);
+    this.#takenUpTo = count;
   }
 }
 

@@ -4,7 +4,7 @@ import { EngineError } from './engine-error.ts';
 import { type HostPresence, isPresent } from './host-presence.ts';
 import { DamageError } from './integrity/damage.ts';
 import { hostOf } from './shared-databases.ts';
-import { channelOf, type GuestMessage, type GuestSaying, type HostMessage } from './thread-message.ts';
+import { channelOf, type GuestMessage, type GuestSaying, type HostMessage, keptCell } from './thread-message.ts';
 
 /** How often a guest that waits makes sure that there still is a host. */
 const hostCheckIntervalMs = 100;
@@ -30,8 +30,8 @@ export class HostLink {
   readonly #path: string;
   readonly #name: string;
   readonly #channel: BroadcastChannel;
-  /** How many answers the host has sent. */
-  readonly #answers = new Int32Array(new SharedArrayBuffer(4));
+  /** How many answers the host has sent, and at `keptCell` how many values it has kept. */
+  readonly #answers = new Int32Array(new SharedArrayBuffer(8));
   readonly #questions = new Map<number, Question>();
   #presence: HostPresence | undefined;
   #lastId = 0;
@@ -45,6 +45,11 @@ export class HostLink {
     this.#channel = new BroadcastChannel(channelOf(path));
     this.#channel.onmessage = (event) => this.#hear((event as { data: GuestMessage | HostMessage }).data);
     this.#channel.unref();
+  }
+
+  /** Changes whenever the host keeps a value for a view of this guest, which is before the value's key changes. */
+  get keptCount(): number {
+    return Atomics.load(this.#answers, keptCell);
   }
 
   /** Resolves once the host knows this guest. A host that is still opening the database hears nothing yet, so it is told again. */
@@ -81,9 +86,17 @@ export class HostLink {
     this.#channel.postMessage({ ...saying, from: this.#name });
   }
 
-  /** @throws {EngineError} what the host answers, or `engineClosed` when it has gone. */
-  ask(question: (id: number) => GuestSaying): Promise<HostMessage> {
-    return new Promise((resolve, reject) => {
+  /**
+   * `onAnswer` hears the answer at once, even while the thread blocks for a later one.
+   *
+   * @throws {EngineError} what the host answers, or `engineClosed` when it has gone.
+   */
+  ask(question: (id: number) => GuestSaying, onAnswer?: (answer: HostMessage) => void): Promise<HostMessage> {
+    return new Promise((resolveAsk, reject) => {
+      const resolve = (answer: HostMessage): void => {
+        onAnswer?.(answer);
+        resolveAsk(answer);
+      };
       this.#watch ??= timers.every(hostCheckIntervalMs, () => this.#checkHost());
       this.say(question(this.#expect({ resolve, reject })));
     });

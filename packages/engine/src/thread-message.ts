@@ -5,10 +5,13 @@ import type { Damage } from './integrity/damage.ts';
 import type { SliceLimit, SliceOptions } from './level-view.ts';
 import type { PendingOperation } from './pending-writes.ts';
 
+/** The cell of a guest's `answers` to which the host adds 1 for each value that it keeps for a view of that guest. */
+export const keptCell = 1;
+
 /** A message from a guest to the thread that hosts the database. `id` is of a question that is answered. */
 export type GuestSaying =
   /**
-   * The guest is there; repeated until it is answered. The host adds 1 to `answers` for each answer, for a guest that
+   * The guest is there; repeated until it is answered. The host adds 1 to `answers[0]` for each answer, for a guest that
    * is blocked.
    */
   | { readonly type: 'join'; readonly id: number; readonly threadId: number; readonly answers: Int32Array }
@@ -18,7 +21,8 @@ export type GuestSaying =
   /** The guest wants to read LevelDB for a view, and waits for the answer before it does. */
   | { readonly type: 'beginRead'; readonly id: number }
   /** The guest has closed whatever it read with. `read` is the id of its `beginRead`. */
-  | { readonly type: 'endRead'; readonly id: number; readonly read: number; readonly view: number }
+  | { readonly type: 'endRead'; readonly read: number }
+  | { readonly type: 'takeKept'; readonly id: number; readonly view: number }
   /** A guest without a handle of LevelDB has the host read a key, a slice or the size of a range: see `guest-source.ts`. */
   | { readonly type: 'get'; readonly id: number; readonly key: Uint8Array }
   | { readonly type: 'readSlice'; readonly id: number; readonly options: SliceOptions; readonly limit: SliceLimit }
@@ -35,7 +39,7 @@ export interface HostMessage {
   readonly to: string;
   /** Of the question that is answered. */
   readonly id: number;
-  /** For `endRead`: the previous values of the view's keys that the guest has not received yet. */
+  /** For `takeKept`: the previous values of the view's keys that the guest has not received yet. */
   readonly kept?: Uint8Array | undefined;
   /** For `join`, unless the host is the main thread. */
   readonly presence?: HostPresence | undefined;

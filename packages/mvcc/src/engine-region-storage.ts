@@ -1,5 +1,6 @@
-import { dataKey, dataRange, type Engine, userKey } from '@flotilla/engine';
-import type { RecordRange, RegionStorage } from './region-storage.ts';
+import { dataKey, type Engine } from '@flotilla/engine';
+import { recordsOf } from './records/engine-records.ts';
+import type { RegionStorage } from './region-storage.ts';
 
 const noKey = new Uint8Array(0);
 
@@ -12,23 +13,7 @@ export function createEngineRegionStorage(engine: Engine): RegionStorage {
       value: { ...whole, regionId: 1, term: 1, version: 1, get: (family, key) => engine.getSync(dataKey(family, key)) },
     }),
     confirm: async () => undefined,
-    async snapshot() {
-      const snapshot = engine.snapshot();
-      return {
-        type: 'done',
-        value: {
-          ...whole,
-          get: (family, key) => snapshot.get(dataKey(family, key)),
-          getSync: (family, key) => snapshot.getSync(dataKey(family, key)),
-          async scan(family, { end, isReverse, limit, maxBytes, start }: RecordRange) {
-            const range = dataRange(family, start, end ?? noKey);
-            const pairs = await snapshot.scan({ ...range, limit, maxBytes, reverse: isReverse });
-            return pairs.map(({ key, value }) => ({ key: userKey(family, key), value }));
-          },
-          close: () => snapshot.close(),
-        },
-      };
-    },
+    snapshot: async () => ({ type: 'done', value: recordsOf(engine.snapshot(), whole) }),
     async write(_context, _term, changes) {
       const batch = engine.batch();
       for (const { family, key, value } of changes) {

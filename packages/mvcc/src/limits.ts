@@ -39,7 +39,7 @@ export const defaultTransactionLimits = {
   keysPerScan: 4_096,
   /** A scan that may stop also does so after this time, since on a busy store a whole page could outlast each of the client's attempts. */
   scanMs: 500,
-  /** After a long value, the values of so many further keys are read together, in one round trip to LevelDB's thread. Some may be read in vain. */
+  /** Long values that lie far apart are read by so many gets at once, in one round trip to LevelDB's thread. Some may be read in vain. */
   valuesReadTogether: 32,
   /** A scan ends early, and says so, once its pairs are as large as this. */
   bytesPerScan: 4 * mib,

@@ -1,21 +1,20 @@
 import { DamageError } from '@flotilla/engine';
 import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
-import { expiryOf, laterOf, leaderTimestamp, timeOf } from '@flotilla/txn-format';
+import { laterOf, leaderTimestamp } from '@flotilla/txn-format';
 import { AnswerRoom } from './answer-room.ts';
 import { CommitWait } from './commit-wait.ts';
 import { ConfirmedSnapshots } from './confirmed-snapshots.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
 import { followRow, followRows, readAsLeader } from './indexes/followed-rows.ts';
 import type { TransactionLimits } from './limits.ts';
-import type { LeaderMemory } from './memory/region-knowledge.ts';
 import { enterRegion } from './region-door.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
-import type { RecordSnapshot, RegionOutcome, RegionView } from './region-storage.ts';
+import type { RegionOutcome, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
 import { spanOfGet, spanOfScan } from './request-span.ts';
-import { readFarBack, readKey, snapshotRefusal } from './steps/read.ts';
-import { scanRegion } from './steps/scan.ts';
+import { readFarBack, readKey } from './steps/read.ts';
+import { expiryBoundOf, isExpiredBy, type Scanned, type Scanner, scanHere } from './view-scan.ts';
 import type { TransactionCounts } from './transaction-figures.ts';
 
 /** The reads of one request in one region. */
@@ -29,6 +28,7 @@ interface Reads {
   readonly room?: AnswerRoom;
   /** Whether the scans return expired entries too, and leave them to the sweeper. */
   readonly seesExpired?: boolean;
+  readonly scanner?: Scanner;
 }
 
 /** The answers to `Reads`, or the region's refusal of them all. */
@@ -78,6 +78,14 @@ export class SnapshotReads {
     const context = contextOf(request);
     const { regionError, scans } = await this.#read({ context, gets: none, scans: [request], limits, seesExpired });
     return scans[0] ?? kvrpcpb.ScanResponse.create({ regionError });
+  }
+
+  /** As `scan`, with another reader of the region's records. What that adds to its response is kept. */
+  async scanBy<More>(request: kvrpcpb.WholeScanRequest, scanner: Scanner<More>): Promise<Scanned<More>> {
+    const { limits } = this.#steps;
+    const context = contextOf(request);
+    const { regionError, scans } = await this.#read({ context, gets: none, scans: [request], limits, scanner });
+    return (scans[0] ?? kvrpcpb.ScanResponse.create({ regionError })) as Scanned<More>;
   }
 
   async batch(request: kvrpcpb.BatchReadRequest): Promise<kvrpcpb.BatchReadResponse> {
@@ -175,7 +183,7 @@ export class SnapshotReads {
         if (later.type === 'refused') return refusal(later.error);
         scope = steps.scopeOf(later.value);
       }
-      if (!isEntryKey(request.key) || !this.#hasExpired(response.value, request)) {
+      if (!this.#hasExpired(request, response.value)) {
         if (request.withEntry === true) response = this.#withEntry(request, context, response);
       } else {
         expired.push(request.key);
@@ -230,41 +238,15 @@ export class SnapshotReads {
     view: RegionView,
     wait?: CommitWait,
   ): Promise<kvrpcpb.WholeScanResponse> {
-    const { context, limits, seesExpired = false } = reads;
+    const { context, limits, scanner = scanHere, seesExpired = false } = reads;
     const steps = this.#steps;
     const { create } = kvrpcpb.ScanResponse;
     const { version } = request;
-    const memory = steps.knowledge.memory(view);
-    const { tombstones } = memory;
-    const recorder = tombstones.record();
-    const locks = memory.locked.beginReading();
-    const hasHistoryFamily = steps.knowledge.features.allows('historyFamily');
+    const { tombstones } = steps.knowledge.memory(view);
     const expired: Uint8Array[] = [];
-    const isExpired = (key: Uint8Array, value: Uint8Array): boolean => {
-      return !seesExpired && isEntryKey(key) && this.#hasExpired(value, request) && expired.push(key) > 0;
-    };
-    const read = (snapshot: RecordSnapshot, safePoint: bigint, now: LeaderMemory) => {
-      const error = snapshotRefusal(version, safePoint);
-      if (error !== undefined) return Promise.resolve(create({ pairs: [kvrpcpb.KvPair.create({ error })] }));
-      const mayBeLocked = now === memory ? locks?.mayBeLocked : undefined;
-      const { clock } = steps.runtime;
-      const help = { clock, limits, tombstones: now.tombstones, recorder, isExpired, mayBeLocked, hasHistoryFamily };
-      return scanRegion(snapshot, request, help);
-    };
-    let snapshot: RecordSnapshot | undefined;
-    let response: kvrpcpb.WholeScanResponse;
-    try {
-      // The leader is confirmed, so its view will do. A storage whose view gives no snapshot is asked for one, or for its refusal.
-      snapshot = view.snapshot?.(request);
-      response = await (snapshot === undefined
-        ? steps.withSnapshot({ context }, create, read, request)
-        : read(snapshot, steps.knowledge.safePoint(view), memory));
-    } finally {
-      recorder?.end();
-      locks?.end();
-      await snapshot?.close();
-    }
-    if (tombstones.takeLearned() && hasHistoryFamily) this.#saveTombstoneRuns(context);
+    const expiredUpToMs = seesExpired ? Number.NEGATIVE_INFINITY : expiryBoundOf(request, steps.nowMs());
+    let response = await scanner({ steps, context, view, request, limits, expiredUpToMs, expired });
+    if (tombstones.takeLearned() && steps.knowledge.features.allows('historyFamily')) this.#saveTombstoneRuns(context);
     const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, expired);
     if (regionError !== undefined) return create({ regionError });
     if ((request.withCatalog === true || request.withEntries === true) && response.regionError === undefined) {
@@ -302,14 +284,9 @@ export class SnapshotReads {
     return create({ version });
   }
 
-  /** A read of the past sees an entry that was alive then. */
-  #hasExpired(
-    value: Uint8Array,
-    { isOfPast, pastLeadMs = 0, version }: Pick<kvrpcpb.GetRequest, 'isOfPast' | 'pastLeadMs' | 'version'>,
-  ): boolean {
-    return (
-      this.#steps.hasExpired(value) && (isOfPast !== true || (expiryOf(value) ?? 0) <= timeOf(version, pastLeadMs))
-    );
+  #hasExpired(request: kvrpcpb.WholeGetRequest, value: Uint8Array): boolean {
+    const steps = this.#steps;
+    return isEntryKey(request.key) && steps.hasExpired(value) && isExpiredBy(request.key, value, expiryBoundOf(request, steps.nowMs()));
   }
 
   /** Nobody waits for this step: without it, the next leader only has to pass the deleted keys once more. */

@@ -1,4 +1,4 @@
-import { DamageError } from '@flotilla/engine';
+import { DamageError, type Engine } from '@flotilla/engine';
 import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
@@ -19,6 +19,8 @@ import { lockInfoOf, retryableError, takenError } from './key-error.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
 import type { ClusterTime } from './memory/region-knowledge.ts';
 import { NearbyReads, type WatermarkSource } from './nearby/nearby-reads.ts';
+import { RegionPasses } from './passes/region-passes.ts';
+import { openPassWorker } from './passes/pass-worker.ts';
 import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RegionStorage, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
@@ -59,6 +61,10 @@ export interface TransactionStoreOptions {
   readonly watermarks?: WatermarkSource | undefined;
   /** For how long the store's node keeps old versions while the scheduler's setting is 0; ten minutes unless given. */
   readonly defaultLifetimeMs?: number | undefined;
+  /** The database that holds the regions, from which a worker reads long passes. Without it they are read as short ones are. */
+  readonly kvEngine?: Engine | undefined;
+  /** Where that worker runs; in line unless given. Whoever chooses threads waits for `whenClosed` before closing the database. */
+  readonly passWorker?: 'inline' | 'thread' | undefined;
 }
 
 /** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
@@ -87,6 +93,7 @@ export class TransactionStore {
   readonly #garbageCollector: GarbageCollector;
   readonly #steps: RegionSteps;
   readonly #reads: SnapshotReads;
+  readonly #passes: RegionPasses;
   readonly #backgroundScans: BackgroundScans;
   readonly #waits: WaitTable;
   readonly #claims: KeyClaims;
@@ -99,8 +106,10 @@ export class TransactionStore {
     features: ofCluster,
     hasHistoryFamily,
     indexAgent,
+    kvEngine,
     limits: given,
     maxWalkedVersions,
+    passWorker = 'inline',
     runtime,
     storage,
     time,
@@ -134,6 +143,8 @@ export class TransactionStore {
     this.#claims = this.#steps.claims;
     const writer = new EntryWriter(this.#steps);
     this.#reads = new SnapshotReads(this.#steps, writer, this.#counts);
+    const worker = kvEngine && openPassWorker(passWorker, kvEngine, runtime);
+    this.#passes = new RegionPasses(this.#steps, this.#reads, worker);
     this.#backgroundScans = new BackgroundScans(this.#reads, this.#steps);
     const schemas = new SchemaVersions(this.#steps, indexAgent);
     const sweepers = new StoreSweepers(this.#steps, writer);
@@ -158,6 +169,13 @@ export class TransactionStore {
     this.#backgroundScans.close();
     this.#garbageCollector.close();
     this.#arbiter?.close();
+    void this.#passes.close();
+  }
+
+  /** Closes the store, and resolves when its threads have left the database. */
+  whenClosed(): Promise<void> {
+    if (!this.#isClosed) this.close();
+    return this.#passes.close();
   }
 
   /**
@@ -199,6 +217,10 @@ export class TransactionStore {
 
   batchRead(request: kvrpcpb.BatchReadRequest): Promise<kvrpcpb.BatchReadResponse> {
     return this.#reads.batch(request);
+  }
+
+  pass(request: kvrpcpb.PassRequest): Promise<kvrpcpb.PassResponse> {
+    return this.#passes.pass(request);
   }
 
   async prewrite(given: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {

@@ -1,7 +1,7 @@
 import type { kvrpcpb, metapb } from '@flotilla/protocol';
-import { compareKeys, isReservedRange, successorOf } from '@flotilla/region';
-import { nextTurn } from '@flotilla/runtime';
-import { clusterKeyOf } from '@flotilla/txn-format';
+import { compareKeys, isReservedRange, keyBefore, successorOf } from '@flotilla/region';
+import { assert, nextTurn } from '@flotilla/runtime';
+import { clusterKeyOf, compareAsClusterKey, pooledUserKeyOf } from '@flotilla/txn-format';
 import type { Condition } from '@flotilla/txn-format/internal';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
@@ -18,7 +18,7 @@ export interface ByteRange {
   readonly isReverse: boolean;
   /** Leaves the values out. */
   readonly keysOnly?: boolean | undefined;
-  /** For the scans of a `ViewReader` over entries: only those that meet this condition. */
+  /** For entries: only those that meet this condition. */
   readonly where?: Condition | undefined;
   /** For rows of an index: the caller will get their entries next, and the collection's catalog. */
   readonly withEntries?: boolean | undefined;
@@ -35,12 +35,16 @@ export interface ScanPage {
   readonly limit: number;
   /** The transactions whose locks do not block the scan. */
   readonly passed: Set<bigint>;
+  /** Whether so much has been read that the rest is worth a store's worker thread, and larger pages. */
+  readonly isLong?: boolean | undefined;
 }
 
 /** A page as one region has answered it. */
 export interface ScanAnswer {
   readonly region: metapb.Region;
   readonly response: kvrpcpb.WholeScanResponse;
+  /** Set if the store has selected the pairs: their totals, which are empty unless some were asked for. */
+  readonly totals?: Uint8Array | undefined;
 }
 
 /** The pages of a range, in order. */
@@ -57,11 +61,17 @@ export interface PageSource {
   ask(page: ScanPage, time: CallTime, isRepeated?: boolean): Promise<ScanAnswer>;
   /** See `SnapshotReader.settle`. */
   settle(errors: readonly kvrpcpb.KeyError[], time: CallTime, passed: Set<bigint>): Promise<void>;
-  /** Hears of each response whose pairs the caller gets. */
-  onPage(response: kvrpcpb.WholeScanResponse): void;
+  /** Takes in an answer that counts, once, and returns the caller's pairs. */
+  take(answer: ScanAnswer): readonly BytePair[];
 }
 
 const defaultScanAheadAfterPairs = 1_024;
+/** A scan is long after the work of so many full pages, which takes about as long as the start of a thread. */
+const pagesBeforeLong = 16;
+/** The work of a request at which a store has stopped by itself, in full pages. */
+const pagesOfStoppedRequest = 4;
+/** A request of a long scan asks for so many pages. */
+const pagesPerLongRequest = 8;
 
 /** Reads a range from region to region, in pages that grow. A long scan asks for its next page while the caller works on one. */
 export class RangeScan implements Pages {
@@ -70,7 +80,11 @@ export class RangeScan implements Pages {
   #rest: ScanPage;
   /** The answer for `#rest`, if that was asked for already. */
   #ahead: ScanAnswer | Promise<ScanAnswer | undefined> | undefined;
+  /** The pairs that the caller has yet to get. */
+  #held: readonly BytePair[] = [];
   #taken = 0;
+  /** The work of the stores so far, in full pages. The parts of a scan share it. */
+  #work = { pages: 0 };
 
   constructor(first: ScanPage, answer: ScanAnswer | undefined, source: PageSource, deps: ClientDependencies) {
     this.#rest = first;
@@ -80,39 +94,75 @@ export class RangeScan implements Pages {
   }
 
   get isDone(): boolean {
+    return this.#held.length === 0 && this.#isRead;
+  }
+
+  get isLong(): boolean {
+    return this.#work.pages >= pagesBeforeLong;
+  }
+
+  get #isRead(): boolean {
     return compareKeys(this.#rest.start, this.#rest.end) >= 0;
   }
 
   async next(): Promise<readonly BytePair[]> {
+    const { config, runtime } = this.#deps;
+    // A worker thread in this process needs turns of the event loop in order to read ahead.
+    if (this.#held.length > 0) await nextTurn(runtime.timers);
+    while (this.#held.length === 0 && !this.#isRead) {
+      const time = this.#source.timeOfPage();
+      this.#held = await this.step(time);
+      const isWorthwhile = this.#taken >= (config.scanAheadAfterPairs ?? defaultScanAheadAfterPairs);
+      if (isWorthwhile && this.#held.length > 0 && !this.#isRead) await this.#askAhead(time);
+    }
+    const held = this.#held;
+    const page = held.length <= config.scanPagePairs ? held : held.slice(0, config.scanPagePairs);
+    this.#held = held.slice(page.length);
+    this.#taken += page.length;
+    return page;
+  }
+
+  /** The pairs of the next answer, which may be none. A caller uses either this or `next`. */
+  async step(time: CallTime = this.#source.timeOfPage()): Promise<readonly BytePair[]> {
     const source = this.#source;
-    const { clusterVersion, config } = this.#deps;
     const { end, start } = this.#rest.range;
     const needsCollections = this.#taken === 0 && end !== undefined && isReservedRange(start, end);
-    while (!this.isDone) {
-      const time = source.timeOfPage();
-      const requiring = needsCollections && requireFeature(clusterVersion, 'collections', time);
-      if (requiring) await requiring;
-      let answer: ScanAnswer;
-      try {
-        answer = (this.#ahead && (await this.#ahead)) ?? (await source.ask(this.#rest, time));
-        if (isBlocked(answer)) answer = await this.#pastLocks(answer, time);
-      } catch (cause) {
-        throw time.explain(cause);
-      }
-      source.onPage(answer.response);
+    const requiring = needsCollections && requireFeature(this.#deps.clusterVersion, 'collections', time);
+    if (requiring) await requiring;
+    try {
+      let answer = (this.#ahead && (await this.#ahead)) ?? (await source.ask(this.#rest, time));
+      if (isBlocked(answer)) answer = await this.#pastLocks(answer, time);
       this.#pass(answer);
-      const { pairs } = answer.response;
-      if (pairs.length === 0) continue;
-      if (this.#taken >= (config.scanAheadAfterPairs ?? defaultScanAheadAfterPairs) && !this.isDone)
-        await this.#askAhead(time);
-      this.#taken += pairs.length;
-      return pairs;
+      return source.take(answer);
+    } catch (cause) {
+      throw time.explain(cause);
     }
-    return [];
+  }
+
+  /** Leaves all that lies beyond the present region to a scan of its own, if the client knows that region. Not during a step. */
+  splitOff(): RangeScan | undefined {
+    assert(this.#ahead === undefined, 'a scan is split between its requests');
+    const rest = this.#rest;
+    const { isReverse } = rest.range;
+    const region = this.#deps.requests.knownRegionOf(isReverse ? keyBefore(rest.end) : rest.start);
+    const cut = isReverse ? region?.startKey : region?.endKey;
+    if (cut === undefined || compareKeys(cut, rest.start) <= 0 || compareKeys(cut, rest.end) >= 0) return undefined;
+    // A request names users' keys, and its region may have grown by then.
+    const key = pooledUserKeyOf(cut);
+    if (key === undefined || compareAsClusterKey(key, cut) !== 0) return undefined;
+    const [below, above] = [
+      { ...rest, end: cut },
+      { ...rest, start: cut },
+    ];
+    this.#rest = isReverse ? above : below;
+    const beyond = new RangeScan(isReverse ? below : above, undefined, this.#source, this.#deps);
+    beyond.#work = this.#work;
+    return beyond;
   }
 
   /** Moves behind the last key that the store has passed, or else to the edge of the store's region. */
   #pass({ region, response: { isCut, pairs, resumeKey } }: ScanAnswer): void {
+    const { scanPagePairs } = this.#deps.config;
     let { end, limit, passed, range, start } = this.#rest;
     const lastOfFullPage = pairs.length < limit && !isCut ? undefined : pairs.at(-1)?.key;
     const last = resumeKey.length > 0 ? resumeKey : lastOfFullPage;
@@ -120,7 +170,11 @@ export class RangeScan implements Pages {
     if (last === undefined && bound.length === 0) start = end;
     else if (range.isReverse) end = last === undefined ? bound : clusterKeyOf(last);
     else start = last === undefined ? bound : clusterKeyOf(successorOf(last));
-    this.#rest = { range, start, end, limit: Math.min(limit * 2, this.#deps.config.scanPagePairs), passed };
+    const hasStopped = last !== undefined && pairs.length < limit;
+    this.#work.pages += hasStopped ? pagesOfStoppedRequest : pairs.length / scanPagePairs;
+    const { isLong } = this;
+    limit = Math.min(limit * 2, isLong ? pagesPerLongRequest * scanPagePairs : scanPagePairs);
+    this.#rest = { range, start, end, limit, passed, isLong };
     this.#ahead = undefined;
   }
 

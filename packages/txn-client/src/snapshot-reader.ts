@@ -9,11 +9,13 @@ import {
   transactionKeyEnd,
   transactionKeyStart,
 } from '@flotilla/txn-format';
+import { type RowOrder, RowSelection } from '@flotilla/txn-format/internal';
 import type { BytePair } from './byte-pair.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction, type Locks } from './lock-resolver.ts';
 import { asLockWait, awaitUnlock, lockTimeout } from './lock-wait.ts';
+import { ParallelScan } from './parallel-scan.ts';
 import {
   type ByteRange,
   type PageSource,
@@ -24,6 +26,7 @@ import {
 } from './range-scan.ts';
 import { ReadMemory } from './read-memory.ts';
 import { requireFeature } from './required-feature.ts';
+import { StorePasses, selectedOf, selectHere } from './store-passes.ts';
 import { TransactionError } from './transaction-error.ts';
 import { TurnReads } from './turn-reads.ts';
 
@@ -50,6 +53,7 @@ export class SnapshotReader {
   readonly #version: bigint;
   readonly #isOfPast: true | undefined;
   readonly #pastLeadMs: number | undefined;
+  #passes: StorePasses | undefined;
   readonly #passLocks = new Set<bigint>();
   /** The first page of a scan, which has come with the timestamp. */
   #firstPage: { readonly page: ScanPage; readonly answer: ScanAnswer } | undefined;
@@ -74,7 +78,7 @@ export class SnapshotReader {
     time: CallTime,
   ): Promise<SnapshotReader> {
     const page = firstPageOf(range, firstPairs, deps);
-    if (page.limit > 0 && compareKeys(page.start, page.end) < 0 && deps.leaderTimestamps.areOffered) {
+    if (isReadAhead(page) && deps.leaderTimestamps.areOffered) {
       const answer = await new SnapshotReader(leaderTimestamp, deps).#askForPage(page, time).catch((error: unknown) => {
         if (!deps.leaderTimestamps.noteRefusal(error)) throw error;
         return undefined;
@@ -95,7 +99,7 @@ export class SnapshotReader {
   /** Reads the first page of the `scan` that the caller will make, together with the keys that its rows lead to. */
   protected async readAhead({ pairs, range }: FirstScan, time: CallTime): Promise<void> {
     const page = firstPageOf(range, pairs, this.#deps);
-    if (page.limit === 0 || compareKeys(page.start, page.end) >= 0) return;
+    if (!isReadAhead(page)) return;
     this.#keepFirstPage(page, await this.#askForPage(page, time), time);
   }
 
@@ -178,17 +182,54 @@ export class SnapshotReader {
 
   /** The pages of a range. `firstPairs` is what the first request asks for. */
   pages(range: ByteRange, timeOfPage: () => CallTime, firstPairs: number): Pages {
+    if (range.where !== undefined) return this.#selectedPages(range, { where: range.where }, timeOfPage, firstPairs);
     const first = firstPageOf(range, firstPairs, this.#deps);
     const kept = this.#firstPage && asksFor(this.#firstPage.page, range, first.limit) ? this.#firstPage : undefined;
     if (kept !== undefined) this.#firstPage = undefined;
+    return new RangeScan(first, kept?.answer, this.#sourceOf(undefined, timeOfPage), this.#deps);
+  }
+
+  /** Adds the pairs of a range to totals while its pages are read. Those hold only the pairs that the order leaves out of the totals. */
+  totalPages(range: ByteRange, order: RowOrder, timeOfPage: () => CallTime): Pages {
+    return this.#selectedPages(range, order, timeOfPage, this.#deps.config.scanPagePairs);
+  }
+
+  /** The pairs of those keys that an order returns, in any order. The others are added to its totals. */
+  async selectPairs(keys: readonly Uint8Array[], order: RowOrder, timeOfPart: () => CallTime): Promise<BytePair[]> {
+    const selection = new RowSelection(order);
+    const pairs: BytePair[] = [];
     this.memory.hasFoundOthers = true;
-    const source: PageSource = {
-      timeOfPage,
-      ask: (page, time, isRepeated) => this.#askForPage(page, time, isRepeated),
+    const unread = await this.#storePasses().passKeys(keys, selection, timeOfPart, {
+      fields: (time, isRepeated) => this.#readFields(time, isRepeated),
       settle: (errors, time, passed) => this.settle(errors, time, passed),
-      onPage: (response) => this.#keepFollowed(response),
+      take: (answer) => void pairs.push(...selectedOf(answer, selection)),
+    });
+    const read = unread.length === 0 ? [] : await this.getPairs(unread, timeOfPart);
+    return pairs.concat(selectHere(read, selection));
+  }
+
+  #selectedPages(range: ByteRange, order: RowOrder, timeOfPage: () => CallTime, firstPairs: number): Pages {
+    const source = this.#sourceOf(new RowSelection(order), timeOfPage);
+    const scan = new RangeScan(firstPageOf(range, firstPairs, this.#deps), undefined, source, this.#deps);
+    return new ParallelScan(scan, order.totals !== undefined);
+  }
+
+  #sourceOf(selection: RowSelection | undefined, timeOfPage: () => CallTime): PageSource {
+    this.memory.hasFoundOthers = true;
+    return {
+      timeOfPage,
+      ask: (page, time, isRepeated) => this.#askForPage(page, time, isRepeated, selection),
+      settle: (errors, time, passed) => this.settle(errors, time, passed),
+      take: (answer) => {
+        this.#keepFollowed(answer.response);
+        return selection === undefined ? answer.response.pairs : selectedOf(answer, selection);
+      },
     };
-    return new RangeScan(first, kept?.answer, source, this.#deps);
+  }
+
+  #storePasses(): StorePasses {
+    this.#passes ??= new StorePasses(this.#deps);
+    return this.#passes;
   }
 
   /** As `pages`, without the empty one. */
@@ -300,35 +341,69 @@ export class SnapshotReader {
     return Math.floor(Math.min(this.#deps.maxWaitMs, Math.min(mostMs, time.waitLeftMs) / 4));
   }
 
-  /** Asks the region in which the page begins. */
-  #askForPage({ end, limit, passed, range, start }: ScanPage, time: CallTime, isRepeated = false): Promise<ScanAnswer> {
-    const { isReverse: reverse } = range;
+  /** What every read says of its snapshot. */
+  #readFields(time: CallTime, isRepeated: boolean, maxLockWaitMs?: number) {
+    const waitMs = isRepeated ? undefined : this.#storeWaitMs(time, maxLockWaitMs);
+    return { version: this.version, isOfPast: this.#isOfPast, pastLeadMs: this.#pastLeadMs, waitMs };
+  }
+
+  /** Asks the region in which the page begins. A selection or a long scan is a pass, where the store has those. */
+  #askForPage(page: ScanPage, time: CallTime, isRepeated = false, selection?: RowSelection): Promise<ScanAnswer> {
+    const { end, isLong = false, limit, passed, range, start } = page;
+    const { isReverse: reverse, maxLockWaitMs, withCatalog, withEntries } = range;
+    const { isOfPast, pastLeadMs, version, waitMs } = this.#readFields(time, isRepeated, maxLockWaitMs);
     const request = kvrpcpb.ScanRequest.create({
       // Bounds of regions are keys of the cluster, and need not stand for a user's key. The store reads no further than its region.
       startKey: pooledUserKeyOf(start) ?? range.start,
       endKey: pooledUserKeyOf(end) ?? range.end ?? noKey,
       limit,
-      version: this.version,
+      version,
       passLocks: [...passed],
       reverse,
       mayStop: true,
       keysOnly: range.keysOnly === true,
-      withEntries: range.withEntries,
-      withCatalog: range.withCatalog,
-      isOfPast: this.#isOfPast,
-      pastLeadMs: this.#pastLeadMs,
-      waitMs: isRepeated ? undefined : this.#storeWaitMs(time, range.maxLockWaitMs),
+      withEntries,
+      withCatalog,
+      isOfPast,
+      pastLeadMs,
+      waitMs,
     });
-    return reverse ? this.#askLastRegion(end, request, time) : this.#reads.scan(start, request, time);
+    if (selection === undefined && !isLong) return askInOrder(page, (key) => this.#reads.scan(key, request, time));
+    const isPlain = withEntries !== true && withCatalog !== true && maxLockWaitMs === undefined;
+    return askInOrder(page, async (key) => {
+      const mayPass = selection !== undefined || isPlain;
+      const answer = mayPass ? await this.#storePasses().passRange(key, request, isLong, selection, time) : undefined;
+      return answer ?? this.#scanInstead(key, request, selection, time);
+    });
   }
 
-  /** Asks the region that reaches `end`. The key by which that region is looked up may lie in an earlier one. */
-  async #askLastRegion(end: Uint8Array, request: kvrpcpb.ScanRequest, time: CallTime): Promise<ScanAnswer> {
-    for (let routed = keyBefore(end); ; ) {
-      const answer = await this.#reads.scan(routed, request, time);
-      routed = answer.region.endKey;
-      if (routed.length === 0 || compareKeys(routed, end) >= 0) return answer;
-    }
+  /** Reads the beginning of a pass's page by a scan. */
+  async #scanInstead(
+    key: Uint8Array,
+    request: kvrpcpb.WholeScanRequest,
+    selection: RowSelection | undefined,
+    time: CallTime,
+  ): Promise<ScanAnswer> {
+    const limit = Math.min(request.limit, this.#deps.config.scanPagePairs);
+    const keysOnly = selection === undefined ? request.keysOnly : !selection.needsValues && !selection.returnsPairs;
+    const { region, response } = await this.#reads.scan(key, { ...request, limit, keysOnly }, time);
+    return { region, response: { ...response, isCut: response.isCut || response.pairs.length === limit } };
+  }
+}
+
+/** Asks the region in which a page begins. In reverse, the key by which that region is looked up may lie in an earlier one. */
+function askInOrder(
+  { end, range, start }: ScanPage,
+  ask: (key: Uint8Array) => Promise<ScanAnswer>,
+): Promise<ScanAnswer> {
+  return range.isReverse ? askLastRegion(end, ask) : ask(start);
+}
+
+async function askLastRegion(end: Uint8Array, ask: (key: Uint8Array) => Promise<ScanAnswer>): Promise<ScanAnswer> {
+  for (let routed = keyBefore(end); ; ) {
+    const answer = await ask(routed);
+    routed = answer.region.endKey;
+    if (routed.length === 0 || compareKeys(routed, end) >= 0) return answer;
   }
 }
 
@@ -342,12 +417,17 @@ function firstPageOf(range: ByteRange, firstPairs: number, { config }: ClientDep
   };
 }
 
+/** Whether a first page may be read before its scan begins. */
+function isReadAhead({ end, limit, range, start }: ScanPage): boolean {
+  return limit > 0 && range.where === undefined && compareKeys(start, end) < 0;
+}
+
 /** Whether a first page is that of a scan of `range` which begins with `limit` pairs. */
 function asksFor(page: ScanPage, range: ByteRange, limit: number): boolean {
   const { end, isReverse, keysOnly, start } = page.range;
   const hasSameEnd =
     end === undefined || range.end === undefined ? end === range.end : compareKeys(end, range.end) === 0;
-  const isAlike = isReverse === range.isReverse && keysOnly === range.keysOnly;
+  const isAlike = range.where === undefined && isReverse === range.isReverse && keysOnly === range.keysOnly;
   return isAlike && page.limit === limit && hasSameEnd && compareKeys(start, range.start) === 0;
 }
 

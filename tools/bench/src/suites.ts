@@ -21,6 +21,7 @@ import { runPathSuite } from './path/suite.ts';
 import { runPausesSuite } from './pauses/suite.ts';
 import { runQueueSuite } from './queue/suite.ts';
 import { runRaftSuite } from './raft/suite.ts';
+import { runRowsSuite } from './rows/suite.ts';
 import { runScaleSuite } from './scale/suite.ts';
 import { runSchedulerSuite } from './scheduler/suite.ts';
 import { runStartSuite } from './start/suite.ts';
@@ -54,6 +55,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['pauses', runPausesSuite],
   ['queue', runQueueSuite],
   ['raft', runRaftSuite],
+  ['rows', runRowsSuite],
   ['scale', runScaleSuite],
   ['start', runStartSuite],
   ['transactions', runTransactionsSuite],

@@ -21,7 +21,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
   scheduler: ['runtime', 'protocol', 'actor', 'raft', 'engine', 'region', 'scheduler-client'],
   client: ['runtime', 'security', 'protocol', 'rpc', 'actor', 'region', 'scheduler-client'],
   'txn-format': ['runtime', 'protocol', 'region'],
-  mvcc: ['runtime', 'protocol', 'engine', 'region', 'raftstore', 'txn-format'],
+  mvcc: ['runtime', 'protocol', 'actor', 'engine', 'region', 'raftstore', 'txn-format'],
   'txn-client': ['runtime', 'protocol', 'region', 'scheduler-client', 'client', 'txn-format'],
   collection: ['runtime', 'protocol', 'region', 'client', 'txn-format', 'txn-client'],
   queue: ['runtime', 'txn-format', 'txn-client', 'collection'],

@@ -28,6 +28,8 @@ export interface Integrity {
    * to wait until the database has been closed and opened again.
    */
   readonly needsReopening: boolean;
+  /** Whether there is damage, or a table that is not verified yet. Only the reads of the thread that has opened the database heed those. */
+  readonly isWary?: boolean | undefined;
   readonly stats: IntegrityStats;
   /** Calls the listener for each damage that is found from now on, until the returned function is called. */
   onDamage(listener: (damage: Damage) => void): () => void;

@@ -112,6 +112,11 @@ export class TombstoneRuns {
     return true;
   }
 
+  /** The runs that reach into a range of names. */
+  within(from: string, to: string): TombstoneRun[] {
+    return this.#runs.filter((run) => run.to > from && run.from < to);
+  }
+
   /** The runs, with all neighbours as one. */
   joined(): TombstoneRun[] {
     return joinNeighbours(this.#runs, () => true);

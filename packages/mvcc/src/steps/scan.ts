@@ -6,6 +6,8 @@ import type { TransactionLimits } from '../limits.ts';
 import type { RunRecorder, TombstoneRuns } from '../memory/tombstone-runs.ts';
 import { markKeyOf } from '../records/expiry-mark.ts';
 import type { WalkedKey } from '../records/key-walk.ts';
+import type { Lock } from '../records/lock-record.ts';
+import { LongValues } from '../records/long-values.ts';
 import { valueIn } from '../records/version-search.ts';
 import type { Version } from '../records/write-record.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
@@ -24,7 +26,21 @@ export interface ScanHelp {
   readonly hasHistoryFamily: boolean;
   /** Whether an entry of a collection is left out because it has expired. */
   readonly isExpired: (key: Uint8Array, value: Uint8Array) => boolean;
+  /** The scan stops after so many expired entries, whose expiries have to be committed before it is answered. */
+  readonly mostExpired?: number | undefined;
+  readonly selection?: Selection | undefined;
 }
+
+/** Which of the pairs that a scan finds it returns. */
+export interface Selection {
+  /** Whether `takes` needs more of a value than its expiry. */
+  readonly needsValues: boolean;
+  /** Is called once for each pair up to the scan's last key, and for no other. */
+  takes(key: Uint8Array, value: Uint8Array): boolean;
+}
+
+/** The most keys whose long values are looked for in one stretch of the database. */
+const maxLongValues = 1_024;
 
 /** Reads the keys of a region in order, as each would be read alone. */
 export async function scanRegion(
@@ -32,9 +48,10 @@ export async function scanRegion(
   request: kvrpcpb.WholeScanRequest,
   help: ScanHelp,
 ): Promise<kvrpcpb.WholeScanResponse> {
-  const { keysOnly, limit, mayStop } = request;
+  const { keysOnly, limit, mayStop, reverse } = request;
   if (limit === 0) return kvrpcpb.ScanResponse.create();
-  const { clock, isExpired, limits } = help;
+  const { clock, isExpired, limits, selection } = help;
+  const needsValues = !keysOnly || selection?.needsValues === true;
   const walk = walkOf(snapshot, request, help);
   const pairs: kvrpcpb.KvPair[] = [];
   const end = (fields: Partial<kvrpcpb.ScanResponse>): kvrpcpb.WholeScanResponse => {
@@ -43,36 +60,52 @@ export async function scanRegion(
   };
   let bytes = 0;
   let passed = 0;
+  let expired = 0;
   const mostPassed = mayStop ? limits.keysPerScan : Infinity;
+  const mostExpired = help.mostExpired ?? Infinity;
   const untilMs = mayStop ? clock.monotonicMs() + limits.scanMs : Infinity;
   let lastKey: Uint8Array | undefined;
   const endIfLate = () =>
     lastKey !== undefined && clock.monotonicMs() >= untilMs ? end({ pairs, resumeKey: lastKey }) : undefined;
+  const pairOfReading = ({ key, lock, picked }: WalkedKey, reading: Reading): kvrpcpb.KvPair | undefined => {
+    if (reading === undefined) return undefined;
+    if (reading === 'locked') return kvrpcpb.KvPair.create({ key, error: lockedError(key, lock as Lock) });
+    if (isExpired(key, reading)) expired += 1;
+    else if (selection?.takes(key, reading) !== false) return pairOf(key, keysOnly ? noBytes : reading, picked as Version);
+    return undefined;
+  };
   /** Returns the response if the key is its last. */
-  const add = ({ key }: WalkedKey, pair: kvrpcpb.KvPair | undefined): kvrpcpb.WholeScanResponse | undefined => {
-    if (pair !== undefined && !isExpired(pair.key, pair.value)) {
-      if (keysOnly) (pair as { value: Uint8Array }).value = noBytes;
+  const add = (found: WalkedKey, reading: Reading): kvrpcpb.WholeScanResponse | undefined => {
+    const pair = pairOfReading(found, reading);
+    if (pair !== undefined) {
       pairs.push(pair);
       bytes += bytesOfPair(pair);
       if (pairs.length >= limit) return end({ pairs });
       if (bytes >= limits.bytesPerScan) return end({ pairs, isCut: true });
     }
     passed += 1;
-    lastKey = key;
-    return passed >= mostPassed ? end({ pairs, resumeKey: key }) : undefined;
+    lastKey = found.key;
+    return passed >= mostPassed || expired >= mostExpired ? end({ pairs, resumeKey: lastKey }) : undefined;
   };
-  /** A long value takes a round trip to another thread. Its neighbours are probably alike, and share the next round trip. */
-  const addLong = async (first: WalkedKey, reading: Promise<kvrpcpb.KvPair>) => {
-    const pair = await reading;
-    const pairBytes = bytesOfPair(pair);
-    let response = add(first, pair);
-    if (response !== undefined) return response;
-    const fitting = (limits.bytesPerScan - bytes) / pairBytes;
-    const wanted = Math.min(limit - pairs.length, mostPassed - passed);
-    const group = takeUpTo(walk, Math.min(limits.valuesReadTogether, fitting, wanted));
-    const read = await Promise.all(group.map(async (found) => readWalked(snapshot, found, request)));
-    for (const [at, found] of group.entries()) response ??= add(found, read[at]);
-    return response ?? endIfLate();
+  /** A long value takes a round trip to another thread. Its neighbours are probably alike, and share that round trip. */
+  const addLong = async (first: WalkedKey) => {
+    // As many keys without a pair are expected as were passed so far.
+    const wanted = Math.min(limit - pairs.length + (passed - pairs.length), mostPassed - passed, maxLongValues);
+    const group = [first, ...takeUpTo(walk, wanted - 1)];
+    const readings = group.map((found, at) => (at === 0 ? 'long' : readWalked(snapshot, found, request, needsValues)));
+    const long = group.filter((_, at) => readings[at] === 'long');
+    const values = new LongValues(snapshot, long, reverse, limits);
+    for (const [at, found] of group.entries()) {
+      const reading = readings[at];
+      if (reading === 'long' && values.needsLoad) {
+        const late = endIfLate();
+        if (late !== undefined) return late;
+        await values.load();
+      }
+      const response = add(found, reading === 'long' ? values.take() : reading);
+      if (response !== undefined) return response;
+    }
+    return undefined;
   };
   while (walk.needsLoad) {
     const late = endIfLate();
@@ -80,8 +113,8 @@ export async function scanRegion(
     // As many deleted keys are expected as were passed so far.
     await walk.load(limit - pairs.length + (passed - pairs.length));
     for (let found = walk.take(); found !== undefined; found = walk.take()) {
-      const reading = readWalked(snapshot, found, request);
-      const response = reading instanceof Promise ? await addLong(found, reading) : add(found, reading);
+      const reading = readWalked(snapshot, found, request, needsValues);
+      const response = reading === 'long' ? await addLong(found) : add(found, reading);
       if (response !== undefined) return response;
     }
   }
@@ -221,21 +254,17 @@ function changeOf(
   return lock !== undefined && isBlocking(lock, key, reader) ? lockedError(key, lock) : undefined;
 }
 
-/** Waits only for a value that has a record of its own. A scan of keys alone needs such a value only for the expiry in its first bytes. */
-function readWalked(
-  snapshot: RecordSnapshot,
-  found: WalkedKey,
-  request: kvrpcpb.WholeScanRequest,
-): kvrpcpb.KvPair | Promise<kvrpcpb.KvPair> | undefined {
-  const { clusterKey, key, lock, picked } = found;
-  if (lock !== undefined && isBlocking(lock, key, request)) {
-    return kvrpcpb.KvPair.create({ key, error: lockedError(key, lock) });
-  }
+/** What a reader finds at a key: its value, a lock in the way, or nothing. */
+type Reading = Uint8Array | 'locked' | undefined;
+
+/** `long` stands for a value that has a record of its own. A scan of keys alone needs such a value only for the expiry in its first bytes. */
+function readWalked(snapshot: RecordSnapshot, found: WalkedKey, reader: ReaderView, needsValues: boolean): Reading | 'long' {
+  const { key, lock, picked } = found;
+  if (lock !== undefined && isBlocking(lock, key, reader)) return 'locked';
   if (picked?.write.kind !== 'put') return undefined;
   const { value } = picked.write;
-  if (value !== undefined) return pairOf(key, value, picked);
-  if (request.keysOnly && (!isEntryKey(key) || isLasting(snapshot, found))) return pairOf(key, noBytes, picked);
-  return valueIn(snapshot, clusterKey, picked).then((long) => pairOf(key, long, picked));
+  if (value !== undefined) return value;
+  return !needsValues && (!isEntryKey(key) || isLasting(snapshot, found)) ? noBytes : 'long';
 }
 
 function pairOf(key: Uint8Array, value: Uint8Array, { at, write }: Version): kvrpcpb.KvPair {

@@ -36,6 +36,8 @@ export type CommitExtent = 'transaction' | 'part';
 
 /** Takes note of the requests that a region's leader serves. */
 export interface RequestMeter {
+  /** Takes note of records that were read without a snapshot of the region, which counts its own. */
+  notePassed?(bytes: number, records: number): void;
   /**
    * `spanOf` is called only for the few requests that are sampled, with one of the keys, drawn evenly.
    * It returns `undefined` if the keys say nothing of where the load lies. Of a read it gets the drawn key alone, since a read

@@ -102,6 +102,7 @@ const tables = [
     kvFenceEntries: storeCall(transaction.fenceEntries),
     kvReadNearby: storeCall(nearbyFields.read),
     kvBatchRead: storeCall(batchReadFields),
+    kvPass: storeCall(transaction.pass),
     kvWatermark: storeCall(nearbyFields.watermark, 'node'),
     kvReadClock: storeCall(transaction.readClock),
     kvVisitEntries: storeCall(transaction.visitEntries),
@@ -189,7 +190,7 @@ export const largeAnswers: ReadonlySet<string> = new Set(
     ...[tinykvpb.TinyKv.rawGet, tinykvpb.TinyKv.rawScan, tinykvpb.TinyKv.kvGet, tinykvpb.TinyKv.kvScan],
     ...[flotillapb.Machines.call, flotillapb.Admin.storeStatus, flotillapb.Operators.listRegions],
     schedulerpb.Scheduler.scanRegions,
-    ...[flotillapb.Transactions.kvReadNearby, flotillapb.Transactions.kvBatchRead],
+    ...[flotillapb.Transactions.kvReadNearby, flotillapb.Transactions.kvBatchRead, flotillapb.Transactions.kvPass],
     ...[flotillapb.Transactions.kvReadChanges, flotillapb.Transactions.kvPessimisticLock],
     ...[flotillapb.Commits.readCommits, flotillapb.Commits.readRawChanges],
     // A failed condition is answered with the value.

@@ -1,8 +1,8 @@
 // The fields of the calls of transactions and collections. The store acts on the keys in a lock with its own rights, so a user may put
 // only such keys there as the user may write.
 import { type flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { indexCatalogKey, isEntryKey, isReservedRange, splitEntryKey } from '@flotilla/region';
-import { leaderTimestamp, maxTimestamp } from '@flotilla/transaction/store';
+import { indexCatalogKey, isEntryKey, isReservedKey, isReservedRange, splitEntryKey } from '@flotilla/region';
+import { leaderTimestamp, maxBatchGets, maxTimestamp } from '@flotilla/transaction/store';
 import {
   also,
   bound,
@@ -33,6 +33,8 @@ const maxPassedLocks = 16_384;
 const maxRanges = 64;
 /** A purge names every region of the cluster. */
 const maxPurgedRegions = 1_000_000;
+/** Above the limits that the decoders of conditions and totals have, whose refusals say more. */
+const maxOrderBytes = 1024 * 1024;
 /** A collection's name has up to 128 characters. */
 const maxNameBytes = 512;
 
@@ -117,6 +119,17 @@ const entryRange = {
   endKey: bound,
 };
 
+/** A pass that names keys has no range. */
+function unlessKeys(rule: Rule<Uint8Array, kvrpcpb.ReadRange>): Rule<Uint8Array, kvrpcpb.PassRequest> {
+  return {
+    refusalOf: (start, config, request) => {
+      if (request.keys.length === 0) return rule.refusalOf?.(start, config, request);
+      return start.length + request.endKey.length === 0 ? undefined : 'a pass has either keys or a range';
+    },
+    demandsOf: (start, request, allows) => (request.keys.length > 0 ? [] : (rule.demandsOf?.(start, request, allows) ?? [])),
+  };
+}
+
 const mutationFields = message<kvrpcpb.Mutation, unknown>({
   key: writtenKey,
   value,
@@ -180,6 +193,14 @@ export const transactionFields = {
   get: message(getFields),
 
   scan: message(scanFields),
+
+  pass: message<kvrpcpb.PassRequest>({
+    ...{ context, endKey: bound, version: timestamp, passLocks, pastLeadMs: compared, waitMs: boundedByHandler },
+    startKey: unlessKeys(entryRange.startKey),
+    keys: list(maxBatchGets, also(readKey, (one) => (isReservedKey(one) ? undefined : 'belongs to no collection'))),
+    ...{ limit: boundedByHandler, where: upTo(maxOrderBytes), totals: upTo(maxOrderBytes) },
+    ...{ reverse: flag, keysOnly: flag, returnsExpiring: flag, isLong: flag, isOfPast: flag },
+  }),
 
   prewrite: message<kvrpcpb.PrewriteRequest>({
     context,

@@ -113,6 +113,7 @@ export const demands: ReadonlyMap<string, DemandOf> = new Map([
   rule(Transactions.kvPessimisticRollback, finishing),
   rule(Transactions.kvValidateReads, finishing),
 
+  rule(Transactions.kvPass, pass),
   rule(Transactions.kvVisitEntries, pass),
   rule(Transactions.kvScanLocks, pass),
   rule(Transactions.kvGc, pass),

@@ -5,7 +5,7 @@ import type { CommandResult } from '@flotilla/raftstore';
 import { withOwnBytes } from '@flotilla/runtime';
 
 const { kvCommit, kvGet, kvPrewrite, kvScan, rawScan } = tinykvpb.TinyKv;
-const { kvBatchRead, kvReadNearby, kvWriteEntry } = flotillapb.Transactions;
+const { kvBatchRead, kvPass, kvReadNearby, kvWriteEntry } = flotillapb.Transactions;
 
 /** The fields in which the answers of `frequentPaths` may share bytes with the store. */
 type SharingFields = Partial<
@@ -21,6 +21,7 @@ const frequentPaths = new Set(
 
 /** The answer of the method at `path`, with bytes of its own. */
 export function ownAnswer(path: string, answer: unknown): unknown {
+  if (path === kvPass.path) return { ...withOwnBytes({ ...(answer as object), pairs: undefined }), pairs: (answer as kvrpcpb.PassResponse).pairs };
   return frequentPaths.has(path) && !sharesBytes(answer as SharingFields) ? answer : withOwnBytes(answer);
 }
 

@@ -12,7 +12,7 @@ import { LockArbiter } from './lock-arbiter.ts';
 
 /** The dependencies of serving a store's transactions. */
 export interface OpenTransactionStoreOptions
-  extends Pick<TransactionStoreOptions, 'defaultLifetimeMs' | 'hasHistoryFamily' | 'limits' | 'maxWalkedVersions'> {
+  extends Pick<TransactionStoreOptions, 'defaultLifetimeMs' | 'hasHistoryFamily' | 'limits' | 'maxWalkedVersions' | 'passWorker'> {
   readonly store: Required<RaftStoreHandle> & Partial<Pick<RaftStore, 'regionChanges' | 'replicaView'>>;
   /** Whether expired entries of collections are removed in the background; true unless given. Reads never return them. */
   readonly sweeps?: boolean | undefined;
@@ -23,7 +23,7 @@ export interface OpenTransactionStoreOptions
   readonly channels?: StoreChannels | undefined;
   /** How the store reaches its own regions. With this or `channels`, the store finishes the work on indexes that clients have left. */
   readonly localStore?: (() => LocalStore) | undefined;
-  /** The store's database, which is marked against release 0.4 before it gets an index that this release cannot keep. */
+  /** The store's database, from which long passes are read. It is marked against release 0.4 before it gets an index that this release cannot keep. */
   readonly kvEngine?: Engine | undefined;
 }
 
@@ -44,8 +44,10 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
     },
     defaultLifetimeMs: options.defaultLifetimeMs,
     hasHistoryFamily: options.hasHistoryFamily,
+    kvEngine: options.kvEngine,
     limits,
     maxWalkedVersions,
+    passWorker: options.passWorker,
     runtime,
     storage: createRaftRegionStorage(store, runtime.timers),
     time: {

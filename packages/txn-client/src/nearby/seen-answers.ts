@@ -32,6 +32,7 @@ const notes = new Map<string, Note<never, never>>([
   noteOf(TinyKv.kvScan, (floor, { limit, version }, response) => {
     if (limit > 0) noteSnapshot(floor, response.version ?? version);
   }),
+  noteOf(Transactions.kvPass, (floor, { version }) => noteSnapshot(floor, version)),
   noteOf(Transactions.kvBatchRead, (floor, request, { regions }) => {
     for (const [at, reads] of [request, ...request.further].entries()) {
       const { gets = [], scans = [] } = regions[at] ?? {};

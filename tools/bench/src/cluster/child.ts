@@ -92,6 +92,10 @@ export class Child {
     return this.#child.pid === undefined ? undefined : readProcessUsage(this.#child.pid);
   }
 
+  get pid(): number | undefined {
+    return this.#child.pid;
+  }
+
   /** The CPU time of the process and of all that it has started. */
   get familyCpuSeconds(): number {
     return this.#child.pid === undefined ? 0 : readFamilyCpuSeconds(this.#child.pid);

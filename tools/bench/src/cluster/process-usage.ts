@@ -39,6 +39,11 @@ export function readFamilyCpuSeconds(pid: number): number {
   return seconds.reduce((sum, part) => sum + part, 0);
 }
 
+/** The CPU time of a process's first thread; `undefined` where there is no `/proc`, or the process is gone. */
+export function readMainThreadCpuSeconds(pid: number): number | undefined {
+  return unlessGone(() => parseProcessUsage(readFileSync(`/proc/${pid}/task/${pid}/stat`, 'utf8'), '').cpuSeconds);
+}
+
 /** How often each thread of a process has gone to sleep, by the thread's id; empty where there is no `/proc`, or the process is gone. */
 export function readWakeUps(pid: number): Map<string, number> {
   const wakeUps = new Map<string, number>();

@@ -1,0 +1,27 @@
+import { serveTaskHandler } from '@flotilla/actor';
+import { EngineError, openClassicLevelEngine } from '@flotilla/engine';
+import { systemClock } from '@flotilla/runtime';
+import { type PassResult, type PassTask, runPassTask } from './pass-task.ts';
+
+/** The data that the thread is started with. */
+export interface PassThreadData {
+  readonly kvPath: string;
+}
+
+serveTaskHandler<PassTask, PassResult | undefined, PassThreadData>(async ({ kvPath }) => {
+  const engine = await openClassicLevelEngine({ path: kvPath, readOnly: true });
+  return {
+    async handle(task, emit) {
+      try {
+        const result = await runPassTask(engine, task, systemClock);
+        const { packed } = result.response;
+        emit(result, packed && [packed.buffer]);
+      } catch (error) {
+        // The store's own thread reads the range again, and so learns of the damage.
+        if (!(error instanceof EngineError)) throw error;
+        emit(undefined);
+      }
+    },
+    close: () => engine.close(),
+  };
+});

@@ -1,0 +1,144 @@
+// A pass is a scan, or a batch of gets, of which only the matching pairs or their totals are answered. It passes the same door, waits for
+// the same writes, and commits the same expiries. A long one is read by a worker, from a snapshot that the worker takes later.
+//
+// That snapshot shows the same at the pass's timestamp if, when the worker has finished, the store leads the region in the same term and
+// epoch, and the safe point has not passed the timestamp. Otherwise the worker's result is dropped.
+import { errorpb, kvrpcpb } from '@flotilla/protocol';
+import { keyText } from '@flotilla/region';
+import { contextOf, type RegionSteps } from '../region-steps.ts';
+import type { SnapshotReads } from '../snapshot-reads.ts';
+import { snapshotRefusal } from '../steps/read.ts';
+import { type Scanned, scanHere, type ViewScan } from '../view-scan.ts';
+import type { PassTask } from './pass-task.ts';
+import type { PassWorker } from './pass-worker.ts';
+import { type EncodedOrder, passRegion, type RowResults, refusalFor, responseOf, selectionOf } from './row-work.ts';
+
+const noBytes = new Uint8Array(0);
+/** What one request reads on a worker thread. The pass of a caller who has gone ends within these limits. */
+const threadLimits = { keysPerScan: 65_536, scanMs: 100 };
+
+/** The client asks again after this refusal, and the request is then read on the store's own thread, unless the worker is well. */
+const notReadByWorker = errorpb.Error.create({
+  message: 'the worker has not read the range',
+  serverIsBusy: { reason: 'pass not read' },
+});
+
+/** Answers the passes of a store's regions. */
+export class RegionPasses {
+  readonly #steps: RegionSteps;
+  readonly #reads: SnapshotReads;
+  readonly #worker: PassWorker | undefined;
+
+  constructor(steps: RegionSteps, reads: SnapshotReads, worker: PassWorker | undefined) {
+    this.#steps = steps;
+    this.#reads = reads;
+    this.#worker = worker;
+  }
+
+  async pass(request: kvrpcpb.PassRequest): Promise<kvrpcpb.PassResponse> {
+    const passed = await (request.keys.length > 0 ? this.#passKeys(request) : this.#passRange(request));
+    const { packed: pairs = noBytes, refusal = '', regionError, resumeKey, totals = noBytes } = passed;
+    const errors = passed.pairs.flatMap(({ error }) => error ?? []);
+    return kvrpcpb.PassResponse.create({ regionError, errors, pairs, totals, resumeKey, refusal });
+  }
+
+  async close(): Promise<void> {
+    await this.#worker?.close();
+  }
+
+  async #passRange(request: kvrpcpb.PassRequest): Promise<Scanned<RowResults>> {
+    const { clock } = this.#steps.runtime;
+    const { isLong, keysOnly, limit, returnsExpiring, totals, where } = request;
+    const order = { returnsExpiring, totals, where };
+    const scan = kvrpcpb.ScanRequest.create({
+      ...request,
+      limit: Math.max(1, limit),
+      keysOnly: keysOnly || (totals.length > 0 && !returnsExpiring),
+      mayStop: true,
+    });
+    const worker = this.#worker;
+    if (isLong && worker?.isUsable === true) {
+      const untilMs = clock.monotonicMs() + (request.context?.maxExecutionDurationMs || Number.POSITIVE_INFINITY);
+      const isWanted = (): boolean => clock.monotonicMs() < untilMs;
+      const passed = await this.#reads.scanBy(scan, (one) => passAside(one, order, worker, isWanted));
+      if (passed.regionError !== notReadByWorker || !isWanted()) return passed;
+    }
+    return this.#reads.scanBy(scan, (one) => scanHere(one, (...walk) => passRegion(...walk, order)));
+  }
+
+  async #passKeys(request: kvrpcpb.PassRequest): Promise<Scanned<RowResults>> {
+    const { isOfPast, keys, keysOnly, passLocks, pastLeadMs, version, waitMs } = request;
+    const gets = keys.map((key) =>
+      kvrpcpb.GetRequest.create({ key, version, passLocks, isOfPast, pastLeadMs, waitMs }),
+    );
+    const batch = kvrpcpb.BatchReadRequest.create({ context: contextOf(request), gets });
+    const { regionError, regions } = await this.#reads.batch(batch);
+    if (regionError !== undefined) return kvrpcpb.ScanResponse.create({ regionError });
+    const answers = regions[0]?.gets ?? [];
+    try {
+      const selection = selectionOf(request);
+      const pairs = answers.flatMap(({ commitTs, error, notFound, startTs, value }, at) => {
+        const key = keys[at] as Uint8Array;
+        if (error === undefined && (notFound || !selection.takes(key, value))) return [];
+        return kvrpcpb.KvPair.create({ key, error, value: keysOnly ? noBytes : value, commitTs, startTs });
+      });
+      return responseOf(
+        selection,
+        pairs,
+        answers.length < keys.length ? (keys[answers.length - 1] as Uint8Array) : noBytes,
+      );
+    } catch (error) {
+      return refusalFor(error);
+    }
+  }
+}
+
+async function passAside(
+  scan: ViewScan,
+  order: EncodedOrder,
+  worker: PassWorker,
+  isWanted: () => boolean,
+): Promise<Scanned<RowResults>> {
+  const { context, expired, request, steps, view } = scan;
+  const { create } = kvrpcpb.ScanResponse;
+  const memory = steps.knowledge.memory(view);
+  const recorder = memory.tombstones.record();
+  try {
+    const result = await worker.run(taskOf(scan, order, worker.isOnThread), isWanted);
+    const after = steps.withSafePoint(steps.storage.view(context));
+    if (after.type === 'refused') return create({ regionError: after.error });
+    // A leader has one memory for each term and epoch.
+    if (result === undefined || steps.knowledge.memory(after.value) !== memory)
+      return create({ regionError: notReadByWorker });
+    const error = snapshotRefusal(request.version, steps.knowledge.safePoint(after.value));
+    if (error !== undefined) return create({ pairs: [kvrpcpb.KvPair.create({ error })] });
+    after.value.meter?.notePassed?.(result.bytes, result.keys);
+    for (const run of result.runs) recorder.add(run);
+    for (const key of result.expired) expired.push(key);
+    return result.response;
+  } finally {
+    recorder.end();
+  }
+}
+
+function taskOf(
+  { expiredUpToMs, limits, request, steps, view }: ViewScan,
+  order: EncodedOrder,
+  isOnThread: boolean,
+): PassTask {
+  const { locked, tombstones } = steps.knowledge.memory(view);
+  const [from, to] = [keyText(request.startKey), keyText(request.endKey)];
+  // A message takes along the whole buffer in which some bytes lie.
+  const own = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
+  return {
+    region: { startKey: own(view.startKey), endKey: own(view.endKey) },
+    request: { ...request, context: undefined, startKey: own(request.startKey), endKey: own(request.endKey) },
+    order: { ...order, totals: own(order.totals), where: own(order.where) },
+    limits: isOnThread ? { ...limits, ...threadLimits } : limits,
+    mostExpired: limits.keysPerScan,
+    expiredUpToMs,
+    hasHistoryFamily: steps.knowledge.features.allows('historyFamily'),
+    runs: tombstones.within(from, to),
+    locked: locked.names()?.filter((name) => from <= name && name < to),
+  };
+}

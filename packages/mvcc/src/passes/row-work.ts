@@ -1,0 +1,67 @@
+// What a pass does with the pairs that it finds, on whichever thread.
+import { kvrpcpb } from '@flotilla/protocol';
+import {
+  decodeCondition,
+  decodeTotalsSpec,
+  packPairs,
+  RowSelection,
+  RowWorkError,
+  Totals,
+} from '@flotilla/txn-format/internal';
+import { maxKeyErrors } from '../key-error.ts';
+import type { RecordSnapshot } from '../region-storage.ts';
+import { resumeKeyOf, type ScanHelp, scanRegion } from '../steps/scan.ts';
+import type { Scanned } from '../view-scan.ts';
+
+/** The fields of a request that say what is to be done with its pairs. */
+export type EncodedOrder = Pick<kvrpcpb.PassRequest, 'returnsExpiring' | 'totals' | 'where'>;
+
+/** What a pass answers beside its errors, which are the only `pairs` of its response. */
+export interface RowResults {
+  readonly packed: Uint8Array<ArrayBuffer>;
+  readonly totals: Uint8Array;
+  readonly refusal: string;
+}
+
+const noBytes = new Uint8Array(0);
+
+/** The selection for one request. @throws {RowWorkError} */
+export function selectionOf({ returnsExpiring, totals, where }: EncodedOrder): RowSelection {
+  const condition = where.length === 0 ? undefined : decodeCondition(where);
+  if (totals.length === 0) return new RowSelection({ where: condition });
+  return new RowSelection({ totals: new Totals(decodeTotalsSpec(totals), condition), returnsExpiring });
+}
+
+/** The response of a pass that has taken `pairs`, among which are its errors. @throws {RowWorkError} */
+export function responseOf(
+  { totals }: RowSelection,
+  pairs: readonly kvrpcpb.KvPair[],
+  resumeKey: Uint8Array,
+): Scanned<RowResults> {
+  const { create } = kvrpcpb.ScanResponse;
+  const errors = pairs.filter(({ error }) => error !== undefined);
+  if (errors.length > 0) return create({ pairs: errors.slice(0, maxKeyErrors) });
+  return { ...create({ resumeKey }), packed: packPairs(pairs), totals: totals?.encode() ?? noBytes };
+}
+
+/** As `scanRegion`, with an order for the pairs. */
+export async function passRegion(
+  snapshot: RecordSnapshot,
+  request: kvrpcpb.WholeScanRequest,
+  help: ScanHelp,
+  order: EncodedOrder,
+): Promise<Scanned<RowResults>> {
+  try {
+    const selection = selectionOf(order);
+    const scanned = await scanRegion(snapshot, request, { ...help, selection });
+    return responseOf(selection, scanned.pairs, resumeKeyOf(scanned, request.limit));
+  } catch (error) {
+    return refusalFor(error);
+  }
+}
+
+/** The response of a pass whose order has failed. Any other error is thrown again. */
+export function refusalFor(error: unknown): Scanned<RowResults> {
+  if (error instanceof RowWorkError) return { ...kvrpcpb.ScanResponse.create(), refusal: error.message };
+  throw error;
+}

@@ -1,0 +1,207 @@
+// A pass has a leader select or add up the pairs that it reads. Where the cluster has no passes, or a snapshot is read at nearby replicas,
+// the caller reads all pairs and selects them itself, with the same `RowSelection`.
+import { weightOf, weightOfRange } from '@flotilla/client/routing';
+import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { compareKeys, isKeyInRegion, isReservedRange } from '@flotilla/region';
+import { isUnimplemented } from '@flotilla/scheduler-client';
+import { maxBatchGets } from '@flotilla/txn-format';
+import {
+  encodeCondition,
+  encodeTotalsSpec,
+  type RowSelection,
+  RowWorkError,
+  unpackPairs,
+} from '@flotilla/txn-format/internal';
+import type { BytePair } from './byte-pair.ts';
+import type { CallTime } from './call-time.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
+import type { PageSource, ScanAnswer } from './range-scan.ts';
+import { type PlacedKey, routable } from './region-requests.ts';
+import { requireFeature } from './required-feature.ts';
+import { eachBatch } from './side-by-side.ts';
+import { TransactionError } from './transaction-error.ts';
+
+type Order = Pick<kvrpcpb.PassRequest, 'returnsExpiring' | 'totals' | 'where'>;
+
+/** What a pass over keys needs of its snapshot's reader. */
+interface KeySource extends Pick<PageSource, 'settle'> {
+  fields(
+    time: CallTime,
+    isRepeated: boolean,
+  ): Pick<kvrpcpb.PassRequest, 'isOfPast' | 'pastLeadMs' | 'version' | 'waitMs'>;
+  take(answer: ScanAnswer): void;
+}
+
+const noBytes = new Uint8Array(0);
+
+/** Sends the passes of one snapshot. */
+export class StorePasses {
+  readonly #deps: ClientDependencies;
+  readonly #orders = new WeakMap<RowSelection, Order>();
+  /** Whether the scheduler or a store has said that the cluster has no passes. */
+  #areLacking: boolean;
+
+  constructor(deps: ClientDependencies) {
+    this.#deps = deps;
+    this.#areLacking = deps.requests.hasDetour;
+  }
+
+  /** Asks the region of `clusterKey` for a page of a scan. Resolves with `undefined` if that has to be a plain scan. */
+  async passRange(
+    clusterKey: Uint8Array,
+    scan: kvrpcpb.WholeScanRequest,
+    isLong: boolean,
+    selection: RowSelection | undefined,
+    time: CallTime,
+  ): Promise<ScanAnswer | undefined> {
+    if (!isReservedRange(scan.startKey, scan.endKey)) return undefined;
+    // A plain scan loses too little to wait for the scheduler.
+    if (
+      selection === undefined
+        ? this.#areLacking || !this.#deps.clusterVersion.allows('passes')
+        : !(await this.#areOffered(time))
+    )
+      return undefined;
+    const fields = { ...scan, ...this.#orderOf(selection), isLong };
+    return this.#ask(clusterKey, (context) => ({ ...fields, context }), weightOfRange(undefined), time);
+  }
+
+  /** Has the leaders of some keys select their pairs. Resolves with the keys that the caller has to read itself. */
+  async passKeys(
+    keys: readonly Uint8Array[],
+    selection: RowSelection,
+    timeOfPart: () => CallTime,
+    source: KeySource,
+  ): Promise<readonly Uint8Array[]> {
+    const time = timeOfPart();
+    if (keys.length === 0 || !(await this.#areOffered(time))) return keys;
+    // In their order, a store's last key tells which keys it has read.
+    const placed = keys.map((key) => routable({ key })).sort((left, right) => compareKeys(left.key, right.key));
+    const unread: Uint8Array[] = [];
+    const batches = await this.#deps.requests.batchByRegion(placed, ({ key }) => key.length, time, maxBatchGets);
+    await eachBatch(batches, async (batch) => {
+      for (const { key } of await this.#passBatch(batch, selection, timeOfPart, source)) unread.push(key);
+    });
+    return unread;
+  }
+
+  /** Resolves with the keys that are left because a store lacks the call. */
+  async #passBatch(
+    batch: readonly PlacedKey[],
+    selection: RowSelection,
+    timeOfPart: () => CallTime,
+    source: KeySource,
+  ): Promise<readonly PlacedKey[]> {
+    const passed = new Set<bigint>();
+    let open = batch;
+    for (let time = timeOfPart(), isRepeated = false; open.length > 0; ) {
+      let sent: Uint8Array[] = [];
+      const build: Build = (context, region) => {
+        sent = open.filter(({ clusterKey }) => isKeyInRegion(clusterKey, region)).map(({ key }) => key);
+        return {
+          ...source.fields(time, isRepeated),
+          ...this.#orderOf(selection),
+          context,
+          keys: sent,
+          passLocks: [...passed],
+        };
+      };
+      try {
+        const answer = await this.#ask((open[0] as PlacedKey).clusterKey, build, weightOf(open.length), time);
+        if (answer === undefined) return open;
+        const { pairs, resumeKey } = answer.response;
+        const errors = pairs.flatMap(({ error }) => error ?? []);
+        isRepeated = errors.length > 0;
+        if (isRepeated) await source.settle(errors, time, passed);
+        else {
+          source.take(answer);
+          open = open.slice(
+            resumeKey.length === 0 ? sent.length : sent.findIndex((key) => compareKeys(key, resumeKey) === 0) + 1,
+          );
+          if (open.length > 0) time = timeOfPart();
+        }
+      } catch (cause) {
+        throw time.explain(cause);
+      }
+    }
+    return open;
+  }
+
+  async #areOffered(time: CallTime): Promise<boolean> {
+    if (this.#areLacking) return false;
+    try {
+      await requireFeature(this.#deps.clusterVersion, 'passes', time);
+    } catch (error) {
+      if (!(error instanceof TransactionError && error.code === 'unsupported')) throw error;
+      this.#areLacking = true;
+    }
+    return !this.#areLacking;
+  }
+
+  /** Resolves with `undefined` if the store has gone back to a release without passes. */
+  async #ask(clusterKey: Uint8Array, build: Build, weight: number, time: CallTime): Promise<ScanAnswer | undefined> {
+    const { clusterVersion, requests } = this.#deps;
+    const { kvPass } = flotillapb.Transactions;
+    const request = (...args: Parameters<Build>) => kvrpcpb.PassRequest.create(build(...args));
+    try {
+      const { region, response } = await requests.byClusterKey(
+        'pass',
+        clusterKey,
+        kvPass,
+        request,
+        time.options,
+        undefined,
+        weight,
+      );
+      const { errors, refusal, resumeKey, totals } = response;
+      if (refusal !== '') throw new TransactionError('invalidArgument', refusal);
+      const pairs =
+        errors.length > 0 ? errors.map((error) => kvrpcpb.KvPair.create({ error })) : unpackPairs(response.pairs);
+      return { region, response: kvrpcpb.ScanResponse.create({ pairs, resumeKey }), totals };
+    } catch (error) {
+      if (!isUnimplemented(error)) throw error;
+      clusterVersion.forget();
+      this.#areLacking = true;
+      return undefined;
+    }
+  }
+
+  #orderOf(selection: RowSelection | undefined): Order | undefined {
+    if (selection === undefined) return undefined;
+    const { returnsExpiring, totals, where } = selection;
+    const order =
+      this.#orders.get(selection) ??
+      refusing(() => ({
+        returnsExpiring,
+        totals: totals === undefined ? noBytes : encodeTotalsSpec(totals.spec),
+        where: where === undefined ? noBytes : encodeCondition(where),
+      }));
+    this.#orders.set(selection, order);
+    return order;
+  }
+}
+
+type Build = (context: kvrpcpb.Context, region: ScanAnswer['region']) => Partial<kvrpcpb.PassRequest>;
+
+/** The pairs of an answer that the caller gets. What the selection adds up has been added afterwards. */
+export function selectedOf({ response: { pairs }, totals }: ScanAnswer, selection: RowSelection): readonly BytePair[] {
+  if (totals === undefined) return selectHere(pairs, selection);
+  refusing(() => selection.totals?.merge(totals));
+  return pairs;
+}
+
+/** As `selectedOf`, for pairs that no store has selected. */
+export function selectHere(pairs: readonly (BytePair | undefined)[], selection: RowSelection): BytePair[] {
+  return refusing(() =>
+    pairs.filter((pair): pair is BytePair => pair !== undefined && selection.takes(pair.key, pair.value)),
+  );
+}
+
+/** @throws {TransactionError} with code `invalidArgument` at a limit of a condition or of totals. */
+function refusing<Result>(work: () => Result): Result {
+  try {
+    return work();
+  } catch (error) {
+    throw error instanceof RowWorkError ? new TransactionError('invalidArgument', error.message) : error;
+  }
+}

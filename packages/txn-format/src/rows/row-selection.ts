@@ -1,0 +1,44 @@
+import { expiryOf } from '../entry-value.ts';
+import type { Condition } from './condition.ts';
+import { matcherOf } from './matcher.ts';
+import type { Totals } from './totals.ts';
+
+/** What a read does with the pairs that it finds: it returns those that meet `where`, or adds them to totals, which have a condition of their own. */
+export type RowOrder =
+  | { readonly where: Condition | undefined; readonly totals?: undefined; readonly returnsExpiring?: undefined }
+  | {
+      readonly totals: Totals;
+      /** The pairs that have an expiry are returned, and not added. */
+      readonly returnsExpiring?: boolean | undefined;
+    };
+
+/** Carries an order out, in a store or in a client. */
+export class RowSelection {
+  readonly where: Condition | undefined;
+  readonly totals: Totals | undefined;
+  readonly returnsExpiring: boolean;
+  /** Whether `takes` needs more of a value than its expiry. */
+  readonly needsValues: boolean;
+  readonly #matches: ((stored: Uint8Array) => boolean) | undefined;
+
+  constructor(order: RowOrder) {
+    this.where = order.totals === undefined ? order.where : order.totals.where;
+    this.totals = order.totals;
+    this.returnsExpiring = order.returnsExpiring === true;
+    this.needsValues = this.totals?.needsValues ?? this.where !== undefined;
+    this.#matches = this.where && matcherOf(this.where);
+  }
+
+  /** Whether any pair may be returned. */
+  get returnsPairs(): boolean {
+    return this.totals === undefined || this.returnsExpiring;
+  }
+
+  /** Whether a pair is to be returned. If not, it may have been added to the totals. @throws {RowWorkError} at a limit of those. */
+  takes(key: Uint8Array, stored: Uint8Array): boolean {
+    if (this.totals === undefined || (this.returnsExpiring && expiryOf(stored) !== undefined))
+      return this.#matches?.(stored) !== false;
+    this.totals.add(key, stored);
+    return false;
+  }
+}
