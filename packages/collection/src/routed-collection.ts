@@ -242,12 +242,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
   async count(range: ReadOptions & KeyRange<Bound<Key>> = {}, options?: ReadOptions): Promise<number> {
     checkRange('count', range, known.count);
     checkOptions('count', options, readOptions);
-    if ('where' in range) return (await this.#aggregate(range, options)).totals.count;
-    const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
-    const stored = this.#shape.storedRange(range);
-    return admit(this.#deps, limits, weightOfRange(undefined), () =>
-      visitEntries(this.#deps, stored, false, limits, nearbyReaderOf(this.#deps, this.#shape.prefix, limits)),
-    );
+    return (await this.#aggregate(range, options)).totals.count;
   }
 
   async aggregate<Result>(range: ReadOptions & KeyRange<Bound<Key>> = {}, options?: ReadOptions): Promise<Result> {
@@ -359,11 +354,19 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const stored = this.#shape.storedRange(range);
     const aggregation = new Aggregation(this.#shape, range);
+    const deps = this.#deps;
+    // Nearby replicas and the stores of release 0.7 have no passes, but can count.
+    const hasPasses = async () => !goesNearby(deps, limits.maxStaleMs) && deps.clusterVersion.allows('passes');
     const read = async () => {
-      await aggregateRange(await this.#snapshot(limits), stored, aggregation);
+      const { totals } = aggregation;
+      if (totals.isCount && !(await withinTime(deps, limits, hasPasses)))
+        totals.addCount(
+          await visitEntries(deps, stored, false, limits, nearbyReaderOf(deps, this.#shape.prefix, limits)),
+        );
+      else await aggregateRange(await this.#snapshot(limits), stored, aggregation);
       return aggregation;
     };
-    return admit(this.#deps, limits, weightOfRange(undefined), read, kindOfRead(limits));
+    return admit(deps, limits, weightOfRange(undefined), read, kindOfRead(limits));
   }
 
   #read(call: string, key: Key, options: ReadOptions | undefined): Promise<BytePair | undefined> {

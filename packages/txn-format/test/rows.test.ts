@@ -93,11 +93,11 @@ test.each([
 
 test.each([1, 2, 3])('totals are those of a plain model, however the entries are divided (seed %i)', (seed) => {
   const random = createSeededRandom(seed);
-  const pick = () => random.integer(0, ascending.length - 1);
+  const pick = () => random.integer(0, ascending.length);
   const groupBy = [1, 'kind'].map((of) => ({ by: 'value' as const, of }));
   const spec: TotalsSpec = decodeTotalsSpec(encodeTotalsSpec({ sum: ['n'], min: ['x'], max: ['x'], groupBy }));
   const entries = Array.from({ length: 600 }, () => ({
-    part: random.integer(0, 2),
+    part: random.integer(0, 3),
     kind: pick(),
     x: pick(),
     units: BigInt(random.integer(-1e6, 1e6)) << BigInt(random.integer(0, 120)),
@@ -105,7 +105,7 @@ test.each([1, 2, 3])('totals are those of a plain model, however the entries are
   const parts = [0, 1, 2].map(() => new Totals(spec, { op: 'not', of: is('x', 'a') }));
   for (const { kind, part, units, x } of entries) {
     const value = { kind: ascending[kind], x: ascending[x], n: Number(units) / 2 ** 60 };
-    parts[random.integer(0, 2)]?.addDecoded(tupleBehind(collectionPrefix('é'), ['k', part]), value);
+    parts[random.integer(0, 3)]?.addDecoded(tupleBehind(collectionPrefix('é'), ['k', part]), value);
   }
   const totals = new Totals(spec);
   for (const part of parts) totals.merge(part.encode());

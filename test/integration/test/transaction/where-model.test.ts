@@ -1,7 +1,8 @@
 // `where` and `aggregate` against plain functions over a Map, across regions, with expiry and with a transaction's own writes.
+import type { StoreChannels } from '@flotilla/client';
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
-import { TestCluster } from '@flotilla/test-harness';
+import { TestCluster, type TransactionClientPlan } from '@flotilla/test-harness';
 import {
   allOf,
   anyOf,
@@ -33,7 +34,7 @@ type Drawn = readonly [Where<Item>, (item: Item) => boolean];
 
 const names = ['a', 'ab', 'b', 'é'];
 const keyOf = (n: number) => `k${String(n).padStart(4, '0')}`;
-const pick = <One>(random: Random, list: readonly One[]) => list[random.integer(0, list.length - 1)] as One;
+const pick = <One>(random: Random, list: readonly One[]) => list[random.integer(0, list.length)] as One;
 
 function drawItem(random: Random): Item {
   const item = {
@@ -128,8 +129,41 @@ async function compare(random: Random, view: CollectionView<Item>, model: Model)
   expect(await target.aggregate({ ...asked, groupBy: 'name' })).toEqual(groups.filter(({ count }) => count > 0));
 }
 
-async function filled(cluster: TestCluster, random: Random, size: number) {
-  const db = cluster.createTransactionClient('client');
+/** Listens to what a client and its stores tell each other. */
+class Traffic {
+  readonly methods = new Set<string | undefined>();
+  /** The bytes in the requests. */
+  asked = '';
+  #answered = '';
+
+  readonly through = (inner: StoreChannels): StoreChannels => ({
+    attempt: async (storeId, method, request, ...rest) => {
+      const outcome = await inner.attempt(storeId, method, request, ...rest);
+      this.methods.add(method.path.split('/').at(-1));
+      this.asked += bytesIn(request);
+      this.#answered += bytesIn(outcome);
+      return outcome;
+    },
+    stream: (...args) => inner.stream(...args),
+    doubt: (storeId) => inner.doubt(storeId),
+    close: () => inner.close(),
+  });
+
+  /** The bytes in the answers since the last call. */
+  take(): string {
+    const answered = this.#answered;
+    this.#answered = '';
+    return answered;
+  }
+}
+
+function bytesIn(message: unknown): string {
+  if (message instanceof Uint8Array) return Buffer.from(message).toString('latin1');
+  return typeof message === 'object' && message !== null ? Object.values(message).map(bytesIn).join(' ') : '';
+}
+
+async function filled(cluster: TestCluster, random: Random, size: number, plan: TransactionClientPlan = {}) {
+  const db = cluster.createTransactionClient('client', plan);
   const items = db.collection<Item>('items') as QueryableCollection<Item>;
   const splits = [20, 45].map((n) => Buffer.concat([collectionPrefix('items'), Buffer.from(keyOf(n))]));
   for (const key of [...splits, indexRowsPrefix('items')]) await cluster.orders.split(clusterKeyOf(key));
@@ -146,34 +180,78 @@ async function filled(cluster: TestCluster, random: Random, size: number) {
 }
 
 test.each([
-  { seed: 1, size: 90, rounds: 4 },
-  { seed: 2, size: 90, rounds: 4 },
-  { seed: 3, size: 1_500, rounds: 1 },
-])('conditions and totals follow a model (seed $seed, $size entries)', async ({ rounds, seed, size }) => {
-  await using cluster = await TestCluster.start(1);
-  const random = createSeededRandom(seed);
-  const { db, items, model } = await filled(cluster, random, size);
-  const run = async () => {
-    expect(await items.by('owner').count()).toBe(model.size);
-    for (let round = 0; round < rounds; round += 1) {
-      await compare(random, items as unknown as CollectionView<Item>, model);
-      const [snapshot, before] = [await db.snapshot(), new Map(model)];
-      const tx = await db.begin();
-      // Totals take few own writes and many in different ways.
-      for (const writes of [3, 70]) {
-        for (let count = 0; count < writes; count += 1) {
-          const [key, item] = [keyOf(random.integer(0, 100)), drawItem(random)];
-          const deletes = random.fraction() < 0.25;
-          if (deletes) tx.in(items).delete(key);
-          else tx.in(items).put(key, item);
-          if (deletes) model.delete(key);
-          else model.set(key, item);
+  { seed: 1, size: 90, rounds: 4, version: 8 },
+  { seed: 2, size: 90, rounds: 3, version: 7 },
+  { seed: 3, size: 1_500, rounds: 1, version: 8 },
+])(
+  'conditions and totals follow a model ($size entries, cluster version $version)',
+  async ({ rounds, seed, size, version }) => {
+    await using cluster = await TestCluster.start(1);
+    const stores = cluster.scheduler
+      .getAllStores()
+      .map((store) => ({ ...store, binaryVersion: version, readyVersion: version }));
+    Object.assign(cluster.scheduler, { getAllStores: () => stores });
+    const random = createSeededRandom(seed);
+    const traffic = new Traffic();
+    const { db, items, model } = await filled(cluster, random, size, traffic);
+    const run = async () => {
+      expect(await items.by('owner').count()).toBe(model.size);
+      for (let round = 0; round < rounds; round += 1) {
+        await compare(random, items as unknown as CollectionView<Item>, model);
+        const [snapshot, before] = [await db.snapshot(), new Map(model)];
+        const tx = await db.begin();
+        // Totals take few own writes and many in different ways.
+        for (const writes of [3, 70]) {
+          for (let count = 0; count < writes; count += 1) {
+            const [key, item] = [keyOf(random.integer(0, 100)), drawItem(random)];
+            const deletes = random.fraction() < 0.25;
+            if (deletes) tx.in(items).delete(key);
+            else tx.in(items).put(key, item);
+            if (deletes) model.delete(key);
+            else model.set(key, item);
+          }
+          await compare(random, tx.in(items), model);
         }
-        await compare(random, tx.in(items), model);
+        await tx.commit();
+        await compare(random, snapshot.in(items), before);
       }
-      await tx.commit();
-      await compare(random, snapshot.in(items), before);
+    };
+    await cluster.run(run());
+    expect(traffic.methods.has('KvPass')).toBe(version === 8);
+  },
+);
+
+test('only the matching entries or the totals leave a store, and a count by an index reads no entry', async () => {
+  await using cluster = await TestCluster.start(1);
+  const traffic = new Traffic();
+  const { db, items } = await filled(cluster, createSeededRandom(1), 0, traffic);
+  const name = (n: number) => `secret ${n}.`;
+  const values = Array.from({ length: 1_500 }, (_, n) => ({ owner: n % 2, n, name: name(n), tags: [] }));
+  await cluster.run(items.batch(values.map((value) => ({ type: 'put', key: keyOf(value.n), value }))));
+  const where = { n: oneOf([3, 30, 1_300]) };
+  const run = async () => {
+    const tx = await db.begin({ isolation: 'serializable' });
+    tx.in(items).delete(keyOf(7));
+    for (const view of [items as unknown as CollectionView<Item>, (await db.snapshot()).in(items), tx.in(items)]) {
+      for (const target of [view, view.by('owner') as unknown as typeof view]) {
+        traffic.take();
+        expect((await target.page({ where })).entries).toHaveLength(3);
+        expect(
+          traffic
+            .take()
+            .match(/secret \d+/g)
+            ?.sort(),
+        ).toEqual(['secret 1300', 'secret 3', 'secret 30']);
+        expect(await target.aggregate({ where, sum: 'n' })).toEqual({ count: 3, sum: 1_333 });
+        expect(await target.count({ where })).toBe(3);
+        expect(await target.count()).toBeGreaterThanOrEqual(1_499);
+        expect(traffic.take()).not.toMatch(target === view ? /secret|k\d{4}/ : /secret/);
+      }
     }
+    traffic.asked = '';
+    expect(await items.by('owner').count()).toBe(1_500);
+    expect(traffic.asked).not.toContain(Buffer.from(collectionPrefix('items')).toString('latin1'));
+    expect(traffic.take()).not.toContain(keyOf(1_499));
   };
   await cluster.run(run());
 });
