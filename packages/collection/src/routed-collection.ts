@@ -43,11 +43,12 @@ import type { UpdatePlace } from './entries/update-lines.ts';
 import { formatVersion, looksLikeVersion, parseVersion } from './entries/version.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
 import { expiryOfWrite, expiryOptions, withExpiry } from './entries/write-expiry.ts';
+import { Clearing, clearSelectorOf } from './indexes/clearing.ts';
 import type { IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions, QueryableIndex } from './indexes/index-calls.ts';
 import { checkIndex } from './indexes/index-check.ts';
 import { ClearableIndexView } from './indexes/index-clear.ts';
 import { createIndex, dropIndex, listIndexes } from './indexes/index-management.ts';
-import { changeInTransaction, clearAnyEntries, writeAnyEntry } from './indexes/indexed-writes.ts';
+import { changeInTransaction, writeAnyEntry } from './indexes/indexed-writes.ts';
 import { lookUpLatest } from './indexes/unique-lookup.ts';
 import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewrite.ts';
 import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
@@ -73,7 +74,7 @@ const known = {
   page: { ...readOptions, ...scanOptions, ...pageOptions },
   count: { ...readOptions, ...boundOptions, ...whereOption },
   aggregate: { ...readOptions, ...boundOptions, ...aggregateOptions },
-  clear: { ...callOptions, ...boundOptions },
+  clear: { ...callOptions, ...boundOptions, ...whereOption },
   watch: { ...callOptions, after: true, initial: true, previous: true },
   watched: { ...callOptions, ...boundOptions, key: true, initial: true, previous: true },
 };
@@ -258,10 +259,13 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     const { signal, timeoutMs } = { signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const limits = { signal, timeoutMs };
     const stored = this.#shape.storedRange(range);
+    const where = clearSelectorOf(this.#shape, range);
     const empty = args.length === 0 ? undefined : emptyBoundOf(args[0]);
     return admit(this.#deps, limits, weightOfRange(undefined), async () => {
       if (empty !== undefined) await warnOfClear(this.#deps, this.name, empty, limits);
-      return clearAnyEntries(this.#deps, stored, limits);
+      const clearing = await Clearing.begin(this.#deps, where, limits);
+      await clearing.clearRange(stored);
+      return clearing.count;
     });
   }
 

@@ -12,6 +12,8 @@ import type { SnapshotReads } from './snapshot-reads.ts';
 interface Deletions {
   context: kvrpcpb.Context;
   count: number;
+  /** Those of them that came in the pages of a `clear`. */
+  inPages: number;
   lowest: string;
   highest: string;
   timer: TimerHandle | undefined;
@@ -23,6 +25,10 @@ type ScannedRange = Pick<TombstoneRun, 'from' | 'to'>;
 const quietMs = 250;
 /** Deletions that do not pause are scanned all the same, once they are this many times as many as a background scan needs. */
 const overdueFactor = 8;
+/** A larger step is taken for a page of a `clear`, which will end. A scan beside it would take a fifth of its time. */
+const maxLoneDeletions = 256;
+/** On a busy store, pages follow each other slowly. */
+const quietAfterPagesMs = 1_000;
 
 /**
  * After many deletions in a region, scans from the lowest deleted key to the first live one. The leader so learns the run of deleted keys
@@ -46,6 +52,7 @@ export class BackgroundScans {
     const seen = this.#regions.get(context.regionId) ?? {
       context,
       count: 0,
+      inPages: 0,
       lowest: first,
       highest: first,
       timer: undefined,
@@ -53,6 +60,7 @@ export class BackgroundScans {
     this.#regions.set(context.regionId, seen);
     seen.context = context;
     seen.count += names.length;
+    if (names.length > maxLoneDeletions) seen.inPages += names.length;
     for (const name of names) {
       if (name < seen.lowest) seen.lowest = name;
       if (name > seen.highest) seen.highest = name;
@@ -68,8 +76,8 @@ export class BackgroundScans {
       // Deletions in key order become one run only if a background scan passes the gap behind the one before. Few runs are saved.
       this.#begin(context, [...(end < from ? [{ from: end, to }] : []), { from, to }]);
     };
-    if (seen.count >= overdueFactor * this.#steps.limits.deletionsPerSurvey) begin();
-    else seen.timer = this.#steps.runtime.timers.after(quietMs, begin);
+    if (seen.count - seen.inPages >= overdueFactor * this.#steps.limits.deletionsPerSurvey) begin();
+    else seen.timer = this.#steps.runtime.timers.after(seen.inPages > 0 ? quietAfterPagesMs : quietMs, begin);
   }
 
   /** Learns the runs again that a split or a merge has made void: those that the region had saved, and one that it begins in. */

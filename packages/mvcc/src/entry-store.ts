@@ -1,18 +1,17 @@
 import { type flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { clearingRule } from '@flotilla/txn-format';
 import { CommitReads } from './archive/commit-reads.ts';
 import type { EntryWriter } from './entries/entry-writer.ts';
 import type { StoreSweepers } from './entries/store-sweepers.ts';
+import { fillRows } from './indexes/row-fill.ts';
 import type { SchemaVersions } from './indexes/schema-versions.ts';
 import { awaitSchemaVersion } from './indexes/schema-wait.ts';
-import { contextOf, type RegionSteps } from './region-steps.ts';
+import { clearPage } from './page-clear.ts';
+import type { RegionSteps } from './region-steps.ts';
 import type { SnapshotReads } from './snapshot-reads.ts';
 import { countedPerRequest, resumeKeyOf } from './steps/scan.ts';
 import { ChangeReads } from './watch/change-reads.ts';
 import type { FeedUser } from './watch/client-feed.ts';
 import { StoreFeeds } from './watch/store-feeds.ts';
-
-const clearedPerRequest = 1_024;
 
 /** The store's side of what collections have beyond transactions: single writes, counting and clearing, expiry and watches. */
 export class EntryStore {
@@ -55,27 +54,27 @@ export class EntryStore {
 
   async visit({ deletes, overrules, ...range }: kvrpcpb.VisitEntriesRequest): Promise<kvrpcpb.VisitEntriesResponse> {
     const { create } = kvrpcpb.VisitEntriesResponse;
-    const limit = deletes ? clearedPerRequest : countedPerRequest;
+    if (deletes) {
+      const cleared = await this.clear(kvrpcpb.ClearEntriesRequest.create({ ...range, overrules }));
+      return create(cleared);
+    }
+    const limit = countedPerRequest;
     const scanned = await this.#reads.scan(
       kvrpcpb.ScanRequest.create({ ...range, limit, keysOnly: true, mayStop: true }),
     );
     const { pairs, regionError } = scanned;
     const errors = pairs.filter(({ error }) => error !== undefined).flatMap(({ error }) => error ?? []);
     if (regionError !== undefined || errors.length > 0) return create({ regionError, errors });
-    const resumeKey = resumeKeyOf(scanned, limit);
-    if (!deletes) return create({ count: pairs.length, resumeKey });
-    const keys = pairs.map(({ key }) => key);
-    const responses = await this.#writer.removeBy(clearingRule(range.version), contextOf(range), keys, overrules);
-    const refusedAt = responses.findIndex((response) => response.regionError !== undefined);
-    const refusal = responses[refusedAt]?.regionError;
-    // A refusal would lose the count of the entries before a claimed one. The next request meets the claim.
-    const stopsEarly = refusedAt > 0 && refusal?.serverIsBusy?.claim !== undefined;
-    return create({
-      regionError: stopsEarly ? undefined : refusal,
-      errors: responses.flatMap(({ error }) => error ?? []),
-      count: responses.filter(({ commitTs }) => commitTs > 0n).length,
-      resumeKey: stopsEarly ? (keys[refusedAt - 1] as Uint8Array) : resumeKey,
-    });
+    return create({ count: pairs.length, resumeKey: resumeKeyOf(scanned, limit) });
+  }
+
+  clear(request: kvrpcpb.ClearEntriesRequest): Promise<kvrpcpb.ClearEntriesResponse> {
+    const parts = { steps: this.#steps, reads: this.#reads, writer: this.#writer, schemas: this.#schemas };
+    return clearPage(request, parts);
+  }
+
+  fill(request: kvrpcpb.FillRowsRequest): Promise<kvrpcpb.FillRowsResponse> {
+    return fillRows(request, this.#steps);
   }
 
   /** Waits until the region demands a schema version of a collection. */

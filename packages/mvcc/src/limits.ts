@@ -84,6 +84,12 @@ export const defaultTransactionLimits = {
   readsPerConfirmation: 64,
   /** Single writes to collections that share a raft command. */
   writesPerGroup: 256,
+  /** The entries that one request of a `clear` visits, and that share a raft command. */
+  clearedPerRequest: 1_024,
+  /** The records that a leader reads to learn how many stored rows lie among those that a build brings. At least 1. */
+  probedRows: 64,
+  /** The records of a dropped index that one request removes. */
+  removedPerRequest: 2_048,
   /** The work of one step on the rows of single writes, in bytes as `StepRows` counts them; 0 leaves all rows to transactions. */
   rowBytesPerStep: mib,
   /** The entries in a region's `ExpirySchedule`, which takes more once a region with millions has used them up. At least 2. */

@@ -36,6 +36,15 @@ export interface SharedState {
   readonly hits: ShortcutHits;
 }
 
+const noRecords: KnownKey = {
+  commit: 0n,
+  rollback: 0n,
+  form: 'pointer',
+  lock: undefined,
+  writePosition: 0,
+  writeBytes: 0,
+};
+
 type ScopeMemory = Pick<LeaderMemory, 'locked'> & { readonly conversion: { readonly isDone: boolean } };
 
 /**
@@ -79,6 +88,12 @@ export class RequestScope implements Histories {
   records(key: Uint8Array, name: string = this.#held?.nameOf(key) ?? keyText(key)): KeyRecords {
     assert(this.holdsKey(key), 'a request reads and changes only keys of its region');
     return new KeyRecords(key, name, this.#view, this, this.#stateOf(name));
+  }
+
+  /** As `records`, for a latched key that the caller has found to have no head. */
+  newRecords(key: Uint8Array): KeyRecords {
+    assert(this.holdsKey(key), 'a request reads and changes only keys of its region');
+    return new KeyRecords(key, this.#held?.nameOf(key) ?? keyText(key), this.#view, this, noRecords);
   }
 
   holdsKey(key: Uint8Array): boolean {

@@ -53,7 +53,7 @@ export class SchedulerTime {
     const leadMs = msBetween(this.#reached, timestamp);
     const passedMs = this.#runtime.clock.monotonicMs() - this.#heardMs;
     if (leadMs > Math.min(passedMs, maxEstimatedMs) + slackMs) return false;
-    if (leadMs > maxEstimatedMs / 2 && this.#questions === 0) void this.#fetch();
+    if (leadMs > maxEstimatedMs / 2 && this.#questions === 0) this.#probe();
     return true;
   }
 
@@ -69,8 +69,18 @@ export class SchedulerTime {
    * one turn share a request.
    */
   next(waitMs = maxAskingMs): Promise<bigint | undefined> {
+    return this.#within(waitMs, () => this.#fetch(() => this.#time.timestamp(), itself));
+  }
+
+  /** As `next`, for several timestamps. */
+  nextMany(count: number, waitMs: number): Promise<readonly bigint[] | undefined> {
+    const ask = () => Promise.all(Array.from({ length: count }, () => this.#time.timestamp()));
+    return this.#within(waitMs, () => this.#fetch(ask, (all) => all.reduce(laterOf, 0n)));
+  }
+
+  #within<Answer>(waitMs: number, fetch: () => Promise<Answer | undefined>): Promise<Answer | undefined> {
     if (this.#isSilent) {
-      if (this.#questions === 0) void this.#fetch();
+      if (this.#questions === 0) this.#probe();
       return Promise.resolve(undefined);
     }
     return new Promise((resolve) => {
@@ -78,23 +88,31 @@ export class SchedulerTime {
         this.#isSilent = true;
         resolve(undefined);
       });
-      void this.#fetch().then((timestamp) => {
+      void fetch().then((answer) => {
         timer.cancel();
-        resolve(timestamp);
+        resolve(answer);
       });
     });
   }
 
-  async #fetch(): Promise<bigint | undefined> {
+  #probe(): void {
+    void this.#fetch(() => this.#time.timestamp(), itself);
+  }
+
+  async #fetch<Answer>(ask: () => Promise<Answer>, latestOf: (answer: Answer) => bigint): Promise<Answer | undefined> {
     const askedMs = this.#runtime.clock.monotonicMs();
     this.#questions += 1;
-    const timestamp = await this.#time.timestamp().catch(() => undefined);
+    const answer = await ask().catch(() => undefined);
     this.#questions -= 1;
-    this.#isSilent = timestamp === undefined;
-    if (timestamp === undefined) return undefined;
-    this.#reached = laterOf(this.#reached, timestamp);
+    this.#isSilent = answer === undefined;
+    if (answer === undefined) return undefined;
+    this.#reached = laterOf(this.#reached, latestOf(answer));
     this.#heardMs = this.#runtime.clock.monotonicMs();
     this.#tripMs = this.#heardMs - askedMs;
-    return timestamp;
+    return answer;
   }
+}
+
+function itself(timestamp: bigint): bigint {
+  return timestamp;
 }

@@ -44,6 +44,8 @@ export function createShortcutHits() {
     lockedKeys: 0,
     /** @deprecated Always 0. */
     absentRows: 0,
+    /** Rows of a build that were written without a read of their own. */
+    unreadRows: 0,
     /** Questions about a long history that `CommitSearches` answered. */
     commitSearches: 0,
     /** Jumps over `TombstoneRuns`. */
@@ -70,6 +72,8 @@ export function createShortcutHits() {
     followedRows: 0,
     /** Single writes whose rows `StepRows` has worked out. */
     leaderRows: 0,
+    /** Requests of a `clear` whose whole page the leader has visited, and of which it has deleted entries. */
+    clearedPages: 0,
     /** Regions that garbage collection passed over, because nothing was written there since the last pass. */
     cleanRegions: 0,
     /** Garbage collections that passed the history alone. */
@@ -83,7 +87,14 @@ export function createShortcutHits() {
 export type ShortcutHits = ReturnType<typeof createShortcutHits>;
 
 /** The shortcuts that are missing from figures which a program of release 0.4 supplies. */
-type LaterShortcut = 'absentRows' | 'confirmedSnapshots' | 'followedRows' | 'leaderRows' | 'listedGarbage';
+type LaterShortcut =
+  | 'absentRows'
+  | 'clearedPages'
+  | 'confirmedSnapshots'
+  | 'followedRows'
+  | 'leaderRows'
+  | 'listedGarbage'
+  | 'unreadRows';
 
 type Counter = Exclude<keyof TransactionFigures, 'latchedKeys' | 'waitingClients' | 'heldClaims' | 'shortcutHits'>;
 

@@ -14,13 +14,14 @@ import { StoreSweepers } from './entries/store-sweepers.ts';
 import { EntryStore } from './entry-store.ts';
 import { GarbageCollector } from './garbage/garbage-collector.ts';
 import type { CollectionBookmark } from './garbage/region-collection.ts';
+import { removeRows } from './garbage/row-removal.ts';
 import { type CatalogSource, SchemaVersions } from './indexes/schema-versions.ts';
 import { lockInfoOf, retryableError, takenError } from './key-error.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
 import type { ClusterTime } from './memory/region-knowledge.ts';
 import { NearbyReads, type WatermarkSource } from './nearby/nearby-reads.ts';
-import { RegionPasses } from './passes/region-passes.ts';
 import { openPassWorker } from './passes/pass-worker.ts';
+import { RegionPasses } from './passes/region-passes.ts';
 import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RegionStorage, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
@@ -506,6 +507,11 @@ export class TransactionStore {
   /** Forgets versions that no snapshot from the safe point on can see. The locks of earlier transactions are resolved already. */
   gc(request: kvrpcpb.GcRequest): Promise<kvrpcpb.GcResponse> {
     return this.#garbageCollector.collect(request);
+  }
+
+  /** Removes a page of the records of a dropped index, which no snapshot from the safe point on has. */
+  removeRows(request: kvrpcpb.RemoveRowsRequest): Promise<kvrpcpb.RemoveRowsResponse> {
+    return removeRows(request, this.#steps);
   }
 
   /** Collects all that a region has before a safe point, and forgets where its deleted keys were. Returns the region's refusal, if any. */

@@ -80,6 +80,10 @@ const calls: Record<string, Call> = {
   txnWait: (store, context) => store.txnWait(kvrpcpb.TxnWaitRequest.create({ ...fields, context })),
   write: (store, context) => store.entries.write(kvrpcpb.WriteEntryRequest.create({ ...fields, context })),
   visit: (store, context) => store.entries.visit(kvrpcpb.VisitEntriesRequest.create({ ...fields, context })),
+  clear: (store, context) => store.entries.clear(kvrpcpb.ClearEntriesRequest.create({ ...fields, context })),
+  fill: (store, context) => store.entries.fill(kvrpcpb.FillRowsRequest.create({ ...fields, context })),
+  removeRows: (store, context) =>
+    store.removeRows(kvrpcpb.RemoveRowsRequest.create({ context, prefix: key, cf: 'write', safePoint: late })),
   fence: (store, context) => store.entries.fence(kvrpcpb.FenceEntriesRequest.create({ ...fields, context })),
   readChanges: (store, context) => store.entries.readChanges(kvrpcpb.ReadChangesRequest.create({ ...fields, context })),
   awaitChange: (store, context) => store.entries.awaitChange(kvrpcpb.AwaitChangeRequest.create({ ...fields, context })),

@@ -96,6 +96,16 @@ export function indexRowsPrefix(name: string): Uint8Array {
   return keyOfName(indexLetter, name, nameEnd);
 }
 
+/** The collection and the id of the index to which a row, or the prefix of an index's rows, belongs; `undefined` for any other key. */
+export function indexOfRow(key: Uint8Array): { readonly collection: string; readonly id: string } | undefined {
+  if (key[reservedStart.length] !== indexLetter || !isReservedKey(key)) return undefined;
+  const end = key.indexOf(nameEnd, nameStart);
+  if (end <= nameStart || key.length < end + 9) return undefined;
+  const bytes = Buffer.from(key.buffer, key.byteOffset, key.length);
+  const [collection, id] = [bytes.toString('utf8', nameStart, end), bytes.readBigUInt64BE(end + 1)];
+  return id > 0n && hasPrefix(key, indexRowsPrefix(collection)) ? { collection, id: String(id) } : undefined;
+}
+
 /** The key of the record that exists while an index of the collection is being built or removed. */
 export function indexJobKey(name: string): Uint8Array {
   return Buffer.concat([indexJobsPrefix, Buffer.from(name)]);

@@ -1,2 +1,2 @@
-export { collectionOfEntry } from './collection-key.ts';
+export { collectionOfEntry, indexOfRow } from './collection-key.ts';
 export { intersectionOf } from './key-range.ts';

@@ -1,29 +1,23 @@
 // A purge makes erased data leave the files of all stores. Each step relies on the one before:
 //
-// 1. The safe point moves, and the locks from before it end, as for any collection of old versions.
+// 1. The safe point moves, and the locks from before it end, as for any collection of old versions. The rows of dropped indexes go.
 // 2. Each region's leader collects its old versions, and then compacts its whole log.
 // 3. Each store waits until its replicas have applied those compactions, and rewrites its files.
 //
 // No step leaves a state behind that would have to be undone, so a purge that has failed is simply run again.
 import type { StoreChannels } from '@flotilla/client';
 import { refusedError } from '@flotilla/client/internal';
-import { IndexKeeper } from '@flotilla/collection';
+import { type ConfinedDependencies, IndexKeeper } from '@flotilla/collection';
+import { removeRetiredRows } from '@flotilla/collection/internal';
 import { flotillapb, type kvrpcpb, type MethodDefinition, metapb } from '@flotilla/protocol';
 import { earliestTimeOfPhysical, physicalPartOf, timeOfPhysical } from '@flotilla/protocol/internal';
 import { maxHeldMs, overlap } from '@flotilla/region';
 import { assert, hasCode, keepProcessAlive, poll, retry, retryPolicies } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import {
-  CallTime,
-  type ClientDependencies,
-  codecOf,
-  requireFeature,
-  TransactionError,
-  toTransactionError,
-} from '@flotilla/txn-client';
+import { CallTime, codecOf, requireFeature, TransactionError, toTransactionError } from '@flotilla/txn-client';
 import { prepareCollection } from '@flotilla/txn-client/internal';
 import { transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
-import { type TransactionClientOptions, TransactionRunner } from './transaction-runner.ts';
+import { confinedDependenciesOf, type TransactionClientOptions, TransactionRunner } from './transaction-runner.ts';
 import { leastLifetimeMs } from './version-collection.ts';
 
 const { Purges } = flotillapb;
@@ -53,7 +47,7 @@ export interface PurgeResult {
 }
 
 interface Parts {
-  readonly deps: ClientDependencies;
+  readonly deps: ConfinedDependencies;
   readonly channels: StoreChannels;
   readonly schedulerClient: SchedulerClient;
   readonly signal: AbortSignal;
@@ -71,7 +65,8 @@ export async function purge(client: TransactionClientOptions, options: PurgeOpti
     codecOf('bytes'),
     new IndexKeeper(() => runner.deps),
   );
-  const { channels, deps } = runner;
+  const { channels } = runner;
+  const deps = confinedDependenciesOf(runner);
   const ending = new AbortController();
   const signal = AbortSignal.any([ending.signal, options.signal ?? ending.signal]);
   // The socket of a shared directory keeps no process alive, and a process that runs out of work ends with the code 0.
@@ -96,6 +91,10 @@ async function runSteps(parts: Parts, options: PurgeOptions): Promise<PurgeResul
   const lifetimeMs = options.lifetimeMs ?? Math.max(leastLifetimeMs, ...lifetimes);
   const { due, upTo } = await prepareCollection(deps, schedulerClient, lifetimeMs, signal);
   if (upTo === undefined) throw new TransactionError('conflict', 'nothing is purged while a restore is unfinished');
+  // The rows of a dropped index have the fields of entries that were erased since.
+  await removeRetiredRows(deps, upTo, signal, (_collection, error) => {
+    throw error;
+  });
   const regions: flotillapb.PurgedRegion[] = [];
   do regions.push(await purgeRegion(parts, regions.at(-1)?.endKey ?? new Uint8Array(0), upTo));
   while (regions.at(-1)?.endKey.length);

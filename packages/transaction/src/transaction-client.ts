@@ -18,6 +18,7 @@ import {
   UpdateLines,
 } from '@flotilla/collection';
 import type { CollectionOptions, MigrationSteps } from '@flotilla/collection/internal';
+import { removeRetiredRows } from '@flotilla/collection/internal';
 import type { QueueDependencies, QueueOptions } from '@flotilla/queue';
 import { QueueActivity, queueCollectionPrefix, StoredQueue } from '@flotilla/queue';
 import type { QueueCalls, QueueFactory } from '@flotilla/queue/internal';
@@ -184,7 +185,14 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
   }
 
   collect(lifetimeMs: number, signal?: AbortSignal, spreadMs?: number): Promise<GarbageCollectionResult> {
-    return collectVersions(this.#transactions.deps, this.#schedulerClient, lifetimeMs, signal, spreadMs).catch(
+    const { deps } = this.#transactions;
+    const onFailure = (collection: string, error: unknown): void =>
+      deps.runtime.logger.warn('the rows of a dropped index could not be removed; trying again later', {
+        collection,
+        error,
+      });
+    const removeRows = (safePoint: bigint) => removeRetiredRows(this.#entries, safePoint, signal, onFailure);
+    return collectVersions(deps, this.#schedulerClient, lifetimeMs, signal, spreadMs, removeRows).catch(
       (error: unknown) => {
         throw toTransactionError(error);
       },

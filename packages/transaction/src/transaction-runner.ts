@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import type { RawClientConfig, StoreChannels } from '@flotilla/client';
 import { type CallKind, type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
-import type { CollectionCalls, Home } from '@flotilla/collection';
+import type { CollectionCalls, ConfinedDependencies, Home } from '@flotilla/collection';
 import { DatabaseSnapshot, DatabaseTransaction } from '@flotilla/collection/internal';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
 import { backoffMs, type CloseOptions, optionCheck, TransientMap } from '@flotilla/runtime';
@@ -450,4 +450,13 @@ function comesFrom(error: unknown, failure: TransactionError): boolean {
     current = current.cause;
   }
   return false;
+}
+
+/** What a schema change needs of a client. */
+export function confinedDependenciesOf(transactions: TransactionRunner<Uint8Array>): ConfinedDependencies {
+  return {
+    ...transactions.deps,
+    transact: (body, options) => transactions.run(body, options),
+    snapshotReader: (options) => transactions.snapshot(options),
+  };
 }

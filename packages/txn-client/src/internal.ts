@@ -1,5 +1,6 @@
 export { type Waiter, WaitQueue } from '@flotilla/client/internal';
 export type { Admission } from '@flotilla/client/routing';
+export { isUnimplemented } from '@flotilla/scheduler-client';
 export { admissionErrors } from './admit.ts';
 export { claimIn, yieldToClaim } from './claim-wait.ts';
 export { prepareCollection } from './version-collector.ts';

@@ -32,7 +32,8 @@ export interface GarbageCollectionResult {
 /**
  * Forgets versions that nobody reads any more, in all regions: first the safe point is made known, then locks from before it are ended
  * in all regions, and only then each region collects. The fate of a lock is recorded at its primary key, which may lie in any region.
- * With `spreadMs` the leaders take that long for the work, and may go on after the call.
+ * With `spreadMs` the leaders take that long for the work, and may go on after the call. `afterwards` removes whatever else is needless before the
+ * timestamp up to which the regions collect.
  */
 export async function collectVersions(
   deps: ClientDependencies,
@@ -40,6 +41,7 @@ export async function collectVersions(
   lifetimeMs: number,
   signal?: AbortSignal,
   spreadMs = 0,
+  afterwards?: (safePoint: bigint) => Promise<void>,
 ): Promise<GarbageCollectionResult> {
   const { clock } = deps.runtime;
   const endMs = clock.monotonicMs() + Math.min(spreadMs, maxSpreadMs);
@@ -56,6 +58,7 @@ export async function collectVersions(
     };
     await deps.requests.byClusterKey('gc', start, Transactions.kvGc, build, { signal, timeoutMs: maxHeldMs });
   }
+  if (upTo > 0n) await afterwards?.(upTo);
   return { safePoint, skippedRegions };
 }
 

@@ -3,11 +3,15 @@
 // only the changed keys are kept in memory.
 //
 // The locks of the full backup are dropped: a transaction that has committed since is among the changes, and any other never happened.
+//
+// The garbage collection removes the rows of a dropped index without a commit. So the rows of an index that the moment's catalog no longer
+// names are left out. Where no change has written the catalog, the full backup agrees with it already.
 import type { MachineRecordPair } from '@flotilla/coordination/machine';
 import { isLockRecord, recordsOfPut } from '@flotilla/mvcc';
 import { flotillapb, type raft_serverpb } from '@flotilla/protocol';
-import { transactionalKeyLength } from '@flotilla/region';
-import { clusterKeyOf, unpackCommits } from '@flotilla/txn-format';
+import { collectionOfCatalog, transactionalKeyLength } from '@flotilla/region';
+import { indexOfRow } from '@flotilla/region/internal';
+import { clusterKeyOf, decodeCatalog, pooledUserKeyOf, unpackCommits } from '@flotilla/txn-format';
 import { archiveRecordKey } from '../archive-record.ts';
 import type { Block } from '../format/file-content.ts';
 import { isMachineRecord, machineRecordKind, revisionOf } from '../machine-records.ts';
@@ -23,6 +27,8 @@ export class MomentRecords {
   /** The keys of the cluster that the changes have decided, without versions. */
   readonly #decided = new KeySet();
   readonly #decidedRaw = new DecidedRawKeys();
+  /** For each collection whose catalog the changes have decided, the ids of the indexes that may have rows. */
+  readonly #indexIds = new Map<string, ReadonlySet<string>>();
   readonly #open = new Map<string, { pairs: raft_serverpb.KeyValue[]; bytes: number }>();
   #full: flotillapb.CutPage[] = [];
   /** Coordination and raw keys have no timestamps. Their changes count if they stand before a mark that counts. */
@@ -79,7 +85,8 @@ export class MomentRecords {
     for (const one of unpackCommits(packed).reverse()) {
       if (one.commit > upTo || one.commit <= manifest.base.timestamp) continue;
       const clusterKey = clusterKeyOf(one.key);
-      if (!this.#decided.add(clusterKey) || one.value === undefined) continue;
+      if (!this.#decided.add(clusterKey) || one.value === undefined || this.#isRemovedRow(one.key)) continue;
+      this.#noteCatalog(one.key, one.value);
       // A view would keep its whole file in memory for as long as its page is open.
       recordsOfPut(
         clusterKey,
@@ -109,8 +116,22 @@ export class MomentRecords {
     }
   }
 
+  #noteCatalog(key: Uint8Array, value: Uint8Array): void {
+    const collection = collectionOfCatalog(key);
+    if (collection === undefined) return;
+    const { dropped, generation, indexes } = decodeCatalog(value);
+    // A catalog that cannot be read tells nothing.
+    if (generation !== '0') this.#indexIds.set(collection, new Set([...indexes.map(({ id }) => id), ...dropped]));
+  }
+
+  #isRemovedRow(key: Uint8Array | undefined): boolean {
+    const row = key && this.#indexIds.size > 0 ? indexOfRow(key) : undefined;
+    return row !== undefined && this.#indexIds.get(row.collection)?.has(row.id) === false;
+  }
+
   #keeps(family: string, key: Uint8Array): boolean {
     const length = transactionalKeyLength(key);
+    if (length > 0 && this.#indexIds.size > 0 && this.#isRemovedRow(pooledUserKeyOf(key))) return false;
     if (length > 0) return !isLockRecord(family, key) && !this.#decided.has(key.subarray(0, length));
     if (this.#decidedRaw.has(family, key)) return false;
     if (family !== 'default') return true;

@@ -15,7 +15,7 @@ import { checkRows } from './index-row.ts';
 import { rowWrites } from './row-writes.ts';
 
 /** What the entries of a step tell besides their rows. */
-interface Finding {
+export interface Finding {
   /** `undefined` behind the last entry. */
   readonly next: Backfill | undefined;
   /** As `StoredIndex.arrayFields`. */
@@ -41,17 +41,39 @@ export async function backfillStep(
 ): Promise<BackfillStep> {
   try {
     const { arrayFields, next, wanted } = await readRows(tx, rows, from, limit);
-    // An entry whose fields keep changing has its row from its writer, and would keep the backfill in conflict.
-    const stored = tx.attempt === 1 ? [] : await tx.readPairs(wanted.map(({ key }) => key));
-    const changes = wanted.map((row, at) => {
-      const value = stored[at]?.value;
-      return { before: value === undefined ? [] : [{ ...row, value }], after: [row] };
-    });
-    const source = { read: (keys: readonly Uint8Array[]) => tx.readPairs(keys), presumptions: tx.presumedRows };
-    return { type: 'rows', writes: await rowWrites([{ rows, changes }], source), next, arrayFields };
+    return { type: 'rows', writes: await writesOf(tx, rows, wanted, tx.attempt > 1), next, arrayFields };
   } catch (error) {
     return { type: 'failure', failure: failureOf(rows.index, error) };
   }
+}
+
+/** Works out the rows of the first of some entries, at least of one, as they are now. */
+export async function leftStep(tx: ConfinedTransaction, rows: IndexRows, entryKeys: readonly Uint8Array[]) {
+  try {
+    const wanted: Row[] = [];
+    let examined = 0;
+    for (const pair of await tx.readPairs(entryKeys)) {
+      if (wanted.length >= rowsPerEntry * entryKeys.length) break;
+      const own = rows.rowsOf(pair && indexedEntry(pair));
+      checkRows(rows, own);
+      wanted.push(...own);
+      examined += 1;
+    }
+    return { type: 'rows', writes: await writesOf(tx, rows, wanted, true), examined } as const;
+  } catch (error) {
+    return { type: 'failure', failure: failureOf(rows.index, error) } as const;
+  }
+}
+
+/** An entry whose fields keep changing has its row from its writer, and would keep the backfill in conflict unless the step `readsRows`. */
+async function writesOf(tx: ConfinedTransaction, rows: IndexRows, wanted: readonly Row[], readsRows: boolean) {
+  const stored = readsRows ? await tx.readPairs(wanted.map(({ key }) => key)) : [];
+  const changes = wanted.map((row, at) => {
+    const value = stored[at]?.value;
+    return { before: value === undefined ? [] : [{ ...row, value }], after: [row] };
+  });
+  const read = (keys: readonly Uint8Array[]) => tx.readPairs(keys);
+  return rowWrites([{ rows, changes }], { read, presumptions: readsRows ? undefined : tx.presumedRows });
 }
 
 async function readRows(

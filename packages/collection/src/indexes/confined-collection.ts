@@ -20,8 +20,9 @@ import type {
   EntryAccess,
   PairReader,
   PresumedStates,
+  SnapshotReader,
 } from '@flotilla/txn-client';
-import { byTransaction, maxReadsUnderWay, yieldTo } from '@flotilla/txn-client';
+import { byTransaction, CallTime, maxReadsUnderWay, toTransactionError, yieldTo } from '@flotilla/txn-client';
 import {
   clusterKeyOf,
   decodeCatalog,
@@ -31,10 +32,12 @@ import {
   type IndexCatalog,
   rowsPrefixOf,
   type SchemaChange,
+  type StoredPair,
 } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import { keyBehind, visitEntries } from '../entries/entry-ranges.ts';
-import { withinTime } from '../entries/timed-call.ts';
+import { freshReader, withinTime } from '../entries/timed-call.ts';
+import { sendRows } from './filled-rows.ts';
 
 /** What a `ConfinedCollection` keeps to itself. */
 export interface ConfinedDependencies extends ClientDependencies {
@@ -90,6 +93,16 @@ export class ConfinedCollection {
 
   async readState(): Promise<SchemaState> {
     return readState(await this.#deps.snapshotReader(this.#options), this.name);
+  }
+
+  /** Whether leaders write and remove pages of rows. */
+  get hasPageWrites(): boolean {
+    return this.#deps.clusterVersion.allows('pageWrites');
+  }
+
+  async openSnapshot(): Promise<ConfinedSnapshot> {
+    const reader = await withinTime(this.#deps, this.#options, (time) => freshReader(this.#deps, time));
+    return new ConfinedSnapshot(this.#deps, this.name, reader, this.#options);
   }
 
   /** Whether the last step of a schema change was taken by a process that is known to be dead. */
@@ -151,6 +164,54 @@ export class ConfinedCollection {
   }
 }
 
+/** A snapshot of a `ConfinedCollection`, whose versions are kept while it is used. */
+export class ConfinedSnapshot {
+  readonly #deps: ClientDependencies;
+  readonly #collection: string;
+  readonly #reader: SnapshotReader;
+  readonly #options: CollectionCallOptions;
+  readonly #noteUse: () => void;
+
+  constructor(deps: ClientDependencies, collection: string, reader: SnapshotReader, options: CollectionCallOptions) {
+    this.#deps = deps;
+    this.#collection = collection;
+    this.#reader = reader;
+    this.#options = options;
+    this.#noteUse = deps.followUse(reader);
+  }
+
+  readState(): Promise<SchemaState> {
+    return withinTime(this.#deps, this.#options, (time) =>
+      readState({ readPairs: (keys) => this.#reader.getPairs(keys, () => time) }, this.#collection),
+    );
+  }
+
+  /** As `ConfinedTransaction.scanEntries`, in pages. */
+  async *scanEntries(after: Uint8Array | undefined, firstPairs: number): AsyncGenerator<Iterable<BytePair>> {
+    const timeOfPage = () => new CallTime(this.#deps, this.#options);
+    try {
+      for await (const page of this.#reader.scan(entriesBehind(this.#collection, after), timeOfPage, firstPairs)) {
+        this.#noteUse();
+        yield page;
+      }
+    } catch (error) {
+      throw toTransactionError(error);
+    }
+  }
+
+  /** As `sendRows`, for rows of the snapshot's entries. */
+  fillRows(rows: readonly StoredPair[]): Promise<StoredPair[] | undefined> {
+    const prefix = indexRowsPrefix(this.#collection);
+    const ends = [rows[0], rows.at(-1)] as StoredPair[];
+    assert(
+      ends.every(({ key }) => hasPrefix(key, prefix)),
+      "a schema change writes only its collection's rows",
+    );
+    this.#noteUse();
+    return withinTime(this.#deps, this.#options, (time) => sendRows(this.#deps, this.#reader.version, rows, time));
+  }
+}
+
 /** A transaction of a `ConfinedCollection`. It cannot write entries. */
 export class ConfinedTransaction {
   /** 1 at the first run. */
@@ -189,10 +250,8 @@ export class ConfinedTransaction {
 
   /** The entries from the first one on, or those behind `after`, which is a key without the collection's prefix. They come in runs. */
   async *scanEntries(after: Uint8Array | undefined, limit: number): AsyncGenerator<Iterable<BytePair>> {
-    const prefix = this.#entriesPrefix;
-    const start = after === undefined ? prefix : successorOf(Buffer.concat([prefix, after]));
     const reader = await this.#access.reader();
-    yield* reader.scanRuns({ start, end: prefixEnd(prefix), isReverse: false }, limit);
+    yield* reader.scanRuns(entriesBehind(this.#collection, after), limit);
   }
 
   /** An entry's stored key without the collection's prefix. */
@@ -248,7 +307,13 @@ export class ConfinedTransaction {
   }
 }
 
-async function readState(reader: PairReader, collection: string): Promise<SchemaState> {
+function entriesBehind(collection: string, after: Uint8Array | undefined) {
+  const prefix = collectionPrefix(collection);
+  const start = after === undefined ? prefix : successorOf(Buffer.concat([prefix, after]));
+  return { start, end: prefixEnd(prefix), isReverse: false };
+}
+
+async function readState(reader: Pick<PairReader, 'readPairs'>, collection: string): Promise<SchemaState> {
   const [catalog, change] = await reader.readPairs([indexCatalogKey(collection), indexJobKey(collection)]);
   return {
     catalog: decodeCatalog(catalog?.value),

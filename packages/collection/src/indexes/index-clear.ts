@@ -1,9 +1,8 @@
 // The `clear` of an index. The rows of one snapshot name the candidates, so the call ends however much others write, and misses no entry that
-// moves within the range. Each piece is a transaction that reads its candidates again, and deletes those that still lie in the range. A writer
-// that changes one of them meanwhile makes the piece run again.
+// moves within the range. Whoever deletes a candidate, a leader or a transaction, first checks that it still lies in the range.
 import { weightOfRange } from '@flotilla/client/routing';
-import { compareKeys, keyText } from '@flotilla/region';
-import { admit, type BytePair, type EntryAccess, TransactionError } from '@flotilla/txn-client';
+import { compareKeys, keyOfText, keyText } from '@flotilla/region';
+import { admit, type BytePair } from '@flotilla/txn-client';
 import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
 import {
   callOptions,
@@ -17,6 +16,8 @@ import {
 } from '../call-options.ts';
 import { emptyBoundOf } from '../entries/clear-warning.ts';
 import { boundOptions, type CollectionShape } from '../entries/collection-shape.ts';
+import { whereOption } from '../rows/where.ts';
+import { Clearing, clearSelectorOf } from './clearing.ts';
 import type { CollectionIndex, WholeIndexRange, WholeIndexValue } from './index-calls.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { isRange, type RowRange, rowRange, wholeFieldsOf, withoutEquals } from './index-range.ts';
@@ -29,11 +30,8 @@ interface Target {
   readonly fields: readonly unknown[];
 }
 
-const clearOptions = { ...callOptions, ...boundOptions };
-/** The entries of a piece are in memory together, and nothing is known of their size at first. */
-const firstPieceEntries = 8;
-/** A piece ends with the entry that reaches one of these. */
-const maxPiece = { entries: 256, bytes: 4 * 1024 * 1024, rows: 4_096 };
+const clearOptions = { ...callOptions, ...boundOptions, ...whereOption };
+const rowsPerPage = 1_024;
 
 /** An index outside transactions and snapshots. */
 export class ClearableIndexView<Value, Key>
@@ -58,14 +56,18 @@ export class ClearableIndexView<Value, Key>
     checkOptions('clear', args[1], callOptions);
     const { signal = bounds.signal, timeoutMs = bounds.timeoutMs } = args[1] ?? {};
     const limits = { signal, timeoutMs };
+    const where = clearSelectorOf(this.#shape, bounds);
     const asked = withoutEquals(bounds);
     return admit(this.#deps, limits, weightOfRange(undefined), async () => {
       const reader = await this.#deps.snapshotReader(limits);
       const rows = await readyIndex(reader, this.#shape.name, this.#name);
       const prefixField = asked === bounds ? 'prefix' : 'equals';
       const range = await rowRange(reader, rows, this.#shape, asked, false, prefixField, refuseBound);
-      const pages = pagesOf(reader, range, maxPiece.entries, maxPiece.entries);
-      return deleteInPieces(this.#deps, { rows, range, fields: wholeFieldsOf(asked) }, pages, limits);
+      const target = { rows, range, fields: wholeFieldsOf(asked) };
+      const clearing = await Clearing.begin(this.#deps, where, limits);
+      for await (const page of pagesOf(reader, range, rowsPerPage, rowsPerPage))
+        await clearNamed(clearing, target, page);
+      return clearing.count;
     });
   }
 }
@@ -88,53 +90,19 @@ function refuseBound(text: string): never {
   throw invalid(`clear: ${text}`);
 }
 
-/** Resolves with the number of entries that were deleted. */
-async function deleteInPieces(
-  deps: IndexDependencies,
-  target: Target,
-  pages: AsyncIterable<readonly BytePair[]>,
-  limits: Options,
-): Promise<number> {
-  let count = 0;
-  let size = firstPieceEntries;
-  for await (const page of pages) {
-    target.range.inspect?.(page);
-    // With `each`, several rows may name one entry.
-    const left = [...new Map(page.map((row) => [keyText(target.rows.entryKeyOf(row.value)), row])).values()];
-    while (left.length > 0) {
-      const piece = left.slice(0, size);
-      try {
-        const { deleted, examined } = await deps.transact((tx) => deletePiece(tx.entries(), target, piece), limits);
-        count += deleted;
-        left.splice(0, examined);
-        size = examined < piece.length ? examined : Math.min(2 * size, maxPiece.entries);
-      } catch (error) {
-        // The rows of the collection's other indexes count towards the size of a transaction too.
-        const isTooLarge = error instanceof TransactionError && error.code === 'transactionTooLarge';
-        if (!isTooLarge || piece.length === 1) throw error;
-        size = piece.length >> 1;
-      }
-    }
-  }
-  return count;
-}
-
-/** Examines the entries of the first rows, at least one. */
-async function deletePiece(entries: EntryAccess, target: Target, found: readonly BytePair[]) {
-  const pairs = await (await entries.reader()).readPairs(found.map(({ value }) => target.rows.entryKeyOf(value)));
-  const done = { examined: 0, deleted: 0, bytes: 0, rows: 0 };
-  for (const [at, pair] of pairs.entries()) {
-    if (done.bytes >= maxPiece.bytes || done.rows >= maxPiece.rows) break;
-    done.examined += 1;
-    if (pair === undefined) continue;
-    const own = target.rows.rowsOf(indexedEntry(pair));
-    done.bytes += pair.value.length;
-    done.rows += own.length;
-    if (!own.some((row) => liesIn(target, row, (found[at] as BytePair).key))) continue;
-    entries.write(pair.key, undefined);
-    done.deleted += 1;
-  }
-  return done;
+/** Deletes the entries that a page of rows names, as far as they still lie in the range. */
+async function clearNamed(clearing: Clearing, target: Target, page: readonly BytePair[]): Promise<void> {
+  const { fields, range, rows } = target;
+  range.inspect?.(page);
+  // With `each`, several rows may name one entry.
+  const foundAt = new Map(page.map((row) => [keyText(rows.entryKeyOf(row.value)), row.key]));
+  const keys = [...foundAt.keys()].sort().map(keyOfText);
+  const isInRange = (pair: BytePair): boolean => {
+    const place = foundAt.get(keyText(pair.key)) as Uint8Array;
+    return rows.rowsOf(indexedEntry(pair)).some((row) => liesIn(target, row, place));
+  };
+  // A leader compares only the keys of rows, which do not tell variants apart.
+  await clearing.clearKeys(keys, rows.variantOf(fields) === '' ? range : undefined, isInRange);
 }
 
 /** Whether a row is the one that the snapshot had at `foundAt`, or lies in the range at whichever of its places it is stored. */

@@ -65,6 +65,19 @@ export class IndexKeeper implements IndexUpkeep {
     return this.#keptFor(key) !== undefined;
   }
 
+  /** The schema version of a stored key's collection, if that is known to have indexes. */
+  schemaVersionOf(key: Uint8Array): bigint | undefined {
+    return this.#keptFor(key)?.schemaVersion;
+  }
+
+  /** The most rows that a stored entry has in the known indexes. */
+  rowCountOf(pair: BytePair): number {
+    let count = 0;
+    for (const rows of this.#keptFor(pair.key)?.indexes ?? [])
+      count += rows.eachAt < 0 ? 1 : rows.rowsOf(indexedEntry(pair)).length;
+    return count;
+  }
+
   /** The schema version with which a single write asks its leader for the rows; `undefined` unless one region holds the whole collection. */
   versionForLeader(key: Uint8Array, valueBytes: number): bigint | undefined {
     const kept = this.#keptFor(key);

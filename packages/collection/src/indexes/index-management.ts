@@ -76,10 +76,12 @@ export async function dropIndex(
   checkIndexName(name);
   const work = new CallersChange(deps, shape.name, options);
   let id: string | undefined;
+  // A client that has just connected learns the cluster version here.
+  await withinTime(deps, options, async () => {});
   await work.runner.editCatalog((catalog, schemaVersion) => {
     const index = catalog.indexes.find((one) => one.name === name);
     id = index?.id;
-    return index && without(catalog, index, schemaVersion);
+    return index && without(catalog, index, schemaVersion, deps.clusterVersion.allows('pageWrites'));
   });
   if (id !== undefined) await work.run((state) => isSettled(state, id as string));
   return id !== undefined;
@@ -162,9 +164,7 @@ function checkRoom({ dropped, indexes }: IndexCatalog): void {
   if (indexes.length >= catalogLimits.indexes)
     throw invalid(`createIndex: a collection has up to ${catalogLimits.indexes} indexes`);
   if (indexes.length + dropped.length >= catalogLimits.ids)
-    throw invalid(
-      `createIndex: the rows of ${dropped.length} dropped indexes are still being deleted; try again later`,
-    );
+    throw invalid(`createIndex: the rows of ${dropped.length} dropped indexes are not removed yet; try again later`);
 }
 
 function definitionOf(shape: Shape, name: string, options: IndexOptions): Definition {
@@ -192,9 +192,10 @@ function existing({ indexes }: IndexCatalog, wanted: Definition, shape: Shape): 
   throw invalid(`createIndex: ${place} exists as ${optionsText(index)}; drop it first, or choose another name`);
 }
 
-/** Whether an index is ready, or gone with all its rows. */
+/** Whether an index is ready, or gone with all its rows that are not left to the garbage collection. */
 function isSettled({ catalog }: SchemaState, id: string): boolean {
-  return catalog.indexes.find((index) => index.id === id)?.isReady ?? !catalog.dropped.includes(id);
+  const isRetired = catalog.retired?.some((one) => one.id === id && one.since !== undefined) === true;
+  return catalog.indexes.find((index) => index.id === id)?.isReady ?? (isRetired || !catalog.dropped.includes(id));
 }
 
 function failureOf({ failures }: IndexCatalog, rows: IndexRows): TransactionError {

@@ -248,7 +248,8 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
       const reading = { reader, rows, selection, selector, shape: this.#shape };
       const addDoubtful = async (doubtful: readonly FoundRow[]) => {
         for (let from = 0; from < doubtful.length; from += maxPageRows) {
-          for (const pair of await entriesOfRows(reading, doubtful.slice(from, from + maxPageRows))) aggregation.add(pair);
+          for (const pair of await entriesOfRows(reading, doubtful.slice(from, from + maxPageRows)))
+            aggregation.add(pair);
         }
       };
       const needsRows =
@@ -257,7 +258,12 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
         range.inspect?.(page);
         const certain = page.filter((row) => selection.isCertain(row));
         if (totals.isCount) totals.addCount(certain.length);
-        else await aggregateKeys(reader, certain.map(({ value }) => rows.entryKeyOf(value)), aggregation);
+        else
+          await aggregateKeys(
+            reader,
+            certain.map(({ value }) => rows.entryKeyOf(value)),
+            aggregation,
+          );
         if (certain.length < page.length) await addDoubtful(page.filter((row) => !selection.isCertain(row)));
         // The first page has come with the snapshot, and mostly is all. The stores count the rest.
         const last = page[countedPerPage - 1];
@@ -390,7 +396,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
         ? await this.#plan(bounds, false, call, (all) => scanForEntries(all, 1))
         : undefined;
     const reader = await this.#source.reader({ ...options }, planned?.first);
-    // A hit needs no look at the catalog: the rows of a dropped index are gone before `dropIndex` resolves, and before a namesake is built.
+    // A hit needs no look at the catalog: the rows of a dropped unique index are gone before `dropIndex` resolves, and before a namesake is built.
     const hit = unique && (await uniqueEntry(reader, unique, this.#shape, call, fields));
     if (hit !== undefined) return hit;
     const rows = await this.#readyIndex(reader);

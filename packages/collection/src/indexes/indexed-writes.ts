@@ -1,24 +1,16 @@
-// Sends a single write or a `clear` to the leader, or runs it as a transaction. In a collection without indexes the leader decides both. With
-// indexes the leader decides only single writes, and only if its region holds all rows. All other writes are transactions, which get their
-// rows at the commit. Writes behind a fence are transactions too, since only a commit checks a fence.
+// Sends a single write to the leader, or runs it as a transaction. In a collection with indexes the leader decides only if its region holds
+// all rows. All other writes are transactions, which get their rows at the commit. Writes behind a fence are transactions too, since only a
+// commit checks a fence.
 import { kvrpcpb } from '@flotilla/protocol';
-import { successorOf } from '@flotilla/region';
-import type { BytePair, CallTime } from '@flotilla/txn-client';
+import type { CallTime } from '@flotilla/txn-client';
 import { TransactionError, toTransactionError } from '@flotilla/txn-client';
 import type { Decision } from '@flotilla/txn-format';
-import type { CollectionCallOptions } from '../call-options.ts';
-import type { StoredRange } from '../entries/collection-shape.ts';
 import { type EntryWrite, type WrittenEntry, writeEntry } from '../entries/entry-calls.ts';
 import type { EntryChange } from '../entries/entry-change.ts';
-import { visitEntries } from '../entries/entry-ranges.ts';
-import { mismatchIn } from '../entries/index-mismatch.ts';
-import { withinTime } from '../entries/timed-call.ts';
 import type { LeftEntry } from '../entries/update-lines.ts';
 import { writeFencesOf } from '../entries/write-fence.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { decisionOn, outcomeOf, timeFor, writeByPresumption } from './presumed-write.ts';
-
-const clearedPerTransaction = 256;
 
 /** How a single write is decided. `schemaVersion` has the leader write the rows of that version too. */
 type Way =
@@ -84,39 +76,6 @@ export function writeAnyEntry(
 /** Only a leader that knows no bounds looks at the condition beside them: see `fieldsOfBounds`. */
 function needsTransaction({ bounds }: EntryWrite, { answer }: WrittenEntry): boolean {
   return answer.needsTransaction === true || (bounds !== undefined && answer.isConditionFailed);
-}
-
-/** Deletes the entries of a range of a collection with or without indexes, and resolves with their number. */
-export async function clearAnyEntries(
-  deps: IndexDependencies,
-  range: StoredRange,
-  options: CollectionCallOptions,
-): Promise<number> {
-  if (!deps.indexes.covers(range.start) && writeFencesOf(deps).length === 0) {
-    try {
-      return await visitEntries(deps, range, true, options);
-    } catch (error) {
-      if (mismatchIn(error) === undefined) throw error;
-      await withinTime(deps, options, (time) => deps.indexes.learnFrom(error, time));
-    }
-  }
-  const upTo = await withinTime(deps, options, (time) => time.timestamp(deps.timestamps));
-  let count = 0;
-  for (let start: Uint8Array | undefined = range.start; start !== undefined; ) {
-    const rest = { ...range, start, keysOnly: true };
-    const step: { readonly deleted: number; readonly last: BytePair | undefined } = await deps.transact(async (tx) => {
-      const entries = tx.entries();
-      const pairs: BytePair[] = [];
-      for await (const pair of (await entries.reader()).scanPairs(rest, clearedPerTransaction)) pairs.push(pair);
-      // What was written after the call began stays, as without indexes.
-      const older = pairs.filter(({ commitTs = 0n }) => commitTs <= upTo);
-      for (const { key } of older) entries.write(key, undefined);
-      return { deleted: older.length, last: pairs[clearedPerTransaction - 1] };
-    }, options);
-    count += step.deleted;
-    start = step.last && successorOf(step.last.key);
-  }
-  return count;
 }
 
 /** Changes an entry in a transaction, and resolves with the stored value beside the outcome. */

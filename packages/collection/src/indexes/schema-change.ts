@@ -2,11 +2,16 @@
 // schema change, so that the work goes on where it was left. After the catalog has changed, the steps are:
 //
 //   1. Every region of the collection demands the new schema version, and the writers that were let in before have ended.
-//   2. Delete the rows of dropped indexes.
-//   3. Backfill a new index, some entries at a time. The last step marks the index ready.
+//   2. Note the time from which on no snapshot has a retired index. Its rows are left to `retired-rows.ts`.
+//   3. Delete the rows of the other dropped indexes.
+//   4. Backfill a new index, some entries at a time. The last step marks the index ready.
+//
+// The record stays until the rows of the retired indexes are gone, since the garbage collection finds them by it.
 import type { Runtime } from '@flotilla/runtime';
 import type { BufferedWrite } from '@flotilla/txn-client';
 import {
+  type Backfill,
+  type BuildFailure,
   catalogLimits,
   hasIndexKinds,
   type IndexCatalog,
@@ -15,7 +20,8 @@ import {
   type StoredIndex,
 } from '@flotilla/txn-format';
 import { LeaseWatch } from '../lease-watch.ts';
-import { backfillStep } from './backfill.ts';
+import { backfillStep, type Finding, leftStep } from './backfill.ts';
+import { fillRun } from './backfill-run.ts';
 import {
   type ConfinedCollection,
   type ConfinedTransaction,
@@ -30,13 +36,57 @@ interface Outcome {
   readonly rows?: readonly BufferedWrite[];
 }
 
+type Step = (state: SchemaState, tx: ConfinedTransaction) => Promise<Outcome | undefined>;
+
+/** An index that is being built, and how far that has come. */
+interface BackfillTask {
+  readonly index: StoredIndex;
+  readonly from: Backfill | undefined;
+}
+
+/** A step of a schema change. `end` deletes a record that has no work left. */
+export type DueStep =
+  | { readonly type: 'enforce' }
+  | { readonly type: 'retire' }
+  | { readonly type: 'deleteRows'; readonly indexId: string }
+  | ({ readonly type: 'backfill' } & BackfillTask)
+  | { readonly type: 'end' };
+
 /** Each step renews its runner's lease. If a runner that has lost the lease is only slow, some work is done twice. */
 const leaseMs = 2_000;
 
-/** The catalog without an index. */
-export function without(catalog: IndexCatalog, { id }: StoredIndex, schemaVersion: string): IndexCatalog {
-  const indexes = catalog.indexes.filter((index) => index.id !== id);
-  return { ...catalog, generation: schemaVersion, indexes, dropped: [...catalog.dropped, id] };
+/** The rows of a run of the backfill that a caller keeps in memory, as `fillRun` counts them. */
+const defaultBytesPerRun = 48 * 1024 * 1024;
+/** Each run multiplies the entries that are done by this, so that a small collection shows its progress too. */
+const runGrowth = 16;
+
+/**
+ * The catalog without an index. With `mayRetire` its rows are left to the garbage collection, unless a client may know it as unique: such a
+ * client believes a row without a look at the catalog.
+ */
+export function without(
+  catalog: IndexCatalog,
+  index: StoredIndex,
+  schemaVersion: string,
+  mayRetire = false,
+): IndexCatalog {
+  const { id, isReady, unique } = index;
+  const indexes = catalog.indexes.filter((one) => one.id !== id);
+  const retired = mayRetire && !(unique && isReady) ? [...(catalog.retired ?? []), { id }] : catalog.retired;
+  return { ...catalog, generation: schemaVersion, indexes, dropped: [...catalog.dropped, id], retired };
+}
+
+/** The step that is due; `undefined` if there is none but for the garbage collection. */
+export function nextStepOf({ catalog, change }: Pick<SchemaState, 'catalog' | 'change'>): DueStep | undefined {
+  const { dropped, generation, indexes, retired = [] } = catalog;
+  if (change === undefined) return undefined;
+  if (change.enforcedVersion !== generation) return { type: 'enforce' };
+  if (retired.some(({ since }) => since === undefined)) return { type: 'retire' };
+  const indexId = dropped.find((id) => !retired.some((one) => one.id === id));
+  if (indexId !== undefined) return { type: 'deleteRows', indexId };
+  const index = indexes.find(({ isReady }) => !isReady);
+  if (index === undefined) return dropped.length > 0 ? undefined : { type: 'end' };
+  return { type: 'backfill', index, from: change.backfill?.indexId === index.id ? change.backfill : undefined };
 }
 
 /** One client's or node's share of the schema changes of one collection. */
@@ -47,12 +97,22 @@ export class SchemaChangeRunner {
   readonly #maxStepEntries: number;
   /** Falls when large values have exceeded the read budget of a step, and then rises again. */
   #stepEntries: number;
+  readonly #clock: Runtime['clock'];
+  readonly #bytesPerRun: number;
 
   /**
    * A step of a backfill reads up to `scanPagePairs` entries, less room for the two records that it may write with their rows. `pollMs` is
    * the pause between calls of `advance` while another runner is at work.
    */
-  constructor(collection: ConfinedCollection, { clock, random }: Runtime, scanPagePairs: number, pollMs?: number) {
+  constructor(
+    collection: ConfinedCollection,
+    { clock, random }: Runtime,
+    scanPagePairs: number,
+    pollMs?: number,
+    bytesPerRun: number = defaultBytesPerRun,
+  ) {
+    this.#clock = clock;
+    this.#bytesPerRun = bytesPerRun;
     this.#collection = collection;
     this.#watch = new LeaseWatch(clock, pollMs);
     this.#id = random.integer(1, 2 ** 31);
@@ -76,15 +136,28 @@ export class SchemaChangeRunner {
   }
 
   /** Takes the step that follows a state which was just read. Resolves with false if there is none, or another runner is at work. */
-  async advance({ catalog, change, changedAt }: SchemaState): Promise<boolean> {
-    if (change === undefined) return false;
+  async advance(state: SchemaState): Promise<boolean> {
+    const { catalog, change, changedAt } = state;
+    const step = nextStepOf(state);
+    if (change === undefined || step === undefined) return false;
     const hasRunOut = this.#watch.look(String(changedAt), leaseMs) || this.#collection.hasDeadRunner(changedAt);
     if (!hasRunOut && change.runner !== 0 && change.runner !== this.#id) return false;
-    const [droppedId] = catalog.dropped;
-    if (change.enforcedVersion !== catalog.generation) await this.#enforce(catalog.generation);
-    else if (droppedId !== undefined) await this.#deleteRows(droppedId);
-    else await this.#backfill();
+    if (step.type === 'enforce') await this.#enforce(catalog.generation);
+    else if (step.type === 'retire') await this.#retire();
+    else if (step.type === 'deleteRows') await this.#deleteRows(step.indexId);
+    else if (step.type === 'end') await this.#commit(async () => ({}));
+    else if (!(await this.#backfillRun(step))) await this.#backfill();
     return true;
+  }
+
+  /** Takes out of the catalog a dropped index whose rows are gone. The runner stays who it is. */
+  forget(indexId: string): Promise<void> {
+    return this.#commit(async ({ catalog, change }) => {
+      if (!catalog.dropped.includes(indexId)) return undefined;
+      const dropped = catalog.dropped.filter((id) => id !== indexId);
+      const retired = catalog.retired?.filter(({ id }) => id !== indexId);
+      return { catalog: { ...catalog, dropped, retired }, change: { runner: change?.runner ?? 0 } };
+    });
   }
 
   async #enforce(schemaVersion: string): Promise<void> {
@@ -94,46 +167,101 @@ export class SchemaChangeRunner {
     );
   }
 
+  #retire(): Promise<void> {
+    return this.#commit(async (state, tx) => {
+      if (nextStepOf(state)?.type !== 'retire') return undefined;
+      // The version is the timestamp of the transaction's snapshot.
+      const retired = state.catalog.retired?.map(({ id, since = tx.nextSchemaVersion }) => ({ id, since }));
+      return { catalog: { ...state.catalog, retired } };
+    });
+  }
+
   async #deleteRows(indexId: string): Promise<void> {
     await this.#collection.deleteRows(indexId);
-    await this.#commit(async ({ catalog }) => ({
-      catalog: { ...catalog, dropped: catalog.dropped.filter((id) => id !== indexId) },
-    }));
+    await this.forget(indexId);
+  }
+
+  /**
+   * Has the leaders write the rows of the next entries, and transactions those that the leaders have left. The cursor moves once all are
+   * written, so a run that ends early is done again. Resolves with false in a cluster whose leaders cannot do that.
+   */
+  async #backfillRun({ from, index }: BackfillTask): Promise<boolean> {
+    if (!this.#collection.hasPageWrites) return false;
+    const rows = new IndexRows(this.#collection.name, index);
+    const isCurrent = (state: SchemaState): boolean => {
+      const now = nextStepOf(state);
+      return now?.type === 'backfill' && now.index.id === index.id && now.from?.entries === from?.entries;
+    };
+    const snapshot = await this.#collection.openSnapshot();
+    if (!isCurrent(await snapshot.readState())) return true;
+    let renewedMs = this.#clock.monotonicMs();
+    let goesOn = true;
+    const renew = async (): Promise<boolean> => {
+      if (!goesOn || this.#clock.monotonicMs() - renewedMs < leaseMs / 4) return goesOn;
+      renewedMs = this.#clock.monotonicMs();
+      await this.#commit(async (state) => {
+        goesOn = isCurrent(state);
+        return goesOn ? {} : undefined;
+      });
+      return goesOn;
+    };
+    const entries = Math.max(this.#maxStepEntries, (runGrowth - 1) * (from?.entries ?? 0));
+    const run = await fillRun(snapshot, rows, from, { entries, bytes: this.#bytesPerRun }, renew);
+    if (run === undefined) return !goesOn;
+    for (let done = 0; goesOn && done < run.left.length; ) {
+      let examined = 0;
+      const isCommitted = await this.#withinBudget(async (state, tx) => {
+        examined = 0;
+        goesOn = isCurrent(state);
+        if (!goesOn) return undefined;
+        const step = await leftStep(tx, rows, run.left.slice(done, done + this.#entriesOf(tx)));
+        if (step.type === 'failure') return this.#failure(state, index, step.failure, tx);
+        examined = step.examined;
+        return { rows: step.writes };
+      });
+      if (isCommitted) done += examined;
+    }
+    if (goesOn) await this.#commit(async (state) => (isCurrent(state) ? progressOf(state, index, run) : undefined));
+    return true;
   }
 
   async #backfill(): Promise<void> {
+    await this.#withinBudget(async (state, tx) => {
+      const task = nextStepOf(state);
+      if (task?.type !== 'backfill') return undefined;
+      const { from, index } = task;
+      const step = await backfillStep(tx, new IndexRows(this.#collection.name, index), from, this.#entriesOf(tx));
+      if (step.type === 'failure') return this.#failure(state, index, step.failure, tx);
+      return { ...progressOf(state, index, step), rows: step.writes };
+    });
+  }
+
+  /** As `#commit`. Resolves with false if the step has read too much, and is to be taken again with fewer entries. */
+  async #withinBudget(step: Step): Promise<boolean> {
     try {
-      await this.#commit((state, tx) => this.#nextRows(state, tx));
+      await this.#commit(step);
       this.#stepEntries = Math.min(this.#maxStepEntries, 2 * this.#stepEntries);
+      return true;
     } catch (error) {
       if (!(error instanceof ReadBudgetError) || this.#stepEntries === 1) throw error;
       this.#stepEntries = Math.ceil(this.#stepEntries / 8);
+      return false;
     }
   }
 
   /** After a conflict with writers a step takes fewer entries. */
-  async #nextRows({ catalog, change }: SchemaState, tx: ConfinedTransaction): Promise<Outcome | undefined> {
-    if (change?.enforcedVersion !== catalog.generation) return undefined;
-    const index = catalog.indexes.find(({ isReady }) => !isReady);
-    if (index === undefined) return {};
-    const from = change.backfill?.indexId === index.id ? change.backfill : undefined;
-    const limit = Math.ceil(this.#stepEntries / 4 ** Math.min(tx.attempt - 1, 5));
-    const step = await backfillStep(tx, new IndexRows(this.#collection.name, index), from, limit);
-    if (step.type === 'failure') {
-      const failures = [...catalog.failures, step.failure].slice(-catalogLimits.failures);
-      return { catalog: { ...without(catalog, index, tx.nextSchemaVersion), failures } };
-    }
-    const progress = step.next === undefined ? { runner: 0, backfill: undefined } : { backfill: step.next };
-    const arrayFields = [...new Set([...(index.arrayFields ?? []), ...step.arrayFields])].sort((a, b) => a - b);
-    const hasNewArrays = arrayFields.length > (index.arrayFields?.length ?? 0);
-    if (step.next !== undefined && !hasNewArrays) return { rows: step.writes, change: progress };
-    const built = { ...index, isReady: step.next === undefined, ...(hasNewArrays && { arrayFields }) };
-    const indexes = catalog.indexes.map((one) => (one === index ? built : one));
-    return { rows: step.writes, catalog: { ...catalog, indexes }, change: progress };
+  #entriesOf({ attempt }: ConfinedTransaction): number {
+    return Math.ceil(this.#stepEntries / 4 ** Math.min(attempt - 1, 5));
+  }
+
+  #failure({ catalog }: SchemaState, index: StoredIndex, failure: BuildFailure, tx: ConfinedTransaction): Outcome {
+    const failures = [...catalog.failures, failure].slice(-catalogLimits.failures);
+    const rest = without(catalog, index, tx.nextSchemaVersion, this.#collection.hasPageWrites);
+    return { catalog: { ...rest, failures } };
   }
 
   /** Runs a step's transaction. The last step deletes the record of the schema change. */
-  #commit(step: (state: SchemaState, tx: ConfinedTransaction) => Promise<Outcome | undefined>): Promise<void> {
+  #commit(step: Step): Promise<void> {
     return this.#collection.transact(async (tx) => {
       const state = await tx.readState();
       const outcome = await step(state, tx);
@@ -141,13 +269,22 @@ export class SchemaChangeRunner {
       const { catalog = state.catalog, rows = [] } = outcome;
       const before = state.change ?? { enforcedVersion: state.catalog.generation, backfill: undefined };
       const change = { ...before, runner: this.#id, ...outcome.change };
-      const hasWork =
-        change.enforcedVersion !== catalog.generation ||
-        catalog.dropped.length > 0 ||
-        catalog.indexes.some(({ isReady }) => !isReady);
+      const next = nextStepOf({ catalog, change });
       for (const row of rows) tx.writeRow(row);
       if (catalog !== state.catalog) tx.writeCatalog(catalog);
-      tx.writeSchemaChange(hasWork ? change : undefined);
+      if (next?.type === 'end') tx.writeSchemaChange(undefined);
+      else tx.writeSchemaChange(next === undefined ? { ...change, runner: 0 } : change);
     });
   }
+}
+
+/** What a step changes that has written the rows of some entries. */
+function progressOf({ catalog }: SchemaState, { id }: StoredIndex, found: Finding): Outcome {
+  const index = catalog.indexes.find((one) => one.id === id) as StoredIndex;
+  const change = found.next === undefined ? { runner: 0, backfill: undefined } : { backfill: found.next };
+  const arrayFields = [...new Set([...(index.arrayFields ?? []), ...found.arrayFields])].sort((a, b) => a - b);
+  const hasNewArrays = arrayFields.length > (index.arrayFields?.length ?? 0);
+  if (found.next !== undefined && !hasNewArrays) return { change };
+  const built = { ...index, isReady: found.next === undefined, ...(hasNewArrays && { arrayFields }) };
+  return { catalog: { ...catalog, indexes: catalog.indexes.map((one) => (one === index ? built : one)) }, change };
 }

@@ -1,4 +1,5 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
+import { keyText } from '@flotilla/region';
 import {
   type Decision,
   expiryOf,
@@ -31,8 +32,24 @@ export interface EntryWrite {
   readonly isIncrement?: boolean;
   /** The schema version whose rows the leader is to write with the entry. */
   readonly schemaVersion?: bigint | undefined;
+  /** For a removal: the start timestamp of its records. A removal that finds such a record is answered with that commit. */
+  readonly removedBy?: bigint | undefined;
   /** As `Writer.overrules`. */
   readonly overrules?: boolean | undefined;
+}
+
+/** A write whose rule only removes the entry, and which may therefore be applied twice. */
+export function removalOf(key: Uint8Array, rule: Rule, schemaVersion?: bigint, removedBy?: bigint): EntryWrite {
+  return {
+    key,
+    name: keyText(key),
+    start: 0n,
+    calledAt: removedBy ?? 0n,
+    isRepeated: false,
+    rule,
+    schemaVersion,
+    removedBy,
+  };
 }
 
 /** What the leader knows when it decides a step. */
@@ -103,6 +120,8 @@ export class EntryStep {
     if (known !== undefined) return known;
     if (records.lock !== undefined) return create({ error: lockedError(write.key, records.lock) });
     const read = () => (earlier === undefined ? storedIn(records) : earlier.entry);
+    const fate = write.removedBy ? records.fateOf(write.removedBy) : undefined;
+    if (fate?.type === 'committed') return create({ commitTs: fate.commit });
     // The rows of an index expire by themselves. Any other write to an indexed collection has to keep them.
     const regionError =
       write.rule === expiryRule ? undefined : this.#scope.indexRefusal(write.name, write.schemaVersion ?? 0n);
@@ -127,7 +146,7 @@ export class EntryStep {
     // A later step fetches a later timestamp. Where even that is too early for a commit of another step, the caller pauses and the store does not spin.
     if (commit === undefined)
       return fetchedTs === undefined || earlier !== undefined ? undefined : create({ regionError: commitAhead });
-    const start = write.start === 0n ? (fetchedTs as bigint) : write.start;
+    const start = write.start || write.removedBy || (fetchedTs as bigint);
     records.commitEntry(changes, start, commit, effect);
     for (const { records: row, value } of rows) {
       row.commitAtOnce(changes, { kind: value === undefined ? 'delete' : 'put', start, value }, commit);

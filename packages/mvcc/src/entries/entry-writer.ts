@@ -1,15 +1,18 @@
-import { errorpb, kvrpcpb } from '@flotilla/protocol';
+import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
 import { noteWait } from '@flotilla/runtime/internal';
-import { expiryRule, laterOf, leaderTimestamp, type Rule, ruleOf, timestampAfter } from '@flotilla/txn-format';
+import { expiryRule, laterOf, leaderTimestamp, ruleOf, timestampAfter } from '@flotilla/txn-format';
+import type { Writer } from '../claims/key-claims.ts';
 import { retryableError, takenError } from '../key-error.ts';
 import type { HeldKeys } from '../latches.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
-import { EntryStep, type EntryWrite } from './entry-step.ts';
+import { EntryStep, type EntryWrite, removalOf } from './entry-step.ts';
 import { StepRows } from './step-rows.ts';
+import { fetchTimestamps, noTimestamps } from './step-timestamps.ts';
 
 type Response = kvrpcpb.WriteEntryResponse;
 
@@ -24,18 +27,23 @@ interface Pending extends EntryWrite {
 }
 
 /** Writes to one region that are decided together, and share a raft command. */
-interface Group {
+interface Batch {
   readonly context: kvrpcpb.Context;
   readonly addsData: boolean;
+  readonly writes: readonly EntryWrite[];
+  /** For the removals of one call. */
+  readonly isPage?: boolean;
+  readonly overrules?: boolean | undefined;
+}
+
+/** A batch of the writes of any callers. */
+interface Group extends Batch {
   /** Whether the writes are repetitions. Those never share a step with first copies, since a step does not find its own commits. */
   readonly isRepeated: boolean;
   readonly writes: Pending[];
   bytes: number;
   /** Whether the group has its latches, and takes no more writes. */
   isClosed: boolean;
-  /** For the removals of one call, which a claim keeps out together, or which overrule it together. */
-  readonly isOneCall?: boolean;
-  readonly overrules?: boolean | undefined;
 }
 
 const maxGroupBytes = 1024 * 1024;
@@ -43,10 +51,6 @@ const maxGroupBytes = 1024 * 1024;
 const maxComputedLead = timestampAfter(0n, 3_000);
 
 const { create } = kvrpcpb.WriteEntryResponse;
-const noTimestamps = errorpb.Error.create({
-  message: 'the leader gets no timestamp from the scheduler',
-  serverIsBusy: { reason: 'no timestamp' },
-});
 
 /**
  * Commits single writes to entries of collections, each as a transaction of one step. The writes of one turn share a command. Those to a
@@ -129,8 +133,8 @@ export class EntryWriter {
     else this.#gather(context, addsData, write);
   }
 
-  #answer({ addsData, context, isOneCall }: Group, write: Pending, response: Response): void {
-    const waits = response.regionError?.serverIsBusy?.claim !== undefined && !isOneCall && !write.isBehindClaim;
+  #answer({ addsData, context }: Group, write: Pending, response: Response): void {
+    const waits = response.regionError?.serverIsBusy?.claim !== undefined && !write.isBehindClaim;
     if (!waits) {
       write.resolve(response);
       return;
@@ -142,32 +146,41 @@ export class EntryWriter {
     write.resolve(this.#steps.claims.retryBriefly(response, write.context ?? context, again));
   }
 
-  /** Applies a rule that only removes entries to some keys of a region. */
-  async removeBy(
-    rule: Rule,
-    context: kvrpcpb.Context,
-    keys: readonly Uint8Array[],
-    overrules?: boolean,
-  ): Promise<readonly Response[]> {
+  /**
+   * Decides the first removals of a page in one step, at least one. A claim keeps them out together, or they overrule it together. The
+   * answers end before a removal that needs a later step, and with one that the region refuses.
+   */
+  async removePage(writer: Writer, writes: readonly EntryWrite[]): Promise<readonly Response[]> {
+    const { overrules } = writer;
+    const page = { context: contextOf(writer), addsData: false, writes, isPage: true, overrules };
+    // Entries with rows share a version, as those of a transaction do.
+    const { regionError, responses } = await this.#step(page, writes[0]?.schemaVersion ? 'one' : 'each');
+    if (regionError !== undefined) return [create({ regionError })];
+    assert(responses.length > 0, "a step decides its page's first removal");
+    for (const response of responses) if (response instanceof Error) throw response;
+    return responses as Response[];
+  }
+
+  /** Commits the expiry of entries, except locked and claimed ones. Returns the region's refusal, if any. */
+  async expire(context: kvrpcpb.Context, keys: readonly Uint8Array[]): Promise<errorpb.Error | undefined> {
+    return (await this.expireEach(context, keys)).at(-1)?.regionError;
+  }
+
+  /** As `expire`, with an answer for each key up to the step that the region has refused. */
+  async expireEach(context: kvrpcpb.Context, keys: readonly Uint8Array[]): Promise<readonly Response[]> {
     const { writesPerGroup } = this.#steps.limits;
     const responses: Response[] = [];
     for (let from = 0; from < keys.length && responses.at(-1)?.regionError === undefined; from += writesPerGroup) {
-      const group = { ...groupOf(context, false), isOneCall: rule !== expiryRule, overrules };
+      const group = groupOf(context, false);
       const answers = keys.slice(from, from + writesPerGroup).map((key) => {
         return new Promise<Response>((resolve, reject) => {
-          const name = keyText(key);
-          group.writes.push({ key, name, start: 0n, calledAt: 0n, isRepeated: false, rule, bytes: 0, resolve, reject });
+          group.writes.push({ ...removalOf(key, expiryRule), bytes: 0, resolve, reject });
         });
       });
       void this.#run(group, true);
       responses.push(...(await Promise.all(answers)));
     }
     return responses;
-  }
-
-  /** Commits the expiry of entries, except locked and claimed ones. Returns the region's refusal, if any. */
-  async expire(context: kvrpcpb.Context, keys: readonly Uint8Array[]): Promise<errorpb.Error | undefined> {
-    return (await this.removeBy(expiryRule, context, keys)).at(-1)?.regionError;
   }
 
   #gather(context: kvrpcpb.Context, addsData: boolean, write: Pending): void {
@@ -232,30 +245,13 @@ export class EntryWriter {
 
   /** Runs a group's step and answers its writes. Never rejects. */
   async #run(group: Group, needsTimestamps: boolean): Promise<void> {
-    const { addsData, writes } = group;
-    let timestamps: readonly bigint[] = [];
-    let responses: (Response | Error | undefined)[] = [];
-    let latched: HeldKeys;
-    const whenLatched = (held: HeldKeys) => {
-      latched = held;
+    const { writes } = group;
+    const close = (): void => {
       group.isClosed = true;
-      if (!needsTimestamps) return undefined;
-      // Readers wait from now on, since one that comes later may have a later timestamp than those that are fetched here.
-      held.visibleFrom = 1n;
-      return this.#fetchTimestamps(writes.length).then((fetched) => {
-        timestamps = fetched ?? [];
-        return fetched === undefined ? noTimestamps : undefined;
-      });
-    };
-    const decide = (scope: RequestScope, view: RegionView) => {
-      responses = this.#decide(group, timestamps, latched, scope, view);
-      return create();
     };
     try {
-      const keys = writes.map(({ key }) => key);
-      const step = { keys, addsData, decide, whenLatched, computed: () => 1n, needsSafePoint: true, isGroup: true };
-      const { regionError } = await this.#steps.change(group, create, step);
-      group.isClosed = true;
+      const { regionError, responses } = await this.#step(group, needsTimestamps ? 'each' : 'none', close);
+      close();
       const undecided: Pending[] = [];
       for (const [at, write] of writes.entries()) {
         const response = regionError === undefined ? responses[at] : create({ regionError });
@@ -265,14 +261,41 @@ export class EntryWriter {
       }
       this.#enqueue(group, undecided, true);
     } catch (error) {
-      group.isClosed = true;
+      close();
       for (const { reject } of writes) reject(error);
     }
   }
 
+  /** Latches the keys, fetches a timestamp for each write, one for all or none, and decides. */
+  async #step(batch: Batch, fetches: 'each' | 'one' | 'none', onLatched?: () => void) {
+    const { addsData, writes } = batch;
+    let timestamps: readonly bigint[] = [];
+    let responses: (Response | Error | undefined)[] = [];
+    let latched: HeldKeys;
+    const whenLatched = (held: HeldKeys) => {
+      latched = held;
+      onLatched?.();
+      if (fetches === 'none') return undefined;
+      // Readers wait from now on, since one that comes later may have a later timestamp than those that are fetched here.
+      held.visibleFrom = 1n;
+      return fetchTimestamps(this.#steps, fetches === 'each' ? writes.length : 1).then((fetched) => {
+        timestamps = fetched ?? [];
+        return fetched === undefined ? noTimestamps : undefined;
+      });
+    };
+    const decide = (scope: RequestScope, view: RegionView) => {
+      responses = this.#decide(batch, timestamps, latched, scope, view);
+      return create();
+    };
+    const keys = writes.map(({ key }) => key);
+    const step = { keys, addsData, decide, whenLatched, computed: () => 1n, needsSafePoint: true, isGroup: true };
+    const { regionError } = await this.#steps.change(batch, create, step);
+    return { regionError, responses };
+  }
+
   /** `undefined` stands for a write that needs a timestamp of the scheduler, or a later step. */
   #decide(
-    { context, isOneCall, writes }: Group,
+    { context, isPage, writes }: Batch,
     timestamps: readonly bigint[],
     held: HeldKeys,
     scope: RequestScope,
@@ -284,28 +307,37 @@ export class EntryWriter {
     const maxReadTs = this.#steps.maxReadTs.value;
     const mayBeAppliedUpTo = knowledge.mayBeAppliedUpTo(view);
     const mayCompute = (from: bigint): boolean => knowsReads && maxReadTs <= from + maxComputedLead;
-    const setAside = claims.hasAny(view.regionId) && !isOneCall ? this.#setAside.bind(this, context) : undefined;
+    const setAside = claims.hasAny(view.regionId) && !isPage ? this.#setAside.bind(this, context) : undefined;
     let stepRows: StepRows | undefined;
     const rows = (): StepRows => {
-      stepRows ??= new StepRows(scope, held, limits.rowBytesPerStep, view.meter);
+      stepRows ??= new StepRows(scope, held, (isPage ? 2 : 1) * limits.rowBytesPerStep, view.meter);
       return stepRows;
     };
     const nowMs = this.#steps.nowMs();
     const isAlone = this.#steps.time === undefined;
     const facts = { nowMs, maxReadTs, isAlone, mayBeAppliedUpTo, mayCompute, rows, hits, setAside };
     const step = new EntryStep(scope, facts);
-    return writes.map((write, at) => {
+    const decide = (write: EntryWrite, at: number) => {
       if (write.isRepeated) memory.repeatedUpTo = laterOf(memory.repeatedUpTo, write.start);
       if (timestamps.length === 0 && !mayCompute(write.calledAt)) return undefined;
       const before = scope.changes.list.length;
       try {
-        return step.decide(write, timestamps[at]);
+        return step.decide(write, timestamps[at] ?? timestamps[0]);
       } catch (error) {
         // A damaged key fails its own write, and not its neighbours'.
         if (scope.changes.list.length > before || !(error instanceof Error)) throw error;
         return error;
       }
-    });
+    };
+    if (!isPage) return writes.map(decide);
+    const responses: (Response | Error)[] = [];
+    for (const write of writes) {
+      const response = decide(write, responses.length);
+      if (response === undefined) break;
+      responses.push(response);
+      if (response instanceof Error || response.regionError !== undefined) break;
+    }
+    return responses;
   }
 
   /** An expiry does not wait for the claim, since reads would wait with it. */
@@ -316,21 +348,6 @@ export class EntryWriter {
     if (rule !== expiryRule) return create({ regionError: kept.claim.refusal(key) });
     claims.putOffExpiry(kept);
     return create({ error: takenError(key) });
-  }
-
-  async #fetchTimestamps(count: number): Promise<readonly bigint[] | undefined> {
-    const { maxReadTs, schedulerTime } = this.#steps;
-    if (schedulerTime !== undefined) {
-      // The wait has to end even if the scheduler hangs, since reads of the latched keys wait with it.
-      const timestamps = await Promise.all(
-        Array.from({ length: count }, () => schedulerTime.next(schedulerTime.patienceMs)),
-      );
-      return timestamps.every((timestamp) => timestamp !== undefined) ? timestamps : undefined;
-    }
-    // A store that is alone knows of every timestamp that was read.
-    const first = maxReadTs.value + 1n;
-    maxReadTs.raise(first + BigInt(count));
-    return Array.from({ length: count }, (_, at) => first + BigInt(at));
   }
 }
 

@@ -2,7 +2,7 @@ import { DamageError, dataRange, type KeyValue, rangesOverlap, userKey } from '@
 import type { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText, successorOf } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
-import { describedKey, expiryRule, userKeyOf } from '@flotilla/txn-format';
+import { describedKey, userKeyOf } from '@flotilla/txn-format';
 import type { LockPass, Stretch } from '../memory/locked-keys.ts';
 import { decodeMark, isMarkKey } from '../records/expiry-mark.ts';
 import { transactionalRange } from '../records/key-walk.ts';
@@ -221,7 +221,7 @@ export class RegionSweeper {
 
   async #step(keys: readonly Uint8Array[]): Promise<boolean> {
     if (this.#isClosed) return false;
-    const responses = await this.#writer.removeBy(expiryRule, this.#context, keys);
+    const responses = await this.#writer.expireEach(this.#context, keys);
     for (const { error } of responses) {
       const kept = error?.locked?.key ?? error?.takenKey;
       if (kept !== undefined) this.#schedule.add(keyText(kept), this.#steps.nowMs() + retryMs);

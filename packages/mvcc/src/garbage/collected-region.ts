@@ -1,5 +1,7 @@
 import { type errorpb, kvrpcpb } from '@flotilla/protocol';
+import { laterOf } from '@flotilla/txn-format';
 import type { RecordChanges } from '../records/record-changes.ts';
+import { recordSafePoint } from '../records/safe-point-record.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RecordSnapshot, RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
@@ -40,6 +42,17 @@ export class CollectedRegion {
     });
     if (regionError !== undefined) throw new CollectionRefused(regionError);
     return result as Result;
+  }
+
+  /** Has every replica refuse the snapshots before a safe point. This comes before anything is removed. `beside` runs in the same step. */
+  async raiseSafePoint(safePoint: bigint, beside?: (view: RegionView) => void): Promise<void> {
+    const { knowledge } = this.steps;
+    await this.change([], (changes, view) => {
+      beside?.(view);
+      const change = recordSafePoint(view, laterOf(knowledge.safePoint(view), safePoint));
+      if (change !== undefined) changes.list.push(change);
+    });
+    knowledge.raiseSafePoint(this.view(), safePoint);
   }
 
   /** Decides and writes changes while the keys are latched. A full disk refuses those with `addsData`. */

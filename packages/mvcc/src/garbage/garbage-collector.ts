@@ -1,6 +1,4 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { laterOf } from '@flotilla/txn-format';
-import { recordSafePoint } from '../records/safe-point-record.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { TransactionCounts } from '../transaction-figures.ts';
@@ -106,13 +104,10 @@ export class GarbageCollector {
 
   async #run(region: CollectedRegion, order: CollectionOrder, convertedUpTo: Uint8Array | undefined): Promise<void> {
     const { knowledge } = this.#steps;
-    await region.change([], (changes, view) => {
+    await region.raiseSafePoint(order.safePoint, (view) => {
       if (convertedUpTo !== undefined) knowledge.memory(view).conversion.inherit(convertedUpTo);
-      const change = recordSafePoint(view, laterOf(knowledge.safePoint(view), order.safePoint));
-      if (change !== undefined) changes.list.push(change);
     });
     const view = region.view();
-    knowledge.raiseSafePoint(view, order.safePoint);
     // Every write that ends from now on makes the region unclean, this run's too: the next one finds nothing, and leaves it clean.
     const noteUnclean = knowledge.presumeClean(view);
     let isClean = false;

@@ -66,6 +66,8 @@ const firstVersions = {
   grownRegions: 7,
   /** A leader filters, counts and totals the rows of a range. An earlier store lacks the call. */
   passes: 8,
+  /** A leader deletes a page of entries with their rows, and writes or removes a page of an index's rows. An earlier store lacks the calls. */
+  pageWrites: 8,
 } as const;
 
 /** Something that a cluster may use only from some version on. */

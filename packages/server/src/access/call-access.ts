@@ -5,6 +5,7 @@ import { batchReadFields } from './batch-read-fields.ts';
 import { clusterFields as cluster } from './cluster-fields.ts';
 import { type Fields, type MessageRule, message } from './field-rules.ts';
 import { nearbyFields } from './nearby-fields.ts';
+import { pageFields } from './page-fields.ts';
 import * as store from './store-fields.ts';
 import { transactionFields as transaction } from './transaction-fields.ts';
 
@@ -106,6 +107,9 @@ const tables = [
     kvWatermark: storeCall(nearbyFields.watermark, 'node'),
     kvReadClock: storeCall(transaction.readClock),
     kvVisitEntries: storeCall(transaction.visitEntries),
+    kvClearEntries: storeCall(pageFields.clearEntries),
+    kvFillRows: storeCall(pageFields.fillRows),
+    kvRemoveRows: storeCall(pageFields.removeRows, admin),
     kvReadChanges: storeCall(transaction.readChanges),
     kvAwaitChange: storeCall(transaction.awaitChange),
     kvSteerFeed: storeCall(transaction.steerFeed),
@@ -193,6 +197,7 @@ export const largeAnswers: ReadonlySet<string> = new Set(
     ...[flotillapb.Transactions.kvReadNearby, flotillapb.Transactions.kvBatchRead, flotillapb.Transactions.kvPass],
     ...[flotillapb.Transactions.kvReadChanges, flotillapb.Transactions.kvPessimisticLock],
     ...[flotillapb.Commits.readCommits, flotillapb.Commits.readRawChanges],
+    flotillapb.Transactions.kvClearEntries,
     // A failed condition is answered with the value.
     flotillapb.Transactions.kvWriteEntry,
   ].map(({ path }) => path),

@@ -20,7 +20,7 @@ import { readsKeys, readsRange, writesKeys, writesRange } from './key-demand.ts'
 import { context, key, usesTransactions, value } from './store-fields.ts';
 
 /** Clients send up to this many keys at a time. */
-const maxKeys = 4_096;
+export const maxKeys = 4_096;
 /** The primary key's lock holds them all. By default clients send up to 256 keys and 4 KiB. */
 const maxSecondaries = 65_536;
 const maxSecondaryBytes = 1024 * 1024;
@@ -42,7 +42,7 @@ const area = 'transactions';
 const { EntryOp, Op } = kvrpcpb;
 
 /** A timestamp that is stored, or that later commits must lie beyond. `transaction-calls.ts` has the scheduler confirm it. */
-const timestamp: Rule<bigint> = {
+export const timestamp: Rule<bigint> = {
   ...valid(
     (time: bigint) => time < maxTimestamp >> 1n,
     () => 'must be a timestamp of the scheduler',
@@ -112,7 +112,7 @@ const rangeStart: Rule<Uint8Array, { readonly endKey?: Uint8Array | undefined }>
 };
 
 /** A range of a collection that is read. */
-const entryRange = {
+export const entryRange = {
   startKey: also<Uint8Array, kvrpcpb.ReadRange>(rangeStart, (start, _config, { endKey }) =>
     isReservedRange(start, endKey) ? undefined : 'the range must lie within the keys of collections',
   ),
@@ -126,7 +126,8 @@ function unlessKeys(rule: Rule<Uint8Array, kvrpcpb.ReadRange>): Rule<Uint8Array,
       if (request.keys.length === 0) return rule.refusalOf?.(start, config, request);
       return start.length + request.endKey.length === 0 ? undefined : 'a pass has either keys or a range';
     },
-    demandsOf: (start, request, allows) => (request.keys.length > 0 ? [] : (rule.demandsOf?.(start, request, allows) ?? [])),
+    demandsOf: (start, request, allows) =>
+      request.keys.length > 0 ? [] : (rule.demandsOf?.(start, request, allows) ?? []),
   };
 }
 
@@ -197,7 +198,10 @@ export const transactionFields = {
   pass: message<kvrpcpb.PassRequest>({
     ...{ context, endKey: bound, version: timestamp, passLocks, pastLeadMs: compared, waitMs: boundedByHandler },
     startKey: unlessKeys(entryRange.startKey),
-    keys: list(maxBatchGets, also(readKey, (one) => (isReservedKey(one) ? undefined : 'belongs to no collection'))),
+    keys: list(
+      maxBatchGets,
+      also(readKey, (one) => (isReservedKey(one) ? undefined : 'belongs to no collection')),
+    ),
     ...{ limit: boundedByHandler, where: upTo(maxOrderBytes), totals: upTo(maxOrderBytes) },
     ...{ reverse: flag, keysOnly: flag, returnsExpiring: flag, isLong: flag, isOfPast: flag },
   }),

@@ -115,6 +115,9 @@ export const demands: ReadonlyMap<string, DemandOf> = new Map([
 
   rule(Transactions.kvPass, pass),
   rule(Transactions.kvVisitEntries, pass),
+  rule(Transactions.kvClearEntries, pass),
+  rule(Transactions.kvFillRows, pass),
+  rule(Transactions.kvRemoveRows, pass),
   rule(Transactions.kvScanLocks, pass),
   rule(Transactions.kvGc, pass),
   rule(Commits.readCommits, pass),

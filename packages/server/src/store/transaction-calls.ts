@@ -114,6 +114,9 @@ function serveDataCalls(serve: Serve, store: TransactionStore): void {
   serve(Transactions.kvWatermark, (request) => store.nearby.watermark(request));
   serve(Transactions.kvReadClock, async () => entries.readClock());
   serve(Transactions.kvVisitEntries, (request) => entries.visit(request));
+  serve(Transactions.kvClearEntries, (request) => entries.clear(request));
+  serve(Transactions.kvFillRows, (request) => entries.fill(request));
+  serve(Transactions.kvRemoveRows, (request) => store.removeRows(request));
   serve(Transactions.kvReadChanges, (request) => entries.readChanges(request));
   serve(Transactions.kvAwaitChange, (request, sender) =>
     entries.awaitChange(withShortWait(request), sender && feedUserOf(sender, request)),

@@ -1,4 +1,5 @@
 import { ConfinedCollection, type ConfinedDependencies, SchemaChangeRunner } from '@flotilla/collection';
+import { nextStepOf } from '@flotilla/collection/internal';
 
 /** A collection with a schema change, which this store watches or runs. */
 interface Watched {
@@ -8,6 +9,8 @@ interface Watched {
   looksToWait: number;
   /** The steps in a row that have failed, or have found no record to work on. */
   setbacks: number;
+  /** The commit of a record that has left nothing to do but for the garbage collection. */
+  restsAt: bigint | undefined;
 }
 
 /** The pause before a store looks for schema changes, and between its looks while there are any. */
@@ -16,6 +19,7 @@ export const lookAfterMs = 1_000;
 /** Together with `readsAtOnce` and the sizes of a step, this bounds the memory that users' schema changes take of a node. */
 const stepsAtOnce = 8;
 const readsAtOnce = 16;
+const bytesPerRun = 4 * 1024 * 1024;
 /** A step that fails may first wait for a lock for all its time. Repetitions of such steps leave room for the other collections. */
 const maxStepsAfterSetback = stepsAtOnce / 2;
 const maxLooksToWait = 16;
@@ -38,18 +42,24 @@ export class AbandonedChanges {
     this.#signal = signal;
   }
 
-  /** Takes in the collections in which a look has found a schema change, and forgets all others. */
-  noteLook(names: ReadonlySet<string>): void {
+  /** Whether no schema change needs a step until its record is written again. */
+  get areAtRest(): boolean {
+    return [...this.#watched.values()].every(({ restsAt }) => restsAt !== undefined);
+  }
+
+  /** Takes in the collections in which a look has found a schema change, with the commits of the unlocked records, and forgets all others. */
+  noteLook(names: ReadonlyMap<string, bigint | undefined>): void {
     for (const [name, watched] of this.#watched) {
+      if (names.get(name) !== watched.restsAt) watched.restsAt = undefined;
       if (names.has(name)) watched.looksToWait = Math.max(0, watched.looksToWait - 1);
       else this.#watched.delete(name);
     }
     const { config, runtime } = this.#deps;
-    for (const name of names) {
+    for (const name of names.keys()) {
       if (this.#watched.has(name)) continue;
       const collection = new ConfinedCollection(this.#deps, name, { signal: this.#signal }, readsAtOnce);
-      const runner = new SchemaChangeRunner(collection, runtime, config.scanPagePairs, lookAfterMs);
-      this.#watched.set(name, { collection, runner, looksToWait: 0, setbacks: 0 });
+      const runner = new SchemaChangeRunner(collection, runtime, config.scanPagePairs, lookAfterMs, bytesPerRun);
+      this.#watched.set(name, { collection, runner, looksToWait: 0, setbacks: 0, restsAt: undefined });
     }
     this.#beginSteps();
   }
@@ -58,7 +68,8 @@ export class AbandonedChanges {
     for (const [name, watched] of this.#watched) {
       if (this.#stepping.size === stepsAtOnce || this.#signal.aborted) return;
       const hasRoom = watched.setbacks === 0 || this.#stepsAfterSetback < maxStepsAfterSetback;
-      if (hasRoom && !this.#stepping.has(name) && watched.looksToWait === 0) void this.#step(name, watched);
+      const isDue = watched.looksToWait === 0 && watched.restsAt === undefined;
+      if (hasRoom && isDue && !this.#stepping.has(name)) void this.#step(name, watched);
     }
   }
 
@@ -78,12 +89,14 @@ export class AbandonedChanges {
     this.#beginSteps();
   }
 
-  async #advance({ collection, runner }: Watched): Promise<'stepped' | 'hasRunner' | 'setback'> {
+  async #advance(watched: Watched): Promise<'stepped' | 'waits' | 'setback'> {
+    const { collection, runner } = watched;
     try {
       const state = await collection.readState();
       // A look also finds a key that is only locked, and a user can keep such a lock for long.
       if (state.change === undefined) return 'setback';
-      return (await runner.advance(state)) ? 'stepped' : 'hasRunner';
+      if (nextStepOf(state) === undefined) watched.restsAt = state.changedAt;
+      return (await runner.advance(state)) ? 'stepped' : 'waits';
     } catch (error) {
       const fields = { collection: collection.name, error };
       this.#deps.runtime.logger.debug('a step of a schema change has failed; trying again', fields);

@@ -7,7 +7,7 @@ import { indexJobsPrefix, overlap, prefixEnd, successorOf } from '@flotilla/regi
 import type { TimerHandle } from '@flotilla/runtime';
 import { CallTime, codecOf, type IndexUpkeep, isRestoring } from '@flotilla/txn-client';
 import { clusterKeyOf, collectionOfSchemaChange, maxTimestamp } from '@flotilla/txn-format';
-import { TransactionRunner } from '../transaction-runner.ts';
+import { confinedDependenciesOf, TransactionRunner } from '../transaction-runner.ts';
 import { AbandonedChanges, lookAfterMs } from './abandoned-changes.ts';
 
 type AgentOptions = Pick<ClusterReach, 'channels' | 'runtime' | 'schedulerClient'> & {
@@ -100,7 +100,7 @@ export class IndexAgent implements CatalogSource {
     this.#led = led;
     if (leadership === this.#leadership) return;
     this.#leadership = leadership;
-    if (led.length === 0) this.#opened?.changes.noteLook(new Set());
+    if (led.length === 0) this.#opened?.changes.noteLook(new Map());
     this.noteWork();
   }
 
@@ -124,14 +124,7 @@ export class IndexAgent implements CatalogSource {
     const { channels, localStore, runtime, schedulerClient } = this.#options;
     const reach = { channels, localStore: localStore?.(), runtime, schedulerClient };
     const transactions = new TransactionRunner(reach, codecOf('bytes'), noUpkeep);
-    const changes = new AbandonedChanges(
-      {
-        ...transactions.deps,
-        transact: (body, options) => transactions.run(body, options),
-        snapshotReader: (options) => transactions.snapshot(options),
-      },
-      signal,
-    );
+    const changes = new AbandonedChanges(confinedDependenciesOf(transactions), signal);
     this.#opened = { transactions, changes };
     return this.#opened;
   }
@@ -148,10 +141,11 @@ export class IndexAgent implements CatalogSource {
     if (this.#isDue || !isDone) this.noteWork();
   }
 
-  /** Resolves with whether there are no schema changes. */
+  /** Resolves with whether there are no schema changes, or only such as wait for the garbage collection. */
   async #handOverChanges(): Promise<boolean> {
-    const names = new Set<string>();
-    for (const context of this.#led) for await (const name of this.#changingCollections(context)) names.add(name);
+    const names = new Map<string, bigint | undefined>();
+    for (const context of this.#led)
+      for await (const [name, changedAt] of this.#changingCollections(context)) names.set(name, changedAt);
     if (names.size === 0) {
       this.#opened?.changes.noteLook(names);
       return true;
@@ -159,17 +153,20 @@ export class IndexAgent implements CatalogSource {
     const { changes, transactions } = this.#open();
     // A build over half of a backup would miss the other half.
     const mayRun = !(await isRestoring(transactions.deps)) && this.#led.length > 0;
-    changes.noteLook(mayRun ? names : new Set());
-    return false;
+    changes.noteLook(mayRun ? names : new Map());
+    return mayRun && changes.areAtRest;
   }
 
-  /** The collections whose schema changes a region holds. A locked key counts without a wait, so that no user's lock hides the others. */
-  async *#changingCollections(context: kvrpcpb.Context): AsyncGenerator<string> {
+  /** The collections whose schema changes a region holds, with the commits of their records. A locked key counts without a wait, so that no user's lock hides the others. */
+  async *#changingCollections(context: kvrpcpb.Context): AsyncGenerator<readonly [string, bigint | undefined]> {
     const scan = { context, endKey: changesEnd, version: maxTimestamp, limit: keysPerScan, keysOnly: true };
     for (let startKey = indexJobsPrefix; ; ) {
       const { isCut, pairs, regionError } = await this.#scanLocally(kvrpcpb.ScanRequest.create({ ...scan, startKey }));
       if (regionError !== undefined) throw new Error(regionError.message);
-      yield* pairs.flatMap(({ key }) => collectionOfSchemaChange(key) ?? []);
+      for (const { commitTs, key } of pairs) {
+        const name = collectionOfSchemaChange(key);
+        if (name !== undefined) yield [name, commitTs || undefined];
+      }
       const last = pairs.at(-1);
       if (last === undefined || (pairs.length < keysPerScan && !isCut)) return;
       startKey = successorOf(last.key);

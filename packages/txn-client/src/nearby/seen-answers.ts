@@ -17,7 +17,7 @@ const silent = [
   ...[Transactions.kvTxnHeartBeat, Transactions.kvPessimisticRollback, Transactions.kvCheckSecondaryLocks],
   ...[Transactions.kvAwaitUnlock, Transactions.kvClaimKeys, Transactions.kvTxnWait],
   ...[Transactions.kvGc, Transactions.kvScanLocks, Transactions.kvFenceEntries, Transactions.kvReadClock],
-  ...[Transactions.kvReadChanges, Transactions.kvAwaitChange],
+  ...[Transactions.kvReadChanges, Transactions.kvAwaitChange, Transactions.kvFillRows, Transactions.kvRemoveRows],
 ];
 
 const notes = new Map<string, Note<never, never>>([

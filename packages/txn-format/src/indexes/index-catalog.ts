@@ -55,6 +55,13 @@ export interface BuildFailure {
   readonly keys?: readonly [string, string] | undefined;
 }
 
+/** A dropped index whose rows stay for as long as a snapshot may have the index. */
+export interface RetiredIndex {
+  readonly id: string;
+  /** A timestamp, in decimal, at which the index was gone and no writer kept it; absent until there is one. */
+  readonly since?: string | undefined;
+}
+
 /** The indexes of a collection. */
 export interface IndexCatalog {
   /**
@@ -65,6 +72,11 @@ export interface IndexCatalog {
   readonly indexes: readonly StoredIndex[];
   /** The ids of removed indexes that still have rows. */
   readonly dropped: readonly string[];
+  /**
+   * Those of them whose rows are left to the garbage collection. Release 0.7 leaves this field out when it writes the catalog, and deletes
+   * the rows of all dropped indexes itself.
+   */
+  readonly retired?: readonly RetiredIndex[] | undefined;
   /** The latest failures. */
   readonly failures: readonly BuildFailure[];
 }
@@ -180,12 +192,15 @@ const failureRule = record<BuildFailure>({
   keys: optional(pair(base64Key)),
 });
 
+const retiredRule = record<RetiredIndex>({ id: schemaVersion, since: optional(schemaVersion) });
+
 const catalogRule = also(
   record<StoredCatalog>({
     generation: schemaVersion,
     schemaVersion: optional(schemaVersion),
     indexes: list(catalogLimits.indexes, indexOrStandInRule),
     dropped: list(catalogLimits.ids, schemaVersion),
+    retired: orElse(optional(list(catalogLimits.ids, retiredRule)), undefined),
     failures: orElse(list(catalogLimits.failures, failureRule), []),
   }),
   ({ dropped, generation, indexes, schemaVersion = generation }) => {
@@ -211,12 +226,12 @@ const unbegunChange: StoredSchemaChange = { runner: 0, fenced: '0' };
 
 /** A catalog as it is stored. @throws {Error} for a catalog that breaks a rule, since it would be read as one without indexes. */
 export function encodeCatalog(catalog: IndexCatalog): Uint8Array {
-  const { dropped, failures, generation, indexes } = catalogRule(catalog);
+  const { dropped, failures, generation, indexes, retired } = catalogRule(catalog);
   const versions = hasIndexKinds(catalog)
     ? { generation: String(standInVersion), schemaVersion: generation }
     : { generation };
   const stored = { format: catalogFormat, ...versions, indexes: indexes.map(withStandIn), dropped, failures };
-  return storedValue(JSON.stringify(stored), undefined);
+  return storedValue(JSON.stringify(retired?.length ? { ...stored, retired } : stored), undefined);
 }
 
 /** The catalog in a stored value. A value that breaks a rule lists no index. */
@@ -225,7 +240,8 @@ export function decodeCatalog(value: Uint8Array | undefined): IndexCatalog {
   const stored = orElse<StoredCatalog | undefined>(catalogRule, undefined)(parsed(value, maxCatalogBytes));
   if (stored === undefined) return emptyCatalog;
   const { dropped, failures, generation, indexes, schemaVersion = generation } = stored;
-  return { generation: schemaVersion, indexes, dropped, failures };
+  const retired = stored.retired?.filter(({ id }) => dropped.includes(id));
+  return { generation: schemaVersion, indexes, dropped, failures, ...(retired?.length ? { retired } : {}) };
 }
 
 /** Whether a catalog has an index that release 0.4 cannot keep. */

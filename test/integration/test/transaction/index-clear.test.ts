@@ -2,6 +2,10 @@ import { TestCluster, type TransactionClientPlan } from '@flotilla/test-harness'
 import { expect, test } from 'vitest';
 import { intercepting } from './faulty-channels.ts';
 
+/** Leaves the deletions to transactions. */
+const addEarlierStore = (cluster: TestCluster) =>
+  cluster.scheduler.putStore({ id: 99, address: 'old:7410', state: 0, readyVersion: 7 });
+
 /** Forty entries of one tenant, and their index in another client. */
 async function filled(cluster: TestCluster, plan: TransactionClientPlan) {
   const notes = cluster.createTransactionClient('writer').collection('notes');
@@ -11,24 +15,29 @@ async function filled(cluster: TestCluster, plan: TransactionClientPlan) {
   return { notes, index: cluster.createTransactionClient('eraser', plan).collection('notes').by('tenant') };
 }
 
-test('entries that leave the range during a clear stay, and those that move within it go', async () => {
-  await using cluster = await TestCluster.start(1);
-  const through = intercepting('KvPrewrite', async (send, count) => {
-    if (count > 1) return send();
-    // One of each pair is in the piece that is about to commit.
-    for (const key of ['0', '30']) await notes.put(key, { tenant: 'other', rank: 0 });
-    for (const key of ['1', '31', 'new']) await notes.put(key, { tenant: 'acme', rank: -1 });
-    for (const key of ['2', '32']) await notes.delete(key);
-    return send();
-  });
-  const { index, notes } = await filled(cluster, { through });
-  expect(await cluster.run(index.clear('acme'))).toBe(36);
-  expect((await cluster.run(notes.page())).entries.map(({ key }) => key)).toEqual(['0', '30', 'new']);
-  expect(await cluster.run(notes.checkIndex('tenant'))).toMatchObject({ faults: [] });
-});
+test.each(['KvClearEntries', 'KvPrewrite'])(
+  'entries that leave the range before a %s stay, and those that move within it go',
+  async (call) => {
+    await using cluster = await TestCluster.start(1);
+    if (call === 'KvPrewrite') addEarlierStore(cluster);
+    const through = intercepting(call, async (send, count) => {
+      if (count > 1) return send();
+      // One of each pair is in the piece that is about to commit.
+      for (const key of ['0', '30']) await notes.put(key, { tenant: 'other', rank: 0 });
+      for (const key of ['1', '31', 'new']) await notes.put(key, { tenant: 'acme', rank: -1 });
+      for (const key of ['2', '32']) await notes.delete(key);
+      return send();
+    });
+    const { index, notes } = await filled(cluster, { through });
+    expect(await cluster.run(index.clear('acme'))).toBe(36);
+    expect((await cluster.run(notes.page())).entries.map(({ key }) => key)).toEqual(['0', '30', 'new']);
+    expect(await cluster.run(notes.checkIndex('tenant'))).toMatchObject({ faults: [] });
+  },
+);
 
 test('a clear that was given up leaves the rest to the next, in pieces that fit a transaction', async () => {
   await using cluster = await TestCluster.start(1);
+  addEarlierStore(cluster);
   const controller = new AbortController();
   const through = intercepting('KvPrewrite', (send, count) => send().finally(() => count === 3 && controller.abort()));
   const { index, notes } = await filled(cluster, { through, config: { maxTransactionKeys: 10 } });

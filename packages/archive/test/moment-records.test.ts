@@ -1,0 +1,44 @@
+import { flotillapb } from '@flotilla/protocol';
+import { indexCatalogKey, rewriteKey } from '@flotilla/region';
+import {
+  clusterKeyOf,
+  emptyCatalog,
+  encodeCatalog,
+  packCommits,
+  rowsPrefixOf,
+  userKeyOf,
+  versionKeyOf,
+} from '@flotilla/txn-format';
+import { expect, test } from 'vitest';
+import { MomentRecords } from '../src/read/moment-records.ts';
+import type { RestorePlan } from '../src/read/restore-plan.ts';
+
+const rowOf = (collection: string, id: string, rest = 'a') =>
+  Buffer.concat([rowsPrefixOf(collection, id), Buffer.from(rest)]);
+const index = { id: '3', name: 'kept', on: ['a'], unique: false, isReady: true, keys: 'text' } as const;
+const catalogs = [['1', '2'], ['2']].map((dropped) =>
+  encodeCatalog({ ...emptyCatalog, generation: '4', indexes: [index], dropped }),
+);
+const removed = [rowOf('users', '1'), rowOf('users', '1', 'changed')];
+const others = [rowOf('users', '2'), rowOf('users', '3'), rowOf('posts', '1'), Buffer.from(rewriteKey('users', 'r'))];
+
+/** The keys that a restore gives, of an archive in which the garbage collection has removed index 1 at the timestamp 30. */
+function restoredAt(upTo: bigint): Buffer[] {
+  const records = new MomentRecords({ upTo, manifest: { base: { timestamp: 5n } } } as RestorePlan);
+  const value = Buffer.from('\0a');
+  const commits = [
+    { key: removed[1] as Buffer, value, start: 9n, commit: 10n },
+    { key: indexCatalogKey('users'), value: catalogs[0], start: 19n, commit: 20n },
+    { key: indexCatalogKey('users'), value: catalogs[1], start: 29n, commit: 30n },
+  ];
+  records.takeBlock({ type: 'commits', packed: packCommits(commits) });
+  const pairs = [removed[0] as Buffer, ...others].map((key) => ({ key: versionKeyOf(clusterKeyOf(key), 4n), value }));
+  const pages = [...records.takePages(true), records.filter(flotillapb.CutPage.create({ cf: 'write', pairs }))];
+  return pages.flatMap((page) => page.pairs.map(({ key }) => Buffer.from(userKeyOf(key) as Uint8Array)));
+}
+
+test('the rows of a dropped index come back only at a moment at which they were still stored', () => {
+  expect(restoredAt(25n)).toEqual(expect.arrayContaining([...removed, ...others]));
+  expect(restoredAt(30n)).toEqual(expect.arrayContaining(others));
+  for (const key of removed) expect(restoredAt(30n)).not.toContainEqual(key);
+});
