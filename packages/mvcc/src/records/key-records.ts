@@ -245,8 +245,15 @@ export class KeyRecords {
   #noteEntry(changes: RecordChanges, commit: bigint, value: Uint8Array | undefined, isExpiry = false): void {
     const expiresAtMs = value && expiryOf(value);
     if (expiresAtMs !== undefined) changes.put('lock', markKeyOf(this.clusterKey), encodeMark(expiresAtMs));
-    else if (isExpiry || (value === undefined && this.markedExpiry !== undefined)) this.deleteMark(changes);
+    else if (isExpiry || (value === undefined && this.#hasMark(commit))) this.deleteMark(changes);
     changes.entries.push({ type: 'changed', name: this.name, commit, expiresAtMs });
+  }
+
+  /** Only a put with an expiry leaves a mark. So the deletion of a key's first version mostly needs no read. */
+  #hasMark(commit: bigint): boolean {
+    const former = this.newestDataUpTo(commit)?.write;
+    const isUnmarked = former?.previous === 0n && former.value !== undefined && expiryOf(former.value) === undefined;
+    return !isUnmarked && this.markedExpiry !== undefined;
   }
 
   deleteLock(changes: RecordChanges): void {

@@ -1,8 +1,9 @@
 // `clear` by the leaders, compared with a plain map, and beside the faults that its requests can meet.
+import { dataRange } from '@flotilla/engine';
 import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
-import { ProtocolClient, TestCluster, userOf } from '@flotilla/test-harness';
+import { ProtocolClient, TestCluster, type TestNode, userOf } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { intercepting, losingFirstAnswer } from './faulty-channels.ts';
@@ -241,4 +242,17 @@ test('a clear counts the entries of a lost answer although their rows have been 
   await cluster.orders.split(clusterKeyOf(indexRowsPrefix('notes')));
   onSplit();
   expect(await cluster.run(clearing)).toBe(6);
+});
+
+test('no expiry mark outlasts a cleared entry or its row, even that of an earlier value', async () => {
+  await using cluster = await TestCluster.start(1);
+  const notes = cluster.createTransactionClient('client').collection<Note>('notes');
+  await cluster.run(notes.createIndex('team', { on: 'team' }));
+  for (const key of ['first', 'replaced']) await cluster.run(notes.put(key, noteOf(0), { ttlMs: 3_600_000 }));
+  await cluster.run(notes.put('replaced', noteOf(0)));
+  const marks = () =>
+    cluster.run((cluster.nodes[0] as TestNode).kvEngine.scan(dataRange('lock', Buffer.of(), Buffer.of())));
+  expect(await marks()).toHaveLength(4);
+  await cluster.run(notes.clear());
+  expect(await marks()).toEqual([]);
 });
