@@ -2,8 +2,8 @@
 export const defaultEngineLimits = {
   /** Bytes of the `ValueCache`: a power of two from 128 on, or 0 for no cache. */
   valueCacheBytes: 16 * 1024 * 1024,
-  /** Pairs that a scan reads from LevelDB in one call. */
-  pairsPerSlice: 1_024,
+  /** Pairs that a scan reads from LevelDB in one call: a page of 1,024 keys, and the record that shows where the last key ends. */
+  pairsPerSlice: 1_025,
   /** A scan seeks past a key with about this many recent puts, instead of stepping over their values; `Infinity` turns that off. */
   overwritesPerSeek: 1_024,
   /** The values that are read for open snapshots at once, so that a large write does not hold up the thread. */

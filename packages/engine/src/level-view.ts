@@ -42,6 +42,8 @@ interface CorrectedSlice {
 
 /** Bytes after which a slice ends early. LevelDB's default of 16 KiB makes a scan of 1 KiB values twelve times slower. */
 const sliceBytes = 1024 * 1024;
+/** LevelDB counts the checksums of values too. A slice that fell short of a scan's bytes by those would need a second one. */
+const storedShare = 1 + 1 / 32;
 /** An iteration keeps so much in memory, and the rest on the disk. */
 const maxIterationBytes = 4 * 1024 * 1024;
 
@@ -140,8 +142,10 @@ export class LevelView implements EngineReader, ValueKeeper {
     let bytes = 0;
     if (limit < 1) return found;
     this.#checkRange(options);
-    const sliceLimit = sliceLimitOf(Math.min(limit, this.#pairsPerSlice), maxBytes);
-    for (let rest: SliceOptions | undefined = options; rest !== undefined; ) {
+    for (let rest: SliceOptions | undefined = options, growth = 1; rest !== undefined; growth *= 2) {
+      // A slice is for what is missing, and for more if the corrections have taken pairs out of those before it.
+      const pairs = Math.min((limit - count) * growth, this.#pairsPerSlice);
+      const sliceLimit = sliceLimitOf(pairs, Math.ceil((maxBytes - bytes) * growth * storedShare));
       const slice: CorrectedSlice = this.#correct(await this.#current.readSlice(rest, sliceLimit), rest);
       rest = slice.next;
       if (count === 0) found = slice.pairs;

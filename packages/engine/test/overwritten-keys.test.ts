@@ -67,3 +67,13 @@ test('scans give the same pairs whichever keys count as overwritten', async () =
     { numRuns: 300 },
   );
 });
+
+test('a scan that ends just behind a slice reads no whole further slice', async () => {
+  const { level, scan, write } = await open({ ...defaultEngineLimits, pairsPerSlice: 100 });
+  await write(Array.from({ length: 300 }, (_, at) => [`k${at}`, 'value']));
+  const prototype = Object.getPrototypeOf(level.iterator());
+  const reads = vi.spyOn(prototype, '_nextv');
+  onTestFinished(() => reads.mockRestore());
+  expect(await scan('a', 'z', false, 101)).toHaveLength(101);
+  expect(reads.mock.calls.reduce((sum, [pairs]) => sum + (pairs as number), 0)).toBeLessThan(105);
+});

@@ -1,12 +1,12 @@
 import type { BytePair } from './byte-pair.ts';
 import type { Pages, RangeScan } from './range-scan.ts';
 
-/** The regions that one scan reads at a time. */
+/** The parts that one scan reads at a time. */
 const maxLanes = 4;
 /** A lane rests while it holds pairs of this size. */
 const maxHeldBytes = 2 * 1024 * 1024;
 
-/** A part of the range, mostly one region's. */
+/** A part of the range. */
 interface Lane {
   readonly scan: RangeScan;
   readonly pages: (readonly BytePair[])[];
@@ -16,7 +16,7 @@ interface Lane {
 }
 
 /**
- * Reads the regions of a range side by side, and gives their pairs in order. It is meant for scans of which the stores return little.
+ * Reads the regions of a range, and the halves of a large one, side by side, and gives their pairs in order. It is meant for scans of which the stores return little.
  *
  * Invariant: a request begins only during a call of `next`. So the stores' work ends with the requests that are under way when the
  * caller stops.

@@ -37,6 +37,8 @@ export interface ScanPage {
   readonly passed: Set<bigint>;
   /** Whether so much has been read that the rest is worth a store's worker thread, and larger pages. */
   readonly isLong?: boolean | undefined;
+  /** Asks the store for a key at which the rest can be split. */
+  readonly wantsMiddle?: boolean | undefined;
 }
 
 /** A page as one region has answered it. */
@@ -45,6 +47,8 @@ export interface ScanAnswer {
   readonly response: kvrpcpb.WholeScanResponse;
   /** Set if the store has selected the pairs: their totals, which are empty unless some were asked for. */
   readonly totals?: Uint8Array | undefined;
+  /** A user's key at which the rest of the region can be split; may be empty. */
+  readonly middleKey?: Uint8Array | undefined;
 }
 
 /** The pages of a range, in order. */
@@ -83,6 +87,8 @@ export class RangeScan implements Pages {
   /** The pairs that the caller has yet to get. */
   #held: readonly BytePair[] = [];
   #taken = 0;
+  /** The `middleKey` of the last answer. */
+  #middle: Uint8Array | undefined;
   /** The work of the stores so far, in full pages. The parts of a scan share it. */
   #work = { pages: 0 };
 
@@ -133,23 +139,29 @@ export class RangeScan implements Pages {
       let answer = (this.#ahead && (await this.#ahead)) ?? (await source.ask(this.#rest, time));
       if (isBlocked(answer)) answer = await this.#pastLocks(answer, time);
       this.#pass(answer);
+      this.#middle = answer.middleKey?.length ? answer.middleKey : undefined;
       return source.take(answer);
     } catch (cause) {
       throw time.explain(cause);
     }
   }
 
-  /** Leaves all that lies beyond the present region to a scan of its own, if the client knows that region. Not during a step. */
+  /**
+   * Leaves the far part of the rest to a scan of its own: what lies beyond the present region, or else beyond the middle that the last answer
+   * has named. If it knows of neither, the next request of a long scan asks for a middle. Not during a step.
+   */
   splitOff(): RangeScan | undefined {
     assert(this.#ahead === undefined, 'a scan is split between its requests');
     const rest = this.#rest;
     const { isReverse } = rest.range;
     const region = this.#deps.requests.knownRegionOf(isReverse ? keyBefore(rest.end) : rest.start);
-    const cut = isReverse ? region?.startKey : region?.endKey;
-    if (cut === undefined || compareKeys(cut, rest.start) <= 0 || compareKeys(cut, rest.end) >= 0) return undefined;
-    // A request names users' keys, and its region may have grown by then.
-    const key = pooledUserKeyOf(cut);
-    if (key === undefined || compareAsClusterKey(key, cut) !== 0) return undefined;
+    const cut = [isReverse ? region?.startKey : region?.endKey, this.#middle && clusterKeyOf(this.#middle)].find(
+      (key) => key !== undefined && compareKeys(rest.start, key) < 0 && compareKeys(key, rest.end) < 0 && isUsersKey(key),
+    );
+    if (cut === undefined) {
+      this.#rest = { ...rest, wantsMiddle: this.isLong };
+      return undefined;
+    }
     const [below, above] = [
       { ...rest, end: cut },
       { ...rest, start: cut },
@@ -205,6 +217,12 @@ export class RangeScan implements Pages {
     }
     return answer;
   }
+}
+
+/** Whether a key of the cluster can be the bound of a request. */
+function isUsersKey(clusterKey: Uint8Array): boolean {
+  const key = pooledUserKeyOf(clusterKey);
+  return key !== undefined && compareAsClusterKey(key, clusterKey) === 0;
 }
 
 function isBlocked({ response }: ScanAnswer): boolean {

@@ -372,7 +372,7 @@ export class SnapshotReader {
     const isPlain = withEntries !== true && withCatalog !== true && maxLockWaitMs === undefined;
     return askInOrder(page, async (key) => {
       const mayPass = selection !== undefined || isPlain;
-      const answer = mayPass ? await this.#storePasses().passRange(key, request, isLong, selection, time) : undefined;
+      const answer = mayPass ? await this.#storePasses().passRange(key, request, page, selection, time) : undefined;
       return answer ?? this.#scanInstead(key, request, selection, time);
     });
   }

@@ -15,7 +15,7 @@ import {
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
-import type { PageSource, ScanAnswer } from './range-scan.ts';
+import type { PageSource, ScanAnswer, ScanPage } from './range-scan.ts';
 import { type PlacedKey, routable } from './region-requests.ts';
 import { requireFeature } from './required-feature.ts';
 import { eachBatch } from './side-by-side.ts';
@@ -50,7 +50,7 @@ export class StorePasses {
   async passRange(
     clusterKey: Uint8Array,
     scan: kvrpcpb.WholeScanRequest,
-    isLong: boolean,
+    { isLong = false, wantsMiddle = false }: ScanPage,
     selection: RowSelection | undefined,
     time: CallTime,
   ): Promise<ScanAnswer | undefined> {
@@ -62,7 +62,7 @@ export class StorePasses {
         : !(await this.#areOffered(time))
     )
       return undefined;
-    const fields = { ...scan, ...this.#orderOf(selection), isLong };
+    const fields = { ...scan, ...this.#orderOf(selection), isLong, wantsMiddle };
     return this.#ask(clusterKey, (context) => ({ ...fields, context }), weightOfRange(undefined), time);
   }
 
@@ -153,11 +153,11 @@ export class StorePasses {
         undefined,
         weight,
       );
-      const { errors, refusal, resumeKey, totals } = response;
+      const { errors, middleKey, refusal, resumeKey, totals } = response;
       if (refusal !== '') throw new TransactionError('invalidArgument', refusal);
       const pairs =
         errors.length > 0 ? errors.map((error) => kvrpcpb.KvPair.create({ error })) : unpackPairs(response.pairs);
-      return { region, response: kvrpcpb.ScanResponse.create({ pairs, resumeKey }), totals };
+      return { region, response: kvrpcpb.ScanResponse.create({ pairs, resumeKey }), totals, middleKey };
     } catch (error) {
       if (!isUnimplemented(error)) throw error;
       clusterVersion.forget();

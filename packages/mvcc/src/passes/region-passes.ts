@@ -37,9 +37,9 @@ export class RegionPasses {
 
   async pass(request: kvrpcpb.PassRequest): Promise<kvrpcpb.PassResponse> {
     const passed = await (request.keys.length > 0 ? this.#passKeys(request) : this.#passRange(request));
-    const { packed: pairs = noBytes, refusal = '', regionError, resumeKey, totals = noBytes } = passed;
+    const { middleKey = noBytes, packed: pairs = noBytes, refusal = '', regionError, resumeKey, totals = noBytes } = passed;
     const errors = passed.pairs.flatMap(({ error }) => error ?? []);
-    return kvrpcpb.PassResponse.create({ regionError, errors, pairs, totals, resumeKey, refusal });
+    return kvrpcpb.PassResponse.create({ regionError, errors, pairs, totals, resumeKey, middleKey, refusal });
   }
 
   async close(): Promise<void> {
@@ -48,8 +48,8 @@ export class RegionPasses {
 
   async #passRange(request: kvrpcpb.PassRequest): Promise<Scanned<RowResults>> {
     const { clock } = this.#steps.runtime;
-    const { isLong, keysOnly, limit, returnsExpiring, totals, where } = request;
-    const order = { returnsExpiring, totals, where };
+    const { isLong, keysOnly, limit, returnsExpiring, totals, wantsMiddle, where } = request;
+    const order = { returnsExpiring, totals, wantsMiddle, where };
     const scan = kvrpcpb.ScanRequest.create({
       ...request,
       limit: Math.max(1, limit),

@@ -12,15 +12,17 @@ import { maxKeyErrors } from '../key-error.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { resumeKeyOf, type ScanHelp, scanRegion } from '../steps/scan.ts';
 import type { Scanned } from '../view-scan.ts';
+import { middleKeyOf } from './middle-key.ts';
 
 /** The fields of a request that say what is to be done with its pairs. */
-export type EncodedOrder = Pick<kvrpcpb.PassRequest, 'returnsExpiring' | 'totals' | 'where'>;
+export type EncodedOrder = Pick<kvrpcpb.PassRequest, 'returnsExpiring' | 'totals' | 'wantsMiddle' | 'where'>;
 
 /** What a pass answers beside its errors, which are the only `pairs` of its response. */
 export interface RowResults {
   readonly packed: Uint8Array<ArrayBuffer>;
   readonly totals: Uint8Array;
   readonly refusal: string;
+  readonly middleKey: Uint8Array;
 }
 
 const noBytes = new Uint8Array(0);
@@ -54,7 +56,10 @@ export async function passRegion(
   try {
     const selection = selectionOf(order);
     const scanned = await scanRegion(snapshot, request, { ...help, selection });
-    return responseOf(selection, scanned.pairs, resumeKeyOf(scanned, request.limit));
+    const response = responseOf(selection, scanned.pairs, resumeKeyOf(scanned, request.limit));
+    // A page that is full of pairs has a caller who is the slower part.
+    if (!order.wantsMiddle || scanned.resumeKey.length === 0) return response;
+    return { ...response, middleKey: await middleKeyOf(snapshot, request, scanned.resumeKey) };
   } catch (error) {
     return refusalFor(error);
   }

@@ -203,7 +203,7 @@ export const transactionFields = {
       also(readKey, (one) => (isReservedKey(one) ? undefined : 'belongs to no collection')),
     ),
     ...{ limit: boundedByHandler, where: upTo(maxOrderBytes), totals: upTo(maxOrderBytes) },
-    ...{ reverse: flag, keysOnly: flag, returnsExpiring: flag, isLong: flag, isOfPast: flag },
+    ...{ reverse: flag, keysOnly: flag, returnsExpiring: flag, isLong: flag, wantsMiddle: flag, isOfPast: flag },
   }),
 
   prewrite: message<kvrpcpb.PrewriteRequest>({

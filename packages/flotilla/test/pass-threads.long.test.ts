@@ -1,0 +1,132 @@
+// Long passes on real worker threads.
+import { execFile } from 'node:child_process';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { Worker } from 'node:worker_threads';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { connect, type Database, lt, open } from '../src/index.ts';
+import { closedAfterTest, collect, startNode, temporaryDirectory } from './databases.ts';
+
+const rows = 24_000;
+const keyOf = (n: number) => `k${String(n).padStart(6, '0')}`;
+const rowOf = (n: number, cents = 5) => ({ n, cents, note: n % 500 === 0 ? 'x'.repeat(2_000) : '' });
+const rowsOf = (db: Database) => db.collection<ReturnType<typeof rowOf>>('rows');
+const totals = { count: rows, sum: 5 * rows };
+
+async function filled(db: Database) {
+  for (let first = 0; first < rows; first += 2_000) {
+    const puts = Array.from({ length: 2_000 }, (_, at) => first + at);
+    await rowsOf(db).batch(
+      puts.map((n) => ({ type: 'put', key: keyOf(n), value: rowOf(n) })),
+      { timeoutMs: 60_000 },
+    );
+  }
+  return rowsOf(db);
+}
+
+/** The threads that have answered a pass during the test. */
+let threads: Set<Worker>;
+beforeEach(() => {
+  const answering = new Set<Worker>();
+  const follow = (worker: Worker) =>
+    worker.on('message', (message) => message.result?.response !== undefined && answering.add(worker));
+  threads = answering;
+  process.on('worker', follow);
+  return () => void process.off('worker', follow);
+});
+
+const ways: readonly (readonly [string, () => Promise<Database>])[] = [
+  ['on disk', async () => open(await temporaryDirectory())],
+  ['over the network', async () => connect((await startNode()).addresses.scheduler)],
+  [
+    'in a shared directory',
+    async () => {
+      const directory = await temporaryDirectory();
+      closedAfterTest(await open(directory, { shared: true }));
+      return open(directory, { shared: true });
+    },
+  ],
+];
+
+test.for(ways)('threads read one snapshot while it is written to, %s', async ([, openDatabase]) => {
+  const db = closedAfterTest(await openDatabase());
+  const table = await filled(db);
+  expect(await table.aggregate({ end: keyOf(10_000) })).toMatchObject({ count: 10_000 });
+  expect(threads.size).toBe(0);
+  let isOver = false;
+  const writing = (async () => {
+    for (let step = 1; !isOver; step += 1) {
+      await db.transaction(async (tx) => {
+        for (const [n, cents] of [
+          [(step * 7) % 1_000, -1],
+          [rows - 1 - ((step * 500) % 4_999), 1],
+        ] as const)
+          await tx.in(table).update(keyOf(n), (row) => rowOf(n, (row?.cents ?? 0) + cents));
+      });
+    }
+  })();
+  try {
+    expect(await table.aggregate({ sum: 'cents' })).toMatchObject(totals);
+    expect(await collect(table.keys({ where: { n: lt(2) }, reverse: true }))).toEqual([keyOf(1), keyOf(0)]);
+    const all = await collect(table.scan());
+    expect(all.findIndex(({ key, value }, n) => key !== keyOf(n) || value.n !== n)).toBe(-1);
+    expect({ count: all.length, sum: all.reduce((sum, { value }) => sum + value.cents, 0) }).toEqual(totals);
+  } finally {
+    isOver = true;
+    await writing;
+  }
+  expect(threads.size).toBeGreaterThan(0);
+});
+
+test('a pass outlasts the end of its thread, and a close ends the threads and frees the directory', async () => {
+  const directory = await temporaryDirectory();
+  const first = closedAfterTest(await open(directory));
+  await (await filled(first)).aggregate();
+  await first.close();
+  expect(new Set([...threads].map(({ threadId }) => threadId))).toEqual(new Set([-1]));
+
+  threads.clear();
+  const table = rowsOf(closedAfterTest(await open(directory)));
+  await table.aggregate();
+  // Each thread ends as it gets its next task, outside the addon.
+  const ending = vi.fn((thread: Worker) => void thread.terminate());
+  for (const thread of threads) vi.spyOn(thread, 'postMessage').mockImplementation(() => ending(thread));
+  expect(await table.aggregate({ sum: 'cents' })).toMatchObject(totals);
+  expect(ending).toHaveBeenCalled();
+});
+
+test('a pass over a damaged block fails, and does not count the rest', async () => {
+  const directory = await temporaryDirectory();
+  const first = closedAfterTest(await open(directory));
+  const mark = 'Zq8-only-here-0f3Kx';
+  await (await filled(first)).put(keyOf(22_222), { ...rowOf(22_222), note: mark });
+  await first.close();
+  // The second start turns LevelDB's log into a table.
+  await (await open(directory)).close();
+  for (const name of (await readdir(join(directory, 'kv'))).filter((one) => one.endsWith('.ldb'))) {
+    const bytes = await readFile(join(directory, 'kv', name));
+    const at = bytes.indexOf(mark);
+    if (at >= 0) await writeFile(join(directory, 'kv', name), bytes.fill(0, at, at + 1));
+  }
+  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warnings.mockRestore());
+  const table = rowsOf(closedAfterTest(await open(directory)));
+  await expect(table.aggregate()).rejects.toMatchObject({ code: 'damaged' });
+  expect(await table.aggregate({ end: keyOf(20_000) })).toMatchObject({ count: 20_000 });
+});
+
+test('a thread keeps its program alive while it reads, and no longer', async () => {
+  const directory = await temporaryDirectory();
+  const db = closedAfterTest(await open(directory));
+  await filled(db);
+  await db.close();
+  const program = `
+    const { open } = await import(${JSON.stringify(new URL('../dist/main/index.js', import.meta.url))});
+    let threads = 0;
+    process.on('worker', (worker) => { threads += 1; worker.on('exit', () => { threads -= 1; }); });
+    const { count } = await (await open(${JSON.stringify(directory)})).collection('rows').aggregate();
+    process.once('beforeExit', () => console.log(count, threads > 0));`;
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program]);
+  expect(stdout).toBe(`${rows} true\n`);
+});
