@@ -150,9 +150,12 @@ export interface Index<Value = unknown, Key = string, Options = ReadOptions> {
 
 /** What the indexes of a database have beyond `Index`, which programs may implement. */
 export interface IndexQueries<Value, Key, Options> extends AggregateCall<Value, Key, WholeIndexRange<Key>, Options> {
-  count<Same = Value>(range?: WholeIndexRange<Key> & WhereOption<Same> & Options, options?: Options): Promise<number>;
+  count<Same = Value>(
+    range?: WholeIndexValue | (WholeIndexRange<Key> & WhereOption<Same> & Options),
+    options?: Options,
+  ): Promise<number>;
   scan<Same = Value>(
-    range?: WholeIndexScan<Key> & WhereOption<Same> & Options,
+    range?: WholeIndexValue | (WholeIndexScan<Key> & WhereOption<Same> & Options),
     options?: Options,
   ): AsyncGenerator<Entry<Value, Key>>;
   /** As `scan`, for the keys of the entries. */
