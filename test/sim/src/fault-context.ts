@@ -3,6 +3,7 @@ import type { TestNode } from '@flotilla/test-harness';
 import type { Ambushes } from './ambushes.ts';
 import type { EventTrace } from './event-trace.ts';
 import type { FaultyCluster } from './faulty-cluster.ts';
+import type { Floods } from './floods/floods.ts';
 import type { Losses } from './losses.ts';
 import type { Rivals } from './rivals.ts';
 
@@ -13,6 +14,7 @@ export interface FaultContext extends FaultyCluster {
   readonly isOver: () => boolean;
   readonly losses: Losses;
   readonly ambushes: Ambushes;
+  readonly floods: Floods;
 }
 
 /** One kind of fault, as a function that injects it once. */

@@ -3,10 +3,9 @@
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import type { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf, someOf } from '../draws.ts';
 import { ViolationError } from '../violation-error.ts';
 import type { Database } from './caller.ts';
-import { someOf } from './everything-plan.ts';
 import { type RushScene, rushCollection, rushes, rushKeys } from './rushes.ts';
 import type { SimulatedStage } from './simulated-stage.ts';
 import { streams } from './streams.ts';
@@ -41,10 +40,13 @@ export async function checkProgress(cluster: TestCluster, stage: SimulatedStage)
   }
   const busy = await stage.connect('busy client');
   const progress = new Progress(() => stage.nowMs());
+  const regions = (): number => cluster.scheduler.regions().length;
+  const regionsBefore = regions();
   const scene: RushScene = {
     random,
     timers: stage.timers,
     nowMs: () => stage.nowMs(),
+    splits: () => Math.max(0, regions() - regionsBefore),
     busy: { database: busy.database, compute: (forMs) => stage.keepBusy(busy, forMs) },
     callers: oneOf(random, [4, 8, 8, 12, 12, 30]),
     databaseOf: (caller) => databases[caller % databases.length] as Database,

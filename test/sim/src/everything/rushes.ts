@@ -1,10 +1,9 @@
 // In a rush, calls of several clients begin together and want the same keys. Each call wants the same keys in every run.
 import { assert, type Random, type Timers } from '@flotilla/runtime';
 import type { TransactionOptions, WholeCollectionCalls } from '@flotilla/transaction';
-import { oneOf } from '../hostile/draws.ts';
+import { oneOf, someOf } from '../draws.ts';
 import { ViolationError } from '../violation-error.ts';
 import { all, type Database } from './caller.ts';
-import { someOf } from './everything-plan.ts';
 
 /** The collection of all rushes. */
 export const rushCollection = 'rush';
@@ -20,6 +19,8 @@ export interface RushScene {
   /** The number of calls that begin together. */
   readonly callers: number;
   nowMs(): number;
+  /** How many regions have split for their size since the rush began. Each split may cost a transaction its claim, and so a run. */
+  splits(): number;
   /** A further client, whose thread a closure can keep busy. */
   readonly busy: { readonly database: Database; compute(forMs: number): Promise<void> };
   /** The client of a caller. */
