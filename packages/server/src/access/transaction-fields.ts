@@ -197,11 +197,11 @@ export const transactionFields = {
 
   pass: message<kvrpcpb.PassRequest>({
     ...{ context, endKey: bound, version: timestamp, passLocks, pastLeadMs: compared, waitMs: boundedByHandler },
-    startKey: unlessKeys(entryRange.startKey),
     keys: list(
       maxBatchGets,
       also(readKey, (one) => (isReservedKey(one) ? undefined : 'belongs to no collection')),
     ),
+    startKey: unlessKeys(entryRange.startKey),
     ...{ limit: boundedByHandler, where: upTo(maxOrderBytes), totals: upTo(maxOrderBytes) },
     ...{ reverse: flag, keysOnly: flag, returnsExpiring: flag, isLong: flag, wantsMiddle: flag, isOfPast: flag },
   }),
