@@ -183,7 +183,7 @@ export class SnapshotReads {
         if (later.type === 'refused') return refusal(later.error);
         scope = steps.scopeOf(later.value);
       }
-      if (!this.#hasExpired(request, response.value)) {
+      if (!this.#hasExpired(response.value, request)) {
         if (request.withEntry === true) response = this.#withEntry(request, context, response);
       } else {
         expired.push(request.key);
@@ -284,7 +284,7 @@ export class SnapshotReads {
     return create({ version });
   }
 
-  #hasExpired(request: kvrpcpb.WholeGetRequest, value: Uint8Array): boolean {
+  #hasExpired(value: Uint8Array, request: kvrpcpb.WholeGetRequest): boolean {
     const steps = this.#steps;
     return isEntryKey(request.key) && steps.hasExpired(value) && isExpiredBy(request.key, value, expiryBoundOf(request, steps.nowMs()));
   }
