@@ -137,6 +137,24 @@ export const indexMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'build-overwrites-writer',
+    description: 'a leader takes every row of a build for new, also one that a writer has removed since the snapshot',
+    profile: 'scenes',
+    edits: [{ module: 'mvcc/indexes/row-fill', find: 'isNew[at] === 1', replace: 'true' }],
+  },
+  {
+    id: 'lost-page-uncounted',
+    description: 'the repetition of a page of a clear does not count what its first copy has deleted',
+    profile: 'scenes',
+    edits: [{ module: 'mvcc/entries/entry-step', find: 'records.fateOf(write.removedBy)', replace: 'undefined' }],
+  },
+  {
+    id: 'rows-removed-under-snapshot',
+    description: 'the rows of a dropped index are removed while a snapshot still has the index',
+    profile: 'scenes',
+    edits: [{ module: 'collection/indexes/retired-rows', find: 'BigInt(since) > safePoint', replace: 'false' }],
+  },
+  {
     id: 'abandoned-build-left',
     description: 'no store finishes a build whose caller has died',
     profile: 'scenes',

@@ -14,6 +14,7 @@ import {
 import { formerVotersCutOff } from './joint-scene.ts';
 import { campaignAfterAbandonedTransfer, restartAfterShorterLog } from './leader-scenes.ts';
 import { openingsAloneAndServed } from './openings-scene.ts';
+import { indexFromBuildToRemoval } from './page-scenes.ts';
 import { batchBeyondAnswer, scanOverOverwrittenKey } from './read-scenes.ts';
 import { loneRelay } from './relay-scene.ts';
 import type { Scene } from './scene.ts';
@@ -35,6 +36,7 @@ export const scenes: readonly Scene[] = [
   collectionBeforeOverwrite,
   scanOverFirstLocks,
   formerWriterBehindSplit,
+  indexFromBuildToRemoval,
 ];
 
 /** The scene that a seed of the profile `scenes` plays. */

@@ -1,0 +1,89 @@
+// A scene in which leaders write, delete and remove pages of an index's rows, each beside what could spoil that.
+import { dataRange } from '@flotilla/engine';
+import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
+import { indexRowsPrefix, prefixEnd } from '@flotilla/region';
+import type { TestCluster, TestNode } from '@flotilla/test-harness';
+import { clusterKeyOf } from '@flotilla/transaction';
+import { withAttempts } from '../attempts.ts';
+import { keysOf, requireEqual, type Scene } from './scene.ts';
+
+const { kvClearEntries, kvFillRows } = flotillapb.Transactions;
+const lifetimeMs = 10_000;
+const patience = { timeoutMs: 90_000 };
+const rowsPrefix = indexRowsPrefix('users');
+
+/** Each run of the build is overtaken by a writer, the clear loses an answer, and a snapshot outlasts the drop. */
+export const indexFromBuildToRemoval: Scene = {
+  description:
+    'an index is built beside a writer, cleared with a lost answer, dropped and removed, with splits and crashes',
+  options: { transactionLimits: { clearedPerRequest: 5, probedRows: 2, removedPerRequest: 7 } },
+  async play({ cluster, random }) {
+    await cluster.grow(3);
+    const database = cluster.createTransactionClient('the owner');
+    const users = database.collection<{ readonly team: number }>('users');
+    const teams = new Map(Array.from({ length: random.integer(12, 40) }, (_, at) => [`u${10 + at}`, at % 3]));
+    const keysIn = (team: number) => [...teams.keys()].filter((key) => teams.get(key) === team);
+    await cluster.run(users.batch([...teams].map(([key, team]) => ({ type: 'put', key, value: { team } }))));
+    const rowKeys: Uint8Array[] = [];
+    let losesAnswer = true;
+    const through = withAttempts((inner) => async (storeId, method, request, ...rest) => {
+      if (method.path === kvFillRows.path) {
+        const { keys, values } = request as kvrpcpb.FillRowsRequest;
+        const key = Buffer.from(values[0] as Uint8Array).toString('latin1', 1);
+        rowKeys.push(...keys);
+        teams.set(key, 3);
+        await users.put(key, { team: 3 }, patience);
+      }
+      const outcome = await inner.attempt(storeId, method, request, ...rest);
+      if (method.path !== kvClearEntries.path || outcome.type !== 'answered' || !losesAnswer) return outcome;
+      losesAnswer = !(outcome.response as kvrpcpb.ClearEntriesResponse).count;
+      return losesAnswer ? outcome : { type: 'broken', cause: new Error('the answer is lost') };
+    });
+    const worker = cluster.createTransactionClient('the worker', { through, config: { scanPagePairs: 6 } });
+    const index = worker.collection('users').by('team');
+    const splitRows = () =>
+      cluster.orders.split(clusterKeyOf(rowKeys[random.integer(0, rowKeys.length)] as Uint8Array));
+    const checkRows = async (when: string): Promise<void> =>
+      requireEqual(`the check ${when}`, (await cluster.run(users.checkIndex('team', patience))).faults, []);
+
+    const building = worker.collection('users').createIndex('team', { on: 'team', ...patience });
+    await cluster.sleep(random.integer(0, 100));
+    await crashLeaderOfRows(cluster);
+    await cluster.run(building, 120_000);
+    await checkRows('after the build');
+
+    const splitsEarly = random.fraction() < 0.5;
+    if (splitsEarly) await splitRows();
+    requireEqual('the clear', await cluster.run(index.clear(1, patience)), keysIn(1).length);
+    await checkRows('after the clear');
+    if (!splitsEarly) await splitRows();
+
+    await cluster.sleep(lifetimeMs + 2_000);
+    const snapshot = await cluster.run(database.snapshot());
+    await cluster.run(users.dropIndex('team', patience));
+    await cluster.run(database.collect(lifetimeMs));
+    const found = await cluster.run(keysOf(snapshot.in(users).by('team').scan(2)));
+    requireEqual('a lookup in a snapshot from before the drop', found, keysIn(2));
+    await cluster.run(Promise.resolve(snapshot[Symbol.asyncDispose]()));
+
+    await cluster.sleep(lifetimeMs + 2_000);
+    const collecting = database.collect(lifetimeMs).catch(() => {});
+    await cluster.sleep(random.integer(0, 300));
+    await crashLeaderOfRows(cluster);
+    await cluster.run(
+      collecting.then(() => database.collect(lifetimeMs)),
+      120_000,
+    );
+    await cluster.sleep(5_000);
+    const rows = dataRange('write', clusterKeyOf(rowsPrefix), clusterKeyOf(prefixEnd(rowsPrefix)));
+    for (const { kvEngine, name } of cluster.nodes)
+      requireEqual(`a count of the rows of ${name}`, (await cluster.run(kvEngine.scan(rows))).length, 0);
+  },
+};
+
+async function crashLeaderOfRows(cluster: TestCluster): Promise<void> {
+  const node =
+    cluster.leader(cluster.scheduler.mustRegion(clusterKeyOf(rowsPrefix)).id) ?? (cluster.nodes[0] as TestNode);
+  cluster.crash(node);
+  await cluster.restart(node);
+}
