@@ -85,15 +85,13 @@ export class RequestScope implements Histories {
     return this.#memory.conversion.isDone;
   }
 
-  records(key: Uint8Array, name: string = this.#held?.nameOf(key) ?? keyText(key)): KeyRecords {
-    assert(this.holdsKey(key), 'a request reads and changes only keys of its region');
-    return new KeyRecords(key, name, this.#view, this, this.#stateOf(name));
+  records(key: Uint8Array, name: string = this.#nameOf(key)): KeyRecords {
+    return this.#recordsOf(key, name, this.#stateOf(name));
   }
 
   /** As `records`, for a latched key that the caller has found to have no head. */
   newRecords(key: Uint8Array): KeyRecords {
-    assert(this.holdsKey(key), 'a request reads and changes only keys of its region');
-    return new KeyRecords(key, this.#held?.nameOf(key) ?? keyText(key), this.#view, this, noRecords);
+    return this.#recordsOf(key, this.#nameOf(key), noRecords);
   }
 
   holdsKey(key: Uint8Array): boolean {
@@ -145,6 +143,15 @@ export class RequestScope implements Histories {
 
   noteCommitAmongOlder(clusterKey: Uint8Array, start: bigint): void {
     this.#shared.searches.forget(this.#keyId(clusterKey), start);
+  }
+
+  #recordsOf(key: Uint8Array, name: string, known: KnownKey | undefined): KeyRecords {
+    assert(this.holdsKey(key), 'a request reads and changes only keys of its region');
+    return new KeyRecords(key, name, this.#view, this, known);
+  }
+
+  #nameOf(key: Uint8Array): string {
+    return this.#held?.nameOf(key) ?? keyText(key);
   }
 
   /** A key's state, if the leader has that in memory. */

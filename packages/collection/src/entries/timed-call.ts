@@ -25,3 +25,14 @@ export function withinTime<Result>(
 export async function freshReader(deps: ClientDependencies, time: CallTime): Promise<SnapshotReader> {
   return new SnapshotReader(await time.timestamp(deps.timestamps), deps);
 }
+
+/** Whether leaders write and remove pages. A client that has just connected, or lost a connection, asks the scheduler first. */
+export async function learnOfPageWrites(deps: ClientDependencies, limits: CollectionCallOptions): Promise<boolean> {
+  try {
+    await withinTime(deps, limits, async (time) => requireFeature(deps.clusterVersion, 'pageWrites', time));
+    return true;
+  } catch (error) {
+    if (error instanceof TransactionError && error.code === 'unsupported') return false;
+    throw error;
+  }
+}

@@ -17,7 +17,7 @@ import { type ClearOrder, clearedPages } from '../entries/cleared-pages.ts';
 import type { StoredRange } from '../entries/collection-shape.ts';
 import { scanEntries, visitEntries } from '../entries/entry-ranges.ts';
 import { mismatchIn } from '../entries/index-mismatch.ts';
-import { freshReader, withinTime } from '../entries/timed-call.ts';
+import { freshReader, learnOfPageWrites, withinTime } from '../entries/timed-call.ts';
 import { writeFencesOf } from '../entries/write-fence.ts';
 import { type Selector, selectorOf, type ValueShape } from '../rows/where.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
@@ -60,6 +60,7 @@ export class Clearing {
   #maxEntries = maxPiece.keys;
 
   static async begin(deps: IndexDependencies, where: Selector | undefined, limits: CollectionCallOptions) {
+    await learnOfPageWrites(deps, limits);
     return new Clearing(deps, await withinTime(deps, limits, (time) => freshReader(deps, time)), where, limits);
   }
 

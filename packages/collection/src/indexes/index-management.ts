@@ -5,7 +5,7 @@ import { catalogLimits, type IndexCatalog, IndexRows, type SchemaChange, type St
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { visitEntries } from '../entries/entry-ranges.ts';
-import { withinTime } from '../entries/timed-call.ts';
+import { learnOfPageWrites, withinTime } from '../entries/timed-call.ts';
 import { leasePollMs } from '../lease-watch.ts';
 import { bytesOfText } from '../values/value-codec.ts';
 import { ConfinedCollection, type SchemaState } from './confined-collection.ts';
@@ -76,12 +76,11 @@ export async function dropIndex(
   checkIndexName(name);
   const work = new CallersChange(deps, shape.name, options);
   let id: string | undefined;
-  // A client that has just connected learns the cluster version here.
-  await withinTime(deps, options, async () => {});
+  const mayRetire = await learnOfPageWrites(deps, options);
   await work.runner.editCatalog((catalog, schemaVersion) => {
     const index = catalog.indexes.find((one) => one.name === name);
     id = index?.id;
-    return index && without(catalog, index, schemaVersion, deps.clusterVersion.allows('pageWrites'));
+    return index && without(catalog, index, schemaVersion, mayRetire);
   });
   if (id !== undefined) await work.run((state) => isSettled(state, id as string));
   return id !== undefined;

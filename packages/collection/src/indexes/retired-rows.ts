@@ -2,11 +2,10 @@
 // index until its last record is gone, so a collection that ends early leaves the rest to the next.
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, indexJobsPrefix, prefixEnd } from '@flotilla/region';
-import { requireFeature, TransactionError } from '@flotilla/txn-client';
 import { clusterKeyOf, collectionOfSchemaChange, rowsPrefixOf } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
 import { keyBehind, scanEntries } from '../entries/entry-ranges.ts';
-import { freshReader, withinTime } from '../entries/timed-call.ts';
+import { freshReader, learnOfPageWrites, withinTime } from '../entries/timed-call.ts';
 import { ConfinedCollection, type ConfinedDependencies } from './confined-collection.ts';
 import { SchemaChangeRunner } from './schema-change.ts';
 
@@ -42,12 +41,7 @@ export async function removeRetiredRows(
 
 /** None while a node is of release 0.7. Such a node deletes the rows of dropped indexes as it always has. */
 async function changingCollections(deps: ConfinedDependencies, limits: CollectionCallOptions): Promise<string[]> {
-  try {
-    await withinTime(deps, limits, async (time) => requireFeature(deps.clusterVersion, 'pageWrites', time));
-  } catch (error) {
-    if (error instanceof TransactionError && error.code === 'unsupported') return [];
-    throw error;
-  }
+  if (!(await learnOfPageWrites(deps, limits))) return [];
   const reader = await withinTime(deps, limits, (time) => freshReader(deps, time));
   const range = {
     start: indexJobsPrefix,

@@ -111,9 +111,12 @@ function writesCatalog(path: string, request: unknown): boolean {
   return (request as kvrpcpb.PrewriteRequest).mutations.some(({ key }) => compareKeys(key, catalog) === 0);
 }
 
-/** Release 0.4 lacks nearby reads and batches of reads, and takes no timestamp that stands for the leader's. */
+const { kvBatchRead, kvClearEntries, kvFillRows, kvPass, kvReadNearby, kvRemoveRows } = flotillapb.Transactions;
+const laterCalls = new Set([kvBatchRead, kvClearEntries, kvFillRows, kvPass, kvReadNearby, kvRemoveRows].map(({ path }) => path));
+
+/** Release 0.4 lacks some calls, and takes no timestamp that stands for the leader's. */
 function refusalByEarlier(path: string, request: object): AttemptOutcome<never> | undefined {
-  if (path === flotillapb.Transactions.kvReadNearby.path || path === flotillapb.Transactions.kvBatchRead.path)
+  if (laterCalls.has(path))
     return { type: 'refused', isInvalid: false, cause: Object.assign(new Error('unknown'), { code: unimplemented }) };
   if (!Object.values(request).includes(leaderTimestamp)) return undefined;
   const cause = Object.assign(new Error('no timestamp of the scheduler'), { code: 'invalidArgument' });
