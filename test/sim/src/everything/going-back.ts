@@ -112,7 +112,9 @@ function writesCatalog(path: string, request: unknown): boolean {
 }
 
 const { kvBatchRead, kvClearEntries, kvFillRows, kvPass, kvReadNearby, kvRemoveRows } = flotillapb.Transactions;
-const laterCalls = new Set([kvBatchRead, kvClearEntries, kvFillRows, kvPass, kvReadNearby, kvRemoveRows].map(({ path }) => path));
+const laterCalls = new Set(
+  [kvBatchRead, kvClearEntries, kvFillRows, kvPass, kvReadNearby, kvRemoveRows].map(({ path }) => path),
+);
 
 /** Release 0.4 lacks some calls, and takes no timestamp that stands for the leader's. */
 function refusalByEarlier(path: string, request: object): AttemptOutcome<never> | undefined {

@@ -2,6 +2,7 @@
 import { dataRange } from '@flotilla/engine';
 import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
 import { indexRowsPrefix, prefixEnd } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
 import type { TestCluster, TestNode } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
 import { withAttempts } from '../attempts.ts';
@@ -52,11 +53,13 @@ export const indexFromBuildToRemoval: Scene = {
     await cluster.run(building, 120_000);
     await checkRows('after the build');
 
-    const splitsEarly = random.fraction() < 0.5;
-    if (splitsEarly) await splitRows();
-    requireEqual('the clear', await cluster.run(index.clear(1, patience)), keysIn(1).length);
-    await checkRows('after the clear');
-    if (!splitsEarly) await splitRows();
+    // The leader deletes the first team alone, and the second needs transactions.
+    for (const team of [0, 1]) {
+      requireEqual('the clear', await cluster.run(index.clear(team, patience)), keysIn(team).length);
+      await checkRows('after the clear');
+      if (team === 0) await splitRows();
+    }
+    assert(!losesAnswer || keysIn(0).length === 0, 'the clear has lost an answer');
 
     await cluster.sleep(lifetimeMs + 2_000);
     const snapshot = await cluster.run(database.snapshot());
