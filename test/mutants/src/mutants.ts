@@ -29,6 +29,7 @@ import { sessionMutants } from './mutants/session-mutants.ts';
 import { shortcutMutants } from './mutants/shortcut-mutants.ts';
 import { storageMutants } from './mutants/storage-mutants.ts';
 import { transactionMutants } from './mutants/transaction-mutants.ts';
+import { whereMutants } from './mutants/where-mutants.ts';
 
 /** Every planted bug that has to be caught. */
 export const mutants: readonly Mutant[] = [
@@ -62,6 +63,7 @@ export const mutants: readonly Mutant[] = [
   ...livenessMutants,
   ...diskMutants,
   ...overloadMutants,
+  ...whereMutants,
 ];
 
 /** @throws {RangeError} when there is no mutant `id`. */

@@ -1,8 +1,9 @@
 import type { Random, Timers } from '@flotilla/runtime';
-import type { IndexedCollection, IndexingClient } from '@flotilla/transaction';
+import type { IndexingClient, QueryableCollection } from '@flotilla/transaction';
 import type { QueueCalls } from '@flotilla/transaction/internal';
 import { oneOf } from '../draws.ts';
 import { type IndexModel, indexModelsOf, userOf } from '../index-models.ts';
+import { type ConditionModel, drawCondition } from './conditions.ts';
 import type { EverythingPlan } from './everything-plan.ts';
 import { type Call, type History, type Need, never, Run, type View } from './history.ts';
 import type { Item, Place } from './query.ts';
@@ -69,7 +70,9 @@ export class Caller {
   readonly random: Random;
   /** Draws the bounds of increments. */
   readonly boundsRandom: Random;
-  readonly items: IndexedCollection<Item>;
+  /** Draws conditions and totals. */
+  readonly conditionsRandom: Random;
+  readonly items: QueryableCollection<Item>;
   #team = 0;
 
   constructor(scene: Scene, client: Client, random: Random) {
@@ -77,7 +80,20 @@ export class Caller {
     this.client = client;
     this.random = random;
     this.boundsRandom = random.fork('bounds');
-    this.items = client.database.collection<Item>('items');
+    this.conditionsRandom = random.fork('conditions');
+    this.items = client.database.collection<Item>('items') as QueryableCollection<Item>;
+  }
+
+  /** Whether a call uses something of the feature `conditions`, which this share of the calls do in a seed that has it. */
+  usesConditions(share: number): boolean {
+    return this.scene.plan.features.has('conditions') && this.conditionsRandom.fraction() < share;
+  }
+
+  /** The `where` of a call, if it gets one: as an option, and as the checker knows it. */
+  drawWhere(): { readonly option: { readonly where?: ConditionModel['where'] }; readonly condition?: ConditionModel } {
+    if (!this.usesConditions(0.6)) return { option: {} };
+    const condition = drawCondition(this.conditionsRandom);
+    return { option: { where: condition.where }, condition };
   }
 
   /** The key of an item. */

@@ -15,7 +15,7 @@ import {
   type Run,
   type Write,
 } from './history.ts';
-import { describeAnswer, isSameValue, type Place, type Shown } from './query.ts';
+import { describeAnswer, type Item, isSameValue, type Place, type Shown } from './query.ts';
 
 /** An entry of a state. */
 export interface Stored extends Shown {
@@ -234,9 +234,10 @@ export class CommitLog {
       if (commit.author !== undefined) continue;
       for (const { place, type } of commit.changes) {
         if (type === 'expire') continue;
+        const before = this.entryAt(commit.position - 1, place)?.value;
         const possible = causes.filter(
           ({ ceiling, floor, write }) =>
-            floor < commit.position && commit.position < ceiling && mayCause(write, place, type),
+            floor < commit.position && commit.position < ceiling && mayCause(write, place, type, before),
         );
         const cause = possible.find(({ write }) => write.type === 'clear') ?? possible.find(({ isUsed }) => !isUsed);
         if (cause === undefined) this.#refuse(commit, `has no call that could have made it, or applies one again`);
@@ -255,7 +256,10 @@ function idOf(write: Write): number | undefined {
   return write.type === 'put' ? write.value.id : write.type === 'increment' ? write.by : undefined;
 }
 
-function mayCause(write: Write, place: Place, change: Report['type']): boolean {
-  if (write.type === 'clear') return change === 'delete' && write.place <= place && place < write.end;
+function mayCause(write: Write, place: Place, change: Report['type'], before: Shown['value']): boolean {
+  if (write.type === 'clear') {
+    const isWithin = write.place <= place && place < write.end;
+    return change === 'delete' && isWithin && write.condition?.holds(before as Item) !== false;
+  }
   return write.place === place && write.type === (change === 'put' ? 'touch' : 'delete');
 }

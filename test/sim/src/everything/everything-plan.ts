@@ -41,9 +41,10 @@ const featureShares = {
   archive: 0.12,
   onlooker: 0.3,
   tenants: 0.15,
+  conditions: 0.5,
 };
 
-/** With `indexes` the items have indexes from the start, and with `builds` indexes come and go. An `onlooker` is a client that only reads. */
+/** With `indexes` the items have indexes from the start, and with `builds` indexes come and go. An `onlooker` is a client that only reads. With `conditions`, calls on ranges have `where`, and some add up. */
 export type Feature = keyof typeof featureShares;
 
 /** What wall clocks do. */

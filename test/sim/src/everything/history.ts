@@ -1,4 +1,5 @@
 // What the callers of a seed did and saw. Times are true ones, whatever the clocks of nodes and clients show.
+import type { ConditionModel } from './conditions.ts';
 import type { CollectionName, Item, Place, Query, Shown } from './query.ts';
 
 /** A point in true time. Moments within one millisecond differ in their `order`. */
@@ -47,7 +48,12 @@ export type Write =
       readonly bounds?: Bounds;
     }
   | { readonly type: 'delete' | 'touch'; readonly place: Place }
-  | { readonly type: 'clear'; readonly place: Place; readonly end: Place };
+  | {
+      readonly type: 'clear';
+      readonly place: Place;
+      readonly end: Place;
+      readonly condition?: ConditionModel | undefined;
+    };
 
 /** What a call did in one go. The closure of a transaction makes a run each time that it is called, and only the last run may commit. */
 export class Run {

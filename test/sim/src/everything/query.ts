@@ -1,4 +1,5 @@
 import type { IndexModel, User } from '../index-models.ts';
+import type { ConditionModel } from './conditions.ts';
 
 /** A value of the collection `items`. No two writes have the same `id`. */
 export interface Item extends User {
@@ -12,23 +13,32 @@ export type CollectionName = 'items' | 'counters' | 'aside';
 /** An entry's collection and key in one text, which sorts by the key within a collection. */
 export type Place = `${CollectionName}/${string}`;
 
+/** What a read of many items does with their values. */
+export interface ValueWork {
+  readonly condition?: ConditionModel | undefined;
+  /** The answer is this total of the ids, or 0 without any. Ids are above 0, so it grows with each further entry, as a count does. */
+  readonly total?: 'sum' | 'max' | undefined;
+  /** The answer is that of one group of a `groupBy`. */
+  readonly team?: number | undefined;
+}
+
 /** What a read asks for. */
 export type Query =
   | { readonly type: 'keys'; readonly places: readonly Place[] }
-  | {
+  | (ValueWork & {
       readonly type: 'range';
       readonly start: Place;
       readonly end: Place;
       readonly reverse?: boolean;
       readonly limit?: number;
-    }
-  | {
+    })
+  | (ValueWork & {
       readonly type: 'index';
       readonly index: IndexModel;
       /** The rows that begin so, in the texts of the index's model. */
       readonly rowPrefix: string;
       readonly limit?: number;
-    };
+    });
 
 /** An entry, as far as a call has shown it. */
 export interface Shown {
@@ -56,7 +66,11 @@ export function collectionsOf(query: Query): CollectionName[] {
 /** The answer to a query, where the database has these entries. */
 export function answerOf<Entry extends Shown>(query: Query, entries: readonly Entry[]): Entry[] {
   if (query.type === 'keys') return query.places.flatMap((wanted) => entries.filter(({ place }) => place === wanted));
-  const sorted = entries.toSorted((one, other) => compare(one.place, other.place));
+  const { condition, team } = query;
+  const isSelected = (item: Item) => condition?.holds(item) !== false && (team === undefined || item.team === team);
+  const sorted = entries
+    .filter(({ value }) => isSelected(value as Item))
+    .sort((one, other) => compare(one.place, other.place));
   if (query.type === 'range') {
     const within = sorted.filter(({ place }) => query.start <= place && place < query.end);
     return (query.reverse ? within.reverse() : within).slice(0, query.limit);
@@ -69,17 +83,32 @@ export function answerOf<Entry extends Shown>(query: Query, entries: readonly En
   return [...new Set(rows.map(({ entry }) => entry))].slice(0, query.limit);
 }
 
+/** The number with which a count or a total answers, where `answerOf` gives these entries. */
+export function numberOf(query: Query, entries: readonly Shown[]): number {
+  if (query.type === 'keys' || query.total === undefined) return entries.length;
+  const ids = entries.map(({ value }) => (value as Item).id);
+  return query.total === 'max' ? Math.max(0, ...ids) : ids.reduce((sum, id) => sum + id, 0);
+}
+
 /** A query in words. */
 export function describeQuery(query: Query): string {
   if (query.type === 'keys') return query.places.join(', ');
-  const limit = query.limit === undefined ? '' : `, up to ${query.limit}`;
-  if (query.type === 'index') return `the rows "${query.rowPrefix}…" of index ${query.index.name}${limit}`;
-  return `${query.start} to ${query.end}${query.reverse ? ' in reverse' : ''}${limit}`;
+  const { condition, team, total } = query;
+  const details = [
+    condition && `, where ${condition.name}`,
+    team !== undefined && `, in the group of team ${team}`,
+    total && `, for the ${total} of the ids`,
+    query.limit !== undefined && `, up to ${query.limit}`,
+  ]
+    .filter(Boolean)
+    .join('');
+  if (query.type === 'index') return `the rows "${query.rowPrefix}…" of index ${query.index.name}${details}`;
+  return `${query.start} to ${query.end}${query.reverse ? ' in reverse' : ''}${details}`;
 }
 
 /** An answer in words. */
 export function describeAnswer(answer: readonly Shown[] | number): string {
-  if (typeof answer === 'number') return `a count of ${answer}`;
+  if (typeof answer === 'number') return `the number ${answer}`;
   const textOf = ({ place, value }: Shown) =>
     value === undefined ? place : `${place} = ${typeof value === 'number' ? value : `#${value.id}`}`;
   return `[${answer.map(textOf).join(', ')}]`;

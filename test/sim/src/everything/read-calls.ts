@@ -1,4 +1,4 @@
-import type { Entry, IndexedCollection, ReadOptions } from '@flotilla/transaction';
+import type { Entry, QueryableCollection, ReadOptions } from '@flotilla/transaction';
 import { oneOf } from '../draws.ts';
 import { all, type Caller, type Database, type Intent, itemAt } from './caller.ts';
 import type { readKinds } from './everything-plan.ts';
@@ -7,8 +7,8 @@ import type { Item, Place, Query, Shown } from './query.ts';
 
 /** The reads that a collection, a snapshot and a transaction have in common. */
 export type Items = Pick<
-  IndexedCollection<Item>,
-  'get' | 'getEntry' | 'has' | 'getMany' | 'scan' | 'keys' | 'count' | 'page' | 'by'
+  QueryableCollection<Item>,
+  'get' | 'getEntry' | 'has' | 'getMany' | 'scan' | 'keys' | 'count' | 'aggregate' | 'page' | 'by'
 >;
 
 type Way = (
@@ -17,6 +17,13 @@ type Way = (
   key: string,
   options?: ReadOptions,
 ) => Promise<Pick<Read, 'query' | 'answer'>>;
+
+type Totals = {
+  readonly group?: number | null;
+  readonly count: number;
+  readonly sum: number;
+  readonly max: number | null;
+};
 
 /** The range of all items. */
 export const allItems = { type: 'range', start: 'items/', end: 'items/~' } as const satisfies Query;
@@ -50,6 +57,8 @@ const ways = {
   },
   async count(caller, items, key, options) {
     const { query, range } = drawRange(caller, key);
+    if (caller.usesConditions(0.6))
+      return readTotal(caller, query, (totals) => items.aggregate({ ...range, ...totals }, options));
     return { query, answer: await items.count(range, options) };
   },
   async page(caller, items, key, options) {
@@ -58,20 +67,25 @@ const ways = {
     const { entries } = await items.page({ ...range, ...limits, ...options });
     return { query: { ...query, ...limits }, answer: shownEntries(entries) };
   },
-  async lookup({ random, scene }, items, key, options) {
+  async lookup(caller, items, key, options) {
+    const { random, scene } = caller;
     const index = oneOf(random, scene.indexes);
     const rows = items.by(index.name);
     const { equals, rowPrefix } = index.lookupOf(scene.plan.keys.indexOf(key), random.integer(0, 3));
     const query = { type: 'index', index, rowPrefix } as const;
-    const whole = { ...query, rowPrefix: '' };
+    const { condition, option } = caller.drawWhere();
+    const some = { ...query, condition };
+    const whole = { ...some, rowPrefix: '' };
+    if (caller.usesConditions(0.25))
+      return readTotal(caller, whole, (totals) => rows.aggregate({ ...option, ...totals }, options));
     const lookups: (() => ReturnType<Way>)[] = [
       async () => ({ query: { ...query, limit: 1 }, answer: shownEntries([await rows.getEntry(equals, options)]) }),
-      async () => ({ query, answer: shownEntries(await all(rows.scan({ equals }, options))) }),
-      async () => ({ query: whole, answer: shownEntries(await all(rows.scan({}, options))) }),
-      async () => ({ query: whole, answer: await rows.count({}, options) }),
+      async () => ({ query: some, answer: shownEntries(await all(rows.scan({ equals, ...option }, options))) }),
+      async () => ({ query: whole, answer: shownEntries(await all(rows.scan(option, options))) }),
+      async () => ({ query: whole, answer: await rows.count(option, options) }),
       async () => ({
         query: { ...whole, limit: 3 },
-        answer: shownEntries((await rows.page({ limit: 3, ...options })).entries),
+        answer: shownEntries((await rows.page({ limit: 3, ...option, ...options })).entries),
       }),
     ];
     // `getEntry` takes all fields of an index.
@@ -199,9 +213,24 @@ function drawStaleness({ random, scene }: Caller): number | undefined {
   return scene.plan.features.has('nearby') && random.fraction() < 0.7 ? oneOf(random, staleBoundsMs) : undefined;
 }
 
-function drawRange({ random }: Caller, key: string) {
-  const lot = random.fraction();
-  if (lot < 0.6) return { range: {}, query: allItems };
-  if (lot < 0.8) return { range: { start: key }, query: { ...allItems, start: itemAt(key) } };
-  return { range: { end: key }, query: { ...allItems, end: itemAt(key) } };
+function drawRange(caller: Caller, key: string) {
+  const { condition, option } = caller.drawWhere();
+  const query = { ...allItems, condition };
+  const lot = caller.random.fraction();
+  if (lot < 0.6) return { range: option, query };
+  if (lot < 0.8) return { range: { ...option, start: key }, query: { ...query, start: itemAt(key) } };
+  return { range: { ...option, end: key }, query: { ...query, end: itemAt(key) } };
+}
+
+/** Asks for all totals, with or without groups, and gives one number of the result to the checker. */
+async function readTotal(
+  { conditionsRandom: random }: Caller,
+  query: Exclude<Query, { readonly type: 'keys' }>,
+  aggregate: (totals: { sum: 'id'; max: 'id'; groupBy?: 'team' }) => Promise<Totals | Totals[]>,
+): ReturnType<Way> {
+  const total = oneOf(random, ['sum', 'sum', 'max', undefined] as const);
+  const team = random.fraction() < 0.4 ? random.integer(0, 3) : undefined;
+  const result = await aggregate({ sum: 'id', max: 'id', ...(team !== undefined && { groupBy: 'team' }) });
+  const totals = Array.isArray(result) ? result.find(({ group }) => group === team) : result;
+  return { query: { ...query, team, total }, answer: totals?.[total ?? 'count'] ?? 0 };
 }

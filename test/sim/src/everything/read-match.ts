@@ -1,6 +1,6 @@
 import type { Stored } from './commit-log.ts';
 import type { Call, Read, Run } from './history.ts';
-import { answerOf, isSameValue, type Place, type Shown } from './query.ts';
+import { answerOf, isSameValue, numberOf, type Place, type Shown } from './query.ts';
 
 /** Whether a read's answer is that of a state, with the earlier writes of its transaction on top. */
 export function isAnswerOf(state: readonly Stored[], read: Read, run: Run, call: Call): boolean {
@@ -20,7 +20,7 @@ export function isAnswerOf(state: readonly Stored[], read: Read, run: Run, call:
   const isAlive = ({ expiry }: Stored) => expiry === undefined || (!isRestored && call.ended.ms < expiry.fromMs);
   const mayBeAlive = ({ expiry }: Stored) => expiry === undefined || isRestored || call.began.ms <= expiry.toMs;
   if (typeof answer === 'number')
-    return answerWith(isAlive).length <= answer && answer <= answerWith(mayBeAlive).length;
+    return numberOf(query, answerWith(isAlive)) <= answer && answer <= numberOf(query, answerWith(mayBeAlive));
   const isShown = (entry: Stored) => answer.some(({ place }) => place === entry.place);
   const wanted = answerWith((entry) => isAlive(entry) || (mayBeAlive(entry) && isShown(entry)));
   return wanted.length === answer.length && answer.every((shown, at) => shows(shown, wanted[at] as Shown));

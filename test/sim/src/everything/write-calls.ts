@@ -64,8 +64,9 @@ export const writeCalls: Record<(typeof writeKinds)[number], (caller: Caller, ke
     caller.call({ kind: 'clear', footprint: ['items'], takesLocks: true }, (beginRun) => {
       const end = (Number.parseInt(key, 16) + 0x140).toString(16).slice(-3).padStart(3, 'f');
       const range = { start: key, end: end > key ? end : 'g' };
-      beginRun().writes.push({ type: 'clear', place: itemAt(range.start), end: itemAt(range.end) });
-      return caller.items.clear(range);
+      const { condition, option } = caller.drawWhere();
+      beginRun().writes.push({ type: 'clear', place: itemAt(range.start), end: itemAt(range.end), condition });
+      return caller.items.clear({ ...range, ...option });
     }),
   transaction: (caller, key) =>
     caller.call(transacting('transaction'), (beginRun) =>

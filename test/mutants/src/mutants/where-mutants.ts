@@ -1,0 +1,19 @@
+import type { Mutant } from '../mutant.ts';
+
+const profile = 'everything';
+
+/** Bugs of conditions and totals. */
+export const whereMutants: readonly Mutant[] = [
+  {
+    id: 'own-write-skips-where',
+    description: "a scan with `where` gives a transaction's own writes whether or not they meet the condition",
+    profile,
+    edits: [{ module: 'txn-client/merged-scan', find: 'range.where && matcherOf(range.where)', replace: 'undefined' }],
+  },
+  {
+    id: 'totals-keep-overwritten',
+    description: 'totals add the stored entry that a transaction has overwritten or deleted',
+    profile,
+    edits: [{ module: 'txn-client/read-view', find: '...cuts.map(successorOf)', replace: '...cuts' }],
+  },
+];
