@@ -131,8 +131,8 @@ export const indexMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'txn-format/indexes/field-condition',
-        find: 'valueAt(value, path) ?? null',
-        replace: 'valueAt(value, path)',
+        find: 'primitives.has(found ?? null)',
+        replace: 'primitives.has(found)',
       },
     ],
   },
