@@ -80,14 +80,8 @@ export async function openLocalDatabase(
     await keepingAlive(runtime, node.close());
     throw error;
   }
-  const transactions = openTransactionStore({
-    store,
-    kvEngine,
-    schedulerClient,
-    runtime,
-    localStore: () => localStore,
-    passWorker: 'thread',
-  });
+  const parts = { store, kvEngine, schedulerClient, runtime };
+  const transactions = openTransactionStore({ ...parts, localStore: () => localStore, passWorker: 'thread' });
   const calls = createLocalStore(store, undefined, transactions, runtime);
   let archive: LocalArchive | undefined;
   const localStore: LocalStore = {

@@ -12,7 +12,14 @@ import type { LevelEngine } from './level-engine.ts';
 import { toEngineError } from './level-failure.ts';
 import type { PendingOperation } from './pending-writes.ts';
 import { type ThreadWatch, watchThreads } from './shared-databases.ts';
-import { channelOf, type GuestMessage, type HostMessage, keptCell, packOperations, unpackOperations } from './thread-message.ts';
+import {
+  channelOf,
+  type GuestMessage,
+  type HostMessage,
+  keptCell,
+  packOperations,
+  unpackOperations,
+} from './thread-message.ts';
 
 /** Another thread that has the database open. */
 interface Guest {

@@ -14,8 +14,8 @@ import type { RegionOutcome, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
 import { spanOfGet, spanOfScan } from './request-span.ts';
 import { readFarBack, readKey } from './steps/read.ts';
-import { expiryBoundOf, isExpiredBy, type Scanned, type Scanner, scanHere } from './view-scan.ts';
 import type { TransactionCounts } from './transaction-figures.ts';
+import { expiryBoundOf, isExpiredBy, type Scanned, type Scanner, scanHere } from './view-scan.ts';
 
 /** The reads of one request in one region. */
 interface Reads {
@@ -286,7 +286,11 @@ export class SnapshotReads {
 
   #hasExpired(value: Uint8Array, request: kvrpcpb.WholeGetRequest): boolean {
     const steps = this.#steps;
-    return isEntryKey(request.key) && steps.hasExpired(value) && isExpiredBy(request.key, value, expiryBoundOf(request, steps.nowMs()));
+    return (
+      isEntryKey(request.key) &&
+      steps.hasExpired(value) &&
+      isExpiredBy(request.key, value, expiryBoundOf(request, steps.nowMs()))
+    );
   }
 
   /** Nobody waits for this step: without it, the next leader only has to pass the deleted keys once more. */

@@ -27,10 +27,17 @@ export type Scanned<More = unknown> = kvrpcpb.WholeScanResponse & Partial<More>;
 /** Reads the records of a scan. */
 export type Scanner<More = unknown> = (scan: ViewScan) => Promise<Scanned<More>>;
 
-type Walk<More> = (snapshot: RecordSnapshot, request: kvrpcpb.WholeScanRequest, help: ScanHelp) => Promise<Scanned<More>>;
+type Walk<More> = (
+  snapshot: RecordSnapshot,
+  request: kvrpcpb.WholeScanRequest,
+  help: ScanHelp,
+) => Promise<Scanned<More>>;
 
 /** Scans on the store's own thread. */
-export async function scanHere<More>(scan: ViewScan, walk: Walk<More> = scanRegion as Walk<More>): Promise<Scanned<More>> {
+export async function scanHere<More>(
+  scan: ViewScan,
+  walk: Walk<More> = scanRegion as Walk<More>,
+): Promise<Scanned<More>> {
   const { context, expired, expiredUpToMs, limits, request, steps, view } = scan;
   const create = kvrpcpb.ScanResponse.create as (fields: Partial<kvrpcpb.ScanResponse>) => Scanned<More>;
   const memory = steps.knowledge.memory(view);

@@ -156,7 +156,8 @@ export class RangeScan implements Pages {
     const { isReverse } = rest.range;
     const region = this.#deps.requests.knownRegionOf(isReverse ? keyBefore(rest.end) : rest.start);
     const cut = [isReverse ? region?.startKey : region?.endKey, this.#middle && clusterKeyOf(this.#middle)].find(
-      (key) => key !== undefined && compareKeys(rest.start, key) < 0 && compareKeys(key, rest.end) < 0 && isUsersKey(key),
+      (key) =>
+        key !== undefined && compareKeys(rest.start, key) < 0 && compareKeys(key, rest.end) < 0 && isUsersKey(key),
     );
     if (cut === undefined) {
       this.#rest = { ...rest, wantsMiddle: this.isLong };

@@ -37,7 +37,14 @@ export class RegionPasses {
 
   async pass(request: kvrpcpb.PassRequest): Promise<kvrpcpb.PassResponse> {
     const passed = await (request.keys.length > 0 ? this.#passKeys(request) : this.#passRange(request));
-    const { middleKey = noBytes, packed: pairs = noBytes, refusal = '', regionError, resumeKey, totals = noBytes } = passed;
+    const {
+      middleKey = noBytes,
+      packed: pairs = noBytes,
+      refusal = '',
+      regionError,
+      resumeKey,
+      totals = noBytes,
+    } = passed;
     const errors = passed.pairs.flatMap(({ error }) => error ?? []);
     return kvrpcpb.PassResponse.create({ regionError, errors, pairs, totals, resumeKey, middleKey, refusal });
   }

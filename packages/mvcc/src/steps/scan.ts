@@ -71,7 +71,8 @@ export async function scanRegion(
     if (reading === undefined) return undefined;
     if (reading === 'locked') return kvrpcpb.KvPair.create({ key, error: lockedError(key, lock as Lock) });
     if (isExpired(key, reading)) expired += 1;
-    else if (selection?.takes(key, reading) !== false) return pairOf(key, keysOnly ? noBytes : reading, picked as Version);
+    else if (selection?.takes(key, reading) !== false)
+      return pairOf(key, keysOnly ? noBytes : reading, picked as Version);
     return undefined;
   };
   /** Returns the response if the key is its last. */
@@ -258,7 +259,12 @@ function changeOf(
 type Reading = Uint8Array | 'locked' | undefined;
 
 /** `long` stands for a value that has a record of its own. A scan of keys alone needs such a value only for the expiry in its first bytes. */
-function readWalked(snapshot: RecordSnapshot, found: WalkedKey, reader: ReaderView, needsValues: boolean): Reading | 'long' {
+function readWalked(
+  snapshot: RecordSnapshot,
+  found: WalkedKey,
+  reader: ReaderView,
+  needsValues: boolean,
+): Reading | 'long' {
   const { key, lock, picked } = found;
   if (lock !== undefined && isBlocking(lock, key, reader)) return 'locked';
   if (picked?.write.kind !== 'put') return undefined;

@@ -21,7 +21,11 @@ const frequentPaths = new Set(
 
 /** The answer of the method at `path`, with bytes of its own. */
 export function ownAnswer(path: string, answer: unknown): unknown {
-  if (path === kvPass.path) return { ...withOwnBytes({ ...(answer as object), pairs: undefined }), pairs: (answer as kvrpcpb.PassResponse).pairs };
+  if (path === kvPass.path)
+    return {
+      ...withOwnBytes({ ...(answer as object), pairs: undefined }),
+      pairs: (answer as kvrpcpb.PassResponse).pairs,
+    };
   return frequentPaths.has(path) && !sharesBytes(answer as SharingFields) ? answer : withOwnBytes(answer);
 }
 

@@ -12,7 +12,10 @@ import { LockArbiter } from './lock-arbiter.ts';
 
 /** The dependencies of serving a store's transactions. */
 export interface OpenTransactionStoreOptions
-  extends Pick<TransactionStoreOptions, 'defaultLifetimeMs' | 'hasHistoryFamily' | 'limits' | 'maxWalkedVersions' | 'passWorker'> {
+  extends Pick<
+    TransactionStoreOptions,
+    'defaultLifetimeMs' | 'hasHistoryFamily' | 'limits' | 'maxWalkedVersions' | 'passWorker'
+  > {
   readonly store: Required<RaftStoreHandle> & Partial<Pick<RaftStore, 'regionChanges' | 'replicaView'>>;
   /** Whether expired entries of collections are removed in the background; true unless given. Reads never return them. */
   readonly sweeps?: boolean | undefined;
