@@ -1,9 +1,11 @@
 // Long passes on real worker threads.
 import { execFile } from 'node:child_process';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { Worker } from 'node:worker_threads';
+import { build } from 'esbuild';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { connect, type Database, lt, open } from '../src/index.ts';
 import { closedAfterTest, collect, startNode, temporaryDirectory } from './databases.ts';
@@ -116,17 +118,38 @@ test('a pass over a damaged block fails, and does not count the rest', async () 
   expect(await table.aggregate({ end: keyOf(20_000) })).toMatchObject({ count: 20_000 });
 });
 
-test('a thread keeps its program alive while it reads, and no longer', async () => {
+/** A program that counts the rows of a directory, leaves it open, and at its end tells whether it has threads. */
+async function countingProgram(): Promise<string> {
   const directory = await temporaryDirectory();
   const db = closedAfterTest(await open(directory));
   await filled(db);
   await db.close();
-  const program = `
-    const { open } = await import(${JSON.stringify(new URL('../dist/main/index.js', import.meta.url))});
+  return `
+    import { open } from 'flotilla';
     let threads = 0;
     process.on('worker', (worker) => { threads += 1; worker.on('exit', () => { threads -= 1; }); });
-    const { count } = await (await open(${JSON.stringify(directory)})).collection('rows').aggregate();
+    const count = await (await open(${JSON.stringify(directory)})).collection('rows').count();
     process.once('beforeExit', () => console.log(count, threads > 0));`;
-  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program]);
-  expect(stdout).toBe(`${rows} true\n`);
+}
+
+async function outputOf(program: string): Promise<string> {
+  const directory = await temporaryDirectory();
+  await symlink(fileURLToPath(new URL('../../../node_modules', import.meta.url)), join(directory, 'node_modules'));
+  await writeFile(join(directory, 'program.mjs'), program);
+  return (await promisify(execFile)(process.execPath, [join(directory, 'program.mjs')])).stdout;
+}
+
+test('a thread keeps its program alive while it reads, and no longer', async () => {
+  expect(await outputOf(await countingProgram())).toBe(`${rows} true\n`);
+});
+
+test('a bundled program reads long passes itself', async () => {
+  const { outputFiles } = await build({
+    stdin: { contents: await countingProgram(), resolveDir: import.meta.dirname },
+    ...{ bundle: true, write: false, platform: 'node', format: 'esm', external: ['classic-level', '@node-rs/crc32'] },
+    banner: {
+      js: "import { createRequire as requireOf } from 'node:module'; const require = requireOf(import.meta.url);",
+    },
+  });
+  expect(await outputOf(outputFiles[0]!.text)).toBe(`${rows} false\n`);
 });
