@@ -76,6 +76,8 @@ const pagesBeforeLong = 16;
 const pagesOfStoppedRequest = 4;
 /** A request of a long scan asks for so many pages. */
 const pagesPerLongRequest = 8;
+/** Its answer reaches the caller in pieces, with turns of the event loop between them. A worker in this process needs one for each page that it reads. */
+const turnsPerPage = 4;
 
 /** Reads a range from region to region, in pages that grow. A long scan asks for its next page while the caller works on one. */
 export class RangeScan implements Pages {
@@ -113,8 +115,8 @@ export class RangeScan implements Pages {
 
   async next(): Promise<readonly BytePair[]> {
     const { config, runtime } = this.#deps;
-    // A worker thread in this process needs turns of the event loop in order to read ahead.
-    if (this.#held.length > 0) await nextTurn(runtime.timers);
+    const isRestOfAnswer = this.#held.length > 0;
+    if (isRestOfAnswer) await nextTurn(runtime.timers);
     while (this.#held.length === 0 && !this.#isRead) {
       const time = this.#source.timeOfPage();
       this.#held = await this.step(time);
@@ -122,7 +124,8 @@ export class RangeScan implements Pages {
       if (isWorthwhile && this.#held.length > 0 && !this.#isRead) await this.#askAhead(time);
     }
     const held = this.#held;
-    const page = held.length <= config.scanPagePairs ? held : held.slice(0, config.scanPagePairs);
+    const isWhole = !isRestOfAnswer && held.length <= config.scanPagePairs;
+    const page = isWhole ? held : held.slice(0, Math.ceil(config.scanPagePairs / turnsPerPage));
     this.#held = held.slice(page.length);
     this.#taken += page.length;
     return page;
