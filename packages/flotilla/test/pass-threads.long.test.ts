@@ -98,6 +98,24 @@ test('a pass outlasts the end of its thread, and a close ends the threads and fr
   expect(ending).toHaveBeenCalled();
 });
 
+test('threads leave out what has expired or was deleted, and wait for no open transaction', async () => {
+  const db = closedAfterTest(await open(await temporaryDirectory()));
+  const table = await filled(db);
+  await table.clear({ start: keyOf(20_000), end: keyOf(21_000) });
+  await table.put(keyOf(23_000), rowOf(23_000), { ttlMs: 3_600_000 });
+  await table.put(keyOf(23_001), rowOf(23_001), { ttlMs: 3_600_000 });
+  await db.transaction(async (tx) => {
+    await tx.in(table).getForUpdate(keyOf(22_000));
+    expect(await table.count()).toBe(rows - 1_000);
+  });
+  const now = Date.now;
+  const later = vi.spyOn(Date, 'now').mockImplementation(() => now() + 7_200_000);
+  const count = await table.count().finally(() => later.mockRestore());
+  // The expiries are committed, so they outlast the clock's return.
+  expect([count, await table.count()]).toEqual([rows - 1_002, rows - 1_002]);
+  expect(threads.size).toBeGreaterThan(0);
+});
+
 test('a pass over a damaged block fails, and does not count the rest', async () => {
   const directory = await temporaryDirectory();
   const first = closedAfterTest(await open(directory));

@@ -156,7 +156,7 @@ export class StorePasses {
       const { errors, middleKey, refusal, resumeKey, totals } = response;
       if (refusal !== '') throw new TransactionError('invalidArgument', refusal);
       const pairs =
-        errors.length > 0 ? errors.map((error) => kvrpcpb.KvPair.create({ error })) : unpackPairs(response.pairs);
+        errors.length > 0 ? errors.map((error) => kvrpcpb.KvPair.create({ error })) : unpackPairs(response.packedPairs);
       return { region, response: kvrpcpb.ScanResponse.create({ pairs, resumeKey }), totals, middleKey };
     } catch (error) {
       if (!isUnimplemented(error)) throw error;

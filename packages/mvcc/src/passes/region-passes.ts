@@ -39,14 +39,14 @@ export class RegionPasses {
     const passed = await (request.keys.length > 0 ? this.#passKeys(request) : this.#passRange(request));
     const {
       middleKey = noBytes,
-      packed: pairs = noBytes,
+      packed: packedPairs = noBytes,
       refusal = '',
       regionError,
       resumeKey,
       totals = noBytes,
     } = passed;
     const errors = passed.pairs.flatMap(({ error }) => error ?? []);
-    return kvrpcpb.PassResponse.create({ regionError, errors, pairs, totals, resumeKey, middleKey, refusal });
+    return kvrpcpb.PassResponse.create({ regionError, errors, packedPairs, totals, resumeKey, middleKey, refusal });
   }
 
   async close(): Promise<void> {

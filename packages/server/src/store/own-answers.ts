@@ -16,16 +16,13 @@ type SharingFields = Partial<
 >;
 
 const frequentPaths = new Set(
-  [kvCommit, kvGet, kvPrewrite, kvScan, rawScan, kvBatchRead, kvReadNearby, kvWriteEntry].map(({ path }) => path),
+  [kvCommit, kvGet, kvPrewrite, kvScan, rawScan, kvBatchRead, kvPass, kvReadNearby, kvWriteEntry].map(
+    ({ path }) => path,
+  ),
 );
 
 /** The answer of the method at `path`, with bytes of its own. */
 export function ownAnswer(path: string, answer: unknown): unknown {
-  if (path === kvPass.path)
-    return {
-      ...withOwnBytes({ ...(answer as object), pairs: undefined }),
-      pairs: (answer as kvrpcpb.PassResponse).pairs,
-    };
   return frequentPaths.has(path) && !sharesBytes(answer as SharingFields) ? answer : withOwnBytes(answer);
 }
 

@@ -144,12 +144,12 @@ async function passAround(scene: Awaited<ReturnType<typeof start>>, meanwhile: (
 test('a pass whose versions are collected before its worker reads is refused', async () => {
   const scene = await start(1);
   const { accounts, cluster, db } = scene;
-  const { errors, pairs } = await passAround(scene, async () => {
+  const { errors, packedPairs } = await passAround(scene, async () => {
     await cluster.run(accounts.clear());
     await cluster.sleep(100);
     await cluster.run(db.collect(0));
   });
-  expect({ errors, bytes: pairs.length }).toMatchObject({
+  expect({ errors, bytes: packedPairs.length }).toMatchObject({
     errors: [{ abort: expect.stringContaining('collected') }],
     bytes: 0,
   });
@@ -244,7 +244,7 @@ test('a store refuses a pass over what its user may not read, and a malformed on
   for (const fields of [whole, { keys: [keyOf(1)] }, { keys: [own, keyOf(1)] }])
     await expect(stranger(fields)).rejects.toMatchObject({ code: 'permissionDenied' });
   for (const fields of [whole, { keys: [keyOf(1)] }]) {
-    expect((await owner(fields)).pairs.length).toBeGreaterThan(0);
+    expect((await owner(fields)).packedPairs.length).toBeGreaterThan(0);
     expect((await owner({ ...fields, isLong: true, where: Buffer.from('{') })).refusal).toMatch(/malformed/);
   }
   await expect(owner({ ...whole, keys: [keyOf(1)] })).rejects.toThrow('either keys or a range');
