@@ -80,13 +80,8 @@ export async function openLocalDatabase(
     await keepingAlive(runtime, node.close());
     throw error;
   }
-  const transactions = openTransactionStore({
-    store,
-    kvEngine,
-    schedulerClient,
-    runtime,
-    localStore: () => localStore,
-  });
+  const parts = { store, kvEngine, schedulerClient, runtime };
+  const transactions = openTransactionStore({ ...parts, localStore: () => localStore, passWorker: 'thread' });
   const calls = createLocalStore(store, undefined, transactions, runtime);
   let archive: LocalArchive | undefined;
   const localStore: LocalStore = {
@@ -96,8 +91,8 @@ export async function openLocalDatabase(
     isOfDeadProcess: predecessors?.isOfDeadProcess,
   };
   const upkeep = new LocalUpkeep({ node, transactions, localStore, runtime, archive: () => archive });
-  const closeNode = (): Promise<void> => {
-    transactions.close();
+  const closeNode = async (): Promise<void> => {
+    await transactions.whenClosed();
     return node.close();
   };
   const close = async (): Promise<void> => {

@@ -39,7 +39,7 @@ export const defaultTransactionLimits = {
   keysPerScan: 4_096,
   /** A scan that may stop also does so after this time, since on a busy store a whole page could outlast each of the client's attempts. */
   scanMs: 500,
-  /** After a long value, the values of so many further keys are read together, in one round trip to LevelDB's thread. Some may be read in vain. */
+  /** Long values that lie far apart are read by so many gets at once, in one round trip to LevelDB's thread. Some may be read in vain. */
   valuesReadTogether: 32,
   /** A scan ends early, and says so, once its pairs are as large as this. */
   bytesPerScan: 4 * mib,
@@ -84,6 +84,12 @@ export const defaultTransactionLimits = {
   readsPerConfirmation: 64,
   /** Single writes to collections that share a raft command. */
   writesPerGroup: 256,
+  /** The entries that one request of a `clear` visits, and that share a raft command. */
+  clearedPerRequest: 1_024,
+  /** The records that a leader reads to learn how many stored rows lie among those that a build brings. At least 1. */
+  probedRows: 64,
+  /** The records of a dropped index that one request removes. */
+  removedPerRequest: 2_048,
   /** The work of one step on the rows of single writes, in bytes as `StepRows` counts them; 0 leaves all rows to transactions. */
   rowBytesPerStep: mib,
   /** The entries in a region's `ExpirySchedule`, which takes more once a region with millions has used them up. At least 2. */

@@ -5,6 +5,7 @@ import { batchReadFields } from './batch-read-fields.ts';
 import { clusterFields as cluster } from './cluster-fields.ts';
 import { type Fields, type MessageRule, message } from './field-rules.ts';
 import { nearbyFields } from './nearby-fields.ts';
+import { pageFields } from './page-fields.ts';
 import * as store from './store-fields.ts';
 import { transactionFields as transaction } from './transaction-fields.ts';
 
@@ -102,9 +103,13 @@ const tables = [
     kvFenceEntries: storeCall(transaction.fenceEntries),
     kvReadNearby: storeCall(nearbyFields.read),
     kvBatchRead: storeCall(batchReadFields),
+    kvPass: storeCall(transaction.pass),
     kvWatermark: storeCall(nearbyFields.watermark, 'node'),
     kvReadClock: storeCall(transaction.readClock),
     kvVisitEntries: storeCall(transaction.visitEntries),
+    kvClearEntries: storeCall(pageFields.clearEntries),
+    kvFillRows: storeCall(pageFields.fillRows),
+    kvRemoveRows: storeCall(pageFields.removeRows, admin),
     kvReadChanges: storeCall(transaction.readChanges),
     kvAwaitChange: storeCall(transaction.awaitChange),
     kvSteerFeed: storeCall(transaction.steerFeed),
@@ -189,9 +194,10 @@ export const largeAnswers: ReadonlySet<string> = new Set(
     ...[tinykvpb.TinyKv.rawGet, tinykvpb.TinyKv.rawScan, tinykvpb.TinyKv.kvGet, tinykvpb.TinyKv.kvScan],
     ...[flotillapb.Machines.call, flotillapb.Admin.storeStatus, flotillapb.Operators.listRegions],
     schedulerpb.Scheduler.scanRegions,
-    ...[flotillapb.Transactions.kvReadNearby, flotillapb.Transactions.kvBatchRead],
+    ...[flotillapb.Transactions.kvReadNearby, flotillapb.Transactions.kvBatchRead, flotillapb.Transactions.kvPass],
     ...[flotillapb.Transactions.kvReadChanges, flotillapb.Transactions.kvPessimisticLock],
     ...[flotillapb.Commits.readCommits, flotillapb.Commits.readRawChanges],
+    flotillapb.Transactions.kvClearEntries,
     // A failed condition is answered with the value.
     flotillapb.Transactions.kvWriteEntry,
   ].map(({ path }) => path),

@@ -1,8 +1,8 @@
 // The fields of the calls of transactions and collections. The store acts on the keys in a lock with its own rights, so a user may put
 // only such keys there as the user may write.
 import { type flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { indexCatalogKey, isEntryKey, isReservedRange, splitEntryKey } from '@flotilla/region';
-import { leaderTimestamp, maxTimestamp } from '@flotilla/transaction/store';
+import { indexCatalogKey, isEntryKey, isReservedKey, isReservedRange, splitEntryKey } from '@flotilla/region';
+import { leaderTimestamp, maxBatchGets, maxTimestamp } from '@flotilla/transaction/store';
 import {
   also,
   bound,
@@ -20,7 +20,7 @@ import { readsKeys, readsRange, writesKeys, writesRange } from './key-demand.ts'
 import { context, key, usesTransactions, value } from './store-fields.ts';
 
 /** Clients send up to this many keys at a time. */
-const maxKeys = 4_096;
+export const maxKeys = 4_096;
 /** The primary key's lock holds them all. By default clients send up to 256 keys and 4 KiB. */
 const maxSecondaries = 65_536;
 const maxSecondaryBytes = 1024 * 1024;
@@ -33,6 +33,8 @@ const maxPassedLocks = 16_384;
 const maxRanges = 64;
 /** A purge names every region of the cluster. */
 const maxPurgedRegions = 1_000_000;
+/** Above the limits that the decoders of conditions and totals have, whose refusals say more. */
+const maxOrderBytes = 1024 * 1024;
 /** A collection's name has up to 128 characters. */
 const maxNameBytes = 512;
 
@@ -40,7 +42,7 @@ const area = 'transactions';
 const { EntryOp, Op } = kvrpcpb;
 
 /** A timestamp that is stored, or that later commits must lie beyond. `transaction-calls.ts` has the scheduler confirm it. */
-const timestamp: Rule<bigint> = {
+export const timestamp: Rule<bigint> = {
   ...valid(
     (time: bigint) => time < maxTimestamp >> 1n,
     () => 'must be a timestamp of the scheduler',
@@ -110,12 +112,24 @@ const rangeStart: Rule<Uint8Array, { readonly endKey?: Uint8Array | undefined }>
 };
 
 /** A range of a collection that is read. */
-const entryRange = {
+export const entryRange = {
   startKey: also<Uint8Array, kvrpcpb.ReadRange>(rangeStart, (start, _config, { endKey }) =>
     isReservedRange(start, endKey) ? undefined : 'the range must lie within the keys of collections',
   ),
   endKey: bound,
 };
+
+/** A pass that names keys has no range. */
+function unlessKeys(rule: Rule<Uint8Array, kvrpcpb.ReadRange>): Rule<Uint8Array, kvrpcpb.PassRequest> {
+  return {
+    refusalOf: (start, config, request) => {
+      if (request.keys.length === 0) return rule.refusalOf?.(start, config, request);
+      return start.length + request.endKey.length === 0 ? undefined : 'a pass has either keys or a range';
+    },
+    demandsOf: (start, request, allows) =>
+      request.keys.length > 0 ? [] : (rule.demandsOf?.(start, request, allows) ?? []),
+  };
+}
 
 const mutationFields = message<kvrpcpb.Mutation, unknown>({
   key: writtenKey,
@@ -180,6 +194,17 @@ export const transactionFields = {
   get: message(getFields),
 
   scan: message(scanFields),
+
+  pass: message<kvrpcpb.PassRequest>({
+    ...{ context, endKey: bound, version: timestamp, passLocks, pastLeadMs: compared, waitMs: boundedByHandler },
+    keys: list(
+      maxBatchGets,
+      also(readKey, (one) => (isReservedKey(one) ? undefined : 'belongs to no collection')),
+    ),
+    startKey: unlessKeys(entryRange.startKey),
+    ...{ limit: boundedByHandler, where: upTo(maxOrderBytes), totals: upTo(maxOrderBytes) },
+    ...{ reverse: flag, keysOnly: flag, returnsExpiring: flag, isLong: flag, wantsMiddle: flag, isOfPast: flag },
+  }),
 
   prewrite: message<kvrpcpb.PrewriteRequest>({
     context,

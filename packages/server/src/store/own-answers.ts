@@ -5,7 +5,7 @@ import type { CommandResult } from '@flotilla/raftstore';
 import { withOwnBytes } from '@flotilla/runtime';
 
 const { kvCommit, kvGet, kvPrewrite, kvScan, rawScan } = tinykvpb.TinyKv;
-const { kvBatchRead, kvReadNearby, kvWriteEntry } = flotillapb.Transactions;
+const { kvBatchRead, kvPass, kvReadNearby, kvWriteEntry } = flotillapb.Transactions;
 
 /** The fields in which the answers of `frequentPaths` may share bytes with the store. */
 type SharingFields = Partial<
@@ -16,7 +16,9 @@ type SharingFields = Partial<
 >;
 
 const frequentPaths = new Set(
-  [kvCommit, kvGet, kvPrewrite, kvScan, rawScan, kvBatchRead, kvReadNearby, kvWriteEntry].map(({ path }) => path),
+  [kvCommit, kvGet, kvPrewrite, kvScan, rawScan, kvBatchRead, kvPass, kvReadNearby, kvWriteEntry].map(
+    ({ path }) => path,
+  ),
 );
 
 /** The answer of the method at `path`, with bytes of its own. */

@@ -99,6 +99,7 @@ function serveDataCalls(serve: Serve, store: TransactionStore): void {
   serve(TinyKv.kvGet, (request) => store.get(request));
   serve(TinyKv.kvScan, (request) => store.scan(request));
   serve(Transactions.kvBatchRead, (request) => store.batchRead(request));
+  serve(Transactions.kvPass, (request) => store.pass(request));
   serve(TinyKv.kvPrewrite, (request) => store.prewrite(request));
   serve(TinyKv.kvCommit, (request) => store.commit(request));
   serve(TinyKv.kvBatchRollback, (request) => store.batchRollback(request));
@@ -113,6 +114,9 @@ function serveDataCalls(serve: Serve, store: TransactionStore): void {
   serve(Transactions.kvWatermark, (request) => store.nearby.watermark(request));
   serve(Transactions.kvReadClock, async () => entries.readClock());
   serve(Transactions.kvVisitEntries, (request) => entries.visit(request));
+  serve(Transactions.kvClearEntries, (request) => entries.clear(request));
+  serve(Transactions.kvFillRows, (request) => entries.fill(request));
+  serve(Transactions.kvRemoveRows, (request) => store.removeRows(request));
   serve(Transactions.kvReadChanges, (request) => entries.readChanges(request));
   serve(Transactions.kvAwaitChange, (request, sender) =>
     entries.awaitChange(withShortWait(request), sender && feedUserOf(sender, request)),

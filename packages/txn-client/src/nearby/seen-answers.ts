@@ -17,7 +17,7 @@ const silent = [
   ...[Transactions.kvTxnHeartBeat, Transactions.kvPessimisticRollback, Transactions.kvCheckSecondaryLocks],
   ...[Transactions.kvAwaitUnlock, Transactions.kvClaimKeys, Transactions.kvTxnWait],
   ...[Transactions.kvGc, Transactions.kvScanLocks, Transactions.kvFenceEntries, Transactions.kvReadClock],
-  ...[Transactions.kvReadChanges, Transactions.kvAwaitChange],
+  ...[Transactions.kvReadChanges, Transactions.kvAwaitChange, Transactions.kvFillRows, Transactions.kvRemoveRows],
 ];
 
 const notes = new Map<string, Note<never, never>>([
@@ -32,6 +32,7 @@ const notes = new Map<string, Note<never, never>>([
   noteOf(TinyKv.kvScan, (floor, { limit, version }, response) => {
     if (limit > 0) noteSnapshot(floor, response.version ?? version);
   }),
+  noteOf(Transactions.kvPass, (floor, { version }) => noteSnapshot(floor, version)),
   noteOf(Transactions.kvBatchRead, (floor, request, { regions }) => {
     for (const [at, reads] of [request, ...request.further].entries()) {
       const { gets = [], scans = [] } = regions[at] ?? {};

@@ -1,0 +1,73 @@
+// The reads of a snapshot that select or add up entries. Each gives the same result whether a store or this client looks at the values.
+import { keyText } from '@flotilla/region';
+import { type Condition, countOnly, RowSelection, Totals } from '@flotilla/txn-format/internal';
+import type { BytePair } from './byte-pair.ts';
+import type { CallTime } from './call-time.ts';
+import type { ByteRange, Pages } from './range-scan.ts';
+import type { SnapshotReader } from './snapshot-reader.ts';
+import { selectHere } from './store-passes.ts';
+
+/** Gives the time of each request. */
+type TimeOfStep = () => CallTime;
+
+/** The pages of the pairs of a range that meet a condition. `firstPairs` is how many the caller wants at first. */
+export function matchingPages(
+  reader: SnapshotReader,
+  range: ByteRange,
+  where: Condition,
+  time: TimeOfStep,
+  firstPairs: number,
+): Pages {
+  return reader.pages({ ...range, where }, time, firstPairs);
+}
+
+/** The pairs of keys in their order, with `undefined` for those that are absent or do not meet the condition. */
+export async function matchingPairs(
+  reader: SnapshotReader,
+  keys: readonly Uint8Array[],
+  where: Condition,
+  time: TimeOfStep,
+): Promise<(BytePair | undefined)[]> {
+  const found = new Map((await reader.selectPairs(keys, { where }, time)).map((pair) => [keyText(pair.key), pair]));
+  return keys.map((key) => found.get(keyText(key)));
+}
+
+/** Adds the entries of a range to totals. */
+export async function addRange(
+  reader: SnapshotReader,
+  range: ByteRange,
+  totals: Totals,
+  time: TimeOfStep,
+): Promise<void> {
+  for (const pages = reader.totalPages(range, { totals }, time); !pages.isDone; ) await pages.next();
+}
+
+/** Adds the entries with these keys to totals. */
+export async function addKeys(
+  reader: SnapshotReader,
+  keys: readonly Uint8Array[],
+  totals: Totals,
+  time: TimeOfStep,
+): Promise<void> {
+  await reader.selectPairs(keys, { totals }, time);
+}
+
+/** Counts the rows of a range that have no expiry. The others go to `onExpiring`, a page at a time. */
+export async function countLasting(
+  reader: SnapshotReader,
+  range: ByteRange,
+  time: TimeOfStep,
+  onExpiring: (rows: readonly BytePair[]) => Promise<void>,
+): Promise<number> {
+  const totals = new Totals(countOnly);
+  for (const pages = reader.totalPages(range, { totals, returnsExpiring: true }, time); !pages.isDone; ) {
+    const expiring = await pages.next();
+    if (expiring.length > 0) await onExpiring(expiring);
+  }
+  return totals.count;
+}
+
+/** Adds entries that the client has. @throws {TransactionError} with code `invalidArgument` at a limit of the totals. */
+export function addPairs(pairs: readonly (BytePair | undefined)[], totals: Totals): void {
+  selectHere(pairs, new RowSelection({ totals }));
+}
