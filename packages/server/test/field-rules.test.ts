@@ -1,5 +1,5 @@
 // The compiler demands a rule for each field. These tests demand that the rules of keys and values bound them.
-import { type Codec, type CodedMethod, flotillapb } from '@flotilla/protocol';
+import { type Codec, type CodedMethod, flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { expect, it } from 'vitest';
 import { guardedCalls } from '../src/access/call-access.ts';
 import { defaultServerConfig } from '../src/config.ts';
@@ -7,6 +7,12 @@ import { testContext } from './fake-store.ts';
 
 const huge = Buffer.alloc(defaultServerConfig.maxRequestBytes + 1);
 const entryKey = Buffer.from('fffe464c54c011ec6361ff61', 'hex');
+const rowKey = Buffer.from('fffe464c54c011ec6461ff000000000000000161', 'hex');
+/** The fields of the messages that take only rows of an index. */
+const ofRows = new Map<unknown, object>([
+  [kvrpcpb.FillRowsRequest, { keys: [rowKey], values: [entryKey] }],
+  [kvrpcpb.RemoveRowsRequest, { prefix: rowKey, cf: 'write' }],
+]);
 
 /** A message that is within its bounds, with one item in each list of messages. */
 function harmless(codec: Codec<unknown>): Record<string, unknown> {
@@ -17,7 +23,7 @@ function harmless(codec: Codec<unknown>): Record<string, unknown> {
     if (type === 'bytes' && !isRepeated) return [[name, entryKey]];
     return name === 'limit' ? [[name, 1]] : name === 'startTs' ? [[name, 1n]] : [];
   });
-  return codec.create(Object.fromEntries(entries)) as Record<string, unknown>;
+  return codec.create({ ...Object.fromEntries(entries), ...ofRows.get(codec) }) as Record<string, unknown>;
 }
 
 /** For each field of bytes or text at any depth, a message in which that field alone is huge. */
@@ -57,12 +63,13 @@ it('demands a permission for an empty request of every call whose fields name th
   }
 });
 
-it('lets only an administrator steer an archive, purge, or read the commits of all keys', () => {
+it('lets only an administrator steer an archive, purge, remove rows, or read the commits of all keys', () => {
   const { flushArchive, startArchive, stopArchive } = flotillapb.Archives;
   for (const { path } of [
     startArchive,
     stopArchive,
     flushArchive,
+    flotillapb.Transactions.kvRemoveRows,
     ...Object.values({ ...flotillapb.Commits, ...flotillapb.Purges }),
   ]) {
     expect(guardedCalls.get(path)?.access, path).toEqual({ type: 'admin' });

@@ -256,3 +256,20 @@ test('no expiry mark outlasts a cleared entry or its row, even that of an earlie
   await cluster.run(notes.clear());
   expect(await marks()).toEqual([]);
 });
+
+test.each(['one region', 'two regions'])(
+  'the longest keys and values that are moved fit into commands, in %s',
+  async (layout) => {
+    await using cluster = await TestCluster.start(1);
+    if (layout === 'two regions') await cluster.orders.split(clusterKeyOf(indexRowsPrefix('notes')));
+    const notes = cluster.createTransactionClient('client').collection<Note>('notes');
+    const long = puts(400).map(({ key, type, value }) => ({
+      type,
+      key: key.padEnd(7_000),
+      value: { ...value, text: 'x'.repeat(900) },
+    }));
+    await cluster.run(notes.batch(long).then(() => notes.createIndex('team', { on: 'team' })));
+    expect([await cluster.run(notes.by('team').clear(0)), await cluster.run(notes.clear())]).toEqual([134, 266]);
+    expect(await cluster.run(notes.by('team').count())).toBe(0);
+  },
+);
