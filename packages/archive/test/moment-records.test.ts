@@ -2,7 +2,7 @@ import { flotillapb } from '@flotilla/protocol';
 import { indexCatalogKey, rewriteKey } from '@flotilla/region';
 import {
   clusterKeyOf,
-  emptyCatalog,
+  decodeCatalog,
   encodeCatalog,
   packCommits,
   rowsPrefixOf,
@@ -17,7 +17,7 @@ const rowOf = (collection: string, id: string, rest = 'a') =>
   Buffer.concat([rowsPrefixOf(collection, id), Buffer.from(rest)]);
 const index = { id: '3', name: 'kept', on: ['a'], unique: false, isReady: true, keys: 'text' } as const;
 const catalogs = [['1', '2'], ['2']].map((dropped) =>
-  encodeCatalog({ ...emptyCatalog, generation: '4', indexes: [index], dropped }),
+  encodeCatalog({ ...decodeCatalog(undefined), generation: '4', indexes: [index], dropped }),
 );
 const removed = [rowOf('users', '1'), rowOf('users', '1', 'changed')];
 const others = [rowOf('users', '2'), rowOf('users', '3'), rowOf('posts', '1'), Buffer.from(rewriteKey('users', 'r'))];

@@ -173,7 +173,6 @@ test.for(testedReleases)(
     const releasedFlotilla = (...args: readonly string[]) => run(released.get('flotilla')!, cluster, args);
     const hasCollections = isAtLeast(number, '0.3');
     const hasFormat5 = isAtLeast(number, '0.4');
-    const hasEarlierVersion = !isAtLeast(number, '0.8');
     const orders: string[] = [];
     const backup = join(cluster.directory, 'backup');
     for (const member of [0, 1, 2, 'scheduler'] as const) {
@@ -189,7 +188,7 @@ test.for(testedReleases)(
       // Nodes of the first release know nothing of backups.
       const hasOldNodes = number === releaseNumbers[0] && (member === 0 || member === 1);
       expect((await flotilla(cluster, 'status')).code).toBe(0);
-      if (member === 1 && hasEarlierVersion) {
+      if (member === 1) {
         const glance = async () => (await fetch(`http://${cluster.planOf(member).http}/api/glance`)).json();
         const left = expect.stringContaining(`at ${cluster.planOf(2).listen}, which runs release`);
         await expect
