@@ -106,7 +106,7 @@ test.each(cases)(
       if (layout === 'splits' && bound !== undefined) await cluster.orders.split(clusterKeyOf(bound));
       await cluster.run(round(at));
     }
-    await cluster.run(watch.return());
+    await cluster.run(Promise.resolve(watch.return?.()));
   },
 );
 
@@ -131,7 +131,7 @@ test('without indexes each deletion has a version of its own', async () => {
   await cluster.run(notes.clear());
   const changes = await cluster.run(Promise.all([watch.next(), watch.next(), watch.next()]));
   expect(new Set(changes.map(({ value }) => value?.version)).size).toBe(3);
-  await cluster.run(watch.return());
+  await cluster.run(Promise.resolve(watch.return?.()));
 });
 
 test.each(['range', 'index'])(
@@ -191,7 +191,7 @@ test('a store checks the permissions and the fields of a page', async () => {
   for (const name of ['notes', 'own']) await cluster.run(db.collection(name).put('a', 1));
   await cluster.until('the leader has reported', () => cluster.scheduler.regions()[0]?.leader !== undefined);
   const user = new ProtocolClient(cluster, 'user', userOf(cluster, 'own'));
-  const version = (await cluster.run(db.begin())).snapshotVersion as bigint;
+  const version = BigInt(`0x${(await cluster.run(db.collection('last').put('a', 1))).slice(0, 16)}`);
   const send = async (name: string, fields: Partial<kvrpcpb.ClearEntriesRequest> = {}) => {
     const startKey = collectionPrefix(name);
     const request = { startKey, endKey: prefixEnd(startKey), version, ...fields };
