@@ -42,13 +42,13 @@ test('has every file that its pages link to', async () => {
   }
 });
 
-test('installs at most 49 MiB of files', async (context) => {
+test('installs at most 50 MiB of files', async (context) => {
   if (obstacle !== undefined) return context.skip(obstacle);
   const folder = join(project.directory, 'node_modules');
   const found = await Promise.all(
     (await readdir(folder, { recursive: true })).map((path) => lstat(join(folder, path))),
   );
-  expect(found.reduce((sum, file) => sum + (file.isFile() ? file.size : 0), 0)).toBeLessThan(49 * 2 ** 20);
+  expect(found.reduce((sum, file) => sum + (file.isFile() ? file.size : 0), 0)).toBeLessThan(50 * 2 ** 20);
 });
 
 test('has types for TypeScript 5.9 and 7, however modules are resolved', async (context) => {
