@@ -106,7 +106,7 @@ test.each(cases)(
       if (layout === 'splits' && bound !== undefined) await cluster.orders.split(clusterKeyOf(bound));
       await cluster.run(round(at));
     }
-    await cluster.run(watch.return());
+    await cluster.run(Promise.resolve(watch.return?.()));
   },
 );
 
@@ -131,7 +131,7 @@ test('without indexes each deletion has a version of its own', async () => {
   await cluster.run(notes.clear());
   const changes = await cluster.run(Promise.all([watch.next(), watch.next(), watch.next()]));
   expect(new Set(changes.map(({ value }) => value?.version)).size).toBe(3);
-  await cluster.run(watch.return());
+  await cluster.run(Promise.resolve(watch.return?.()));
 });
 
 test.each(['range', 'index'])(
@@ -191,7 +191,7 @@ test('a store checks the permissions and the fields of a page', async () => {
   for (const name of ['notes', 'own']) await cluster.run(db.collection(name).put('a', 1));
   await cluster.until('the leader has reported', () => cluster.scheduler.regions()[0]?.leader !== undefined);
   const user = new ProtocolClient(cluster, 'user', userOf(cluster, 'own'));
-  const version = (await cluster.run(db.begin())).snapshotVersion as bigint;
+  const version = BigInt(`0x${(await cluster.run(db.collection('last').put('a', 1))).slice(0, 16)}`);
   const send = async (name: string, fields: Partial<kvrpcpb.ClearEntriesRequest> = {}) => {
     const startKey = collectionPrefix(name);
     const request = { startKey, endKey: prefixEnd(startKey), version, ...fields };
@@ -256,3 +256,20 @@ test('no expiry mark outlasts a cleared entry or its row, even that of an earlie
   await cluster.run(notes.clear());
   expect(await marks()).toEqual([]);
 });
+
+test.each(['one region', 'two regions'])(
+  'the longest keys and values that are moved fit into commands, in %s',
+  async (layout) => {
+    await using cluster = await TestCluster.start(1);
+    if (layout === 'two regions') await cluster.orders.split(clusterKeyOf(indexRowsPrefix('notes')));
+    const notes = cluster.createTransactionClient('client').collection<Note>('notes');
+    const long = puts(400).map(({ key, type, value }) => ({
+      type,
+      key: key.padEnd(7_000),
+      value: { ...value, text: 'x'.repeat(900) },
+    }));
+    await cluster.run(notes.batch(long).then(() => notes.createIndex('team', { on: 'team' })));
+    expect([await cluster.run(notes.by('team').clear(0)), await cluster.run(notes.clear())]).toEqual([134, 266]);
+    expect(await cluster.run(notes.by('team').count())).toBe(0);
+  },
+);
