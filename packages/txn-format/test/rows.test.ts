@@ -151,6 +151,8 @@ test('a time is a Date, milliseconds, or a text of ISO 8601', () => {
     '2024-03-01',
     '2024-03-01 23:59',
     '2024-02-29T12:00-05:00',
+    '2024-02-29T12:00-0500',
+    '2024-02-29 12:00:00.123456-05',
   ])
     expect(calendar.dayOf(time)).toBe('2024-03-01');
   for (const time of ['2024-02-30', '2024-03-01T25:00', 'March 1, 2024', 1e18, Number.NaN, null, 5n])

@@ -47,11 +47,16 @@ export function conditionIn(shape: ValueShape, range: object): Condition | undef
   if (!('where' in range)) return undefined;
   try {
     const condition = new WhereReader(shape).whole(range.where, 0);
-    if (condition.op === 'all' && condition.of.length === 0) return undefined;
+    if (isEmpty(condition)) return undefined;
     return decodeCondition(encodeCondition(condition));
   } catch (error) {
     throw error instanceof RowWorkError ? invalid(error.message) : error;
   }
+}
+
+/** Whether a condition holds for every entry by an empty part, as `allOf({})` and `anyOf({}, { a: 1 })` do. */
+function isEmpty(condition: Condition): boolean {
+  return condition.op === 'all' ? condition.of.every(isEmpty) : condition.op === 'any' && condition.of.some(isEmpty);
 }
 
 /** Reads one `where`. An object of paths counts only outside a field, so that an object from a request cannot stand in for a value. */

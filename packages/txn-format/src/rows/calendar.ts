@@ -6,7 +6,7 @@ const dayMs = 86_400_000;
 /** The times whose year has four digits in every zone. */
 const firstMs = Date.parse('0000-01-02T00:00Z');
 const lastMs = Date.parse('9999-12-30T00:00Z');
-const isoTime = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(Z|[+-]\d\d:\d\d)?)?$/;
+const isoTime = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(?:(Z)|([+-]\d\d)(?::?(\d\d))?)?)?$/;
 const offsetText = /([+\u2212-])(\d\d):(\d\d)(?::(\d\d))?$/;
 const maxRemembered = 65_536;
 
@@ -38,7 +38,9 @@ export class Calendar {
   }
 
   #dayOfText(text: string): string | undefined {
-    const [, day, time = '00:00', offset] = isoTime.exec(text) ?? [];
+    const [, day, time = '00:00', utc, hours, minutes = '00'] = isoTime.exec(text) ?? [];
+    // PostgreSQL writes `+01`, and `strftime` `+0100`.
+    const offset = hours === undefined ? utc : `${hours}:${minutes}`;
     const midnightMs = day === undefined ? Number.NaN : Date.parse(day);
     // `Date.parse` takes the 30th of February.
     if (Number.isNaN(midnightMs) || this.#nameOfDay(midnightMs / dayMs) !== day) return undefined;

@@ -4,7 +4,7 @@ import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
 import { ProtocolClient, TestCluster, type TestNode, userOf } from '@flotilla/test-harness';
-import { clusterKeyOf } from '@flotilla/transaction';
+import { allOf, anyOf, clusterKeyOf } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { intercepting, losingFirstAnswer } from './faulty-channels.ts';
 
@@ -215,7 +215,8 @@ test('an empty condition deletes nothing', async () => {
   const notes = cluster.createTransactionClient('client').collection<Note>('notes');
   await cluster.run(notes.createIndex('team', { on: 'team' }).then(() => notes.batch(puts(3))));
   for (const target of [notes, notes.by('team')])
-    await expect(cluster.run(target.clear({ where: {} }))).rejects.toThrow('an empty where');
+    for (const where of [{}, allOf({}), anyOf({}, { team: 1 })])
+      await expect(cluster.run(target.clear({ where }))).rejects.toThrow('an empty where');
   expect(await cluster.run(notes.count())).toBe(3);
 });
 
