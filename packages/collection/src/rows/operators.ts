@@ -1,4 +1,4 @@
-// The operators of `where`. They are instances of a class, which no parsed JSON is, so that text from a request always stays a value.
+// The operators of `where`. They carry a symbol, which no parsed JSON does, so that text from a request always stays a value.
 // A call checks their operands, since only it can name the field.
 import type { IndexPart } from '@flotilla/txn-format';
 
@@ -40,7 +40,16 @@ export class Operator<Test = unknown, Paths = never> {
   constructor(operator: OperatorName, operands: readonly unknown[]) {
     this.operator = operator;
     this.operands = operands;
+    Object.defineProperty(this, brand, { value: true });
   }
+}
+
+/** Marks an operator for every copy of the library that a program has loaded, as a framework's bundles may. */
+const brand = Symbol.for('flotilla.Operator');
+
+/** Whether one of the functions below has made the value, in any copy of the library. */
+export function isOperator(value: unknown): value is Operator<unknown, unknown> {
+  return typeof value === 'object' && value !== null && brand in value;
 }
 
 /** The field is greater than this. */

@@ -15,7 +15,7 @@ import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { kindOf } from '../entries/part-bounds.ts';
 import { isPlainObject } from '../values/value-flaw.ts';
-import { Operator } from './operators.ts';
+import { isOperator, type Operator } from './operators.ts';
 
 /** What a condition needs to know of its collection. */
 export type ValueShape = Pick<CollectionShape<unknown, unknown>, 'decode' | 'hasJsonValues' | 'hasOwnCodec'>;
@@ -69,8 +69,7 @@ class WhereReader {
   }
 
   whole(given: unknown, depth: number): Condition {
-    if (given instanceof Operator)
-      return this.#operator(given, '', 'where', depth, (one) => this.whole(one, depth + 1));
+    if (isOperator(given)) return this.#operator(given, '', 'where', depth, (one) => this.whole(one, depth + 1));
     if (!isPlainObject(given))
       throw invalid(`where: expected an object of paths and values, or an operator; got ${shown(given)}`);
     this.#budget.take(depth);
@@ -84,7 +83,7 @@ class WhereReader {
 
   /** `place` begins the message of an error. */
   #test(given: unknown, path: string, place: string, depth: number): Condition {
-    if (given instanceof Operator)
+    if (isOperator(given))
       return this.#operator(given, path, place, depth, (one) => this.#test(one, path, place, depth + 1));
     this.#budget.take(depth);
     return { op: 'oneOf', path, fields: [this.#field(given, place)] };
