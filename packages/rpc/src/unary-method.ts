@@ -7,8 +7,6 @@ export interface UnaryCaller {
   readonly connection?: object | undefined;
   /** Whether the caller has given the call up. */
   isGone?(): boolean;
-  /** Whether the call has spent so much of its timeout on its way that it had better not begin. */
-  readonly isOverdue?: boolean;
 }
 
 /** What travels beside a single request, whichever transport has brought it. */

@@ -25,19 +25,13 @@ export function behindDoor(methods: readonly ServedMethod[], door: Door): Served
     if (served.type !== 'unary' || rank === undefined) return served;
     return {
       ...served,
-      answer: (request, call) => {
-        // A crowded connection is read slowly, so most of its backlog lies where the door does not see it.
-        if (call.isOverdue === true && rank !== 'finishing') {
-          door.gates[rank === 'read' ? 'reads' : 'writes'].noteOverdue();
-          return Promise.reject(tooManyRequests);
-        }
-        return door.visitorOf(call.connection ?? served).run(demandFor(rank, machineRegionId, 0, request.length), {
+      answer: (request, call) =>
+        door.visitorOf(call.connection ?? served).run(demandFor(rank, machineRegionId, 0, request.length), {
           patienceMs: Number.POSITIVE_INFINITY,
           sender: call,
           run: () => served.answer(request, call),
           refused,
-        });
-      },
+        }),
     };
   });
 }

@@ -12,17 +12,15 @@ export class GrpcCall implements Call {
   readonly commonName: string | undefined;
   readonly token: string | undefined;
   readonly connection: object;
-  readonly isOverdue: boolean;
   readonly #stream: Http2Stream;
   #gone: AbortController | undefined;
 
-  constructor(stream: Http2Stream, client: ConnectedClient, isOverdue = false) {
+  constructor(stream: Http2Stream, client: ConnectedClient) {
     const { headers } = stream;
     this.identity = client.identity;
     this.commonName = client.commonName;
     this.token = (headers.get('token') ?? headers.get('authorization')) || undefined;
     this.connection = client;
-    this.isOverdue = isOverdue;
     this.#stream = stream;
   }
 

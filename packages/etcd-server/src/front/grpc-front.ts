@@ -126,7 +126,7 @@ export class GrpcFront {
       return length;
     };
     session.readRequest(stream, maxMessageBytes, (request) => {
-      const call = new GrpcCall(stream, client, session.isOverdue(stream));
+      const call = new GrpcCall(stream, client);
       this.#meter.receivedBytes += prefixBytes + request.length;
       session.run(stream, served.isPaced === true, () => served.answer(request, call).then(respond, fail));
     });

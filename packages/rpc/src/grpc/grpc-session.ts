@@ -103,12 +103,6 @@ export class GrpcSession {
     else if (this.paced.run(answer)) stream.whenClosed(() => this.paced.drop(answer));
   }
 
-  /** Whether a call that has just been read has spent half of its timeout in sockets, behind its client's earlier calls. */
-  isOverdue({ headers }: Http2Stream): boolean {
-    const { lagMs } = this.connection;
-    return lagMs > 0 && 2 * lagMs >= (timeoutMsOf(headers.get('grpc-timeout')) ?? Number.POSITIVE_INFINITY);
-  }
-
   /** Refuses a call as not begun, and asks the client for a new connection. */
   turnAway(stream: Http2Stream, reason: string): void {
     this.connection.close(reason, stream);

@@ -14,7 +14,6 @@ import {
   settingsFrame,
 } from './http2-frame.ts';
 import { type AnswerEnd, Http2Stream } from './http2-stream.ts';
-import { ReadLag } from './read-lag.ts';
 import type { RequestHeaders } from './request-headers.ts';
 import { ResponseHeaderWriter } from './response-headers.ts';
 
@@ -48,14 +47,12 @@ export class Http2Connection extends Http2Endpoint<Http2Stream> {
   readonly #options: Http2ConnectionOptions;
   readonly #answers = new ResponseHeaderWriter();
   readonly #resetHere = new Set<number>();
-  readonly #lag: ReadLag;
   #maxStreams: number;
   #isClosing = false;
 
   constructor(socket: Socket, options: Http2ConnectionOptions) {
     super(socket, options, streamWindow);
     this.#options = options;
-    this.#lag = new ReadLag((onAnswer) => this.ping(onAnswer), options.timers);
     this.#maxStreams = options.maxStreams ?? mostStreams;
     // The port has looked at the preface.
     this.begin([[setting.maxConcurrentStreams, this.#maxStreams]], http2Preface.length);
@@ -65,11 +62,6 @@ export class Http2Connection extends Http2Endpoint<Http2Stream> {
   /** Whether it has ended, or takes no requests any more. */
   get isClosed(): boolean {
     return this.#isClosing || this.socket.destroyed;
-  }
-
-  /** For how long, at least, the request that is read now has waited in sockets. */
-  get lagMs(): number {
-    return this.#lag.ms;
   }
 
   /** Raises the number of streams that may be open at once. */
@@ -149,7 +141,6 @@ export class Http2Connection extends Http2Endpoint<Http2Stream> {
     // An answer that is given at once then needs no reset.
     stream.hasPeerEnded = isLast;
     this.streams.set(id, stream);
-    this.#lag.noteRequest(this.streams.size > crowdedStreams);
     this.#options.onStream(stream);
     if (isLast) this.takeEnd(stream);
   }

@@ -109,12 +109,6 @@ export class Gate implements TicketIssuer {
     if (this.#queue.size > 0 || 4 * this.#endedWeight >= this.#limit.value) this.#endTurnSoon();
   }
 
-  /** Counts a request that was refused without a ticket, because it had waited too long before it came here. */
-  noteOverdue(): void {
-    this.#refused.deadline += 1;
-    this.#hooks.onRefusal?.();
-  }
-
   /** The ticket of a request, which has begun if there is room for it. */
   enter(share: Share, demand: Demand): Ticket {
     const ticket = new Ticket(this, share, demand);
