@@ -28,7 +28,7 @@ interface Answer {
 }
 
 /** How a request that may change records is answered. */
-interface Change<Response> {
+export interface Change<Response> {
   /** Whether the step stores users' values. */
   readonly addsData?: boolean;
   /** The users' keys that the step reads or changes. They are latched. */

@@ -22,12 +22,14 @@ export function spanOfRequest(keys: readonly Uint8Array[], drawn: Uint8Array): K
 
 /** Tells the meter what a region boundary among the keys of a prewrite adds, or among those of its whole transaction if it names them. */
 export function notePrewrite(meter: RequestMeter | undefined, request: kvrpcpb.WholePrewriteRequest): void {
-  const { mutations, primaryLock, secondaries, tryOnePc } = request;
-  meter?.noteCommit?.(tryOnePc ? 'transaction' : 'part', mutations.length, () => {
+  const { mutations, primaryLock, reads, secondaries, tryOnePc } = request;
+  const isWhole = tryOnePc || reads !== undefined;
+  meter?.noteCommit?.(isWhole ? 'transaction' : 'part', mutations.length, () => {
     const [first, ...others] = mutations.map(({ key }) => key);
-    return spanOfKeys(first as Uint8Array, others);
+    const read = reads === undefined ? [] : [...reads.keys, ...reads.ranges.map(({ startKey }) => startKey)];
+    return spanOfKeys(first as Uint8Array, [...others, ...read]);
   });
-  if (!tryOnePc) meter?.noteCommit?.('transaction', 1 + secondaries.length, () => spanOfKeys(primaryLock, secondaries));
+  if (!isWhole) meter?.noteCommit?.('transaction', 1 + secondaries.length, () => spanOfKeys(primaryLock, secondaries));
 }
 
 /** The span of some users' keys, as keys of the cluster. */

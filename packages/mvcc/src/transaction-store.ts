@@ -22,7 +22,8 @@ import type { ClusterTime } from './memory/region-knowledge.ts';
 import { NearbyReads, type WatermarkSource } from './nearby/nearby-reads.ts';
 import { openPassWorker } from './passes/pass-worker.ts';
 import { RegionPasses } from './passes/region-passes.ts';
-import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
+import { ReadCheck } from './read-check.ts';
+import { type Change, contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RegionStorage, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
 import { notePrewrite } from './request-span.ts';
@@ -237,14 +238,16 @@ export class TransactionStore {
     const keys = request.mutations.map(({ key }) => key);
     // A transaction that has locked keys for update has more to lose, and first waits briefly.
     const givesWay = request.givesWay === true && !request.mutations.some(({ pessimistic }) => pessimistic);
-    const response = await this.#steps.change(request, kvrpcpb.PrewriteResponse.create, {
+    const check = request.reads && new ReadCheck(this.#steps, request, request.reads);
+    const step: Change<kvrpcpb.WholePrewriteResponse> = {
       keys,
+      whenLatched: (held) => check?.whenLatched(held),
       whenEntered: () => {
         if (request.maxCommitTs > 0n) this.#steps.knowledge.doubtReadsFrom(request.maxCommitTs);
       },
       decide: (scope, view) => {
         notePrewrite(view.meter, request);
-        const facts = this.#factsFor(request, view);
+        const facts = this.#factsFor(request, view, check && (() => check.verdict(scope, view)));
         const outcome = prewrite(withExpiries(request, facts.nowMs), scope, facts);
         computed = outcome.computed;
         lock = lockToAwait(request, outcome.response, scope);
@@ -255,7 +258,10 @@ export class TransactionStore {
       addsData: request.mutations.some(({ op }) => op === kvrpcpb.Op.Put),
       isFinal: (decided) => hasOnlyConflicts(decided) || lock !== undefined,
       needsSafePoint: true,
-    });
+    };
+    const { create } = kvrpcpb.PrewriteResponse;
+    const change = () => this.#steps.change(request, create, step);
+    const response = await (check?.around(change) ?? change());
     this.#counts.prewritten(response);
     if (response.regionError !== undefined) return response;
     if (lock !== undefined) return this.#prewriteBehind(lock, asked);
@@ -269,7 +275,11 @@ export class TransactionStore {
     return { errors: [takenError(key)] };
   }
 
-  #factsFor({ hasNoSnapshot, isRepeated, startVersion }: kvrpcpb.PrewriteRequest, view: RegionView): PrewriteFacts {
+  #factsFor(
+    { hasNoSnapshot, isRepeated, startVersion }: kvrpcpb.PrewriteRequest,
+    view: RegionView,
+    checkReads?: PrewriteFacts['checkReads'],
+  ): PrewriteFacts {
     const { knowledge, maxReadTs } = this.#steps;
     const memory = knowledge.memory(view);
     // The first copy may still come, and then has to find this one's commit.
@@ -278,6 +288,7 @@ export class TransactionStore {
       maxReadTs: knowledge.knowsReads(view) ? maxReadTs.value : undefined,
       nowMs: this.#steps.nowMs(),
       mayBeApplied: hasNoSnapshot !== true || startVersion <= knowledge.mayBeAppliedUpTo(view),
+      checkReads,
     };
   }
 

@@ -3,7 +3,7 @@ import type { CommitPlan } from './prewriter.ts';
 
 /** How a transaction commits. */
 export interface CommitWay {
-  /** Committed by one request, if that still holds all keys when it is sent. */
+  /** Committed by one request, if that still holds all keys, and all reads that are checked, when it is sent. */
   readonly mayCommitAtOnce: boolean;
   /** Committed once all keys are locked. */
   readonly isAsync: boolean;
@@ -14,29 +14,35 @@ export interface CommitWay {
   readonly after: 'leaderTimestamp' | 'clientTimestamp' | 'start' | 'nothing';
 }
 
+/** Who checks what a transaction has read: the leader of a region that has all of it, or the client between the locks and the commit. */
+export type ReadChecker = 'nobody' | 'leader' | 'client';
+
 /**
- * Chooses the way of a commit. Stores compute the commit timestamp if the keys are few or fit into one request, and nothing is checked between
- * the locks and the commit. For its lower bound, the first row that fits counts.
+ * Chooses the way of a commit. Stores compute the commit timestamp if the keys are few or fit into one request, and the client checks nothing
+ * between the locks and the commit. For its lower bound, the first row that fits counts.
  *
  * | case                                       | after                          | because                                                    |
  * | ------------------------------------------ | ------------------------------ | ---------------------------------------------------------- |
  * | the writes rest on presumptions or nothing | the leader's timestamp         | a store that would ignore presumptions refuses that        |
  * | a run under a claim checks its reads       | nothing                        | each push by a reader would repeat the check               |
+ * | the leader checks the reads                | the start                      | it fetches the commit timestamp, or else only locks        |
  * | not computed                               | the start                      | the client fetches the commit timestamp after the locks    |
  * | the start was given out just now           | the start                      | nobody can tell whether a later snapshot came first        |
  * | otherwise                                  | the leader's, or the client's  | a snapshot from before the call must not see the commit    |
  */
 export function commitWayOf(
   { claim, mutations, restsOn }: CommitPlan,
-  { isChecked, requests }: { readonly isChecked: boolean; readonly requests: number },
+  { checker, requests }: { readonly checker: ReadChecker; readonly requests: number },
   { config, leaderTimestamps }: ClientDependencies,
 ): CommitWay {
+  const isChecked = checker !== 'nobody';
   const keyBytes = mutations.reduce((sum, { mutation }) => sum + mutation.key.length, 0);
   const isAsync = !isChecked && mutations.length <= config.maxAsyncCommitKeys && keyBytes <= config.maxAsyncCommitBytes;
-  const mayCommitAtOnce = !isChecked && config.onePhaseCommit && requests === 1;
+  const mayCommitAtOnce = checker !== 'client' && config.onePhaseCommit && requests === 1;
   const way = (after: CommitWay['after']): CommitWay => ({ isAsync, mayCommitAtOnce, after });
   if (restsOn === 'presumptions' || restsOn === 'noSnapshot') return way('leaderTimestamp');
   if (claim !== undefined && isChecked) return way('nothing');
+  if (checker === 'leader') return way('start');
   if (!(isAsync || mayCommitAtOnce) || restsOn === 'freshSnapshot') return way('start');
   return way(leaderTimestamps.areOffered ? 'leaderTimestamp' : 'clientTimestamp');
 }

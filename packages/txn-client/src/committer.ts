@@ -5,8 +5,9 @@ import { textOfRepetitionFailure } from '@flotilla/runtime/internal';
 import { describedKey, leaderTimestamp, type TransactionFate } from '@flotilla/txn-format';
 import { batchLimitOf, maxWideItems } from './batching.ts';
 import { CallTime } from './call-time.ts';
+import { liesIn } from './checked-reads.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
-import { commitWayOf } from './commit-way.ts';
+import { commitWayOf, type ReadChecker } from './commit-way.ts';
 import { PresumptionError } from './presumptions.ts';
 import {
   type CommitPlan,
@@ -62,7 +63,7 @@ export class Committer {
     const maxItems = batchLimitOf(mutations, this.#deps.clusterVersion);
     const batching = requests.batchByRegion(mutations, sizeOf, time, maxItems);
     const groups = batching instanceof Promise ? await batching : batching;
-    const facts = { isChecked: this.#validate !== undefined, requests: groups.length };
+    const facts = { checker: this.#checkerOf(groups), requests: groups.length };
     const { after, isAsync, mayCommitAtOnce } = commitWayOf(this.#plan, facts, this.#deps);
     const isComputed = isAsync || mayCommitAtOnce;
     this.#plan.keepAlive();
@@ -94,6 +95,12 @@ export class Committer {
     if (result.committedAt === undefined)
       await this.#commitPrimary(groups, prewriter.time.renewed(), isComputed && prewriter.hasLostAnswer);
     else if (result.hasLocks) this.#commitRest(groups, result.committedAt);
+  }
+
+  #checkerOf([first]: Groups): ReadChecker {
+    if (this.#validate === undefined) return 'nobody';
+    const region = first?.[0] && this.#deps.requests.knownRegionOf(first[0].clusterKey);
+    return region !== undefined && liesIn(this.#plan.reads, region) ? 'leader' : 'client';
   }
 
   /**

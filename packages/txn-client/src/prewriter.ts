@@ -1,11 +1,12 @@
 import { DamagedDataError, InvalidArgumentError } from '@flotilla/client';
-import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { isOverloaded } from '@flotilla/runtime/internal';
 import { laterOf, leaderTimestamp, timestampAfter } from '@flotilla/txn-format';
 import { maxBatchItems, maxWideItems } from './batching.ts';
 import type { CallTime } from './call-time.ts';
+import { liesIn } from './checked-reads.ts';
 import type { Claim } from './claim.ts';
 import { claimIn, yieldToClaim } from './claim-wait.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
@@ -42,6 +43,8 @@ export interface CommitPlan {
    * - `noSnapshot`: at most presumptions. The start only names the transaction.
    */
   readonly restsOn: 'snapshot' | 'freshSnapshot' | 'presumptions' | 'noSnapshot';
+  /** All reads that have to be unchanged at the commit, if there is such a check and one request can carry them. */
+  readonly reads?: kvrpcpb.CheckedReads | undefined;
   /** Whether a conflict is followed by another run. Then the transaction does not wait for one that goes first. */
   readonly givesWay: boolean;
   /** Whether the call still has the time for that run. If not, the transaction waits for a claim as any writer does. */
@@ -60,7 +63,7 @@ export interface CommitPlan {
 export interface PrewriteMode {
   /** Committed once all keys are locked. */
   readonly isAsync: boolean;
-  /** Committed by this very request, if it holds all keys. */
+  /** Committed by this very request, if it holds all keys and the plan's `reads`. */
   readonly mayCommitAtOnce: boolean;
   /** The earliest commit: later than every snapshot that was handed out, where nobody asks for a timestamp afterwards. Or `leaderTimestamp`. */
   readonly minCommitTs: bigint;
@@ -172,9 +175,9 @@ export class Prewriter {
     const { requests, resolver } = this.#deps;
     const { kvPrewrite: method } = tinykvpb.TinyKv;
     let regionId = 0;
-    const build = (items: readonly RoutableMutation[], context: kvrpcpb.Context) => {
+    const build = (items: readonly RoutableMutation[], context: kvrpcpb.Context, region: metapb.Region) => {
       ({ regionId } = context);
-      return this.#request(items, context, time);
+      return this.#request(items, context, region, time);
     };
     const onUnknownOutcome = (): void => {
       this.hasLostAnswer = true;
@@ -268,8 +271,13 @@ export class Prewriter {
     return error;
   }
 
-  #request(items: readonly RoutableMutation[], context: kvrpcpb.Context, time: CallTime): kvrpcpb.PrewriteRequest {
-    const { claim, givesWay, mutations, primary, restsOn, start, ttlMs } = this.#plan;
+  #request(
+    items: readonly RoutableMutation[],
+    context: kvrpcpb.Context,
+    region: metapb.Region,
+    time: CallTime,
+  ): kvrpcpb.PrewriteRequest {
+    const { claim, givesWay, mutations, primary, reads, restsOn, start, ttlMs } = this.#plan;
     const hasSnapshot = restsOn !== 'noSnapshot';
     const { isAsync, mayCommitAtOnce } = this.#mode;
     const sent = items.map(({ mutation }) => mutation);
@@ -283,6 +291,7 @@ export class Prewriter {
         if (compareKeys(mutation.key, primary) !== 0) secondaries.push(mutation.key);
     }
     const lockTtl = ttlMs();
+    const isWhole = mayCommitAtOnce && items.length === mutations.length;
     return kvrpcpb.PrewriteRequest.create({
       context,
       mutations: sent,
@@ -294,7 +303,9 @@ export class Prewriter {
       maxCommitTs: timestampAfter(start, lockTtl),
       useAsyncCommit: isAsync,
       secondaries,
-      tryOnePc: mayCommitAtOnce && items.length === mutations.length,
+      // A store of release 0.7 ignores the reads, so nothing else in their request may let it commit.
+      tryOnePc: isWhole && reads === undefined,
+      reads: isWhole && liesIn(reads, region) ? reads : undefined,
       // A wait until the deadline would leave the outcome unknown.
       waitMs:
         restsOn === 'freshSnapshot' || givesWay ? Math.floor(Math.min(this.#deps.maxWaitMs, time.waitLeftMs / 2)) : 0,
@@ -325,6 +336,9 @@ export class Prewriter {
       if (errors.some(({ abort }) => abort !== '')) leaderTimestamps.dropWriteIds();
       throw this.#giveUp(takenError ?? (lost ? refusalOf(lost) : new PresumptionError(misfit?.key)), mayHaveLocks);
     }
+    // Unlike a write conflict, a change of what was read need not meet a late copy of the request: that may only lock.
+    if (lost !== undefined && this.#mode.mayCommitAtOnce && this.#plan.reads !== undefined)
+      throw this.#giveUp(refusalOf(lost), mayHaveLocks);
     if (lost !== undefined) {
       this.leftByConflict = mayHaveLocks ? 'locks' : 'nothing';
       throw refusalOf(lost);

@@ -16,7 +16,7 @@ export interface GroupRequest<Item, Request, Response> {
   readonly name: string;
   readonly method: MethodDefinition<Request, Response>;
   /** The request for those items that one region holds. */
-  readonly build: (items: readonly Item[], context: kvrpcpb.Context) => Request;
+  readonly build: (items: readonly Item[], context: kvrpcpb.Context, region: metapb.Region) => Request;
   /** Called for each attempt whose outcome is unknown. */
   readonly onUnknownOutcome?: () => void;
   /** The bytes of the items' values, if they have some. */
@@ -136,7 +136,7 @@ export class RegionRequests {
     const buildFor = (context: kvrpcpb.Context, region: metapb.Region): Request => {
       const isHere = ({ clusterKey }: Item): boolean => isKeyInRegion(clusterKey, region);
       sent = items.every(isHere) ? items : items.filter(isHere);
-      return build(sent, context);
+      return build(sent, context, region);
     };
     const weight = weightOf(items.length, bytes);
     return this.byClusterKey(name, first.clusterKey, method, buildFor, options, onUnknownOutcome, weight).then(

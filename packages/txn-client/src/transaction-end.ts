@@ -1,6 +1,7 @@
 import type { CloseOptions } from '@flotilla/runtime';
 import { Closing } from '@flotilla/runtime/internal';
 import type { CallTime } from './call-time.ts';
+import { checkedReadsOf } from './checked-reads.ts';
 import { CommitRows } from './commit-rows.ts';
 import { Committer } from './committer.ts';
 import { lostTo } from './contention-errors.ts';
@@ -171,6 +172,7 @@ export class TransactionEnd {
       primary,
       mutations,
       restsOn: this.#reads.restsOn,
+      reads: checked === undefined || this.#rows.areLate ? undefined : checkedReadsOf(checked),
       givesWay,
       hasTimeToGiveWay: () => run.hasTimeToGiveWay,
       earlierLocks,

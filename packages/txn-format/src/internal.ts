@@ -1,7 +1,7 @@
 export { physicalMsIn, physicalPartOf } from '@flotilla/protocol/internal';
 export { fieldsOfBounds, isWithinBounds } from './entry-rules.ts';
 export { contentStartOf, hasTimeToLive } from './entry-value.ts';
-export { holdsKey } from './key-encoding.ts';
+export { holdsKey, holdsRange } from './key-encoding.ts';
 export { type Condition, ConditionBudget, decodeCondition, encodeCondition } from './rows/condition.ts';
 export { matcherOf, valueMatcherOf } from './rows/matcher.ts';
 export { packPairs, unpackPairs } from './rows/packed-pairs.ts';

@@ -5,7 +5,13 @@
 //
 // E cuts a key into groups of eight bytes, pads the last one with zeros, and ends each with 255 less the padding. So byte order
 // stays, no key is the beginning of another, and the versions of a key lie together, newest first.
-import { type KeyRange, successorOf, transactionalKeyLength, transactionalKeyPrefix } from '@flotilla/region';
+import {
+  compareKeys,
+  type KeyRange,
+  successorOf,
+  transactionalKeyLength,
+  transactionalKeyPrefix,
+} from '@flotilla/region';
 import { maxTimestamp, readTimestamp, writeTimestamp } from './timestamp.ts';
 
 const prefixByte = transactionalKeyPrefix.charCodeAt(0);
@@ -53,6 +59,15 @@ export function compareAsClusterKey(key: Uint8Array, other: Uint8Array): number 
 /** Whether a user's key lies in a range of the cluster, such as a region. */
 export function holdsKey({ endKey, startKey }: KeyRange, key: Uint8Array): boolean {
   return compareAsClusterKey(key, startKey) >= 0 && (endKey.length === 0 || compareAsClusterKey(key, endKey) < 0);
+}
+
+/** Whether all of a range of users' keys lies in a range of the cluster. Empty bounds are open. */
+export function holdsRange(region: KeyRange, { endKey, startKey }: KeyRange): boolean {
+  const start = startKey.length === 0 ? transactionKeyStart : clusterKeyOf(startKey);
+  const end = endKey.length === 0 ? transactionKeyEnd : clusterKeyOf(endKey);
+  return (
+    compareKeys(start, region.startKey) >= 0 && (region.endKey.length === 0 || compareKeys(end, region.endKey) <= 0)
+  );
 }
 
 /** The key of the cluster under which a version of `clusterKey` lies. */

@@ -28,6 +28,7 @@ export class RecentChanges {
   feed: Record<'foresee' | 'hear', (events: readonly EntryEvent[]) => void> | undefined;
   #loading: Promise<void> | undefined;
   readonly #waiters = new IntervalTree<Wake>();
+  readonly #followers = new IntervalTree<(name: string) => void>();
 
   constructor(limits: TransactionLimits) {
     this.commits = new CommitList(limits);
@@ -68,6 +69,7 @@ export class RecentChanges {
   /** Notes a write before it is proposed, so that no reader can find it applied and not noted. */
   propose(events: readonly EntryEvent[]): void {
     for (const event of events) {
+      for (const note of this.#followers.at(event.name)) note(event.name);
       if (event.type === 'locked') this.locks?.set(event.name, event.start);
       if (event.type !== 'changed') continue;
       this.commits.add(event.name, event.commit);
@@ -92,6 +94,11 @@ export class RecentChanges {
       for (const wake of this.#waiters.at(name)) wake(latest);
     }
     this.feed?.hear(events);
+  }
+
+  /** Calls `note` before each write or lock of a key in the range is proposed, until the returned function is called. */
+  followProposals(range: NameRange, note: (name: string) => void): () => void {
+    return this.#followers.add(range, note);
   }
 
   /** Calls `wake` at each write to the range, until the returned function is called. */

@@ -25,7 +25,15 @@ export interface PrewriteFacts {
   readonly nowMs: number;
   /** False if no other copy of the request can have been applied. */
   readonly mayBeApplied: boolean;
+  /** Checks the request's `reads`. */
+  readonly checkReads?: (() => ReadVerdict) | undefined;
 }
+
+/** What a leader finds of a transaction's reads. They are `unchanged` up to a timestamp, at which the transaction has to commit. */
+export type ReadVerdict =
+  | { readonly type: 'unchanged'; readonly commit: bigint }
+  | { readonly type: 'refused'; readonly error: kvrpcpb.KeyError }
+  | { readonly type: 'undecided' };
 
 /** How a key's mutation is to be carried out, once no key has an error. */
 interface Step {
@@ -81,6 +89,7 @@ export function prewrite(
     const error = kvrpcpb.KeyError.create({ abort, indexedCollection: invalidRequest.reason });
     return ordinary(kvrpcpb.PrewriteResponse.create({ errors: [error] }));
   }
+  if (request.reads !== undefined) return commitIfUnchanged(request, scope, { steps, unchanged }, facts);
   const computed = maxReadTs === undefined ? 0n : commitAfter(request, maxReadTs, steps);
   const found = { steps, unchanged, computed: steps.length > 0 ? computed : 0n };
   // What is done already needs no timestamp: a repeated request is answered as the first one was.
@@ -150,6 +159,25 @@ function commitAtOnce(request: kvrpcpb.WholePrewriteRequest, scope: RequestScope
     records.commitAtOnce(scope.changes, { kind, value, start: request.startVersion }, computed);
   }
   return { response: kvrpcpb.PrewriteResponse.create({ onePcCommitTs: latest(found) }), computed };
+}
+
+/** Commits a transaction whose reads are unchanged. Where the leader cannot tell, it locks the keys, and the client checks the reads. */
+function commitIfUnchanged(
+  request: kvrpcpb.WholePrewriteRequest,
+  scope: RequestScope,
+  { steps, unchanged }: Omit<Found, 'computed'>,
+  { checkReads }: PrewriteFacts,
+): PrewriteOutcome {
+  if (unchanged.every(({ isCommitted }) => isCommitted)) {
+    // A repeated request is answered as the first one was, whatever has become of the reads since.
+    if (steps.length === 0) return commitAtOnce(request, scope, { steps, unchanged, computed: 0n });
+    const verdict = checkReads?.();
+    if (verdict?.type === 'refused') return ordinary(kvrpcpb.PrewriteResponse.create({ errors: [verdict.error] }));
+    if (verdict?.type === 'unchanged' && commitAfter(request, verdict.commit - 1n, steps) === verdict.commit)
+      return commitAtOnce(request, scope, { steps, unchanged, computed: verdict.commit });
+  }
+  for (const step of steps) lockKey(step, request, scope, undefined);
+  return ordinary(kvrpcpb.PrewriteResponse.create());
 }
 
 function examine(

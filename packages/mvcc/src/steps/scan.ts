@@ -177,7 +177,12 @@ export async function findChange(
   snapshot: RecordSnapshot,
   range: kvrpcpb.ReadRange,
   request: Pick<kvrpcpb.ValidateReadsRequest, 'startVersion' | 'version' | 'passLocks'>,
-  { isExpired, limits, tombstones }: Pick<ScanHelp, 'isExpired' | 'limits' | 'tombstones'>,
+  {
+    isExpired,
+    limits,
+    mayBeLocked,
+    tombstones,
+  }: Pick<ScanHelp, 'isExpired' | 'limits' | 'tombstones'> & Partial<Pick<ScanHelp, 'mayBeLocked'>>,
 ): Promise<kvrpcpb.KeyError | undefined> {
   const { passLocks, startVersion, version } = request;
   const reader = { version, passLocks: [...passLocks, startVersion] };
@@ -188,6 +193,7 @@ export async function findChange(
     version,
     tombstones,
     deletedAt: startVersion,
+    mayBeLocked,
   });
   /** Waits only for a long value that may have expired. */
   const check = (found: WalkedKey): kvrpcpb.KeyError | undefined | Promise<kvrpcpb.KeyError | undefined> => {
@@ -215,7 +221,7 @@ export async function findChange(
 
 /** The same for the single keys of a request. Below the safe point a change may have been collected, so the request is refused. */
 export function findChangedKey(
-  request: kvrpcpb.ValidateReadsRequest,
+  request: Pick<kvrpcpb.ValidateReadsRequest, 'keys' | 'startVersion' | 'version' | 'passLocks'>,
   scope: RequestScope,
   isExpired: ExpiryCheck,
 ): kvrpcpb.KeyError | undefined {

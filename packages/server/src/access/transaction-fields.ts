@@ -31,6 +31,8 @@ const maxReservedKeys = 256;
 const maxPassedLocks = 16_384;
 /** Each may take a pass over the region. Clients send one at a time. */
 const maxRanges = 64;
+/** Clients leave up to so many to the leader of a commit. */
+const maxCheckedRanges = 256;
 /** A purge names every region of the cluster. */
 const maxPurgedRegions = 1_000_000;
 /** Above the limits that the decoders of conditions and totals have, whose refusals say more. */
@@ -152,6 +154,19 @@ const mutation: Rule<kvrpcpb.Mutation> = {
   },
 };
 
+const readKeys: Rule<readonly Uint8Array[]> = { ...anyKeys, demandsOf: (keys) => readsKeys(area, keys) };
+const readRange: Rule<kvrpcpb.ReadRange> = {
+  ...message<kvrpcpb.ReadRange, unknown>({ startKey: bound, endKey: bound }),
+  demandsOf: ({ endKey, startKey }) => readsRange(area, startKey, endKey),
+};
+
+/** A store that ignores the reads would commit such a request unchecked, so no store takes it. */
+const checkedReads = also<kvrpcpb.CheckedReads, kvrpcpb.PrewriteRequest>(
+  message<kvrpcpb.CheckedReads, unknown>({ keys: readKeys, ranges: list(maxCheckedRanges, readRange) }),
+  (_reads, _config, { tryOnePc, useAsyncCommit }) =>
+    tryOnePc || useAsyncCommit ? 'cannot be combined with try_one_pc or use_async_commit' : undefined,
+);
+
 const transactionName = message<kvrpcpb.TxnName, unknown>({ startVersion: compared, primaryLock: keyFromLock });
 
 const feedName = upTo(64);
@@ -217,6 +232,7 @@ export const transactionFields = {
     ...{ startVersion: timestamp, minCommitTs: timestampOrLeaders, forUpdateTs: timestamp, maxCommitTs: compared },
     ...{ lockTtl, useAsyncCommit: flag, tryOnePc: flag, waitMs: boundedByHandler },
     ...claimFields,
+    reads: checkedReads,
     hasNoSnapshot: flag,
     isRepeated: flag,
   }),
@@ -292,11 +308,8 @@ export const transactionFields = {
 
   validateReads: message<kvrpcpb.ValidateReadsRequest>({
     ...{ context, startVersion: compared, version: timestamp, passLocks, claimId: compared },
-    keys: { ...anyKeys, demandsOf: (keys) => readsKeys(area, keys) },
-    ranges: list<kvrpcpb.ReadRange, unknown>(maxRanges, {
-      ...message<kvrpcpb.ReadRange, unknown>({ startKey: bound, endKey: bound }),
-      demandsOf: ({ endKey, startKey }) => readsRange(area, startKey, endKey),
-    }),
+    keys: readKeys,
+    ranges: list(maxRanges, readRange),
   }),
 
   awaitUnlock: message<kvrpcpb.AwaitUnlockRequest>({

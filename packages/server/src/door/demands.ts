@@ -46,6 +46,12 @@ function ofScan(request: Placed, rows: number): Demand {
   return demand(rows > shortScanRows ? 'pass' : 'read', request, rows / 4);
 }
 
+function ofPrewrite(request: kvrpcpb.PrewriteRequest): Demand {
+  const { mutations, reads } = request;
+  const checked = reads === undefined ? 0 : reads.keys.length + keysPerWeight * reads.ranges.length;
+  return demand('write', request, mutations.length + checked, bytesOf(mutations));
+}
+
 function ofBatchRead(request: kvrpcpb.BatchReadRequest): Demand {
   let keys = 0;
   for (const { gets, scans } of [request, ...request.further]) {
@@ -101,7 +107,7 @@ export const demands: ReadonlyMap<string, DemandOf> = new Map([
   rule(TinyKv.rawDelete, write),
   rule(RawBatch.rawBatchWrite, (request) => demand('write', request, request.writes.length, bytesOf(request.writes))),
   rule(Transactions.kvWriteEntry, writeOf),
-  rule(TinyKv.kvPrewrite, (request) => demand('write', request, request.mutations.length, bytesOf(request.mutations))),
+  rule(TinyKv.kvPrewrite, ofPrewrite),
   rule(Transactions.kvPessimisticLock, (request) => demand('write', request, request.keys.length)),
   rule(Transactions.kvFenceEntries, write),
 

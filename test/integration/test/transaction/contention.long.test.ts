@@ -133,10 +133,10 @@ describe.each([
 });
 
 test('readers do not keep a serializable transaction from its commit', async () => {
-  await using cluster = await TestCluster.start(1);
+  await using cluster = await threeRegions();
   const through = intercepting('KvValidateReads', (send) => cluster.clock.timers.sleep(300).then(send));
   const reader = clientOf(cluster, 'reader');
-  const written = clientOf(cluster, 'writer', { through }).transaction((tx) => count(tx, ['a']), serializable);
+  const written = clientOf(cluster, 'writer', { through }).transaction((tx) => count(tx, ['a', 'z']), serializable);
   const reads = Array.from({ length: 40 }, async (_, at) => {
     await cluster.clock.timers.sleep(50 * at);
     await reader.transaction((tx) => tx.get('a'));

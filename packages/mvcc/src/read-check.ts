@@ -1,0 +1,190 @@
+// A leader checks a transaction's reads in the step that commits its writes. The step does what a commit in two phases does, with latches in
+// the place of locks:
+//
+//   1. Before it latches, it passes the ranges that were read. From then on it notes which keys in them others write.
+//   2. It latches the written keys, keeps readers from them, and fetches the commit timestamp. Later writes commit beyond that timestamp.
+//   3. It waits for the writes under way that may change what was read up to that timestamp.
+//   4. It checks the keys that were read and those that it has noted, in the turn of its decision.
+//
+// Invariant: a check waits only for steps that commit earlier than its own, so no two wait for each other.
+import { type errorpb, kvrpcpb } from '@flotilla/protocol';
+import { isReservedKey, isReservedRange, keyText } from '@flotilla/region';
+import { expiryOf, laterOf, maxTimestamp } from '@flotilla/txn-format';
+import { holdsRange } from '@flotilla/txn-format/internal';
+import { IntervalTree } from './commits/interval-tree.ts';
+import { fetchTimestamps } from './entries/step-timestamps.ts';
+import type { HeldKeys } from './latches.ts';
+import type { LeaderMemory } from './memory/region-knowledge.ts';
+import { enterRegion } from './region-door.ts';
+import { contextOf, type RegionSteps } from './region-steps.ts';
+import type { RegionView } from './region-storage.ts';
+import type { RequestScope } from './request-scope.ts';
+import type { ReadVerdict } from './steps/prewrite.ts';
+import { findChange, findChangedKey } from './steps/scan.ts';
+
+/** So many written keys in its ranges nearly always end a transaction. Further ones are not kept, and leave the check to the client. */
+const maxNotedKeys = 256;
+/** Later than every commit. `maxTimestamp` itself would pass the lock of a primary key. */
+const anyCommit = maxTimestamp - 1n;
+/** Follows every `keyText`. */
+const endOfNames = '\u0100';
+const undecided: ReadVerdict = { type: 'undecided' };
+
+/** The steps that check reads, each with the arrival of its commit timestamp. */
+const stamps = new WeakMap<HeldKeys, Promise<unknown>>();
+
+/** The check of one prewrite's `reads`. */
+export class ReadCheck {
+  readonly #steps: RegionSteps;
+  readonly #request: kvrpcpb.WholePrewriteRequest;
+  readonly #reads: kvrpcpb.CheckedReads;
+  readonly #ranges = new IntervalTree<kvrpcpb.ReadRange>();
+  readonly #stops: (() => void)[] = [];
+  /** The keys in the ranges that were written or locked since the pass began, by their `keyText`. */
+  readonly #noted = new Map<string, Uint8Array>();
+  /** Set once the ranges are passed. What the check has learned holds only in this term and version of the region. */
+  #memory: LeaderMemory | undefined;
+  /** What the pass has met. */
+  #found: kvrpcpb.KeyError | undefined;
+  #firstExpiryMs = Number.POSITIVE_INFINITY;
+  #commit: bigint | undefined;
+
+  constructor(steps: RegionSteps, request: kvrpcpb.WholePrewriteRequest, reads: kvrpcpb.CheckedReads) {
+    this.#steps = steps;
+    this.#request = request;
+    this.#reads = reads;
+  }
+
+  /** Runs the prewrite's step once the ranges are passed. The step calls `whenLatched` and `verdict`. */
+  async around(step: () => Promise<kvrpcpb.WholePrewriteResponse>): Promise<kvrpcpb.WholePrewriteResponse> {
+    try {
+      const regionError = await this.#begin();
+      return regionError === undefined ? await step() : kvrpcpb.PrewriteResponse.create({ regionError });
+    } finally {
+      for (const stop of this.#stops) stop();
+    }
+  }
+
+  /** Fetches the commit timestamp, and waits until the region's data have all that commits up to it, or a lock in its place. */
+  async whenLatched(held: HeldKeys): Promise<undefined> {
+    this.#commit = undefined;
+    if (this.#memory === undefined || this.#found !== undefined) return;
+    const { latches, maxReadTs } = this.#steps;
+    // Readers wait from now on, since one that comes later may have a later timestamp than the one that is fetched here.
+    held.visibleFrom = 1n;
+    maxReadTs.raise(this.#request.startVersion);
+    // A computed commit may be one above the scheduler's last timestamp. No commit is as late as the second of two.
+    const stamp = fetchTimestamps(this.#steps, 2).then((fetched) => {
+      held.visibleFrom = fetched?.reduce(laterOf) ?? 0n;
+    });
+    stamps.set(held, stamp);
+    await stamp;
+    const commit = held.visibleFrom;
+    if (commit === 0n) return;
+    maxReadTs.raise(commit);
+    const writers = new Set(this.#holdersInRanges());
+    for (const key of this.#reads.keys) writers.add(latches.firstOf(key) ?? held);
+    writers.delete(held);
+    if (writers.size > 0) await Promise.all([...writers].map((writer) => outlast(writer, commit)));
+    this.#commit = commit;
+  }
+
+  /** What has become of the reads. An expiry, and a lock that may be pushed, are left to the client's own check. */
+  verdict(scope: RequestScope, view: RegionView): ReadVerdict {
+    const steps = this.#steps;
+    const commit = this.#commit;
+    if (this.#found !== undefined) return this.#verdictOn(this.#found);
+    if (commit === undefined || steps.knowledge.memory(view) !== this.#memory) return undecided;
+    const keys = [...this.#reads.keys, ...this.#noted.values()];
+    const question = { keys, startVersion: this.#request.startVersion, version: commit, passLocks: [] };
+    const error = findChangedKey(question, scope, (_key, value) => steps.hasExpired(value));
+    if (error !== undefined) return this.#verdictOn(error);
+    const isKnown = this.#noted.size < maxNotedKeys && steps.nowMs() < this.#firstExpiryMs;
+    return isKnown ? { type: 'unchanged', commit } : undecided;
+  }
+
+  /** Takes the reads through the region's door, and passes the ranges. No latch is held meanwhile, since a pass may be long. */
+  async #begin(): Promise<errorpb.Error | undefined> {
+    const { knowledge, storage } = this.#steps;
+    const { ranges } = this.#reads;
+    const entered = enterRegion(storage, contextOf(this.#request), this.#reads);
+    if (entered.type === 'refused') return entered.error;
+    if (!ranges.every((range) => holdsRange(entered.value, range))) return undefined;
+    const memory = knowledge.memory(entered.value);
+    if (ranges.length > 0) {
+      for (const range of ranges) this.#follow(range, memory);
+      // These may have been proposed already.
+      await Promise.all(this.#holdersInRanges().map((held) => held.released()));
+      const view = storage.view(contextOf(this.#request));
+      if (view.type === 'refused') return view.error;
+      const refusal = await this.#pass(view.value, memory);
+      if (refusal !== undefined) return refusal;
+    }
+    this.#memory = memory;
+    return undefined;
+  }
+
+  /** A first run gives way to a lock, as it does in the client's check. */
+  #verdictOn(error: kvrpcpb.KeyError): ReadVerdict {
+    const { locked, takenKey } = error;
+    if (locked === undefined) return takenKey === undefined ? { type: 'refused', error } : undecided;
+    const { claimId, givesWay } = this.#request;
+    if (givesWay !== true || claimId !== undefined) return undecided;
+    return { type: 'refused', error: { ...error, takenKey: locked.key } };
+  }
+
+  #follow(range: kvrpcpb.ReadRange, { recent }: LeaderMemory): void {
+    const names = { from: keyText(range.startKey), to: keyText(range.endKey) || endOfNames };
+    // A scan of other keys jumps over those of collections.
+    const hidesReserved = !isReservedRange(range.startKey, range.endKey);
+    const note = (name: string): void => {
+      if (this.#noted.size === maxNotedKeys) return;
+      const key = Buffer.from(name, 'latin1');
+      if (!(hidesReserved && isReservedKey(key))) this.#noted.set(name, key);
+    };
+    this.#ranges.add(names, range);
+    this.#stops.push(recent.followProposals(names, note));
+  }
+
+  #holdersInRanges(): HeldKeys[] {
+    if (this.#reads.ranges.length === 0) return [];
+    return this.#steps.latches.firsts().filter(({ names }) => names.some((name) => this.#ranges.at(name).length > 0));
+  }
+
+  /** No quorum confirms the leader here, since the commit is written for its term. */
+  async #pass(view: RegionView, { locked, tombstones }: LeaderMemory): Promise<errorpb.Error | undefined> {
+    const steps = this.#steps;
+    const { ranges } = this.#reads;
+    const question = { startVersion: this.#request.startVersion, version: anyCommit, passLocks: [] };
+    const isExpired = (_key: Uint8Array, value: Uint8Array): boolean => {
+      this.#firstExpiryMs = Math.min(this.#firstExpiryMs, expiryOf(value) ?? Number.POSITIVE_INFINITY);
+      return false;
+    };
+    const locks = steps.knowledge.memory(view).locked === locked ? locked.beginReading() : undefined;
+    const help = { isExpired, limits: steps.limits, mayBeLocked: locks?.mayBeLocked, tombstones };
+    try {
+      const only = ranges.length === 1 ? ranges[0] : undefined;
+      const atOnce = view.snapshot?.(only);
+      const opened = atOnce
+        ? ({ type: 'done', value: atOnce } as const)
+        : await steps.storage.snapshot(contextOf(this.#request), only);
+      if (opened.type === 'refused') return opened.error;
+      try {
+        for (const range of ranges) this.#found ??= await findChange(opened.value, range, question, help);
+      } finally {
+        await opened.value.close();
+      }
+    } finally {
+      locks?.end();
+    }
+    return undefined;
+  }
+}
+
+/** Waits for the holder of a latch, if what it writes may commit up to a timestamp. */
+async function outlast(writer: HeldKeys, commit: bigint): Promise<void> {
+  const released = writer.released();
+  const stamp = stamps.get(writer);
+  if (stamp !== undefined) await stamp;
+  if (writer.visibleFrom > 0n && writer.visibleFrom <= commit) await released;
+}
