@@ -37,7 +37,7 @@ const mostGivenUp = 4_096;
  */
 export class CommandStream implements OpenCommands<PendingCommand> {
   readonly #connection: Pick<Connection, 'address' | 'batches'>;
-  readonly #runtime: Pick<Runtime, 'clock' | 'links' | 'timers'>;
+  readonly #runtime: Pick<Runtime, 'clock' | 'describeClient' | 'links' | 'timers'>;
   readonly #connectTimeoutMs: number;
   /** In the order of sending. */
   readonly #pending = new TransientMap<number, PendingCommand>();
@@ -59,7 +59,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
 
   constructor(
     connection: Pick<Connection, 'address' | 'batches'>,
-    runtime: Pick<Runtime, 'clock' | 'links' | 'timers'>,
+    runtime: Pick<Runtime, 'clock' | 'describeClient' | 'links' | 'timers'>,
     connectTimeoutMs: number,
   ) {
     this.#connection = connection;
@@ -238,6 +238,8 @@ export class CommandStream implements OpenCommands<PendingCommand> {
         onEnd: (failure) => this.#fail(link, outcomeOf(failure)),
       });
       link = { write, end, close: cancel };
+      const client = this.#runtime.describeClient?.();
+      if (client !== undefined) write({ commands: [], client });
     } catch (cause) {
       this.#isOpening = false;
       this.#refuseQueued(cause);

@@ -1,5 +1,6 @@
 import type { MethodDefinition, raft_cmdpb } from '@flotilla/protocol';
 import { hasCode, type Runtime } from '@flotilla/runtime';
+import type { ClientInfo } from '@flotilla/runtime/internal';
 import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import type { AttemptOutcome, StoreStream, StreamEvent } from './store-channels.ts';
 
@@ -7,6 +8,8 @@ import type { AttemptOutcome, StoreStream, StreamEvent } from './store-channels.
 export interface LocalSender {
   /** Stands for the client, where one caller passes on the requests of several. */
   readonly client?: object | undefined;
+  /** Who that client is. */
+  readonly clientInfo?: ClientInfo | undefined;
   readonly maxWaitMs?: number | undefined;
   /** Hears how long the request has waited, if it had to. */
   onWaited?(waitedMs: number): void;

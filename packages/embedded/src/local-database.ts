@@ -57,14 +57,14 @@ export interface LocalDatabase {
 /**
  * Starts a cluster of one inside this process, in a directory or in memory. A `versionLifetimeMs` becomes its scheduler's setting.
  * With `servesOnlyThisProcess` nobody waits for what earlier such processes have left. With `catchesUp` the caller tells `upkeep` of the
- * opening and of the close.
+ * opening and of the close. `clientName` names the clients in this process.
  */
 export async function openLocalDatabase(
   directory: string | undefined,
   versionLifetimeMs?: number,
-  { catchesUp = false, servesOnlyThisProcess = false } = {},
+  { catchesUp = false, clientName = '', servesOnlyThisProcess = false } = {},
 ): Promise<LocalDatabase> {
-  const runtime = createSystemRuntime({ logger: silentLogger, unref: true });
+  const runtime = createSystemRuntime({ logger: silentLogger, unref: true, clientName });
   let shortRuns: LocalNode['shortRuns'];
   const machines = [createCoordinationMachine({}, undefined, () => shortRuns?.notes)];
   const storeConfig = { maxKeyBytes: maxRecordKeyBytes };

@@ -2,12 +2,13 @@ import { resolveRawClientConfig } from '@flotilla/client';
 import { createSystemRuntime, optionCheck, silentLogger } from '@flotilla/runtime';
 import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles, findUser } from '@flotilla/security';
+import { checkName, type NameOption } from './client-name.ts';
 import type { Database } from './database.ts';
 import { databaseOver, type WaitOption } from './database-over.ts';
 import { retryableIfUnreached } from './unreached-scheduler.ts';
 
 /** How a cluster is reached. */
-export interface ConnectOptions extends WaitOption {
+export interface ConnectOptions extends NameOption, WaitOption {
   /** Directory of the user's certificates, for a cluster with TLS: `ca.crt`, and `root.crt` and `root.key`, or those of another user. */
   readonly certs?: string | undefined;
   /** Whose certificate of that directory is used. Unless given, that of root, or the only one that is there. */
@@ -19,6 +20,7 @@ export interface ConnectOptions extends WaitOption {
 }
 
 const checkOptions = optionCheck<ConnectOptions>('connect', {
+  name: true,
   certs: true,
   user: true,
   maxWaitMs: true,
@@ -37,10 +39,11 @@ export async function connect(
   options: ConnectOptions = {},
 ): Promise<Database> {
   checkOptions(options);
+  checkName(options);
   const { certs, maxWaitMs, timeoutMs = 10_000, signal, user } = options;
   resolveRawClientConfig({ maxWaitMs });
   const endpoints = typeof address === 'string' ? address.split(',').map((each) => each.trim()) : [...address];
-  const world = createSystemRuntime({ logger: silentLogger });
+  const world = createSystemRuntime({ logger: silentLogger, clientName: options.name });
   const certificates =
     certs === undefined
       ? undefined

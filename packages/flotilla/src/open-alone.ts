@@ -2,6 +2,7 @@ import { revokeFormerSessions } from '@flotilla/coordination/internal';
 import { openLocalDatabase, ownerOtherThanRoot } from '@flotilla/embedded';
 import { EngineError } from '@flotilla/engine';
 import { createSystemRuntime, hasCode, silentLogger } from '@flotilla/runtime';
+import type { NameOption } from './client-name.ts';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver, type WaitOption } from './database-over.ts';
@@ -11,12 +12,12 @@ import type { LifetimeOption } from './version-lifetime.ts';
 /** Opens a cluster of one inside this process, in a directory or in memory. */
 export async function openAlone(
   directory: string | undefined,
-  options: LifetimeOption & WaitLimits & WaitOption,
+  options: LifetimeOption & NameOption & WaitLimits & WaitOption,
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
   if (directory !== undefined) await warnOfOwner(directory);
-  const alone = { catchesUp: true, servesOnlyThisProcess: true };
+  const alone = { catchesUp: true, clientName: options.name, servesOnlyThisProcess: true };
   const local = await openLocalDatabase(directory, options.versionLifetimeMs, alone).catch(adviseSharing);
   await local.whenLeading();
   if (archive !== undefined) await local.startArchive(archive, true);

@@ -1,4 +1,5 @@
 import { type CloseOptions, createSystemRuntime, notLoadedError, silentLogger } from '@flotilla/runtime';
+import type { NameOption } from './client-name.ts';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver, type WaitOption, warnOfClose } from './database-over.ts';
@@ -27,7 +28,7 @@ const unused = '127.0.0.1:0';
 /** Starts a storage node on a directory, and gives the database of its cluster. Closing the database ends the node. */
 export async function openNode(
   dataDir: string,
-  options: NodeOptions & WaitLimits & WaitOption & LifetimeOption,
+  options: NameOption & NodeOptions & WaitLimits & WaitOption & LifetimeOption,
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
@@ -40,7 +41,7 @@ export async function openNode(
     http: http ?? unused,
     schedulerListen: unused,
   });
-  const runtime = createSystemRuntime({ logger: silentLogger });
+  const runtime = createSystemRuntime({ logger: silentLogger, clientName: options.name });
   using wait = new NodeWait(dataDir, options, runtime);
   const node = await startStorageNode(config, runtime, {
     withoutHttp: http === undefined,

@@ -1,5 +1,6 @@
 import { openSharedDirectory } from '@flotilla/embedded/shared';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import type { NameOption } from './client-name.ts';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver, type WaitOption } from './database-over.ts';
@@ -12,12 +13,12 @@ const warnAfterMs = 10_000;
 /** Opens a directory that other processes may have open too. `timeoutMs` is the default timeout of calls. */
 export async function openShared(
   path: string,
-  options: WaitLimits & WaitOption & LifetimeOption & { readonly hold?: boolean | undefined },
+  options: NameOption & WaitLimits & WaitOption & LifetimeOption & { readonly hold?: boolean | undefined },
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
   const { hold = true, signal } = options;
-  const runtime = createSystemRuntime({ logger: silentLogger });
+  const runtime = createSystemRuntime({ logger: silentLogger, clientName: options.name });
   const warning = hold ? undefined : runtime.timers.after(warnAfterMs, () => warnOfWait(path));
   const directory = await openSharedDirectory(path, {
     role: hold ? 'peer' : 'client',

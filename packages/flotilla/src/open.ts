@@ -1,6 +1,7 @@
 import { CancelledError, resolveRawClientConfig } from '@flotilla/client';
 import { optionCheck } from '@flotilla/runtime';
 import type { ArchiveOptions } from './archive-options.ts';
+import { checkName, type NameOption } from './client-name.ts';
 import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import type { WaitOption } from './database-over.ts';
@@ -9,7 +10,7 @@ import { type NodeOptions, openNode } from './open-node.ts';
 import { checkLifetime, type LifetimeOption } from './version-lifetime.ts';
 
 /** How a database is opened. */
-export interface OpenOptions extends LifetimeOption, NodeOptions, WaitOption {
+export interface OpenOptions extends LifetimeOption, NameOption, NodeOptions, WaitOption {
   /**
    * The default timeout of calls, which defaults to 10,000 ms. If it is given, it is also the longest that `open` waits for other nodes,
    * or with `hold: false` for a holder.
@@ -37,6 +38,7 @@ export interface OpenOptions extends LifetimeOption, NodeOptions, WaitOption {
 
 const needingListen = { advertise: true, join: true, certs: true, insecure: true, http: true } as const;
 const checkOptions = optionCheck<OpenOptions>('open', {
+  name: true,
   timeoutMs: true,
   maxWaitMs: true,
   signal: true,
@@ -77,6 +79,7 @@ async function openDatabase(directory: string | undefined, options: OpenOptions,
   // Opening may convert the directory, so a timeout that the clients would refuse is refused first.
   resolveRawClientConfig({ requestTimeoutMs: timeoutMs, maxWaitMs: options.maxWaitMs });
   checkLifetime(options);
+  checkName(options);
   const { hold = true, listen, shared = false } = options;
   if (typeof shared !== 'boolean') throw new TypeError(`shared must be true or false; got ${typeof shared}`);
   if (typeof hold !== 'boolean') throw new TypeError(`hold must be true or false; got ${typeof hold}`);

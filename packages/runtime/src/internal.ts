@@ -1,5 +1,6 @@
 export { callAddon, isDescendantOf, joinAddonGate, terminateThread } from './addon-gate.ts';
 export { Backlog } from './backlog.ts';
+export { boundedClient, type ClientInfo, clientOf, clientText, noteClient, unknownClient } from './client-info.ts';
 export { CloseWaits, type GiveUpReason } from './close-waits.ts';
 export { Closing, type ClosingStep, closeOptionCheck, defaultCloseMs, SingleClose } from './closing.ts';
 export { DelayLimit, type LimitBounds } from './delay-limit.ts';

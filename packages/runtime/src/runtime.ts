@@ -1,4 +1,5 @@
 import type { Certificates } from './certificates.ts';
+import type { ClientInfo } from './client-info.ts';
 import type { Clock } from './clock.ts';
 import type { Links } from './links.ts';
 import type { Logger } from './logger.ts';
@@ -15,6 +16,8 @@ export interface Runtime {
   readonly fillSecurely?: ((bytes: Uint8Array) => void) | undefined;
   /** Names this process to people, as `host:pid`. A simulated process has no such name. */
   readonly processName?: (() => string) | undefined;
+  /** What the clients in this process tell stores of themselves. Those of a simulated process tell nothing. */
+  readonly describeClient?: (() => ClientInfo) | undefined;
   /** The CPU time that all threads of this process have used, in microseconds. A simulated process has none. */
   readonly cpuMicros?: (() => number) | undefined;
   /** With certificates, every connection of the cluster uses mutual TLS; without them, none is encrypted. */

@@ -1,5 +1,6 @@
 import { randomFillSync, randomInt } from 'node:crypto';
-import { hostname } from 'node:os';
+import { hostname, userInfo } from 'node:os';
+import { boundedClient, type ClientInfo } from './client-info.ts';
 import { systemClock } from './clock.ts';
 import type { Logger } from './logger.ts';
 import type { Random } from './random.ts';
@@ -15,10 +16,13 @@ export interface SystemRuntimeOptions {
   readonly seed?: number;
   /** When true, a pending timer alone does not keep the process alive; false by default. */
   readonly unref?: boolean;
+  /** The name by which operators know this program among the clients of a database. */
+  readonly clientName?: string | undefined;
 }
 
 /** The runtime of this process: its clock, timers and logger, and random numbers from one seed. Fake timers do not stop it. */
 export function createSystemRuntime(options: SystemRuntimeOptions): Runtime {
+  let client: ClientInfo | undefined;
   return {
     clock: systemClock,
     timers: createSystemTimers({ unref: options.unref ?? false, source: realTimers }),
@@ -26,11 +30,24 @@ export function createSystemRuntime(options: SystemRuntimeOptions): Runtime {
     fillSecurely: options.seed === undefined ? (bytes) => randomFillSync(bytes) : undefined,
     logger: options.logger,
     processName: () => `${hostname()}:${process.pid}`,
+    describeClient() {
+      client ??= boundedClient({ name: options.clientName, host: hostname(), pid: process.pid, user: accountName() });
+      return client;
+    },
     cpuMicros: () => {
       const { system, user } = process.cpuUsage();
       return system + user;
     },
   };
+}
+
+/** A container may run under an id that has no account. */
+function accountName(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    return '';
+  }
 }
 
 /**

@@ -1,5 +1,6 @@
 // What the clients of a shared directory ask its holder. Processes of different versions share a directory, so fields are only ever added.
 import { flotillapb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
+import type { ClientInfo } from '@flotilla/runtime/internal';
 
 /** The calls of the scheduler that clients make, with the number of their arguments before the signal. Each may be repeated. */
 export const schedulerCalls = {
@@ -35,6 +36,8 @@ export type Question =
 export interface Greeting {
   /** Whether the client would take over from a stand-in. */
   readonly mayHold: boolean;
+  /** Who the client is. A process of release 0.7 does not say. */
+  readonly client?: ClientInfo | undefined;
 }
 
 /** Which database a holder serves. */

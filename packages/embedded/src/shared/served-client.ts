@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { LocalStream } from '@flotilla/client';
 import { asBuffer } from '@flotilla/protocol';
+import { boundedClient, unknownClient } from '@flotilla/runtime/internal';
 import type { DirectoryTransport } from './directory-transport.ts';
 import { type Greeting, type Identity, methodAt, type Pulled, type Question } from './question.ts';
 import { withWait } from './waited-answer.ts';
@@ -23,6 +24,7 @@ export class ServedClient {
   readonly #socket: Socket;
   readonly #holder: Holder;
   readonly #streams = new Map<number, LocalStream>();
+  #info = unknownClient;
 
   constructor(socket: Socket, holder: Holder) {
     this.#socket = socket.unref().on('error', () => {});
@@ -37,6 +39,7 @@ export class ServedClient {
   }
 
   welcome(greeting: Greeting): Identity | undefined {
+    this.#info = boundedClient(greeting.client);
     return this.#holder.welcome(greeting);
   }
 
@@ -68,7 +71,7 @@ export class ServedClient {
     const onWaited = (ms: number): void => {
       waitedMs = ms;
     };
-    const sender = { client: this, onWaited, isGone: () => this.#socket.destroyed };
+    const sender = { client: this, clientInfo: this.#info, onWaited, isGone: () => this.#socket.destroyed };
     const answer = this.#holder.call(path, method.requestDeserialize(asBuffer(request)), sender);
     const bytes = method.responseSerialize(await offered(path, answer));
     return waitedMs === undefined ? bytes : withWait(bytes, waitedMs);

@@ -50,7 +50,8 @@ export class ServerTransport implements Holder {
     prepare?: (local: LocalDatabase) => Promise<void>,
     versionLifetimeMs?: number,
   ): Promise<ServerTransport> {
-    const local = await openLocalDatabase(directory, versionLifetimeMs, { catchesUp: true });
+    const clientName = runtime.describeClient?.().name;
+    const local = await openLocalDatabase(directory, versionLifetimeMs, { catchesUp: true, clientName });
     await prepare?.(local);
     await local.beginServing();
     const transport = new ServerTransport(local, runtime, onRelief);

@@ -212,7 +212,8 @@ export class SharedDirectory implements LocalStore {
   async #connect(signal: AbortSignal): Promise<ClientTransport | undefined> {
     this.#wasDenied = false;
     try {
-      return await ClientTransport.open(this.#path, { mayHold: this.#role === 'peer' }, this.#runtime, signal);
+      const greeting = { mayHold: this.#role === 'peer', client: this.#runtime.describeClient?.() };
+      return await ClientTransport.open(this.#path, greeting, this.#runtime, signal);
     } catch (error) {
       // A killed holder may have left the socket. Only the directory's lock tells.
       if (!hasCode(error, 'EACCES')) throw error;

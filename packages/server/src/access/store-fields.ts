@@ -170,6 +170,8 @@ export const commandBatch = message<flotillapb.CommandBatch>({
   ),
   givenUp: message<flotillapb.GivenUp, unknown>({ ids: list(Number.POSITIVE_INFINITY, compared) }),
   refusedCalls: compared,
+  // The stream cuts each text to its limit.
+  client: message<kvrpcpb.ClientInfo, unknown>({ name: {}, host: {}, pid: compared, user: {} }),
 });
 
 const noKey = new Uint8Array(0);

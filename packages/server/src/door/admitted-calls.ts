@@ -2,7 +2,7 @@
 import { flotillapb, type MethodDefinition, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import type { CommandResult } from '@flotilla/raftstore';
 import { assert } from '@flotilla/runtime';
-import { followWaits } from '@flotilla/runtime/internal';
+import { followWaits, noteClient } from '@flotilla/runtime/internal';
 import { demandOf, demandOfCommand, type Placed, patienceOf, regionErrorOf } from './demands.ts';
 import type { SenderAtDoor, Visitor } from './door.ts';
 import type { Refusal, Ticket } from './ticket.ts';
@@ -33,6 +33,7 @@ export function callInTurn(
   handle: (request: never) => Promise<unknown>,
   sender?: SenderAtDoor,
 ): Promise<unknown> {
+  noteClient((request as Placed).context, visitor.client);
   const demand = demandOf(path, request);
   if (demand === undefined) return handle(request as never);
   return visitor.run(demand, {

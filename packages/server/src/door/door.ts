@@ -5,6 +5,7 @@
 // finish begun work count, and never wait. New reads and writes wait when their gate is full. Passes over many rows have a gate of their own,
 // which lets only one through while reads or writes wait.
 import type { Runtime } from '@flotilla/runtime';
+import { type ClientInfo, unknownClient } from '@flotilla/runtime/internal';
 import { Gate, type GateFigures, type GateRule } from './gate.ts';
 import { RefusalSpell } from './refusal-spell.ts';
 import { type Demand, type Refusal, Share, type Ticket, type Waiter } from './ticket.ts';
@@ -35,6 +36,8 @@ export interface DoorFigures {
 export interface SenderAtDoor {
   /** Stands for the client, where one caller passes on the requests of several. */
   readonly client?: object | undefined;
+  /** Who that client is. */
+  readonly clientInfo?: ClientInfo | undefined;
   /** The longest wait of a command, which has no context to say so. */
   readonly maxWaitMs?: number | undefined;
   /** Hears how long the request has waited, if it had to. */
@@ -52,14 +55,19 @@ export interface Errand<Answer> extends Pick<Waiter, 'patienceMs'> {
   readonly refused: (refusal: Refusal) => Answer;
 }
 
+type DoorRuntime = Pick<Runtime, 'clock' | 'describeClient' | 'timers'>;
+
 /** The door of one store. */
 export class Door {
   readonly gates: Readonly<Record<GateName, Gate>>;
   readonly spell: RefusalSpell;
+  /** Says who the clients in the store's own process are. */
+  readonly describeOwnClient: Runtime['describeClient'];
   #refusedByClients = 0;
   readonly #visitors = new WeakMap<object, Visitor>();
 
-  constructor(runtime: Pick<Runtime, 'clock' | 'timers'>, rules: DoorRules = defaultDoorRules) {
+  constructor(runtime: DoorRuntime, rules: DoorRules = defaultDoorRules) {
+    this.describeOwnClient = runtime.describeClient;
     this.spell = new RefusalSpell(runtime.clock);
     const onRefusal = (): void => this.spell.note(1);
     const writes = new Gate(rules.writes, runtime, { onRefusal });
@@ -68,11 +76,12 @@ export class Door {
     this.gates = { writes, reads, passes: new Gate(rules.passes, runtime, { givesWay, onRefusal }) };
   }
 
-  /** The visitor for a connection, or for whatever else stands for one client. */
-  visitorOf(client: object): Visitor {
+  /** The visitor for a connection, or for whatever else stands for one client. `describe` is asked at the first visit. */
+  visitorOf(client: object, describe?: () => ClientInfo | undefined): Visitor {
     let visitor = this.#visitors.get(client);
     if (visitor === undefined) {
       visitor = new Visitor(this);
+      visitor.client = describe?.() ?? unknownClient;
       this.#visitors.set(client, visitor);
     }
     return visitor;
@@ -96,6 +105,8 @@ export class Door {
 /** One client of a door. Each gate shares its room among visitors. */
 export class Visitor {
   readonly door: Door;
+  /** Who the client is. Invariant: its texts have passed `boundedClient`. */
+  client = unknownClient;
   readonly #writes = new Share();
   readonly #reads = new Share();
   readonly #passes = new Share();
@@ -150,7 +161,7 @@ function runWith<Answer>(ticket: Ticket, { run }: Errand<Answer>): Promise<Answe
 const doors = new WeakMap<object, Door>();
 
 /** The door of a store, which is made when it is first asked for. `rules` count only then. */
-export function openDoor(store: object, runtime: Pick<Runtime, 'clock' | 'timers'>, rules?: DoorRules): Door {
+export function openDoor(store: object, runtime: DoorRuntime, rules?: DoorRules): Door {
   const door = doors.get(store) ?? new Door(runtime, rules);
   doors.set(store, door);
   return door;

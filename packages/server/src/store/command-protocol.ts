@@ -30,6 +30,7 @@ export function createCommandProtocol(options: CommandProtocolOptions): PortProt
     // The sender ends first, and still waits for answers.
     socket.allowHalfOpen = true;
     const answers = {
+      address: `${socket.remoteAddress}:${socket.remotePort}`,
       write: (batch: flotillapb.CommandAnswerBatch) => socket.write(encodeFrame(flotillapb.CommandAnswerBatch, batch)),
       isPaused: () => socket.isPaused(),
       pause: () => void socket.pause(),

@@ -21,6 +21,7 @@ export function createCommandService(options: TinyKvServiceOptions): GrpcService
   let isDraining = false;
   const serve = (call: Call): void => {
     const answers = {
+      address: call.getPeer(),
       write: (batch: flotillapb.CommandAnswerBatch) => call.write(batch),
       isPaused: () => call.isPaused(),
       pause: () => void call.pause(),

@@ -92,8 +92,9 @@ function callsOf(
   const backups = runtime === undefined ? undefined : createBackupCalls(store, runtime);
   const machines = createMachineCalls(store, config);
   const { Feeds, Machines } = flotillapb;
-  const own = door?.visitorOf(handlers);
-  const visitorOf = (sender?: SenderAtDoor) => (sender?.client === undefined ? own : door?.visitorOf(sender.client));
+  const own = door?.visitorOf(handlers, door.describeOwnClient);
+  const visitorOf = (sender?: SenderAtDoor) =>
+    sender?.client === undefined ? own : door?.visitorOf(sender.client, () => sender.clientInfo);
   const execute = (command: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void): void => {
     if (store.submit === undefined) void store.execute(command).then(hear);
     else store.submit(command, hear);

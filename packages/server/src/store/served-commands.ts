@@ -2,8 +2,10 @@ import { asBuffer, commandMethods, flotillapb, type MethodDefinition } from '@fl
 import { type CallStatus, isInternal, maxAnswerBytes, RequestError, statusOf } from '@flotilla/rpc';
 import { AnswerBudget, type CallObserver, decodeRequest } from '@flotilla/rpc/server';
 import { type Logger, type TimerHandle, type Timers, TransientMap } from '@flotilla/runtime';
+import { type ClientInfo, noteClient } from '@flotilla/runtime/internal';
 import { largeAnswers } from '../access/call-access.ts';
 import type { Caller } from '../access/caller.ts';
+import { connectedClient } from '../access/connected-client.ts';
 import type { ServerConfig } from '../config.ts';
 import { followRequest, refusedAnswer } from '../door/admitted-calls.ts';
 import { demandOf, type Placed, patienceOf } from '../door/demands.ts';
@@ -72,6 +74,8 @@ export function servedCommandsPartsOf(options: TinyKvServiceOptions): ServedComm
 
 /** The outgoing side of a command stream, over any transport. */
 export interface AnswerStream {
+  /** The other end, as `host:port`. */
+  readonly address?: string | undefined;
   /** Answers whether there is room for more: if not, `drained` is called once there is. */
   write(batch: flotillapb.CommandAnswerBatch): boolean;
   /** Whether the reading of commands is paused. */
@@ -130,7 +134,7 @@ export class ServedCommands {
     this.#parts = parts;
     this.#caller = caller;
     this.#onEnd = onEnd;
-    this.#visitor = parts.door.visitorOf(this);
+    this.#visitor = parts.door.visitorOf(this, () => this.#clientBy(undefined));
   }
 
   /**
@@ -202,7 +206,15 @@ export class ServedCommands {
     this.#endWhenDone();
   }
 
-  #takeNotes({ givenUp, refusedCalls }: flotillapb.CommandBatch): void {
+  #clientBy(told: ClientInfo | undefined): ClientInfo {
+    const identity = this.#caller?.identity;
+    const user = identity?.type === 'user' ? identity.name : undefined;
+    return connectedClient({ address: this.#stream.address, user }, told);
+  }
+
+  #takeNotes({ client, givenUp, refusedCalls }: flotillapb.CommandBatch): void {
+    // A stream keeps its first name, or one connection could pose as any number of clients.
+    if (client !== undefined && this.#begun === 0) this.#visitor.client = this.#clientBy(client);
     if (refusedCalls !== undefined) this.#parts.door.noteRefusedByClient(refusedCalls);
     if (givenUp !== undefined) for (const id of givenUp.ids) this.#atDoor.get(id)?.drop();
   }
@@ -259,6 +271,7 @@ export class ServedCommands {
         calls.execute(single.commandOf(request), (result) => this.#answer(run, single.responseOf(result)));
         return;
       }
+      noteClient((request as Placed).context, this.#visitor.client);
       if (ticket !== undefined) followRequest(request as Placed, ticket);
       const answered = calls.call(path, request);
       if (answered === undefined) throw new RequestError('unimplemented', 'method: not offered by this server');

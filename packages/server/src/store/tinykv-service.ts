@@ -11,6 +11,9 @@ import {
 } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
+import type { Peer } from '../access/call-guard.ts';
+import { connectedClient } from '../access/connected-client.ts';
+import { senderOf } from '../access/sender.ts';
 import type { ServerConfig } from '../config.ts';
 import { callInTurn } from '../door/admitted-calls.ts';
 import { openDoor } from '../door/door.ts';
@@ -78,9 +81,15 @@ export function serveStoreCalls(service: object, options: TinyKvServiceOptions):
     const handle = handlers.get(method.path);
     return handle === undefined
       ? serveUnimplemented(method, context, noTransactions)
-      : serveUnary(method, context, (request, caller = {}) =>
-          callInTurn(door.visitorOf(caller.connection ?? handlers), method.path, request, handle, caller),
-        );
+      : serveUnary(method, context, (request, caller = {}) => {
+          const visitor = door.visitorOf(caller.connection ?? handlers, () =>
+            connectedClient({
+              address: (caller.connection as Peer | undefined)?.from,
+              user: senderOf(request)?.boundUser,
+            }),
+          );
+          return callInTurn(visitor, method.path, request, handle, caller);
+        });
   };
   return {
     definition: Object.fromEntries(methods.map(([name, method]) => [name, undecoded(method)])),
