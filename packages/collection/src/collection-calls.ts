@@ -7,6 +7,7 @@ import type { AddOptions } from './entries/new-key.ts';
 import type { Page, PageOptions } from './entries/pager.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
 import type { ClearableIndexes, IndexCalls, QueryableIndexes } from './indexes/index-calls.ts';
+import type { PatchCall } from './patches/patch-calls.ts';
 import type { RewriteOptions, RewriteResult } from './rewrite.ts';
 import type { AggregateCall, WhereOption } from './rows/where-calls.ts';
 import type { TupleKey } from './values/tuple-key.ts';
@@ -160,9 +161,10 @@ export interface WhereCalls<Value, Key> {
   clear<Same = Value>(range?: Options<KeyRange<Bound<Key>> & WhereOption<Same>>, options?: Options): Promise<number>;
 }
 
-/** A collection as `db.collection` gives it: a `ClearableCollection` with `where` and `aggregate`, which its indexes have too. */
+/** A collection as `db.collection` gives it: a `ClearableCollection` with `patch`, and with `where` and `aggregate`, which its indexes have too. */
 export type QueryableCollection<Value = unknown, Key = string, Input = Value> = QueryableIndexes<Value, Key> &
   WhereCalls<Value, Key> &
+  PatchCall<Value, Key> &
   AggregateCall<Value, Key, KeyRange<Bound<Key>>, ReadOptions> &
   ClearableCollection<Value, Key, Input>;
 
@@ -201,28 +203,37 @@ export interface CollectionFactory {
   ): Collection<Value, KeyTypes[Keys]>;
 }
 
+interface PatchOption {
+  /** Lets leaders apply patches although the collection has a schema, which then checks no patch. */
+  readonly uncheckedPatches?: boolean | undefined;
+}
+
+interface PlainOptions<Value> extends PatchOption {
+  readonly values?: Values<Value>;
+  readonly updateSchema?: ValueSchema<Value>;
+}
+
 /** The two ways to give a collection a schema. */
-type SchemaOptions<Value, Keys, Input> =
-  | { readonly values: ValueSchema<Value> | TypedSchema<Value, Input>; readonly keys?: Keys }
-  | {
-      readonly values?: Values<NoInfer<Value>>;
-      readonly schema: ValueSchema<Value> | TypedSchema<Value, Input>;
-      readonly keys?: Keys;
-    };
+type SchemaOptions<Value, Keys, Input> = PatchOption &
+  (
+    | { readonly values: ValueSchema<Value> | TypedSchema<Value, Input>; readonly keys?: Keys }
+    | {
+        readonly values?: Values<NoInfer<Value>>;
+        readonly schema: ValueSchema<Value> | TypedSchema<Value, Input>;
+        readonly keys?: Keys;
+      }
+  );
 
 /** The overloads that the compiler tries first. */
 export interface FirstOverloads<HasClear = true> {
-  <Value = unknown>(
-    name: string,
-    options?: { readonly values?: Values<Value>; readonly updateSchema?: ValueSchema<Value>; readonly keys?: 'text' },
-  ): Made<HasClear, Value>;
+  <Value = unknown>(name: string, options?: PlainOptions<Value> & { readonly keys?: 'text' }): Made<HasClear, Value>;
   <Value = unknown, Key extends TupleKey = TupleKey>(
     name: string,
-    options: { readonly values?: Values<Value>; readonly updateSchema?: ValueSchema<Value>; readonly keys: 'tuple' },
+    options: PlainOptions<Value> & { readonly keys: 'tuple' },
   ): Made<HasClear, Value, Key>;
   <Value = unknown>(
     name: string,
-    options: { readonly values?: Values<Value>; readonly updateSchema?: ValueSchema<Value>; readonly keys: 'bytes' },
+    options: PlainOptions<Value> & { readonly keys: 'bytes' },
   ): Made<HasClear, Value, Uint8Array>;
   <Values extends 'text' | 'bytes', Keys extends keyof KeyTypes = 'text'>(
     name: string,

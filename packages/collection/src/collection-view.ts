@@ -13,6 +13,8 @@ import { preparedNow } from './entries/prepared-items.ts';
 import { type ExpiryOptions, expiryOfWrite, expiryOptions } from './entries/write-expiry.ts';
 import type { Index, IndexQueries, NoClear } from './indexes/index-calls.ts';
 import { IndexView } from './indexes/index-view.ts';
+import { entryPatch } from './patches/entry-patch.ts';
+import type { Patch } from './patches/patch-calls.ts';
 import type { PendingUpdates } from './pending-updates.ts';
 import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
 import { aggregateRange, selectedRuns } from './rows/selected-reads.ts';
@@ -25,10 +27,13 @@ export const scanOptions: object = { ...boundOptions, ...whereOption, limit: tru
 /** A collection in one snapshot. */
 export class CollectionView<Value, Key = string> {
   readonly #shape: CollectionShape<Value, Key>;
-  readonly #reader: () => PairReader | Promise<PairReader>;
+  readonly #reader: (keys?: readonly Uint8Array[]) => PairReader | Promise<PairReader>;
 
-  /** For `snapshot.in` and `tx.in`. */
-  constructor(shape: CollectionShape<Value, Key>, reader: () => PairReader | Promise<PairReader>) {
+  /** For `snapshot.in` and `tx.in`. `reader` is told the keys of a read that names them. */
+  constructor(
+    shape: CollectionShape<Value, Key>,
+    reader: (keys?: readonly Uint8Array[]) => PairReader | Promise<PairReader>,
+  ) {
     this.#shape = shape;
     this.#reader = reader;
   }
@@ -111,7 +116,7 @@ export class CollectionView<Value, Key = string> {
 
   /** The lookups of an index, which see a transaction's own writes. */
   by(name: string): IndexQueries<Value, Key, Record<never, never>> & Index<Value, Key, Record<never, never>> & NoClear {
-    return new IndexView(this.#shape, name, { options: {}, reader: this.#reader });
+    return new IndexView(this.#shape, name, { options: {}, reader: () => this.#reader() });
   }
 
   async #aggregate(call: string, range: KeyRange<Bound<Key>>, known: object, options: unknown): Promise<Aggregation> {
@@ -128,7 +133,7 @@ export class CollectionView<Value, Key = string> {
     if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
     // The copy turns a hole into `undefined`, which is refused.
     const stored = [...keys].map((key) => this.#shape.storedKey(key));
-    const reader = this.#reader();
+    const reader = this.#reader(stored);
     // Not awaited unless it has to be: the read sees the transaction's writes as they are at the call.
     return reader instanceof Promise ? reader.then((ready) => ready.readPairs(stored)) : reader.readPairs(stored);
   }
@@ -177,7 +182,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     updates: () => PendingUpdates,
     runtime: Runtime,
   ) {
-    super(shape, writer.reader);
+    super(shape, (keys) => writer.reader(keys ?? shape.prefix));
     this.#shape = shape;
     this.#writer = writer;
     this.#updates = updates;
@@ -244,6 +249,17 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     return this.#change(key, prepare, (storedKey, value) => this.#shape.numberIn(storedKey, value));
   }
 
+  /**
+   * Changes fields of the key's newest value when the transaction commits. This reads nothing, and so conflicts with no other write. A patch that is
+   * refused makes the commit fail, for a bound with a `BoundsError`. `ttlMs` and `expiresAt` apply when the key is created.
+   */
+  patch<Same = Value>(key: Key, patch: Patch<NoInfer<Same>>, options?: ExpiryOptions): void {
+    checkOptions('patch', options, expiryOptions);
+    const storedKey = this.#writableKey('patch', key);
+    if (this.#writer.patch === undefined) throw invalid('patch: this transaction takes no patches');
+    this.#writer.patch(storedKey, entryPatch(this.#shape, storedKey, patch, options));
+  }
+
   /** Deletes a key when the transaction commits. */
   delete(key: Key, options?: Record<string, never>): void {
     checkOptions('delete', options, {});
@@ -267,7 +283,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
       const storedKey = this.#shape.storedKey(key);
       const change = prepare(storedKey);
       return this.#updates().run(storedKey, async () => {
-        const [present] = await (await this.#writer.reader()).readPairs([storedKey]);
+        const [present] = await (await this.#writer.reader([storedKey])).readPairs([storedKey]);
         const value = await change(present);
         this.#writer.write(storedKey, value);
         return (value && resultOf(storedKey, value)) as Result;

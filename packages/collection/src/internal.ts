@@ -5,6 +5,7 @@ export type { IndexOptions, QueryableIndex } from './indexes/index-calls.ts';
 export { removeRetiredRows } from './indexes/retired-rows.ts';
 export { nextStepOf } from './indexes/schema-change.ts';
 export type { MigrationSteps } from './migration/migration-calls.ts';
+export type { Patch } from './patches/patch-calls.ts';
 export { allOf, anyOf, gt, gte, has, lt, lte, not, oneOf, startsWith } from './rows/operators.ts';
 export type { GroupBy, Where } from './rows/where-calls.ts';
 export { hearRetries } from './watch/collection-watch.ts';

@@ -50,6 +50,7 @@ import { ClearableIndexView } from './indexes/index-clear.ts';
 import { createIndex, dropIndex, listIndexes } from './indexes/index-management.ts';
 import { changeInTransaction, writeAnyEntry } from './indexes/indexed-writes.ts';
 import { lookUpLatest } from './indexes/unique-lookup.ts';
+import { entryPatch } from './patches/entry-patch.ts';
 import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewrite.ts';
 import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
 import { aggregateRange } from './rows/selected-reads.ts';
@@ -179,6 +180,19 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     const change = incrementing(this.#shape, storedKey, by, bounds, expiry);
     const { value = noBytes } = await this.#change(storedKey, change, options);
     return this.#shape.numberIn(storedKey, value) as number;
+  }
+
+  async patch(key: Key, given: unknown, options?: Options & ExpiryOptions): Promise<Value> {
+    checkOptions('patch', options, known.update);
+    const storedKey = this.#shape.storedKey(key);
+    const { apply, encoded, errorOf } = entryPatch(this.#shape, storedKey, given, options);
+    if (encoded === undefined) {
+      const { value = noBytes } = await this.#change(storedKey, (present) => apply(present?.value, true), options);
+      return this.#shape.decode(storedKey, value);
+    }
+    const { answer } = await this.#send({ op: EntryOp.PatchEntry, key: storedKey, value: encoded }, options);
+    if (answer.refusedPatch !== undefined) throw errorOf(answer.refusedPatch);
+    return this.#shape.decode(storedKey, answer.patched ?? noBytes);
   }
 
   async touch(key: Key, ttlMs: number, options?: Options): Promise<boolean> {

@@ -80,6 +80,7 @@ export {
   oneOf,
   type Page,
   type PageOptions,
+  type Patch,
   PermanentError,
   type QueryableCollection,
   type QueryableIndex,

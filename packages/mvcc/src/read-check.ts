@@ -93,12 +93,12 @@ export class ReadCheck {
   verdict(scope: RequestScope, view: RegionView): ReadVerdict {
     const steps = this.#steps;
     const commit = this.#commit;
-    if (this.#found !== undefined) return this.#verdictOn(this.#found);
+    if (this.#found !== undefined) return verdictOn(this.#found, this.#request);
     if (commit === undefined || steps.knowledge.memory(view) !== this.#memory) return undecided;
     const keys = [...this.#reads.keys, ...this.#noted.values()];
     const question = { keys, startVersion: this.#request.startVersion, version: commit, passLocks: [] };
     const error = findChangedKey(question, scope, (_key, value) => steps.hasExpired(value));
-    if (error !== undefined) return this.#verdictOn(error);
+    if (error !== undefined) return verdictOn(error, this.#request);
     const isKnown = this.#noted.size < maxNotedKeys && steps.nowMs() < this.#firstExpiryMs;
     return isKnown ? { type: 'unchanged', commit } : undecided;
   }
@@ -122,15 +122,6 @@ export class ReadCheck {
     }
     this.#memory = memory;
     return undefined;
-  }
-
-  /** A first run gives way to a lock, as it does in the client's check. */
-  #verdictOn(error: kvrpcpb.KeyError): ReadVerdict {
-    const { locked, takenKey } = error;
-    if (locked === undefined) return takenKey === undefined ? { type: 'refused', error } : undecided;
-    const { claimId, givesWay } = this.#request;
-    if (givesWay !== true || claimId !== undefined) return undecided;
-    return { type: 'refused', error: { ...error, takenKey: locked.key } };
   }
 
   #follow(range: kvrpcpb.ReadRange, { recent }: LeaderMemory): void {
@@ -179,6 +170,14 @@ export class ReadCheck {
     }
     return undefined;
   }
+}
+
+/** The verdict on reads whose check has met an error. A first run gives way to a lock, as it does in the client's check. */
+export function verdictOn(error: kvrpcpb.KeyError, { claimId, givesWay }: kvrpcpb.PrewriteRequest): ReadVerdict {
+  const { locked, takenKey } = error;
+  if (locked === undefined) return takenKey === undefined ? { type: 'refused', error } : undecided;
+  if (givesWay !== true || claimId !== undefined) return undecided;
+  return { type: 'refused', error: { ...error, takenKey: locked.key } };
 }
 
 /** Waits for the holder of a latch, if what it writes may commit up to a timestamp. */

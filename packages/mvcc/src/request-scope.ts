@@ -64,6 +64,7 @@ export class RequestScope implements Histories {
   readonly #memory: ScopeMemory;
   readonly #shared: SharedState;
   readonly #held: HeldKeys | undefined;
+  #kept: Map<string, KeyRecords> | undefined;
 
   constructor(view: RegionView, safePoint: bigint, memory: ScopeMemory, shared: SharedState, held?: HeldKeys) {
     this.#held = held;
@@ -86,7 +87,23 @@ export class RequestScope implements Histories {
   }
 
   records(key: Uint8Array, name: string = this.#nameOf(key)): KeyRecords {
+    return this.#kept?.get(name) ?? this.storedRecords(key, name);
+  }
+
+  /** A key's records as they were before the step, even if they are kept. */
+  storedRecords(key: Uint8Array, name: string): KeyRecords {
     return this.#recordsOf(key, name, this.#stateOf(name));
+  }
+
+  /** Has `records` give these from now on, so that later decisions of the step see the key's newest commit. */
+  keep(records: KeyRecords): void {
+    this.#kept ??= new Map();
+    this.#kept.set(records.name, records);
+  }
+
+  /** Whether the records of the key with this `keyText` are kept. */
+  keeps(name: string): boolean {
+    return this.#kept?.has(name) === true;
   }
 
   /** As `records`, for a latched key that the caller has found to have no head. */

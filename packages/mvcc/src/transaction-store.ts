@@ -22,6 +22,7 @@ import type { ClusterTime } from './memory/region-knowledge.ts';
 import { NearbyReads, type WatermarkSource } from './nearby/nearby-reads.ts';
 import { openPassWorker } from './passes/pass-worker.ts';
 import { RegionPasses } from './passes/region-passes.ts';
+import { isPatch, PatchWriter } from './patches/patch-writer.ts';
 import { ReadCheck } from './read-check.ts';
 import { type Change, contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RegionStorage, RegionView } from './region-storage.ts';
@@ -96,6 +97,7 @@ export class TransactionStore {
   readonly #steps: RegionSteps;
   readonly #reads: SnapshotReads;
   readonly #passes: RegionPasses;
+  readonly #patches: PatchWriter;
   readonly #backgroundScans: BackgroundScans;
   readonly #waits: WaitTable;
   readonly #claims: KeyClaims;
@@ -144,6 +146,7 @@ export class TransactionStore {
     this.time = this.#steps.schedulerTime;
     this.#claims = this.#steps.claims;
     const writer = new EntryWriter(this.#steps);
+    this.#patches = new PatchWriter(this.#steps);
     this.#reads = new SnapshotReads(this.#steps, writer, this.#counts);
     const worker = kvEngine && openPassWorker(passWorker, kvEngine, runtime);
     this.#passes = new RegionPasses(this.#steps, this.#reads, worker);
@@ -227,6 +230,7 @@ export class TransactionStore {
 
   async prewrite(given: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {
     const asked = complete(kvrpcpb.PrewriteRequest, given);
+    if (asked.mutations.some(isPatch)) return this.#commitPatches(asked);
     let request = asked;
     if (asked.minCommitTs === leaderTimestamp) {
       const fresh = await this.#steps.freshTimestamp();
@@ -266,6 +270,13 @@ export class TransactionStore {
     if (response.regionError !== undefined) return response;
     if (lock !== undefined) return this.#prewriteBehind(lock, asked);
     if (request.endsClaim === true && response.errors.length === 0) this.#claims.end(this.#claims.of(request));
+    return response;
+  }
+
+  async #commitPatches(request: kvrpcpb.WholePrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {
+    const response = await this.#patches.commit(request);
+    this.#counts.prewritten(response);
+    if (request.endsClaim === true && response.onePcCommitTs > 0n) this.#claims.end(this.#claims.of(request));
     return response;
   }
 

@@ -86,6 +86,7 @@ export {
   lte,
   not,
   oneOf,
+  type Patch,
   type QueryableCollection,
   type QueryableIndex,
   startsWith,

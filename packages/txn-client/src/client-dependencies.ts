@@ -52,6 +52,8 @@ export interface CommitBasis {
 export interface IndexUpkeep {
   /** Adds the rows of indexes to a transaction's writes; `undefined` if none of its collections is known to have an index. */
   addRows(writes: OwnWrites, basis: () => CommitBasis, time: CallTime): Promise<KeptSchemaVersions> | undefined;
+  /** The schema version with which a leader writes the rows of a patched entry; 0 without indexes, and `undefined` if the client has to. */
+  versionForPatch?(key: Uint8Array, writes: OwnWrites): bigint | undefined;
   /** Reads the indexes for whose sake a store has refused a write. Resolves with false for any other failure, which it may take note of. */
   learnFrom(error: unknown, time: CallTime): Promise<boolean>;
 }

@@ -12,15 +12,12 @@ export class CommitRows {
   /** Whether the rows of such indexes are still to be added. No prewrite may be sent until they are. */
   areMissing = false;
   readonly #indexes: IndexUpkeep;
+  /** Whether rows were added after a prewrite that may have left locks. The primary lock may then lack them in its list of keys. */
+  areLate = false;
   #refusals = 0;
 
   constructor(indexes: IndexUpkeep) {
     this.#indexes = indexes;
-  }
-
-  /** Whether rows were added after a prewrite. The primary lock may then lack them in its list of keys. */
-  get areLate(): boolean {
-    return this.#refusals > 0;
   }
 
   /**
@@ -42,6 +39,7 @@ export class CommitRows {
     if (runsAgain || this.#refusals === maxRefusals)
       return new TransactionError('conflict', 'the indexes of a collection have changed');
     this.#refusals += 1;
+    this.areLate = true;
     this.schemaVersions = undefined;
     this.areMissing = true;
     return undefined;

@@ -24,6 +24,7 @@ export type ReadChecker = 'nobody' | 'leader' | 'client';
  * | case                                       | after                          | because                                                    |
  * | ------------------------------------------ | ------------------------------ | ---------------------------------------------------------- |
  * | the writes rest on presumptions or nothing | the leader's timestamp         | a store that would ignore presumptions refuses that        |
+ * | the leader applies patches                 | the start                      | it fetches the commit timestamp once it has the keys       |
  * | a run under a claim checks its reads       | nothing                        | each push by a reader would repeat the check               |
  * | the leader checks the reads                | the start                      | it fetches the commit timestamp, or else only locks        |
  * | not computed                               | the start                      | the client fetches the commit timestamp after the locks    |
@@ -31,16 +32,19 @@ export type ReadChecker = 'nobody' | 'leader' | 'client';
  * | otherwise                                  | the leader's, or the client's  | a snapshot from before the call must not see the commit    |
  */
 export function commitWayOf(
-  { claim, mutations, restsOn }: CommitPlan,
+  { claim, mutations, patches, restsOn }: CommitPlan,
   { checker, requests }: { readonly checker: ReadChecker; readonly requests: number },
   { config, leaderTimestamps }: ClientDependencies,
 ): CommitWay {
   const isChecked = checker !== 'nobody';
   const keyBytes = mutations.reduce((sum, { mutation }) => sum + mutation.key.length, 0);
-  const isAsync = !isChecked && mutations.length <= config.maxAsyncCommitKeys && keyBytes <= config.maxAsyncCommitBytes;
+  const hasPatches = patches?.areSent === true;
+  const areFew = mutations.length <= config.maxAsyncCommitKeys && keyBytes <= config.maxAsyncCommitBytes;
+  const isAsync = !isChecked && !hasPatches && areFew;
   const mayCommitAtOnce = checker !== 'client' && config.onePhaseCommit && requests === 1;
   const way = (after: CommitWay['after']): CommitWay => ({ isAsync, mayCommitAtOnce, after });
   if (restsOn === 'presumptions' || restsOn === 'noSnapshot') return way('leaderTimestamp');
+  if (hasPatches) return way('start');
   if (claim !== undefined && isChecked) return way('nothing');
   if (checker === 'leader') return way('start');
   if (!(isAsync || mayCommitAtOnce) || restsOn === 'freshSnapshot') return way('start');

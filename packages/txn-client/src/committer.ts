@@ -8,6 +8,7 @@ import { CallTime } from './call-time.ts';
 import { liesIn } from './checked-reads.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { commitWayOf, type ReadChecker } from './commit-way.ts';
+import { PatchesLeftError } from './patches/patches-left.ts';
 import { PresumptionError } from './presumptions.ts';
 import {
   type CommitPlan,
@@ -65,6 +66,7 @@ export class Committer {
     const groups = batching instanceof Promise ? await batching : batching;
     const facts = { checker: this.#checkerOf(groups), requests: groups.length };
     const { after, isAsync, mayCommitAtOnce } = commitWayOf(this.#plan, facts, this.#deps);
+    if (this.#plan.patches?.areSent && !mayCommitAtOnce) throw new PatchesLeftError();
     const isComputed = isAsync || mayCommitAtOnce;
     this.#plan.keepAlive();
     const minCommitTs =
@@ -194,7 +196,8 @@ export class Committer {
     const error = toTransactionError(cause);
     // Running the transaction again helps nothing on a full disk, and the refusal says what does.
     const isDiskFull = cause instanceof RegionRefusalError && isBusyBy(cause.regionError, 'diskFull');
-    if (error.code === 'cancelled' || error.reason !== undefined || isDiskFull) throw error;
+    if (error.code === 'cancelled' || error.code === 'outOfBounds' || error.reason !== undefined || isDiskFull)
+      throw error;
     const text = `the commit did not arrive in time, and the transaction was undone${reason}`;
     // No other transaction was in the way of one whose time is over. One that has time left may run again at once.
     throw new TransactionError(error.code === 'unavailable' && time.isTooLateToAsk ? 'unavailable' : 'conflict', text, {

@@ -4,13 +4,14 @@ import { assert } from '@flotilla/runtime';
 import { clusterKeyOf } from '@flotilla/txn-format';
 import type { ClientDependencies, KeptSchemaVersions } from './client-dependencies.ts';
 import { HeartBeat } from './heart-beat.ts';
+import type { PatchBuffer } from './patches/patch-buffer.ts';
 import type { Presumptions } from './presumptions.ts';
 import type { CommitPlan, RoutableMutation } from './prewriter.ts';
 import { undo } from './undo.ts';
 import type { WriteBuffer } from './write-buffer.ts';
 
 /**
- * How far a transaction has come with its locks. A stage is never entered twice.
+ * How far a transaction has come with its locks. A stage is entered again only by `reopen`.
  *
  * - `open`: at most the keys that were locked for update have locks.
  * - `prewritten`: a commit was tried, so every written key may have a lock. A store takes a second prewrite of a key for a repetition and
@@ -18,6 +19,13 @@ import type { WriteBuffer } from './write-buffer.ts';
  * - `givenUp`: the locks are being rolled back, or are left for others to resolve. The transaction does nothing more about them.
  */
 type Stage = 'open' | 'prewritten' | 'givenUp';
+
+/** What a transaction's patches add to its mutations. See `PatchCommit`. */
+interface Patches {
+  readonly buffer: PatchBuffer;
+  readonly schemaVersions: KeptSchemaVersions;
+  seenAt(name: string): bigint | undefined;
+}
 
 const { Op } = kvrpcpb;
 const noBytes = new Uint8Array(0);
@@ -40,6 +48,8 @@ export class HeldLocks {
   #primary: Uint8Array | undefined;
   #heartBeat: HeartBeat | undefined;
   #stage: Stage = 'open';
+  /** Whether a commit has worked on the writes, so that they are fixed even at the stage `open`. */
+  isSealed = false;
 
   constructor(start: bigint, startMs: number, writes: WriteBuffer, deps: ClientDependencies) {
     this.#start = start;
@@ -100,19 +110,36 @@ export class HeldLocks {
   beginPrewrite(
     schemaVersions: KeptSchemaVersions | undefined,
     presumptions: Presumptions | undefined,
+    patches: Patches | undefined,
   ): {
     primary: Uint8Array;
     mutations: RoutableMutation[];
   } {
     assert(this.#stage !== 'givenUp', 'no prewrite follows a rollback', { start: this.#start });
-    const mutations = this.#names().map((name) =>
-      this.#mutationOf(name, schemaVersions?.get(name), presumptions?.fieldOf(name)),
+    const names = this.#names(patches?.buffer.byKey.keys());
+    const mutations = names.map(
+      (name) =>
+        this.#patchOf(name, patches) ??
+        this.#mutationOf(name, schemaVersions?.get(name), presumptions?.fieldOf(name), patches?.seenAt(name)),
     );
     const [first] = mutations;
     assert(first !== undefined, 'a commit has something to write', { start: this.#start });
     this.#stage = 'prewritten';
     this.#primary ??= first.mutation.key;
+    // After a split, the first request has to be one that its leader refuses, so that no part of the keys gets locked.
+    const firstPatch = patches === undefined ? -1 : mutations.findIndex(({ mutation }) => mutation.op === Op.Patch);
+    if (firstPatch > 0) mutations.unshift(...mutations.splice(firstPatch, 1));
     return { primary: this.#primary, mutations };
+  }
+
+  /** Takes back a prewrite of which it is certain that no copy has had an effect, or will have one. */
+  reopen(): void {
+    assert(this.#stage === 'prewritten', 'only a prewrite is taken back', { stage: this.#stage });
+    this.#stage = 'open';
+    this.isSealed = true;
+    if (this.hasKeysForUpdate) return;
+    this.stopRenewal();
+    this.#heartBeat = this.#primary = undefined;
   }
 
   /** The keys that are written or locked for update, in ascending order. */
@@ -147,11 +174,23 @@ export class HeldLocks {
     await undo({ start: this.#start, primary, keys, isPrewritten, hasConflict }, this.#deps);
   }
 
-  #names(): string[] {
+  #names(patched?: Iterable<string>): string[] {
     const writes = this.#writes.byKey;
     const names = [...writes.keys()];
     for (const name of this.#forUpdate.keys()) if (!writes.has(name)) names.push(name);
+    for (const name of patched ?? []) if (!this.#forUpdate.has(name)) names.push(name);
     return names.sort();
+  }
+
+  #patchOf(name: string, patches: Patches | undefined): RoutableMutation | undefined {
+    const key = patches?.buffer.byKey.get(name)?.key;
+    if (patches === undefined || key === undefined) return undefined;
+    const value = patches.buffer.encodedFor(name);
+    const fields = { pessimistic: this.#forUpdate.has(name), indexGeneration: patches.schemaVersions.get(name) };
+    return {
+      mutation: kvrpcpb.Mutation.create({ op: Op.Patch, key, value, ...fields }),
+      clusterKey: clusterKeyOf(key),
+    };
   }
 
   #keyOf(name: string): Uint8Array {
@@ -162,13 +201,14 @@ export class HeldLocks {
     name: string,
     indexGeneration: bigint | undefined,
     presumed: kvrpcpb.PresumedState | undefined,
+    seenAt: bigint | undefined,
   ): RoutableMutation {
     const write = this.#writes.byKey.get(name);
     const key = write?.key ?? this.#keyOf(name);
     const op = write === undefined ? Op.Lock : write.value === undefined ? Op.Del : Op.Put;
     const value = write?.value ?? noBytes;
     const pessimistic = this.#forUpdate.has(name);
-    const mutation = kvrpcpb.Mutation.create({ op, key, value, pessimistic, indexGeneration, presumed });
+    const mutation = kvrpcpb.Mutation.create({ op, key, value, pessimistic, indexGeneration, presumed, seenAt });
     return { mutation, clusterKey: clusterKeyOf(key) };
   }
 }

@@ -3,4 +3,5 @@ export type { Admission } from '@flotilla/client/routing';
 export { isUnimplemented } from '@flotilla/scheduler-client';
 export { admissionErrors } from './admit.ts';
 export { claimIn, yieldToClaim } from './claim-wait.ts';
+export type { KeyPatch } from './patches/patch-buffer.ts';
 export { prepareCollection } from './version-collector.ts';

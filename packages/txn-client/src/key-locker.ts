@@ -9,6 +9,8 @@ import type { HeldLocks } from './held-locks.ts';
 import { KeyWait } from './key-wait.ts';
 import { refusalOf } from './prewriter.ts';
 import { type GroupAnswer, type PlacedKey, routable } from './region-requests.ts';
+import type { ClaimedKey } from './shared-lock-waits.ts';
+import { TransactionError } from './transaction-error.ts';
 import { undo } from './undo.ts';
 
 /** What the locking of keys needs of its transaction. */
@@ -16,6 +18,10 @@ export interface LockingTransaction {
   readonly locks: HeldLocks;
   /** The claim under which the transaction runs again, if it does. */
   readonly claim: Claim | undefined;
+  /** Whether the newest values are wanted, whatever the snapshot has. */
+  readonly takesNewest?: true;
+  /** How long a transaction that may run again waits for another's claim; not at all unless given. */
+  readonly claimPatienceMs?: number;
   hasRead(): boolean;
   mayRunAgain(): boolean;
   /** @throws {TransactionError} once the transaction has ended, or has tried to commit. */
@@ -85,9 +91,7 @@ export class KeyLocker {
       } catch (cause) {
         const claimed = claimIn(cause);
         if (claimed === undefined) throw cause;
-        // Others would wait as long for the keys that this run has.
-        if (tx.mayRunAgain()) throw lostTo(claimed.key);
-        overrules = await yieldToClaim(claimed, this.#deps, time, { mayHaveLocks: true, mostMs: time.waitLeftMs });
+        overrules = await this.#waitFor(claimed);
         continue;
       }
       const [error] = answer.response.errors;
@@ -104,9 +108,28 @@ export class KeyLocker {
     }
   }
 
+  /** Others wait as long for the keys that this run has, so a run that can be repeated gives way. */
+  async #waitFor(claimed: ClaimedKey): Promise<true | undefined> {
+    const [tx, time] = [this.#tx, this.#time];
+    const wait = (mostMs: number) => yieldToClaim(claimed, this.#deps, time, { mayHaveLocks: true, mostMs });
+    if (!tx.mayRunAgain()) return wait(time.waitLeftMs);
+    if (tx.claimPatienceMs === undefined) throw lostTo(claimed.key);
+    return wait(Math.min(tx.claimPatienceMs, time.waitLeftMs)).catch((error: TransactionError) => {
+      throw error.code === 'lockTimeout' ? lostTo(claimed.key) : error;
+    });
+  }
+
+  /** The error for a failure of `lock`. After a lost answer the transaction has to end: a prewrite would take an unknown lock for its own work. */
+  explain(cause: unknown, key: Uint8Array | undefined): TransactionError {
+    const error = this.#time.explain(cause);
+    if (!this.hasLostAnswer || error.code !== 'lockTimeout') return error;
+    const text = `the answer to a request for a lock was lost (${error.message})`;
+    return new TransactionError('conflict', text, { key, cause });
+  }
+
   #ask(open: readonly PlacedKey[], wait: KeyWait, overrules: true | undefined) {
     const { claim, locks } = this.#tx;
-    const takesNewest = !this.#mayBeginAnew && (claim !== undefined || (this.#isFirst && locks.hasKeysForUpdate));
+    const catchesUp = !this.#mayBeginAnew && (claim !== undefined || (this.#isFirst && locks.hasKeysForUpdate));
     const build = (items: readonly PlacedKey[], context: kvrpcpb.Context) => {
       const keys = items.map(({ key }) => key);
       return kvrpcpb.PessimisticLockRequest.create({
@@ -119,7 +142,7 @@ export class KeyLocker {
         forUpdateTs: locks.start,
         returnValues: true,
         overrules,
-        takesNewest: takesNewest || undefined,
+        takesNewest: catchesUp || this.#tx.takesNewest,
       });
     };
     const onUnknownOutcome = (): void => {

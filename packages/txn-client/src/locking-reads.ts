@@ -84,12 +84,8 @@ export class LockingReads {
       }
       return await locker.lock(keys);
     } catch (cause) {
-      const error = time.explain(cause);
-      if (!locker.hasLostAnswer) throw run.failIfFinal(error);
-      const text = `the answer to a request for a lock was lost (${error.message})`;
-      throw run.fail(
-        error.code === 'lockTimeout' ? new TransactionError('conflict', text, { key: keys[0], cause }) : error,
-      );
+      const error = locker.explain(cause, keys[0]);
+      throw locker.hasLostAnswer ? run.fail(error) : run.failIfFinal(error);
     }
   }
 }

@@ -24,6 +24,12 @@ export class OpenCalls {
     while (this.#reads === 0 && this.#waiters.length > 0) this.#waiters.pop()?.();
   }
 
+  /** Runs work on the writes after all earlier writes, and before later ones. Its failure reaches the next read, and the commit. */
+  writeInTurn(work: () => Promise<void>): void {
+    this.writing = Promise.all([this.writing]).then(work);
+    this.writing.catch(() => {});
+  }
+
   noteWrite(): void {
     this.#writes += 1;
   }

@@ -13,6 +13,7 @@ import type { ClientDependencies } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import { byTransaction, type Locks } from './lock-resolver.ts';
 import { yieldTo } from './lock-wait.ts';
+import { PatchesLeftError } from './patches/patches-left.ts';
 import { PresumptionError } from './presumptions.ts';
 import { type GroupAnswer, type Routable, without } from './region-requests.ts';
 import type { ClaimedKey } from './shared-lock-waits.ts';
@@ -27,6 +28,15 @@ export interface RoutableMutation extends Routable {
 /** The bytes of a mutation in a request. */
 export function sizeOf({ clusterKey, mutation }: RoutableMutation): number {
   return clusterKey.length + mutation.value.length;
+}
+
+/** What a commit has to know of its transaction's patches. */
+export interface PlannedPatches {
+  /** Whether the mutations have patches. Such a transaction commits in one request, or takes no lock. */
+  readonly areSent: boolean;
+  /** Whether the transaction waits for whoever has this key, in the place of giving way. */
+  waitsAt(key: Uint8Array): boolean;
+  errorOf(refusal: kvrpcpb.PatchRefusal): TransactionError | undefined;
 }
 
 /** The writes that are to be committed. */
@@ -45,6 +55,8 @@ export interface CommitPlan {
   readonly restsOn: 'snapshot' | 'freshSnapshot' | 'presumptions' | 'noSnapshot';
   /** All reads that have to be unchanged at the commit, if there is such a check and one request can carry them. */
   readonly reads?: kvrpcpb.CheckedReads | undefined;
+  /** Set for a transaction with patches. */
+  readonly patches?: PlannedPatches | undefined;
   /** Whether a conflict is followed by another run. Then the transaction does not wait for one that goes first. */
   readonly givesWay: boolean;
   /** Whether the call still has the time for that run. If not, the transaction waits for a claim as any writer does. */
@@ -193,6 +205,8 @@ export class Prewriter {
       } catch (error) {
         const claimed = claimIn(error);
         if (claimed !== undefined) return this.#blockedBy(claimed, open);
+        if (this.#plan.patches?.areSent && this.#deps.leaderTimestamps.noteRefusal(error))
+          throw this.#giveUp(new PatchesLeftError(error), this.#mayHaveLocksBeside(open));
         if (this.#mode.minCommitTs === leaderTimestamp && this.#deps.leaderTimestamps.noteRefusal(error)) {
           await this.#doWithoutLeader(open, time);
           continue;
@@ -214,6 +228,11 @@ export class Prewriter {
       }
       if (response.errors.length > 0) {
         const mayHaveLocks = this.#mayHaveLocksBeside(items);
+        const [{ refusedPatch }] = response.errors as readonly [kvrpcpb.KeyError];
+        const refusal = response.needsLocks
+          ? new PatchesLeftError()
+          : refusedPatch && this.#plan.patches?.errorOf(refusedPatch);
+        if (refusal !== undefined) throw this.#giveUp(refusal, mayHaveLocks);
         const locks = this.#locksIn(response.errors, mayHaveLocks);
         if (!locks.every(([{ lockVersion }]) => resolver.hasEnded(lockVersion))) return { open, locks, mayHaveLocks };
         // The locks of a transaction that has ended are only removed, which the batches of a large prewrite do side by side.
@@ -233,7 +252,9 @@ export class Prewriter {
   /** A transaction that can run again does not wait for a long claim, since others would wait as long for its locks. */
   #blockedBy(claimed: ClaimedKey, open: readonly RoutableMutation[]): Blocked {
     const mayHaveLocks = this.#mayHaveLocksBeside(open);
-    if (this.#givesWay && this.#plan.hasTimeToGiveWay()) throw this.#giveUp(lostTo(claimed.key), mayHaveLocks);
+    const waits = this.#plan.patches?.waitsAt(claimed.key) === true;
+    if (this.#givesWay && !waits && this.#plan.hasTimeToGiveWay())
+      throw this.#giveUp(lostTo(claimed.key), mayHaveLocks);
     return { open, locks: [], claimed, mayHaveLocks };
   }
 
@@ -320,13 +341,13 @@ export class Prewriter {
 
   /** The locks that block a prewrite. Throws if there is another error, which waiting would not clear. */
   #locksIn(errors: readonly kvrpcpb.KeyError[], mayHaveLocks: boolean): Locks[] {
-    const { givesWay, restsOn, start } = this.#plan;
+    const { givesWay, patches, restsOn, start } = this.#plan;
     const { leaderTimestamps, resolver } = this.#deps;
     const misfit = errors.find(({ isNotAsPresumed }) => isNotAsPresumed === true)?.conflict;
     const lost = errors.find(({ conflict, isNotAsPresumed }) => conflict !== undefined && isNotAsPresumed !== true);
     // A store of an earlier release does not say who goes first.
     const taken = errors.find(({ locked, takenKey }) => {
-      if (locked !== undefined && resolver.hasEnded(locked.lockVersion)) return false;
+      if (locked !== undefined && (resolver.hasEnded(locked.lockVersion) || patches?.waitsAt(locked.key))) return false;
       return takenKey !== undefined || (givesWay && locked !== undefined && locked.lockVersion > start);
     });
     const takenError = taken && lostTo((taken.takenKey ?? taken.locked?.key) as Uint8Array, taken.locked?.lockVersion);

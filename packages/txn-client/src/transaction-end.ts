@@ -6,6 +6,8 @@ import { CommitRows } from './commit-rows.ts';
 import { Committer } from './committer.ts';
 import { lostTo } from './contention-errors.ts';
 import type { Fence } from './fences.ts';
+import { PatchCommit } from './patches/patch-commit.ts';
+import { PatchesLeftError } from './patches/patches-left.ts';
 import { PresumptionError } from './presumptions.ts';
 import { ReadSet } from './read-set.ts';
 import { requireFeature } from './required-feature.ts';
@@ -25,6 +27,8 @@ export class TransactionEnd {
   readonly #run: TransactionRun;
   readonly #reads: TransactionReads<unknown>;
   readonly #rows: CommitRows;
+  /** Made by a commit that has patches. */
+  #patches: PatchCommit | undefined;
   #lastSteps: Set<() => Promise<void>> | undefined;
 
   constructor(run: TransactionRun, reads: TransactionReads<unknown>) {
@@ -57,19 +61,28 @@ export class TransactionEnd {
       // No wait may lie between this check and the change of the state, or a rollback could get in between.
       run.checkActive();
     }
-    if (run.writes.size === 0 && !locks.hasKeysForUpdate) return this.#committed(locks.start);
+    if (!run.hasWrites && !locks.hasKeysForUpdate) return this.#committed(locks.start);
     const committer = this.#beginCommit(time);
     try {
       await committer.run(time);
     } catch (cause) {
       const facts = { isPresuming: this.#reads.isPresuming, isRepeatable: run.begin.isRepeatable };
-      const error = await this.#rows.failureOf(cause, facts, time);
-      if (error === undefined || error.code === 'lockTimeout') run.enter({ type: 'active' });
+      const error = cause instanceof PatchesLeftError ? undefined : await this.#rows.failureOf(cause, facts, time);
+      if (error === undefined || error.code === 'lockTimeout') this.#resume(cause);
       else this.#failed(error, committer);
       if (error === undefined) return this.commit(isWriting);
       throw error;
     }
     this.#committed(committer.committedAt);
+  }
+
+  /** Lets another try of the commit follow. A request with patches locks nothing, so that the next try may take another way. */
+  #resume(cause: unknown): void {
+    this.#run.enter({ type: 'active' });
+    if (this.#patches?.areSent !== true) return;
+    this.#patches.needsLocks = cause instanceof PatchesLeftError;
+    this.#rows.areLate = false;
+    this.#run.locks.reopen();
   }
 
   async rollBack(options: CloseOptions | undefined): Promise<void> {
@@ -117,32 +130,41 @@ export class TransactionEnd {
       // A key that is not written has no mutation that could carry its presumption, and a fence is read in a snapshot.
       const isUnchecked = this.#reads.presumptions?.areAmong(writes.byKey) === false;
       if (isUnchecked || (!run.hasSnapshot && this.fences.length > 0)) throw new PresumptionError();
+      run.patches.dropPreviews();
       for (const fence of locks.isOpen ? this.fences : []) await this.#raise(fence, time);
       run.checkActive();
-      const adding = (locks.isOpen || rows.areMissing) && deps.indexes.addRows(writes, () => this.#reads.basis(), time);
-      if (adding) {
-        // No call is taken meanwhile, since a further write would have no rows.
-        run.enter({ type: 'committing' });
-        try {
-          rows.schemaVersions = await adding;
-        } finally {
-          run.enter({ type: 'active' });
-        }
+      if (!run.patches.isEmpty) {
+        this.#patches ??= new PatchCommit(run, this.#reads);
+        await this.#withoutCalls(this.#patches.prepare(time));
       }
+      const basis = () => (this.#patches ?? this.#reads).basis();
+      const adding = (locks.isOpen || rows.areMissing) && deps.indexes.addRows(writes, basis, time);
+      if (adding) rows.schemaVersions = await this.#withoutCalls(adding);
       rows.areMissing = false;
     } catch (cause) {
       const error = time.explain(cause);
       if (error.code === 'lockTimeout') throw error;
       // As after any commit that has failed, others need not wait for the locks of the earlier try.
-      if (rows.areMissing && run.state.type === 'active') deps.inBackground(() => locks.rollBack(false));
+      const mayHaveLocks = rows.areMissing || this.#patches !== undefined;
+      if (mayHaveLocks && run.state.type === 'active') deps.inBackground(() => locks.rollBack(false));
       throw run.fail(error);
+    }
+  }
+
+  /** No call is taken meanwhile, since the work would miss a further write. */
+  async #withoutCalls<Result>(work: Promise<Result>): Promise<Result> {
+    this.#run.enter({ type: 'committing' });
+    try {
+      return await work;
+    } finally {
+      this.#run.enter({ type: 'active' });
     }
   }
 
   async #raise(fence: Fence, time: CallTime): Promise<void> {
     const { deps, locks, writes } = this.#run;
     // Without writes nothing is checked at the commit, so the fence is read as it is now.
-    const version = writes.size === 0 ? await time.timestamp(deps.timestamps) : locks.start;
+    const version = this.#run.hasWrites ? locks.start : await time.timestamp(deps.timestamps);
     const raised = fence.raise(await new SnapshotReader(version, deps).get(fence.key, time));
     if (raised !== undefined) writes.set(fence.key, raised);
     // The holder's transactions only read the fence, so that they do not conflict with each other.
@@ -160,9 +182,13 @@ export class TransactionEnd {
     const taken = givesWay && earlierLocks === 'none' ? this.#firstClaimedKey() : undefined;
     if (taken !== undefined) throw run.fail(lostTo(taken));
     run.enter({ type: 'committing' });
-    const { mutations, primary } = locks.beginPrewrite(this.#rows.schemaVersions, this.#reads.presumptions);
+    const { mutations, primary } = locks.beginPrewrite(
+      this.#rows.schemaVersions,
+      this.#reads.presumptions,
+      this.#patches,
+    );
     // A transaction without writes needs no validation: it is serialized at its snapshot.
-    const checked = run.writes.size > 0 ? this.#reads.checked : undefined;
+    const checked = run.hasWrites ? this.#reads.checked : undefined;
     const validate =
       checked === undefined && !this.#rows.areLate
         ? undefined
@@ -173,6 +199,7 @@ export class TransactionEnd {
       mutations,
       restsOn: this.#reads.restsOn,
       reads: checked === undefined || this.#rows.areLate ? undefined : checkedReadsOf(checked),
+      patches: this.#patches,
       givesWay,
       hasTimeToGiveWay: () => run.hasTimeToGiveWay,
       earlierLocks,
@@ -194,12 +221,13 @@ export class TransactionEnd {
   }
 
   #committed(commit: bigint): void {
-    const { deps, locks, writes } = this.#run;
+    const { deps, hasWrites, locks, patches, writes } = this.#run;
     locks.stopRenewal();
-    if (writes.size > 0) {
+    if (hasWrites) {
       const { floor } = deps.nearby.session;
       this.#reads.presumptions?.noteHeld(floor);
       floor.noteWrite(writes.byKey.values(), commit);
+      if (patches.byKey.size > 0) floor.noteWrite(patches.byKey.values(), commit);
     }
     this.#run.enter({ type: 'committed', start: locks.start, commit });
   }

@@ -27,7 +27,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `damaged`: a key lies in a damaged part of a file, and no other replica has it.
  * - `fenced`: a later holder of the lock has committed a fenced transaction, or another process has taken a step of `migrate` over.
  * - `duplicate`: two entries would have the same fields in a unique index, or a queue already has a job's id.
- * - `outOfBounds`: the sum of an increment would lie below its `min` or above its `max`.
+ * - `outOfBounds`: the sum of an increment or a patch would lie below its `min` or above its `max`.
  * - `outdated`: the data have been through a step of `migrate` that is later than all of the program's, and not `compatible`.
  * - `unsupported`: the cluster has nodes of an earlier release, which lacks what the call needs.
  */

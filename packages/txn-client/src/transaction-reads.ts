@@ -82,7 +82,7 @@ export class TransactionReads<Data> {
     const hasTime = begin.call !== undefined && begin.call.waitLeftMs > 3 * begin.call.spentMs;
     const mayPresume = isChecked && (this.isPresuming || (this.mayPresume && hasTime));
     return {
-      reader: this.#newReader(),
+      reader: this.snapshotReader(),
       presumptions: mayPresume ? this.presumed() : undefined,
       mayHaveFound: () => this.#view?.hasFoundOthers === true,
       foundEntry: (key) => this.#view?.foundEntry(key),
@@ -114,7 +114,7 @@ export class TransactionReads<Data> {
       const isChecked = noted === undefined ? this.#view === undefined : noted.size === size;
       if (!isChecked || now < newest) throw lostTo(key, newest);
       this.#caughtUpTo = now;
-      this.#view?.moveTo(this.#newReader());
+      this.#view?.moveTo(this.snapshotReader());
     } catch (cause) {
       // The next run claims the reads too.
       this.checked = noted;
@@ -122,7 +122,8 @@ export class TransactionReads<Data> {
     }
   }
 
-  #newReader(): SnapshotReader {
+  /** A reader of the snapshot, without the transaction's writes. */
+  snapshotReader(): SnapshotReader {
     const { deps, hasSnapshot, locks } = this.#run;
     return hasSnapshot
       ? new SnapshotReader(this.#caughtUpTo ?? locks.start, deps)
@@ -139,7 +140,7 @@ export class TransactionReads<Data> {
       run.open.endRead();
       throw run.failIfFinal(toTransactionError(cause));
     };
-    return new ViewReader(this.#newReader(), this.#codec, {
+    return new ViewReader(this.snapshotReader(), this.#codec, {
       config: run.deps.config,
       time: () => run.time(),
       writes: run.writes,

@@ -6,6 +6,7 @@ import { reserveMs } from './claim-wait.ts';
 import type { ClientDependencies, Reader } from './client-dependencies.ts';
 import { HeldLocks } from './held-locks.ts';
 import { OpenCalls } from './open-calls.ts';
+import { PatchBuffer } from './patches/patch-buffer.ts';
 import type { Reservation } from './released.ts';
 import { TransactionError } from './transaction-error.ts';
 import { assertTransition, hasEnded, type TransactionState } from './transaction-state.ts';
@@ -43,6 +44,7 @@ export class TransactionRun {
   readonly options: BeginOptions;
   readonly deps: ClientDependencies;
   readonly writes: WriteBuffer;
+  readonly patches: PatchBuffer;
   readonly locks: HeldLocks;
   readonly open: OpenCalls = new OpenCalls();
   /** How many calls the transaction has had. */
@@ -56,6 +58,7 @@ export class TransactionRun {
     this.options = options;
     this.deps = deps;
     this.writes = new WriteBuffer(deps.config);
+    this.patches = new PatchBuffer(this.writes, deps.config);
     this.locks = new HeldLocks(begin.start, begin.startMs, this.writes, deps);
   }
 
@@ -65,6 +68,10 @@ export class TransactionRun {
 
   get hasSnapshot(): boolean {
     return this.begin.hasNoSnapshot !== true;
+  }
+
+  get hasWrites(): boolean {
+    return this.writes.size + this.patches.byKey.size > 0;
   }
 
   /** Whether the call could wait in line and run once more. Only a given time has to include that run. */
@@ -109,7 +116,7 @@ export class TransactionRun {
   /** @throws {TransactionError} as `checkActive` does, and once a commit was tried. */
   checkOpen(): void {
     this.checkActive();
-    if (this.locks.isOpen) return;
+    if (this.locks.isOpen && !this.locks.isSealed) return;
     const text = 'a commit was tried, so that the writes are fixed: commit again, or roll back and begin anew';
     throw new TransactionError('invalidArgument', text);
   }

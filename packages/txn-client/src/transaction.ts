@@ -1,3 +1,4 @@
+import { keyText } from '@flotilla/region';
 import { type CloseOptions, optionCheck } from '@flotilla/runtime';
 import { closeOptionCheck } from '@flotilla/runtime/internal';
 import type { BeginOptions, LockOptions } from './begin-options.ts';
@@ -7,13 +8,15 @@ import type { ClientDependencies } from './client-dependencies.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
 import { LockingReads } from './locking-reads.ts';
+import type { KeyPatch } from './patches/patch-buffer.ts';
 import { ownScanOptions, type Pair, type ScanOptions } from './read-view.ts';
-import type { EntryAccess, Transaction } from './transaction-calls.ts';
+import type { EntryAccess, PairReader, Transaction } from './transaction-calls.ts';
 import { TransactionEnd } from './transaction-end.ts';
 import { TransactionError } from './transaction-error.ts';
 import { TransactionReads } from './transaction-reads.ts';
 import { type Beginning, TransactionRun } from './transaction-run.ts';
 import { hasEnded } from './transaction-state.ts';
+import { checkKeySize } from './write-buffer.ts';
 
 const checkOptionsOf = {
   rollback: closeOptionCheck('rollback'),
@@ -38,6 +41,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #locking: LockingReads | undefined;
   #entries: EntryAccess | undefined;
   #choice: ReadRange | undefined;
+  #hasPatches = false;
 
   constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, deps: ClientDependencies) {
     this.attempt = begin.attempt;
@@ -90,10 +94,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   entries(): EntryAccess {
     this.#end.usesCollections = true;
     this.#entries ??= {
-      reader: () => this.#run.open.writing?.then(() => this.#reads.view()) ?? this.#reads.view(),
+      reader: (of) => this.#readerOf(of),
+      patch: (key, patch) => this.#patch(key, patch),
       write: (key, value, name) => this.#writeInTurn(key, value, name),
-      lock: (key, options) => this.#readForUpdate([key], options, true).then(([value]) => value),
-      lockMany: (keys, options) => this.#readForUpdate(keys, options, true),
+      lock: (key, options) => this.#lockEntries([key], options).then(([value]) => value),
+      lockMany: (keys, options) => this.#lockEntries(keys, options),
     };
     return this.#entries;
   }
@@ -157,6 +162,15 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return this.#locking.read(keys, options, areEntries);
   }
 
+  #lockEntries(keys: readonly Uint8Array[], options: LockOptions): Promise<(Uint8Array | undefined)[]> {
+    const locking = this.#readForUpdate(keys, options, true);
+    if (!this.#hasPatches) return locking;
+    return locking.then(async (values) => {
+      await this.#readerOf(keys);
+      return keys.map((key, at) => (this.#run.writes.get(key) ?? { value: values[at] }).value);
+    });
+  }
+
   /** @deprecated Use `getForUpdate`. Kept for programs written against 0.5. */
   async lockAhead(keys: readonly Uint8Array[]): Promise<void> {
     for (const key of keys) await this.#readForUpdate([key], {}, false);
@@ -177,7 +191,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** The keys that the transaction has written or locked, in ascending order. */
   get ownKeys(): readonly Uint8Array[] {
-    return this.#run.locks.keys();
+    const { locks, patches } = this.#run;
+    return locks.keys().filter((key) => !this.#hasPatches || !patches.isPreview(key));
   }
 
   /** What the next run has to have to itself, after this one has lost. */
@@ -218,7 +233,46 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #writeStored(key: Uint8Array, value: Uint8Array | undefined, name?: string): void {
     this.#run.useToWrite();
     this.#run.open.noteWrite();
+    this.#set(key, value, name);
+  }
+
+  #set(key: Uint8Array, value: Uint8Array | undefined, name?: string): void {
     this.#run.writes.set(key, value, name);
+    if (this.#hasPatches) this.#run.patches.noteWritten(key);
+  }
+
+  /** A key that the transaction has put or deleted is patched at once. */
+  #patch(key: Uint8Array, patch: KeyPatch): void {
+    const { deps, open, patches, writes } = this.#run;
+    this.#run.useToWrite();
+    checkKeySize(key, deps.config);
+    open.noteWrite();
+    this.#hasPatches = true;
+    const name = keyText(key);
+    if (open.writing === undefined && !patches.isWritten(name)) patches.add(key, name, patch);
+    else {
+      open.writeInTurn(async () => {
+        if (patches.isWritten(name)) writes.set(key, await patch.apply(writes.byKey.get(name)?.value, true), name);
+        else patches.add(key, name, patch);
+      });
+    }
+  }
+
+  /** The reader of entries, once the earlier writes are in place and the patched keys among `of` have their previews. */
+  #readerOf(of: readonly Uint8Array[] | Uint8Array | undefined): PairReader | Promise<PairReader> {
+    const { open, patches } = this.#run;
+    if (this.#hasPatches && of !== undefined) {
+      const preview = async (): Promise<void> => {
+        const due = patches.withoutPreview(of);
+        const pairs = due.length === 0 ? [] : await this.#reads.view().readPairs(due.map(({ key }) => key));
+        for (const [at, patched] of due.entries()) await patches.preview(patched, pairs[at]?.value);
+      };
+      if (open.writing !== undefined || patches.withoutPreview(of).length > 0) {
+        this.#run.checkActive();
+        open.writeInTurn(preview);
+      }
+    }
+    return open.writing?.then(() => this.#reads.view()) ?? this.#reads.view();
   }
 
   /** Keeps the order of writes while a value is still being checked. A refusal reaches the next read, and the commit. */
@@ -229,9 +283,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     }
     this.#run.useToWrite();
     this.#run.open.noteWrite();
-    this.#run.open.writing = Promise.all([this.#run.open.writing, value]).then(([, bytes]) =>
-      this.#run.writes.set(key, bytes),
-    );
+    this.#run.open.writing = Promise.all([this.#run.open.writing, value]).then(([, bytes]) => this.#set(key, bytes));
     this.#run.open.writing.catch(() => {});
   }
 }

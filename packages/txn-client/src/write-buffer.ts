@@ -64,14 +64,21 @@ export class WriteBuffer {
     const write = { key, value };
     const bytes = this.#bytes + sizeOf(write) - (before === undefined ? 0 : sizeOf(before));
     if (bytes > maxTransactionBytes || (before === undefined && this.#writes.size >= maxTransactionKeys)) {
-      const limits = `${maxTransactionKeys} keys and ${maxTransactionBytes} bytes`;
-      const text = `a transaction writes at most ${limits}; write in several transactions, or with putMany of the raw client`;
-      throw new TransactionError('transactionTooLarge', text);
+      throw tooManyWrites(this.#limits);
     }
     this.#bytes = bytes;
     this.#writes.set(name, write);
     this.#journal?.push(name);
     if (before === undefined) this.#sorted?.add(name);
+  }
+
+  /** Takes back the write of the key with this `keyText`. No scan may be under way. */
+  forget(name: string): void {
+    const write = this.#writes.get(name);
+    if (write === undefined) return;
+    this.#bytes -= sizeOf(write);
+    this.#writes.delete(name);
+    this.#sorted = undefined;
   }
 
   /** Writes of a range in its order. */
@@ -81,6 +88,13 @@ export class WriteBuffer {
       yield this.#writes.get(name) as BufferedWrite;
     }
   }
+}
+
+/** The error of a write for which its transaction has no room. */
+export function tooManyWrites({ maxTransactionBytes, maxTransactionKeys }: Limits): TransactionError {
+  const limits = `${maxTransactionKeys} keys and ${maxTransactionBytes} bytes`;
+  const text = `a transaction writes at most ${limits}; write in several transactions, or with putMany of the raw client`;
+  return new TransactionError('transactionTooLarge', text);
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for an empty key or one above the limit. */

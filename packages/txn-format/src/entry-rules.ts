@@ -2,6 +2,8 @@
 // a client where the collection has indexes.
 import { kvrpcpb } from '@flotilla/protocol';
 import { contentOf, expiryOf, numberIn, storedValue, withFixedExpiry } from './entry-value.ts';
+import { applyPatch, type Patched } from './patches/patch.ts';
+import { patchStored } from './patches/stored-patch.ts';
 
 /** An entry as it is stored, with the timestamps of the write that made it. */
 export interface StoredEntry {
@@ -37,6 +39,7 @@ export function ruleOf(request: kvrpcpb.WriteEntryRequest): Rule {
     }
     if (op === EntryOp.PutEntry) return { write: withFixedExpiry(value, nowMs) };
     if (op === EntryOp.DeleteEntry) return { write: live === undefined ? expiry : 'delete' };
+    if (op === EntryOp.PatchEntry) return patch(live, request, nowMs);
     const wanted = expiryOf(withFixedExpiry(value, nowMs));
     if (op === EntryOp.TouchEntry) return { write: live && storedValue(contentOf(live.value), wanted) };
     return increment(live, request, live === undefined ? wanted : expiryOf(live.value));
@@ -51,9 +54,9 @@ export function fieldsOfBounds(bounds: kvrpcpb.SumBounds): Partial<kvrpcpb.Write
   return { bounds, hasCondition: true, ifCommitTs: 0n, ifStartTs: 1n };
 }
 
-/** Whether an increment may leave this sum. */
-export function isWithinBounds(sum: number, { max, min }: kvrpcpb.SumBounds): boolean {
-  return min <= sum && sum <= max;
+/** The patch that `increment` is, applied to a value. An absent one is `undefined`. */
+export function incremented(present: unknown, by: number, bounds: kvrpcpb.SumBounds | undefined): Patched<number> {
+  return applyPatch(present, { sums: [{ path: '', by, min: bounds?.min, max: bounds?.max }] }) as Patched<number>;
 }
 
 /** Removes an entry that has expired. */
@@ -75,19 +78,21 @@ function increment(
   { bounds, increment: by }: kvrpcpb.WriteEntryRequest,
   expiresAtMs: number | undefined,
 ): Decision {
-  const before = live === undefined ? 0 : numberIn(live.value);
-  if (Number.isNaN(before)) return refusal("the key's value is not a number");
-  const number = before + by;
-  if (bounds !== undefined && !isWithinBounds(number, bounds))
-    return { answer: { isOutOfBounds: true, number: before } };
-  if (!(Math.abs(number) <= Number.MAX_SAFE_INTEGER)) {
-    return refusal('the sum would lie beyond ±(2^53 − 1), where numbers are not exact');
-  }
-  return { write: storedValue(String(number), expiresAtMs), answer: { number } };
+  const { refusal, value: number } = incremented(live && numberIn(live.value), by, bounds);
+  if (refusal === undefined) return { write: storedValue(String(number), expiresAtMs), answer: { number } };
+  if (refusal.beyond !== undefined) return { answer: { isOutOfBounds: true, number: refusal.beyond.value } };
+  return { answer: { error: kvrpcpb.KeyError.create({ abort: refusal.reason }) } };
 }
 
-function refusal(abort: string): Decision {
-  return { answer: { error: kvrpcpb.KeyError.create({ abort }) } };
+function patch(
+  live: StoredEntry | undefined,
+  { key, value: sent }: kvrpcpb.WriteEntryRequest,
+  nowMs: number,
+): Decision {
+  const { refusal, value } = patchStored(live?.value, sent);
+  if (refusal !== undefined) return { answer: { refusedPatch: { ...refusal, key } } };
+  const write = withFixedExpiry(value, nowMs);
+  return { write, answer: { patched: write } };
 }
 
 function hasExpired({ value }: StoredEntry, nowMs: number): boolean {

@@ -10,6 +10,9 @@ const forTime = 2;
 const longHeaderBytes = 9;
 const jsonNumber = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
 
+/** The most bytes of the user's part of a value. This leaves room for the expiry below the limit of a transactional value. */
+export const maxContentBytes: number = 6 * 1024 * 1024 - 16;
+
 /** A value as a client sends it, with its time to live if it has one. */
 export function entryValue(content: Uint8Array | string, ttlMs: number | undefined): Uint8Array {
   return withHeader(content, ttlMs === undefined ? lasting : forTime, ttlMs ?? 0);

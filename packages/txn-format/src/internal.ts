@@ -1,7 +1,9 @@
 export { physicalMsIn, physicalPartOf } from '@flotilla/protocol/internal';
-export { fieldsOfBounds, isWithinBounds } from './entry-rules.ts';
-export { contentStartOf, hasTimeToLive } from './entry-value.ts';
+export { fieldsOfBounds, incremented } from './entry-rules.ts';
+export { contentStartOf, hasTimeToLive, maxContentBytes } from './entry-value.ts';
 export { holdsKey, holdsRange } from './key-encoding.ts';
+export { applyPatch, isPatchPath, type Patch, type PatchRefusal, type Sum } from './patches/patch.ts';
+export { packPatches, patchStored, type SentPatch, unpackPatches } from './patches/stored-patch.ts';
 export { type Condition, ConditionBudget, decodeCondition, encodeCondition } from './rows/condition.ts';
 export { matcherOf, valueMatcherOf } from './rows/matcher.ts';
 export { packPairs, unpackPairs } from './rows/packed-pairs.ts';
@@ -16,4 +18,5 @@ export {
   maxTimeZoneLength,
   type TotalsSpec,
 } from './rows/totals-spec.ts';
+export { structuredContent } from './structured-content.ts';
 export { tupleBehind, tuplePartsFrom } from './tuple-part.ts';

@@ -3,8 +3,8 @@
 //
 //   1 Date    2, 3 bigint    64–86 typed arrays    258 Set    259 Map    21066 RegExp    (a Buffer is a byte string without a tag)
 import { copyToBuffer } from '@flotilla/runtime';
-import { type DecodeOptions, Token, Tokenizer, Type } from 'cborg';
-import { decode, TAG_DATE_EPOCH } from 'cborg/extended';
+import { type DecodeOptions, type EncodeOptions, Token, Tokenizer, Type } from 'cborg';
+import { decode, encode, TAG_DATE_EPOCH, uint8ArrayEncoder } from 'cborg/extended';
 
 /** The first bytes of a structured value. */
 export const structuredMark: Uint8Array = Uint8Array.of(0xd9, 0xd9, 0xf7);
@@ -15,6 +15,13 @@ const decoding: DecodeOptions = {
   allowNaN: true,
   allowInfinity: true,
   tags: { [TAG_DATE_EPOCH]: (seconds) => dateOfSeconds(seconds() as number) },
+};
+
+const encoding: EncodeOptions = {
+  typeEncoders: {
+    Uint8Array: (bytes: Uint8Array) =>
+      Buffer.isBuffer(bytes) ? new Token(Type.bytes, bytes) : uint8ArrayEncoder(bytes),
+  },
 };
 
 /** Gives byte strings as Buffers of their own. */
@@ -35,6 +42,11 @@ export function isStructured(bytes: Uint8Array, from = 0): boolean {
   return (
     bytes[from] === structuredMark[0] && bytes[from + 1] === structuredMark[1] && bytes[from + 2] === structuredMark[2]
   );
+}
+
+/** The content of a value that the format keeps. The inverse of `decodeStructured`. */
+export function structuredContent(value: unknown): Uint8Array {
+  return Buffer.concat([structuredMark, encode(value, encoding)]);
 }
 
 /** The value in content for which `isStructured` holds. @throws {Error} for malformed CBOR. */

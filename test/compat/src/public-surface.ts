@@ -3,7 +3,7 @@ import { isAtLeast, type ReleaseNumber, testedReleases } from './released-build.
 
 const whereNames = [
   ...['allOf', 'anyOf', 'gt', 'gte', 'has', 'lt', 'lte', 'not', 'oneOf', 'startsWith'],
-  ...['GroupBy', 'QueryableCollection', 'QueryableIndex', 'Where'],
+  ...['GroupBy', 'Patch', 'QueryableCollection', 'QueryableIndex', 'Where'],
 ];
 
 /** The names that public entries have gained since the latest release. Users are meant to call each, and the next release freezes it. */

@@ -19,6 +19,7 @@ import { memberMutants } from './mutants/member-mutants.ts';
 import { nearbyMutants } from './mutants/nearby-mutants.ts';
 import { orderMutants } from './mutants/order-mutants.ts';
 import { overloadMutants } from './mutants/overload-mutants.ts';
+import { patchMutants } from './mutants/patch-mutants.ts';
 import { queueMutants } from './mutants/queue-mutants.ts';
 import { readMutants } from './mutants/read-mutants.ts';
 import { recoveryMutants } from './mutants/recovery-mutants.ts';
@@ -50,6 +51,7 @@ export const mutants: readonly Mutant[] = [
   ...roundTripMutants,
   ...nearbyMutants,
   ...orderMutants,
+  ...patchMutants,
   ...claimMutants,
   ...sessionMutants,
   ...archiveMutants,

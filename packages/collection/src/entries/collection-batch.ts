@@ -92,7 +92,7 @@ export function checkCondition<Value, Key>(
 
 /** Writes a value with the expiry that its key has after the transaction's earlier writes. */
 export function writeKeepingExpiry(tx: EntryAccess, key: Uint8Array, value: Uint8Array | Promise<Uint8Array>): void {
-  const read = async () => (await tx.reader()).readPairs([key]);
+  const read = async () => (await tx.reader([key])).readPairs([key]);
   const kept = Promise.all([value, read()]).then(([bytes, [present]]) => keepingExpiry(bytes, present));
   // A transaction that has ended refuses the write, and nobody waits for its value.
   kept.catch(() => {});

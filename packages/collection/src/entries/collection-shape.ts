@@ -3,7 +3,7 @@ import { copyToBuffer } from '@flotilla/runtime';
 import type { BytePair, ByteRange } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { expiryOf, maxCollectionNameLength, numberIn } from '@flotilla/txn-format';
-import { contentStartOf } from '@flotilla/txn-format/internal';
+import { contentStartOf, maxContentBytes as maxValueBytes } from '@flotilla/txn-format/internal';
 import { checkOptions, invalid, shown, shownOwnKey } from '../call-options.ts';
 import { decodeTupleFrom, encodeTupleBehind } from '../values/tuple-key.ts';
 import {
@@ -29,8 +29,10 @@ export type CollectionOptions = {
   readonly values?: ValueKind | undefined;
   /** A schema for values that are not stored as JSON. */
   readonly schema?: ValueSchema | undefined;
-  /** Checks the results of `update` and `increment` in the place of the other schema. It describes values as they are stored. */
+  /** Checks the results of `update`, `increment` and `patch` in the place of the other schema. It describes values as they are stored. */
   readonly updateSchema?: ValueSchema | undefined;
+  /** Lets leaders apply patches although the collection has a schema, which then checks no patch. */
+  readonly uncheckedPatches?: boolean | undefined;
   /** `'text'` unless given. */
   readonly keys?: 'text' | 'bytes' | 'tuple' | undefined;
 };
@@ -63,8 +65,6 @@ type Content = string | Uint8Array;
 
 /** With the longest name this stays below the limit of a transactional key. */
 const maxKeyBytes = 7 * 1024;
-/** Leaves room for the expiry below the limit of a transactional value. */
-const maxValueBytes = 6 * 1024 * 1024 - 16;
 
 /** Turns the keys and values of one collection into those of transactions, and back. */
 export class CollectionShape<Value, Key> {
@@ -77,6 +77,8 @@ export class CollectionShape<Value, Key> {
   readonly hasJsonValues: boolean;
   /** Whether any number may be stored, as its decimal text. Then a leader can add to it. */
   readonly hasPlainNumbers: boolean;
+  /** Who can apply a patch. A leader runs neither schemas nor codecs, and text or bytes have no fields. */
+  readonly patchedBy: 'leader' | 'client' | undefined;
   readonly #prefix: Uint8Array;
   readonly #keys: (typeof keyCodecs)[keyof typeof keyCodecs];
   readonly #values: ContentCodec;
@@ -94,8 +96,16 @@ export class CollectionShape<Value, Key> {
       throw invalid(`name: a collection's name has 1 to ${maxCollectionNameLength} characters, got ${shown(name)}`);
     }
     bytesOfText('name', name);
-    checkOptions('collection', options, { values: true, schema: true, updateSchema: true, keys: true });
-    const { keys = 'text', updateSchema, values = 'json' } = options;
+    checkOptions('collection', options, {
+      values: true,
+      schema: true,
+      updateSchema: true,
+      uncheckedPatches: true,
+      keys: true,
+    });
+    const { keys = 'text', uncheckedPatches = false, updateSchema, values = 'json' } = options;
+    if (typeof uncheckedPatches !== 'boolean')
+      throw invalid(`uncheckedPatches: must be true or false, got ${shown(uncheckedPatches)}`);
     if (!Object.hasOwn(keyCodecs, keys)) throw invalid(`keys: must be 'text', 'bytes' or 'tuple', got ${shown(keys)}`);
     const { schema = isSchema(values) ? values : undefined } = options;
     if (schema !== undefined && !isSchema(schema))
@@ -115,6 +125,8 @@ export class CollectionShape<Value, Key> {
     this.#updateSchema = updateSchema;
     this.hasPlainNumbers =
       (schema ?? updateSchema) === undefined && typeof values === 'string' && values !== 'structured';
+    const isChecked = this.hasOwnCodec || ((schema ?? updateSchema) !== undefined && !uncheckedPatches);
+    if (values !== 'text' && values !== 'bytes') this.patchedBy = isChecked ? 'client' : 'leader';
   }
 
   /** What all stored keys of the collection begin with. */
@@ -149,6 +161,11 @@ export class CollectionShape<Value, Key> {
       return this.#encode(outputOf(await this.#updateSchema['~standard'].validate(value)));
     if (this.#schema === undefined || stored === undefined) return this.content(value);
     return this.#encode(await revisedOutput(this.name, this.#schema, stored(), value));
+  }
+
+  /** Encodes what is no value of the collection, but travels in the format of its values. */
+  uncheckedContent(value: unknown): Content {
+    return this.#encode(value);
   }
 
   /** The stored keys that lie within all bounds. The start may lie behind the end. */

@@ -3,10 +3,10 @@
 import type { kvrpcpb } from '@flotilla/protocol';
 import type { BytePair } from '@flotilla/txn-client';
 import { contentOf } from '@flotilla/txn-format';
-import { isWithinBounds } from '@flotilla/txn-format/internal';
+import { incremented } from '@flotilla/txn-format/internal';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from './collection-shape.ts';
-import { BoundsError } from './increment-bounds.ts';
+import { refusalError } from './increment-bounds.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
 /** Makes a key's next stored value from its present entry; `undefined` deletes the key. It may be called several times. */
@@ -38,14 +38,9 @@ export function incrementing<Value, Key>(
   expiry: WriteExpiry,
 ): EntryChange {
   return async (present) => {
-    const before = present === undefined ? 0 : shape.numberIn(present.key, present.value);
-    if (typeof before !== 'number') throw invalid("increment: the key's value is not a number");
-    const sum = before + by;
-    if (bounds !== undefined && !isWithinBounds(sum, bounds))
-      throw new BoundsError(shape.describe(key), before, by, bounds);
-    if (!(Math.abs(sum) <= Number.MAX_SAFE_INTEGER)) {
-      throw invalid('increment: the sum would lie beyond ±(2^53 − 1), where numbers are not exact');
-    }
+    const before = present === undefined ? 0 : (shape.numberIn(present.key, present.value) ?? null);
+    const { refusal, value: sum } = incremented(before, by, bounds);
+    if (refusal !== undefined) throw refusalError('increment', shape.describe(key), refusal);
     const content = shape.hasPlainNumbers ? String(sum) : await shape.revisedContent(sum, () => before);
     return withExpiry(content, expiry, present?.value);
   };

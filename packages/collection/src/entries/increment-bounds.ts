@@ -1,5 +1,6 @@
 import type { kvrpcpb } from '@flotilla/protocol';
 import { TransactionError } from '@flotilla/txn-client';
+import type { PatchRefusal } from '@flotilla/txn-format/internal';
 import { invalid, shown } from '../call-options.ts';
 import { type ExpiryOptions, expiryOptions } from './write-expiry.ts';
 
@@ -14,18 +15,35 @@ export interface IncrementOptions extends ExpiryOptions {
 /** The names of `IncrementOptions`. */
 export const incrementOptions: object = { ...expiryOptions, min: true, max: true };
 
-/** An increment whose sum would lie beyond `min` or `max`. Its code is `outOfBounds`, and nothing was written. */
+/** An increment or a patch whose sum would lie beyond `min` or `max`. Its code is `outOfBounds`, and nothing was written. */
 export class BoundsError extends TransactionError {
-  /** The number that the increment has found; 0 for an absent key. */
+  /** The number that the call has found; 0 for an absent key or field. */
   readonly value: number;
+  /** The field of a patch. A plain number has none. */
+  declare readonly path?: string;
 
   /** `place` names the key and its collection. */
-  constructor(place: string, value: number, by: number, { max, min }: kvrpcpb.SumBounds) {
+  constructor(
+    place: string,
+    value: number,
+    by: number,
+    { max, min }: kvrpcpb.SumBounds,
+    { call, path } = { call: 'increment', path: '' },
+  ) {
     const beyond = value + by < min ? `below the min of ${min}` : `above the max of ${max}`;
-    super('outOfBounds', `increment: ${place} is ${value}, and adding ${by} would leave it ${beyond}`);
+    const field = path === '' ? '' : `the field ${shown(path)} in `;
+    super('outOfBounds', `${call}: ${field}${place} is ${value}, and adding ${by} would leave it ${beyond}`);
     this.name = 'BoundsError';
     this.value = value;
+    if (path !== '') this.path = path;
   }
+}
+
+/** The error of a refused patch or increment. `place` names the key and its collection. */
+export function refusalError(call: 'patch' | 'increment', place: string, refusal: PatchRefusal): TransactionError {
+  const { beyond, path, reason } = refusal;
+  if (beyond !== undefined) return new BoundsError(place, beyond.value, beyond.by, beyond, { call, path });
+  return invalid(call === 'patch' ? `patch: ${place}: ${reason}` : `increment: ${reason}`);
 }
 
 /** Gives `undefined` for an increment without bounds. @throws {TransactionError} with code `invalidArgument`. */

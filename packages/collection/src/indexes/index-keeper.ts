@@ -88,6 +88,15 @@ export class IndexKeeper implements IndexUpkeep {
     return isWhole && clusterVersion.allows('leaderRows') ? kept.schemaVersion : undefined;
   }
 
+  versionForPatch(key: Uint8Array, writes: OwnWrites): bigint | undefined {
+    const kept = this.#keptFor(key);
+    if (kept === undefined) return 0n;
+    // A put may take a unique field that a patch gives up, which only one who works out the rows of both can tell.
+    if (kept.indexes.some(({ index }) => index.unique))
+      for (const write of writes.byKey.values()) if (this.#keptFor(write.key) === kept) return undefined;
+    return this.versionForLeader(key, 0);
+  }
+
   /** Whether the client's latest puts to the collection of a stored key have all made new entries. */
   expectsNewEntry(key: Uint8Array): boolean {
     return this.#keptFor(key)?.newPutsNeeded === 0;

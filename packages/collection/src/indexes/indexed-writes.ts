@@ -12,6 +12,8 @@ import { writeFencesOf } from '../entries/write-fence.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { decisionOn, outcomeOf, timeFor, writeByPresumption } from './presumed-write.ts';
 
+const { PatchEntry } = kvrpcpb.EntryOp;
+
 /** How a single write is decided. `schemaVersion` has the leader write the rows of that version too. */
 type Way =
   | { readonly type: 'leader'; readonly schemaVersion: bigint | undefined }
@@ -22,7 +24,7 @@ type Way =
  *
  * - `indexes`: the leader has told of indexes that the client did not know.
  * - `obstacle`: a lock, a taken unique field or a changed entry was in the way, the rows were too much work for the leader, or the leader's
- *   release knows no bounds of increments.
+ *   release knows no bounds of increments, or no patches.
  */
 type Setback = 'indexes' | 'obstacle';
 
@@ -32,13 +34,15 @@ type Setback = 'indexes' | 'obstacle';
  * | case                                                         | way                               | in                  |
  * | ------------------------------------------------------------ | --------------------------------- | ------------------- |
  * | behind a write fence, or after an obstacle                   | an ordinary transaction           | this file           |
+ * | a patch, and the cluster has nodes of 0.7                    | an ordinary transaction           | this file           |
  * | no setback, and no index is known                            | the leader decides                | `entry-calls.ts`    |
  * | no setback, and one region holds the entries and their rows  | the leader decides, with the rows | `entry-calls.ts`    |
  * | the client has a write id                                    | a transaction without a snapshot  | `presumed-write.ts` |
  * | otherwise                                                    | an ordinary transaction           | this file           |
  */
-function wayOf(deps: IndexDependencies, { key, value }: EntryWrite, setback: Setback | undefined): Way {
+function wayOf(deps: IndexDependencies, { key, op, value }: EntryWrite, setback: Setback | undefined): Way {
   if (setback === 'obstacle' || writeFencesOf(deps).length > 0) return { type: 'transaction' };
+  if (op === PatchEntry && !deps.clusterVersion.allows('patches')) return { type: 'transaction' };
   if (setback === undefined) {
     const schemaVersion = deps.indexes.versionForLeader(key, value?.length ?? 0);
     if (schemaVersion !== undefined || !deps.indexes.covers(key)) return { type: 'leader', schemaVersion };
@@ -60,6 +64,8 @@ export function writeAnyEntry(
       return writeEntry(deps, write, time, way.schemaVersion).then(
         (written) => (needsTransaction(write, written) ? writeAnyEntry(deps, write, time, seen, 'obstacle') : written),
         async (error: unknown) => {
+          if (write.op === PatchEntry && deps.leaderTimestamps.noteRefusal(error))
+            return writeAnyEntry(deps, write, time, seen, 'obstacle');
           if (!(await deps.indexes.learnFrom(error, time))) throw error;
           return writeAnyEntry(deps, write, time, seen, 'indexes');
         },

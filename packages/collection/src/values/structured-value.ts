@@ -1,8 +1,7 @@
 // Which values the format of `txn-format/src/structured-content.ts` keeps, and how they are written.
 import { inspect, types } from 'node:util';
-import { dateOfSeconds, decodeStructured, isStructured, structuredMark } from '@flotilla/txn-format';
-import { type EncodeOptions, Token, Type } from 'cborg';
-import { encode, uint8ArrayEncoder } from 'cborg/extended';
+import { dateOfSeconds, decodeStructured, isStructured } from '@flotilla/txn-format';
+import { structuredContent } from '@flotilla/txn-format/internal';
 import {
   encodeExactly,
   instanceText,
@@ -48,16 +47,9 @@ function isKeptInstance(value: object): boolean {
   return typedArrays.test(value[Symbol.toStringTag]) && isOfBuiltIn(value, value[Symbol.toStringTag]);
 }
 
-const encoding: EncodeOptions = {
-  typeEncoders: {
-    Uint8Array: (bytes: Uint8Array) =>
-      Buffer.isBuffer(bytes) ? new Token(Type.bytes, bytes) : uint8ArrayEncoder(bytes),
-  },
-};
-
 /** @throws {TransactionError} with code `invalidArgument` and the path of the first part that would not come back as it is. */
 export function encodeStructured(value: unknown): Uint8Array {
-  return Buffer.concat([structuredMark, encodeExactly(value, structured, (whole) => encode(whole, encoding))]);
+  return encodeExactly(value, structured, structuredContent);
 }
 
 /** A structured value as Node prints it, on one line unless a width is given; `undefined` for any other content. */

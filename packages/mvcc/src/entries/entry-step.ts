@@ -28,8 +28,8 @@ export interface EntryWrite {
   readonly calledAt: bigint;
   readonly isRepeated: boolean;
   readonly rule: Rule;
-  /** Only an increment is told the entry's number, because only an increment needs the permission to read. */
-  readonly isIncrement?: boolean;
+  /** The repetition of an increment or a patch is told the value, because only these need the permission to read. */
+  readonly op?: kvrpcpb.EntryOp;
   /** The schema version whose rows the leader is to write with the entry. */
   readonly schemaVersion?: bigint | undefined;
   /** For a removal: the start timestamp of its records. A removal that finds such a record is answered with that commit. */
@@ -73,7 +73,10 @@ export interface StepFacts {
 
 /** The values that the failed conditions of one step are answered with. */
 const maxPresentBytes = 8 * 1024 * 1024;
+/** The values that the patches of one step read and make. Further patches wait for a later step. */
+const maxPatchedBytes = 1024 * 1024;
 
+const { EntryOp } = kvrpcpb;
 const { create } = kvrpcpb.WriteEntryResponse;
 const noRows: readonly RowWrite[] = [];
 const leftToTransaction: Decision = { answer: { needsTransaction: true } };
@@ -96,6 +99,7 @@ export class EntryStep {
   /** The records of keys as they were before the step. The repetitions of a key share them, and so one walk through its versions. */
   readonly #before = new Map<string, KeyRecords>();
   #presentBytes = 0;
+  #patchedBytes = 0;
 
   constructor(scope: RequestScope, facts: StepFacts) {
     this.#scope = scope;
@@ -116,7 +120,10 @@ export class EntryStep {
     const { changes } = this.#scope;
     const earlier = this.#written.get(write.name);
     const records = earlier?.records ?? this.#scope.records(write.key, write.name);
+    const isPatch = write.op === EntryOp.PatchEntry;
+    if (isPatch && this.#patchedBytes > maxPatchedBytes) return undefined;
     const known = this.#knownOutcomeOf(write);
+    this.#patchedBytes += known?.patched?.length ?? 0;
     if (known !== undefined) return known;
     if (records.lock !== undefined) return create({ error: lockedError(write.key, records.lock) });
     const read = () => (earlier === undefined ? storedIn(records) : earlier.entry);
@@ -126,6 +133,7 @@ export class EntryStep {
     const regionError =
       write.rule === expiryRule ? undefined : this.#scope.indexRefusal(write.name, write.schemaVersion ?? 0n);
     const decision: Decision = regionError ? { answer: { regionError } } : write.rule(read, this.#facts.nowMs);
+    if (isPatch) this.#patchedBytes += (decision.answer?.patched ?? read()?.value)?.length ?? 0;
     const rows = this.#rowsFor(write, fetchedTs, records, read, decision.write);
     if (rows === 'later') return undefined;
     const { answer, write: effect } = rows === 'transaction' ? leftToTransaction : decision;
@@ -156,7 +164,7 @@ export class EntryStep {
       records,
       entry: typeof effect === 'string' ? undefined : { value: effect, commit, start },
     });
-    return create({ number: answer?.number ?? 0, commitTs: commit });
+    return create({ number: answer?.number ?? 0, patched: answer?.patched, commitTs: commit });
   }
 
   #rowsFor(
@@ -184,7 +192,7 @@ export class EntryStep {
   }
 
   /** The answer to a write that was decided before. */
-  #knownOutcomeOf({ isIncrement, isRepeated, key, name, start }: EntryWrite): kvrpcpb.WriteEntryResponse | undefined {
+  #knownOutcomeOf({ isRepeated, key, name, op, start }: EntryWrite): kvrpcpb.WriteEntryResponse | undefined {
     if (start === 0n) return undefined;
     const { safePoint } = this.#scope;
     if (start <= safePoint) return create({ error: collectedError(start, safePoint) });
@@ -194,8 +202,11 @@ export class EntryStep {
     const fate = records.fateOf(start);
     if (fate.type === 'unknown') return undefined;
     if (fate.type === 'rolledBack') return create({ error: retryableError('the write was given up') });
-    const record = isIncrement ? records.writeAt(fate.commit) : undefined;
-    const number = record?.kind === 'put' ? numberIn(records.valueOf(record)) : 0;
+    const record =
+      op === EntryOp.IncrementEntry || op === EntryOp.PatchEntry ? records.writeAt(fate.commit) : undefined;
+    const value = record?.kind === 'put' ? records.valueOf(record) : undefined;
+    if (op === EntryOp.PatchEntry) return create({ commitTs: fate.commit, patched: value });
+    const number = value === undefined ? 0 : numberIn(value);
     return create({ commitTs: fate.commit, number: Number.isNaN(number) ? 0 : number });
   }
 

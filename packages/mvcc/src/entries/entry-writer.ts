@@ -2,7 +2,7 @@ import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { noteWait } from '@flotilla/runtime/internal';
-import { expiryRule, laterOf, leaderTimestamp, ruleOf, timestampAfter } from '@flotilla/txn-format';
+import { expiryRule, laterOf, leaderTimestamp, ruleOf } from '@flotilla/txn-format';
 import type { Writer } from '../claims/key-claims.ts';
 import { retryableError, takenError } from '../key-error.ts';
 import type { HeldKeys } from '../latches.ts';
@@ -12,7 +12,7 @@ import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
 import { EntryStep, type EntryWrite, removalOf } from './entry-step.ts';
 import { StepRows } from './step-rows.ts';
-import { fetchTimestamps, noTimestamps } from './step-timestamps.ts';
+import { fetchTimestamps, mayComputeIn, noTimestamps } from './step-timestamps.ts';
 
 type Response = kvrpcpb.WriteEntryResponse;
 
@@ -47,8 +47,6 @@ interface Group extends Batch {
 }
 
 const maxGroupBytes = 1024 * 1024;
-/** A commit is computed only this far beyond its call; a read at a timestamp of the future would otherwise hide it for long. */
-const maxComputedLead = timestampAfter(0n, 3_000);
 
 const { create } = kvrpcpb.WriteEntryResponse;
 
@@ -104,7 +102,6 @@ export class EntryWriter {
     return new Promise((resolve, reject) => {
       // A touch writes a value of unknown size again.
       const bytes = op === kvrpcpb.EntryOp.TouchEntry ? maxGroupBytes : key.length + value.length;
-      const isIncrement = op === kvrpcpb.EntryOp.IncrementEntry;
       const rule = ruleOf(request);
       const name = keyText(key);
       const write = {
@@ -114,7 +111,7 @@ export class EntryWriter {
         start,
         calledAt,
         isRepeated,
-        isIncrement,
+        op,
         schemaVersion,
         overrules,
         rule,
@@ -303,10 +300,9 @@ export class EntryWriter {
   ) {
     const { claims, hits, knowledge, limits } = this.#steps;
     const memory = knowledge.memory(view);
-    const knowsReads = knowledge.knowsReads(view);
     const maxReadTs = this.#steps.maxReadTs.value;
     const mayBeAppliedUpTo = knowledge.mayBeAppliedUpTo(view);
-    const mayCompute = (from: bigint): boolean => knowsReads && maxReadTs <= from + maxComputedLead;
+    const mayCompute = mayComputeIn(this.#steps, view);
     const setAside = claims.hasAny(view.regionId) && !isPage ? this.#setAside.bind(this, context) : undefined;
     let stepRows: StepRows | undefined;
     const rows = (): StepRows => {

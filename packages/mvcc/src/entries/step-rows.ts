@@ -33,7 +33,7 @@ const replacedBytes = 1_024;
 /**
  * Works out the rows of the single writes of one step.
  *
- * Invariants: a step writes a row once at most, and its first write is never left for a later step.
+ * Invariants: a step writes a row once at most, unless its scope keeps the row's records, and its first write is never left for a later step.
  */
 export class StepRows {
   readonly #scope: RequestScope;
@@ -80,7 +80,7 @@ export class StepRows {
 
   #add(writes: RowWrite[], rows: IndexRows, changed: readonly Row[], isAdded: boolean) {
     for (const row of changed) {
-      if (this.#planned.has(row.name)) return 'later';
+      if (this.#planned.has(row.name) && !this.#scope.keeps(row.name)) return 'later';
       if (row.variant !== '' || !this.#scope.holdsKey(row.key) || !this.#held.add(row.name)) return 'transaction';
       const records = this.#scope.records(row.key, row.name);
       if (records.lock !== undefined || (rows.index.unique && isOfOtherEntry(records, row))) return 'transaction';

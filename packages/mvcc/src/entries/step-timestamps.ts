@@ -1,5 +1,17 @@
 import { errorpb } from '@flotilla/protocol';
+import { timestampAfter } from '@flotilla/txn-format';
 import type { RegionSteps } from '../region-steps.ts';
+import type { RegionView } from '../region-storage.ts';
+
+/** A commit is computed only this far beyond its call; a read at a timestamp of the future would otherwise hide it for long. */
+const maxComputedLead = timestampAfter(0n, 3_000);
+
+/** Tells whether a commit may be computed from a timestamp and the max read timestamp as it is now. */
+export function mayComputeIn({ knowledge, maxReadTs }: RegionSteps, view: RegionView): (from: bigint) => boolean {
+  const knowsReads = knowledge.knowsReads(view);
+  const readUpTo = maxReadTs.value;
+  return (from) => knowsReads && readUpTo <= from + maxComputedLead;
+}
 
 /** The refusal of a step that has got no timestamps. */
 export const noTimestamps: errorpb.Error = errorpb.Error.create({

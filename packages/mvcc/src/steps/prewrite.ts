@@ -212,7 +212,7 @@ function examine(
     return { type: 'unchanged', unchanged: { commit: fate.commit, isCommitted: true, isAsync: false } };
   }
   const { commit } = records.newest;
-  if (commit > seenUpTo) return failure(conflictError(key, primaryLock, start, commit));
+  if (commit > laterOf(seenUpTo, mutation.seenAt ?? 0n)) return failure(conflictError(key, primaryLock, start, commit));
   if (mutation.presumed !== undefined && !isAsPresumed(records, mutation.presumed, facts.nowMs)) {
     return failure({ ...conflictError(key, primaryLock, start, commit), isNotAsPresumed: true });
   }

@@ -68,6 +68,8 @@ const firstVersions = {
   passes: 8,
   /** A leader deletes a page of entries with their rows, and writes or removes a page of an index's rows. An earlier store lacks the calls. */
   pageWrites: 8,
+  /** A leader applies patches. An earlier store refuses them without harm. */
+  patches: 8,
 } as const;
 
 /** Something that a cluster may use only from some version on. */

@@ -2,6 +2,7 @@
 // only such keys there as the user may write.
 import { type flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { indexCatalogKey, isEntryKey, isReservedKey, isReservedRange, splitEntryKey } from '@flotilla/region';
+import type { Demand } from '@flotilla/security';
 import { leaderTimestamp, maxBatchGets, maxTimestamp } from '@flotilla/transaction/store';
 import {
   also,
@@ -137,20 +138,29 @@ const mutationFields = message<kvrpcpb.Mutation, unknown>({
   key: writtenKey,
   value,
   op: valid(
-    (op: number) => op === Op.Put || op === Op.Del || op === Op.Lock,
+    (op: number) => op === Op.Put || op === Op.Del || op === Op.Lock || op === Op.Patch,
     (op) => `${op} is no mutation, 0 (put), 1 (delete) or 3 (lock) is meant`,
   ),
   pessimistic: flag,
   indexGeneration: compared,
+  seenAt: compared,
   presumed: message<kvrpcpb.PresumedState, unknown>({ commitTs: compared, value }),
 });
 
-/** Whether a presumption holds tells of the key's value. */
+/** The rows that a leader writes belong to those who have the whole collection, and a refusal tells of other entries. */
+function writesRows(entry: Uint8Array): readonly Demand[] {
+  const catalog = [indexCatalogKey(splitEntryKey(entry)?.name ?? '')];
+  return [...readsKeys(area, catalog), ...writesKeys(area, catalog)];
+}
+
+/** Whether a presumption holds, or a patch fits, tells of the key's value. */
 const mutation: Rule<kvrpcpb.Mutation> = {
   ...mutationFields,
   demandsOf(one, request, allows) {
     const demands = mutationFields.demandsOf(one, request, allows);
-    return one.presumed === undefined ? demands : [...demands, ...readsKeys(area, [one.key])];
+    if (one.presumed === undefined && one.op !== Op.Patch) return demands;
+    const ofRows = one.op === Op.Patch && one.indexGeneration ? writesRows(one.key) : [];
+    return [...demands, ...readsKeys(area, [one.key]), ...ofRows];
   },
 };
 
@@ -367,18 +377,13 @@ export const transactionFields = {
       (time === leaderTimestamp ? nameTs : time) > 0n ? undefined : 'must be a timestamp of the scheduler',
     ),
     nameTs: timestamp,
-    // The rows belong to those who have the whole collection, and a refusal tells of other entries.
-    indexGeneration: {
-      demandsOf(_generation, write) {
-        const catalog = [indexCatalogKey(splitEntryKey(write.key)?.name ?? '')];
-        return [...readsKeys(area, catalog), ...writesKeys(area, catalog)];
-      },
-    },
+    indexGeneration: { demandsOf: (_generation, write) => writesRows(write.key) },
     isRepeated: flag,
-    // An increment and a failed condition tell the value.
+    // An increment, a patch and a failed condition tell the value.
     op: {
       refusalOf: (op) => (entryOps.has(op) ? undefined : `${op} is unknown`),
-      demandsOf: (op, write) => (op === EntryOp.IncrementEntry ? readsKeys(area, [write.key]) : []),
+      demandsOf: (op, write) =>
+        op === EntryOp.IncrementEntry || op === EntryOp.PatchEntry ? readsKeys(area, [write.key]) : [],
     },
     hasCondition: { demandsOf: (isSet, write) => (isSet ? readsKeys(area, [write.key]) : []) },
     ...{ value, ifCommitTs: compared, ifStartTs: compared },

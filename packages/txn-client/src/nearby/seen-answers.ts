@@ -84,7 +84,8 @@ export function noteBasisOfWrite(floor: ReadFloor, write: kvrpcpb.WriteEntryRequ
 
 /** A conflict shows the commit that was first. A refused presumption is followed by a read, and a rollback is no commit. */
 function noteConflicts(floor: ReadFloor, errors: readonly kvrpcpb.KeyError[]): void {
-  for (const { conflict, isNotAsPresumed } of errors) {
+  for (const { conflict, isNotAsPresumed, refusedPatch } of errors) {
+    if (refusedPatch !== undefined) floor.noteDoubt();
     if (conflict !== undefined && isNotAsPresumed !== true && conflict.conflictTs !== conflict.startTs)
       floor.noteEntry(conflict.key, conflict.conflictTs);
   }

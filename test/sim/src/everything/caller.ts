@@ -72,6 +72,8 @@ export class Caller {
   readonly boundsRandom: Random;
   /** Draws conditions and totals. */
   readonly conditionsRandom: Random;
+  /** Draws which writes are patches. */
+  readonly patchesRandom: Random;
   readonly items: QueryableCollection<Item>;
   #team = 0;
 
@@ -81,12 +83,18 @@ export class Caller {
     this.random = random;
     this.boundsRandom = random.fork('bounds');
     this.conditionsRandom = random.fork('conditions');
+    this.patchesRandom = random.fork('patches');
     this.items = client.database.collection<Item>('items') as QueryableCollection<Item>;
   }
 
   /** Whether a call uses something of the feature `conditions`, which this share of the calls do in a seed that has it. */
   usesConditions(share: number): boolean {
     return this.scene.plan.features.has('conditions') && this.conditionsRandom.fraction() < share;
+  }
+
+  /** Whether a write is a patch, as half of them are in a seed with the feature `patches`. */
+  usesPatch(): boolean {
+    return this.scene.plan.features.has('patches') && this.patchesRandom.fraction() < 0.5;
   }
 
   /** The `where` of a call, if it gets one: as an option, and as the checker knows it. */

@@ -100,7 +100,7 @@ class OrderCheck {
     const known = { position, reason: () => `the end of ${describeCall(call)}` };
     for (const { place } of changes) {
       this.#floors.noteEntry(call.client, place, call.ended, known, 'written');
-      if (run.writes.some((write) => write.type === 'increment' && write.place === place))
+      if (run.writes.some((write) => write.type === 'increment' && !write.isPatch && write.place === place))
         this.#floors.noteEntry(
           call.client,
           place,
@@ -131,11 +131,14 @@ class OrderCheck {
   #positionOf(call: Call, run: Run, commit: Commit | undefined): number {
     const log = this.#log;
     const { view } = call;
-    // The first transaction to commit a key wins, so a snapshot has every earlier change of what its transaction has written.
-    const overwritten = (commit?.changes ?? []).map(({ place }) => ({
-      position: log.lastChangeOf(place, (commit as Commit).position - 1),
-      reason: () => `it has overwritten ${place} without a conflict`,
-    }));
+    // The first transaction to commit a key wins, so a snapshot has every earlier change of what its transaction has put or deleted.
+    const isPatched = (place: Place) => run.writes.every((write) => write.place !== place || 'isPatch' in write);
+    const overwritten = (commit?.changes ?? [])
+      .filter(({ place }) => !isPatched(place))
+      .map(({ place }) => ({
+        position: log.lastChangeOf(place, (commit as Commit).position - 1),
+        reason: () => `it has overwritten ${place} without a conflict`,
+      }));
     const floor = highest([this.#floors.ofReads(call, run), ...overwritten]);
     const takenBy = view.type === 'past' ? this.#history.momentAt(view.toMs) : (run.takenBy ?? call.ended);
     const ceiling = Math.min(log.ceilingOf(takenBy), commit?.position ?? Number.POSITIVE_INFINITY);

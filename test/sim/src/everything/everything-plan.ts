@@ -42,9 +42,10 @@ const featureShares = {
   onlooker: 0.3,
   tenants: 0.15,
   conditions: 0.5,
+  patches: 0.4,
 };
 
-/** With `indexes` the items have indexes from the start, and with `builds` indexes come and go. An `onlooker` is a client that only reads. With `conditions`, calls on ranges have `where`, and some add up. */
+/** With `indexes` the items have indexes from the start, and with `builds` indexes come and go. An `onlooker` is a client that only reads. With `conditions`, calls on ranges have `where`, and some add up. With `patches`, half of the puts and increments are patches, and transactions patch counters too. */
 export type Feature = keyof typeof featureShares;
 
 /** What wall clocks do. */

@@ -1,7 +1,7 @@
 // A sole node goes back to release 0.4 while its clients stay connected. The store runs on, and the clients' channels and the scheduler
 // answer as that release does. `packages/flotilla/test/going-back.long.test.ts` makes the same calls against its real program.
 import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
-import { flotillapb, type kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys, indexCatalogKey } from '@flotilla/region';
 import type { TestCluster } from '@flotilla/test-harness';
 import type { IndexedCollection } from '@flotilla/transaction';
@@ -116,12 +116,14 @@ const laterCalls = new Set(
   [kvBatchRead, kvClearEntries, kvFillRows, kvPass, kvReadNearby, kvRemoveRows].map(({ path }) => path),
 );
 
-/** Release 0.4 lacks some calls, and takes no timestamp that stands for the leader's. */
+/** Release 0.4 lacks some calls and patches, and takes no timestamp that stands for the leader's. */
 function refusalByEarlier(path: string, request: object): AttemptOutcome<never> | undefined {
   if (laterCalls.has(path))
     return { type: 'refused', isInvalid: false, cause: Object.assign(new Error('unknown'), { code: unimplemented }) };
-  if (!Object.values(request).includes(leaderTimestamp)) return undefined;
-  const cause = Object.assign(new Error('no timestamp of the scheduler'), { code: 'invalidArgument' });
+  const { mutations, op } = request as Partial<kvrpcpb.PrewriteRequest & kvrpcpb.WriteEntryRequest>;
+  const hasPatch = op === kvrpcpb.EntryOp.PatchEntry || mutations?.some((one) => one.op === kvrpcpb.Op.Patch);
+  if (!hasPatch && !Object.values(request).includes(leaderTimestamp)) return undefined;
+  const cause = Object.assign(new Error('a field is invalid'), { code: 'invalidArgument' });
   return { type: 'refused', isInvalid: true, cause };
 }
 

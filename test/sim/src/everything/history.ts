@@ -32,13 +32,14 @@ export function allowsSum(sum: number, { max = sum, min = sum }: Bounds = {}): b
   return sum >= min && sum <= max;
 }
 
-/** A write to one entry. An increment adds a number that no other write adds. */
+/** A write to one entry. An increment adds a number that no other write adds. A write with `isPatch` neither conflicts nor shows what it replaces. */
 export type Write =
   | {
       readonly type: 'put';
       readonly place: Place | undefined;
       readonly value: Item;
       readonly ttlMs?: number | 'kept' | undefined;
+      readonly isPatch?: true;
     }
   | {
       readonly type: 'increment';
@@ -46,6 +47,7 @@ export type Write =
       readonly by: number;
       readonly sum?: number;
       readonly bounds?: Bounds;
+      readonly isPatch?: true;
     }
   | { readonly type: 'delete' | 'touch'; readonly place: Place }
   | {

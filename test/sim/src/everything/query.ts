@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { IndexModel, User } from '../index-models.ts';
 import type { ConditionModel } from './conditions.ts';
 
@@ -114,10 +115,10 @@ export function describeAnswer(answer: readonly Shown[] | number): string {
   return `[${answer.map(textOf).join(', ')}]`;
 }
 
-/** Whether two values are the same. */
+/** Whether two values are the same. A patch leaves fields in the order that they had. */
 export function isSameValue(one: Shown['value'], other: Shown['value']): boolean {
   if (typeof one !== 'object' || typeof other !== 'object') return one === other;
-  return one.id === other.id && JSON.stringify(one) === JSON.stringify(other);
+  return one.id === other.id && isDeepStrictEqual(one, other);
 }
 
 function compare(one: string, other: string): number {

@@ -18,10 +18,10 @@ export const queueCalls: Record<(typeof queueKinds)[number], (caller: Caller, ke
       return tasksOf(caller).add({ key }, { id, delayMs: caller.random.fraction() < 0.2 ? 50 : undefined });
     }),
   'job in a transaction': (caller, key) =>
-    caller.call({ ...transacting('job in a transaction'), footprint: ['items', 'queue'] }, (beginRun) =>
+    caller.call(transacting(caller, 'job in a transaction', ['queue']), (beginRun) =>
       caller.client.database.transaction(async (tx) => {
         const [run, id] = [beginRun(), `job ${caller.scene.nextId()}`];
-        await readAndWrite(caller, tx.in(caller.items), key, run);
+        await readAndWrite(caller, tx, key, run);
         run.jobs.push(id);
         tx.in(tasksOf(caller)).add({ key }, { id });
       }),

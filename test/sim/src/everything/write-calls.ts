@@ -1,8 +1,10 @@
-import { ConditionError, type TransactionCollection } from '@flotilla/transaction';
+import { ConditionError } from '@flotilla/transaction';
+import type { JoinCalls } from '@flotilla/transaction/internal';
 import { incrementWithinBounds } from './bounded-increments.ts';
 import { type Caller, type Intent, itemAt } from './caller.ts';
 import type { writeKinds } from './everything-plan.ts';
 import type { Run } from './history.ts';
+import { patchCounter, patchCounterIn, patchItem, patchItemIn } from './patches.ts';
 import { collectionOf, type Item, keyOf, type Place } from './query.ts';
 import { type Items, keysQuery, readSome, shownEntries, shownValues } from './read-calls.ts';
 
@@ -23,10 +25,10 @@ export const writeCalls: Record<(typeof writeKinds)[number], (caller: Caller, ke
         })
         .then(() => {}),
     ),
-  increment: (caller, key) =>
-    caller.boundsRandom.fraction() < 0.5
-      ? incrementWithinBounds(caller, key)
-      : increment(caller, `counters/${key}`, { kind: 'increment' }),
+  increment(caller, key) {
+    if (caller.boundsRandom.fraction() < 0.5) return incrementWithinBounds(caller, key);
+    return caller.usesPatch() ? patchCounter(caller, key) : increment(caller, `counters/${key}`, { kind: 'increment' });
+  },
   touch: (caller, key) =>
     caller.call({ ...caller.writing('touch', [key], false), view: { type: 'key' } }, async (beginRun) => {
       const run = beginRun();
@@ -69,27 +71,27 @@ export const writeCalls: Record<(typeof writeKinds)[number], (caller: Caller, ke
       return caller.items.clear({ ...range, ...option });
     }),
   transaction: (caller, key) =>
-    caller.call(transacting('transaction'), (beginRun) =>
-      caller.client.database.transaction((tx) => readAndWrite(caller, tx.in(caller.items), key, beginRun())),
+    caller.call(transacting(caller, 'transaction'), (beginRun) =>
+      caller.client.database.transaction((tx) => readAndWrite(caller, tx, key, beginRun())),
     ),
   'serializable transaction': (caller, key) =>
-    caller.call(transacting('serializable transaction'), (beginRun) =>
-      caller.client.database.transaction((tx) => readAndWrite(caller, tx.in(caller.items), key, beginRun(), true), {
+    caller.call(transacting(caller, 'serializable transaction'), (beginRun) =>
+      caller.client.database.transaction((tx) => readAndWrite(caller, tx, key, beginRun(), true), {
         isolation: 'serializable',
       }),
     ),
   'locking transaction': (caller, key) =>
-    caller.call(transacting('locking transaction'), (beginRun) =>
+    caller.call(transacting(caller, 'locking transaction'), (beginRun) =>
       caller.client.database.transaction(async (tx) => {
         const [run, items] = [beginRun(), tx.in(caller.items)];
         run.read(keysQuery([key]), shownValues([key], [await items.getForUpdate(key)]), true);
-        await readAndWrite(caller, items, caller.drawKey(), run);
+        await readAndWrite(caller, tx, caller.drawKey(), run);
       }),
     ),
   'manual transaction': (caller, key) =>
-    caller.call(transacting('manual transaction'), async (beginRun) => {
+    caller.call(transacting(caller, 'manual transaction'), async (beginRun) => {
       await using tx = await caller.client.database.begin();
-      await readAndWrite(caller, tx.in(caller.items), key, beginRun());
+      await readAndWrite(caller, tx, key, beginRun());
       if (caller.random.fraction() < 0.8) return await tx.commit();
       // Only the last run of a call may commit.
       beginRun();
@@ -115,20 +117,22 @@ export function increment(
   });
 }
 
-/** The intent of a transaction, which may read any item. */
-export function transacting(kind: string): Intent {
-  return { kind, footprint: ['items'], takesLocks: true };
+/** The intent of a transaction, which may read any item, and patch any counter. */
+export function transacting({ scene }: Caller, kind: string, further: Intent['footprint'] = []): Intent {
+  const counters = scene.plan.features.has('patches') ? (['counters'] as const) : [];
+  return { kind, footprint: ['items', ...counters, ...further], takesLocks: true };
 }
 
-/** The body of a transaction. It always puts `key`, so that its commit carries an id. Some bodies wait for nothing. */
+/** The body of a transaction. It always writes `key`, so that its commit carries an id. Some bodies wait for nothing. */
 export async function readAndWrite(
   caller: Caller,
-  items: TransactionCollection<Item>,
+  tx: JoinCalls,
   key: string,
   run: Run,
   isSerializable = false,
 ): Promise<void> {
-  const { random } = caller;
+  const { client, random } = caller;
+  const items = tx.in(caller.items);
   if (random.fraction() < 0.8) await readSome(caller, items as unknown as Items, key, run, isSerializable);
   const other = caller.drawKey();
   const lot = random.fraction();
@@ -138,13 +142,18 @@ export async function readAndWrite(
   }
   for (const one of other !== key && lot > 0.5 ? [key, other] : [key]) {
     const value = caller.drawItem(one);
-    items.put(one, value);
-    run.writes.push({ type: 'put', place: itemAt(one), value });
+    if (caller.usesPatch()) patchItemIn(items, one, value, run);
+    else {
+      items.put(one, value);
+      run.writes.push({ type: 'put', place: itemAt(one), value });
+    }
   }
+  if (caller.usesPatch()) patchCounterIn(caller, tx.in(client.database.collection<number>('counters')), other, run);
   if (random.fraction() < 0.2) await readSome(caller, items as unknown as Items, key, run, isSerializable);
 }
 
 function put(caller: Caller, key: string, ttlMs: number | undefined): Promise<unknown> {
+  if (caller.usesPatch()) return patchItem(caller, key, ttlMs);
   const value = caller.drawItem(key);
   return caller.call(caller.writing('put', [key], false), async (beginRun) => {
     const run = beginRun();

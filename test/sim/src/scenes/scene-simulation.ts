@@ -15,6 +15,7 @@ import { formerVotersCutOff } from './joint-scene.ts';
 import { campaignAfterAbandonedTransfer, restartAfterShorterLog } from './leader-scenes.ts';
 import { openingsAloneAndServed } from './openings-scene.ts';
 import { indexFromBuildToRemoval } from './page-scenes.ts';
+import { racingPatches } from './patch-scene.ts';
 import { batchBeyondAnswer, scanOverOverwrittenKey } from './read-scenes.ts';
 import { loneRelay } from './relay-scene.ts';
 import type { Scene } from './scene.ts';
@@ -37,6 +38,7 @@ export const scenes: readonly Scene[] = [
   scanOverFirstLocks,
   formerWriterBehindSplit,
   indexFromBuildToRemoval,
+  racingPatches,
 ];
 
 /** The scene that a seed of the profile `scenes` plays. */

@@ -1,0 +1,47 @@
+import type { KeyPatch } from '@flotilla/txn-client/internal';
+import { applyPatch, type Patch, type PatchRefusal, patchStored, type SentPatch } from '@flotilla/txn-format/internal';
+import { invalid } from '../call-options.ts';
+import type { CollectionShape } from '../entries/collection-shape.ts';
+import { refusalError } from '../entries/increment-bounds.ts';
+import { type ExpiryOptions, expiryOfWrite, type WriteExpiry, withExpiry } from '../entries/write-expiry.ts';
+import { copyOf } from '../values/value-parts.ts';
+import { checkedPatch } from './checked-patch.ts';
+
+/** Checks and copies the arguments of `patch`. @throws {TransactionError} with code `invalidArgument`. */
+export function entryPatch<Value, Key>(
+  shape: CollectionShape<Value, Key>,
+  key: Uint8Array,
+  given: unknown,
+  options: ExpiryOptions | undefined,
+): KeyPatch {
+  if (shape.patchedBy === undefined)
+    throw invalid('patch: values of text or bytes have no fields; increment adds to a number in them');
+  const patch = checkedPatch(given);
+  const expiry = expiryOfWrite('increment', options);
+  const errorOf = (refusal: PatchRefusal) => refusalError('patch', shape.describe(key), refusal);
+  if (shape.patchedBy === 'client') return { encoded: undefined, apply: applying(shape, key, patch, expiry), errorOf };
+  const sent: SentPatch = expiry.keeps ? patch : { ...patch, replacesExpiry: true };
+  const encoded = withExpiry(shape.uncheckedContent(sent), expiry);
+  const apply: KeyPatch['apply'] = (present, checksBounds) => {
+    const { refusal, value } = patchStored(present, encoded, checksBounds);
+    if (refusal !== undefined) throw errorOf(refusal);
+    return value;
+  };
+  return { encoded, apply, errorOf };
+}
+
+/** Applies a patch to the decoded value, and stores the result as `update` does. */
+function applying<Value, Key>(
+  shape: CollectionShape<Value, Key>,
+  key: Uint8Array,
+  given: Patch,
+  expiry: WriteExpiry,
+): KeyPatch['apply'] {
+  const patch = copyOf(given);
+  return async (present, checksBounds) => {
+    const read = present && (() => shape.decode(key, present));
+    const { refusal, value } = applyPatch(read?.(), copyOf(patch) as Patch, checksBounds);
+    if (refusal !== undefined) throw refusalError('patch', shape.describe(key), refusal);
+    return withExpiry(await shape.revisedContent(value, read), expiry, present);
+  };
+}

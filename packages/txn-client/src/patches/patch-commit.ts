@@ -1,0 +1,193 @@
+import type { kvrpcpb } from '@flotilla/protocol';
+import { keyText } from '@flotilla/region';
+import { batchLimitOf } from '../batching.ts';
+import type { BytePair } from '../byte-pair.ts';
+import type { CallTime } from '../call-time.ts';
+import { checkedReadsOf, liesIn } from '../checked-reads.ts';
+import type { CommitBasis } from '../client-dependencies.ts';
+import { lostTo } from '../contention-errors.ts';
+import { KeyLocker, type LockingTransaction } from '../key-locker.ts';
+import { ReadSet } from '../read-set.ts';
+import { type PlacedKey, routable } from '../region-requests.ts';
+import { SnapshotReader } from '../snapshot-reader.ts';
+import { TransactionError } from '../transaction-error.ts';
+import type { TransactionReads } from '../transaction-reads.ts';
+import type { TransactionRun } from '../transaction-run.ts';
+import { type PatchBuffer, type PatchedKey, patchedValue } from './patch-buffer.ts';
+
+/** A claim that keeps a patched key for longer may be one whose transaction waits for a lock of this one. */
+const claimPatienceMs = 1_000;
+
+/**
+ * Prepares the patches of a transaction for its commit. The first row that fits counts.
+ *
+ * | case                                                      | who applies the patches                                                  |
+ * | --------------------------------------------------------- | ------------------------------------------------------------------------ |
+ * | a leader has left them to the client, or is of 0.7        | the client, under locks                                                  |
+ * | a schema or a codec has to run, or the patches are large  | the client, under locks                                                  |
+ * | the commit needs several requests, with its checked reads | the client, under locks                                                  |
+ * | the rows of a patched entry may lie in another region     | the client, under locks                                                  |
+ * | otherwise                                                 | the leader, in a step that it shares with others who patch the same keys |
+ *
+ * The client locks the keys in their order and takes their newest values. So transactions that only patch a key wait for each other, and
+ * never in a circle.
+ */
+export class PatchCommit {
+  readonly buffer: PatchBuffer;
+  /** Set once a leader has refused to apply the patches. */
+  needsLocks = false;
+  /** For the leader: the schema version of each patched key whose collection has indexes. */
+  readonly schemaVersions = new Map<string, bigint>();
+  readonly #run: TransactionRun;
+  readonly #reads: TransactionReads<unknown>;
+  /** The values that the locked keys had. */
+  readonly #locked = new Map<string, BytePair | undefined>();
+  /** Once the keys are locked: a timestamp after their newest commits, and the keys that the caller has written. */
+  #applied: { readonly at: bigint; readonly written: ReadonlySet<string> } | undefined;
+
+  constructor(run: TransactionRun, reads: TransactionReads<unknown>) {
+    this.#run = run;
+    this.#reads = reads;
+    this.buffer = run.patches;
+  }
+
+  /** Leaves the patches to the leader, or turns them into puts. After `lockTimeout` it may be called again. */
+  async prepare(time: CallTime): Promise<void> {
+    const { buffer } = this;
+    if (buffer.overwritten.length > 0) await this.#checkOverwritten(time);
+    if (buffer.byKey.size === 0 || (await this.#fitsLeader(time))) return;
+    this.schemaVersions.clear();
+    await this.#applyUnderLocks(time);
+  }
+
+  /** Whether the leader is to apply patches. */
+  get areSent(): boolean {
+    return this.buffer.byKey.size > 0;
+  }
+
+  /** The error for a leader's refusal of a patch. */
+  errorOf(refusal: kvrpcpb.PatchRefusal): TransactionError | undefined {
+    return this.buffer.byKey.get(keyText(refusal.key))?.patches[0]?.errorOf(refusal);
+  }
+
+  /** Whether the transaction waits for whoever has this key, in the place of giving way. */
+  waitsAt(key: Uint8Array): boolean {
+    const name = keyText(key);
+    return this.buffer.byKey.has(name) || this.seenAt(name) !== undefined;
+  }
+
+  /** For a row that was worked out under the locks: the timestamp at which it was read. Earlier patches may have written it since the start. */
+  seenAt(name: string): bigint | undefined {
+    return this.#applied?.written.has(name) === false ? this.#applied.at : undefined;
+  }
+
+  /** What the rows of indexes are worked out from. A locked key is as it was found, and all else as it was after the locks. */
+  basis(): CommitBasis {
+    if (this.#applied === undefined) return this.#reads.basis();
+    const now = new SnapshotReader(this.#applied.at, this.#run.deps);
+    const getPairs = async (keys: readonly Uint8Array[], timeOfPart: () => CallTime) => {
+      const others = keys.filter((key) => !this.#locked.has(keyText(key)));
+      const found = others.length === 0 ? [] : await now.getPairs(others, timeOfPart);
+      let next = 0;
+      return keys.map(keyText).map((name) => (this.#locked.has(name) ? this.#locked.get(name) : found[next++]));
+    };
+    const getPair = async (key: Uint8Array, time: CallTime) => (await getPairs([key], () => time))[0];
+    return { reader: { getPair, getPairs }, presumptions: undefined, hasPresumedRows: false };
+  }
+
+  /** The put that has followed such patches conflicts with any later commit, so the snapshot has the value that they would have found. */
+  async #checkOverwritten(time: CallTime): Promise<void> {
+    const { overwritten } = this.buffer;
+    const keys = overwritten.map(({ key }) => key);
+    const pairs = await this.#reads.snapshotReader().getPairs(keys, () => time);
+    for (const [at, { patches }] of overwritten.entries()) await patchedValue(pairs[at]?.value, patches, true);
+    overwritten.length = 0;
+  }
+
+  async #fitsLeader(time: CallTime): Promise<boolean> {
+    const { deps, locks, writes } = this.#run;
+    const { clusterVersion, config, indexes, requests } = deps;
+    if (this.needsLocks || !config.onePhaseCommit || !this.buffer.areSendable || !clusterVersion.allows('patches'))
+      return false;
+    const keys = [...this.buffer.byKey.values(), ...locks.keys().map((key) => ({ key }))].map(routable);
+    const sizeOf = ({ key }: { readonly key: Uint8Array }): number =>
+      key.length + (writes.get(key)?.value?.length ?? 0);
+    if ((await requests.batchByRegion(keys, sizeOf, time, batchLimitOf(keys, clusterVersion))).length > 1) return false;
+    const { checked } = this.#reads;
+    const region = checked && requests.knownRegionOf((keys[0] as PlacedKey).clusterKey);
+    if (checked !== undefined && (region === undefined || !liesIn(checkedReadsOf(checked), region))) return false;
+    this.schemaVersions.clear();
+    for (const { key, name } of this.buffer.byKey.values()) {
+      const schemaVersion = indexes.versionForPatch?.(key, writes);
+      if (schemaVersion === undefined) return false;
+      if (schemaVersion > 0n) this.schemaVersions.set(name, schemaVersion);
+    }
+    return true;
+  }
+
+  async #applyUnderLocks(time: CallTime): Promise<void> {
+    const { deps, locks, writes } = this.#run;
+    const patched = [...this.buffer.byKey.keys()].sort().map((name) => this.buffer.byKey.get(name) as PatchedKey);
+    const { found, newest } = await this.#lock(patched, time);
+    // The commit's own timestamp has to lie after the newest commits, one of which may be a tick ahead of the scheduler.
+    const at = await time.timestamp(deps.timestamps);
+    if (at < newest) throw lostTo((patched[0] as PatchedKey).key, newest);
+    const values: (Uint8Array | undefined)[] = [];
+    try {
+      for (const [place, { patches }] of patched.entries())
+        values.push(await patchedValue(found[place], patches, true));
+    } catch (refusal) {
+      await this.#throwIfLost(at, time);
+      throw refusal;
+    }
+    for (const [place, { key, name }] of patched.entries()) {
+      const value = found[place];
+      this.#locked.set(name, value && { key, value });
+      writes.set(key, values[place], name);
+    }
+    this.buffer.byKey.clear();
+    locks.isSealed = true;
+    this.#applied = { at, written: new Set(locks.keys().map(keyText)) };
+  }
+
+  /** The first key is waited for in line, which is fair. A line for all keys could close a circle with those who have some of the locks. */
+  async #lock(patched: readonly PatchedKey[], time: CallTime) {
+    const run = this.#run;
+    const { begin, deps, locks } = run;
+    let newest = 0n;
+    const tx: LockingTransaction = {
+      locks,
+      claim: begin.claim,
+      takesNewest: true,
+      claimPatienceMs,
+      hasRead: () => true,
+      mayRunAgain: () => begin.isRepeatable && run.hasTimeToGiveWay,
+      checkOpen: () => {},
+      catchUp: async (commit) => {
+        if (commit > newest) newest = commit;
+      },
+    };
+    const locker = new KeyLocker(tx, false, time, deps);
+    const [first, ...others] = patched.map(({ key }) => key);
+    try {
+      const found = await locker.lock([first as Uint8Array]);
+      return { found: others.length === 0 ? found : found.concat(await locker.lock(others)), newest };
+    } catch (cause) {
+      throw locker.explain(cause, first);
+    }
+  }
+
+  /** A transaction that has lost runs again, and may then not even try the patch that is refused. */
+  async #throwIfLost(now: bigint, time: CallTime): Promise<void> {
+    const { deps, writes } = this.#run;
+    const written = new ReadSet();
+    for (const { key } of writes.byKey.values()) if (!this.#run.locks.isLockedForUpdate(key)) written.addKey(key);
+    try {
+      for (const keys of [written, this.#reads.checked])
+        await keys?.validateFor(this.#reads.validator(now), deps, time);
+    } catch (error) {
+      // Any other failure, such as a key that the user may write but not read, leaves the refusal standing.
+      if (error instanceof TransactionError && error.isLostRace) throw error;
+    }
+  }
+}

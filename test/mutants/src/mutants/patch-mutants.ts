@@ -1,0 +1,66 @@
+import type { Mutant } from '../mutant.ts';
+
+const step = 'mvcc/patches/patch-step';
+const writer = 'mvcc/patches/patch-writer';
+const commit = 'txn-client/patches/patch-commit';
+
+/** Bugs of patches, at the leader and under locks. */
+export const patchMutants: readonly Mutant[] = [
+  {
+    id: 'patch-counted-twice',
+    description: 'a leader does not look for the commit of an earlier copy of a request with patches',
+    profile: 'scenes',
+    edits: [{ module: step, find: 'this.#commitOf(start, own)', replace: 'undefined' }],
+  },
+  {
+    id: 'patch-misses-its-step',
+    description: 'a patch is applied to the value from before its step',
+    profile: 'everything',
+    edits: [
+      {
+        module: step,
+        find: "(typeof earlier === 'object' ? earlier : storedIn(records))",
+        replace: 'storedIn(this.#scope.storedRecords(key, records.name))',
+      },
+    ],
+  },
+  {
+    id: 'patch-beyond-its-bound',
+    description: 'a leader applies the patch of a transaction without its bounds',
+    profile: 'scenes',
+    edits: [{ module: step, find: 'patchStored(value, patch)', replace: 'patchStored(value, patch, false)' }],
+  },
+  {
+    id: 'patch-leaves-its-row',
+    description: 'a leader keeps the rows of the value that a patch has replaced',
+    profile: 'scenes',
+    edits: [{ module: step, find: 'plan(records, before, after)', replace: 'plan(records, undefined, after)' }],
+  },
+  {
+    id: 'patch-with-unchecked-reads',
+    description: 'a leader commits a serializable transaction with patches whatever has become of its reads',
+    profile: 'scenes',
+    edits: [{ module: step, find: ' ?? this.#changeOfReads(request)', replace: '' }],
+  },
+  {
+    id: 'patch-slips-into-a-snapshot',
+    description: 'readers do not wait for a step of patches whose timestamps are on their way',
+    profile: 'scenes',
+    edits: [
+      { module: writer, find: 'held.visibleFrom = 1n;', replace: '' },
+      { module: writer, find: 'computed: () => 1n', replace: 'computed: () => 0n' },
+    ],
+  },
+  {
+    id: 'patch-under-locks-conflicts',
+    description: 'a transaction whose patched key lies in another region loses a run to an earlier patch',
+    profile: 'scenes',
+    edits: [{ module: commit, find: 'takesNewest: true,', replace: '' }],
+  },
+  {
+    id: 'patched-rows-from-the-snapshot',
+    description: 'the rows of an entry that is patched under a lock are worked out from the snapshot',
+    profile: 'scenes',
+    edits: [{ module: commit, find: 'this.#applied === undefined', replace: 'true' }],
+  },
+];

@@ -1,0 +1,46 @@
+// The feature `patches`. An item is patched so that it becomes a drawn value whatever it was before, and so is judged as a put that never
+// conflicts. A counter is patched by a number that no other write adds, and so is judged as an increment.
+import type { Patch, QueryableCollection, TransactionCollection } from '@flotilla/transaction';
+import { type Caller, itemAt } from './caller.ts';
+import type { Run } from './history.ts';
+import type { Item, Place } from './query.ts';
+
+const optionalFields = ['email', 'team', 'aliases', 'isGone', 'padding'] as const;
+
+/** Replaces an item, by a call of its own. */
+export function patchItem(caller: Caller, key: string, ttlMs: number | undefined): Promise<unknown> {
+  const value = caller.drawItem(key);
+  return caller.call(caller.writing('patch', [key], true), (beginRun) => {
+    beginRun().writes.push({ type: 'put', place: itemAt(key), value, ttlMs, isPatch: true });
+    return caller.items.patch(key, patchTo(value), { keepTtl: false, ttlMs });
+  });
+}
+
+/** Replaces an item in a transaction. */
+export function patchItemIn(items: TransactionCollection<Item>, key: string, value: Item, run: Run): void {
+  items.patch(key, patchTo(value), { keepTtl: false });
+  run.writes.push({ type: 'put', place: itemAt(key), value, isPatch: true });
+}
+
+/** Adds to a counter, by a call of its own. */
+export function patchCounter(caller: Caller, key: string): Promise<unknown> {
+  const place: Place = `counters/${key}`;
+  const by = caller.scene.nextId();
+  const counters = caller.client.database.collection<number>('counters') as QueryableCollection<number>;
+  return caller.call({ kind: 'patch of a counter', footprint: [place], takesLocks: true }, async (beginRun) => {
+    const { writes } = beginRun();
+    writes.push({ type: 'increment', place, by });
+    writes[0] = { type: 'increment', place, by, sum: await counters.patch(key, { increment: by }) };
+  });
+}
+
+/** Adds to a counter in a transaction. */
+export function patchCounterIn(caller: Caller, counters: TransactionCollection<number>, key: string, run: Run): void {
+  const by = caller.scene.nextId();
+  counters.patch(key, { increment: by });
+  run.writes.push({ type: 'increment', place: `counters/${key}`, by, isPatch: true });
+}
+
+function patchTo(value: Item): Patch<Item> {
+  return { set: { ...value }, remove: optionalFields.filter((field) => value[field] === undefined) };
+}
