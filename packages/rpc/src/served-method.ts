@@ -38,6 +38,8 @@ export interface PulledResponse {
 /** A method with one request and one response, both as bytes. */
 export interface UnaryMethod {
   readonly type: 'unary';
+  /** The error for a call that is turned away unread, at a fraction of the cost of a rejected `answer`. */
+  readonly refusalOf?: (call: Call) => Error | undefined;
   // biome-ignore lint/suspicious/noExplicitAny: a table holds the methods of many types.
   readonly method: CodedMethod<any, any>;
   /** Whether an answer may be so large that the call has to wait for room in the connection's budget. */

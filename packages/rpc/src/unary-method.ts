@@ -7,6 +7,8 @@ export interface UnaryCaller {
   readonly connection?: object | undefined;
   /** Whether the caller has given the call up. */
   isGone?(): boolean;
+  /** The timeout of a call of gRPC, which is infinite if the caller has named none. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** What travels beside a single request, whichever transport has brought it. */

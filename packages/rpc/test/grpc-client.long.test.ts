@@ -50,6 +50,15 @@ describe.each(servers)('with the server of %s', (_name, serve) => {
     });
   });
 
+  test('a later call does not pass a burst of small ones', async () => {
+    const seen: string[] = [];
+    const client = await connect((await serve(seen)).address);
+    const burst = Array.from({ length: 900 }, () => client.call(echo.single, 'x'.repeat(1_000)));
+    await new Promise(setImmediate);
+    await Promise.all([...burst, client.call(echo.single, 'later')]);
+    expect(seen.indexOf('later')).toBe(900);
+  });
+
   test('an answer above the limit ends its own call alone', async () => {
     const client = await connect((await serve()).address, { maxMessageBytes: 100 });
     const large = await client.call(echo.single, 'x'.repeat(1_000_000));

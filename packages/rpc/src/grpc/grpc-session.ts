@@ -5,6 +5,7 @@ import { endWhenGone, type ProbeTimes } from '../http2/end-when-gone.ts';
 import { Http2Connection } from '../http2/http2-connection.ts';
 import { http2Error } from '../http2/http2-frame.ts';
 import type { Http2Stream } from '../http2/http2-stream.ts';
+import type { ReadTurns } from '../http2/read-turns.ts';
 import { grpcStatus } from './grpc-status.ts';
 import { timeoutMsOf } from './grpc-timeout.ts';
 import { notOneMessage, RequestMessages, UnreadableRequest } from './request-messages.ts';
@@ -19,6 +20,7 @@ export interface GrpcSessionOptions {
   readonly probes?: ProbeTimes | undefined;
   readonly logger: Logger;
   readonly timers: Timers;
+  readonly turns?: ReadTurns | undefined;
 }
 
 /** A client whose event loop stands still for less than `patienceMs` keeps its connection. */
@@ -40,12 +42,13 @@ export class GrpcSession {
 
   /** Takes over a connection, from its first byte on. `serverOf` is asked once, before the first call. */
   constructor(socket: Socket, options: GrpcSessionOptions, serverOf: (session: GrpcSession) => ServeCall) {
-    const { logger, maxStreams, probes = defaultProbes, timers } = options;
+    const { logger, maxStreams, probes = defaultProbes, timers, turns } = options;
     this.#timers = timers;
     this.paced = new PacedCalls(() => this.connection.unsentBytes + this.owedBytes);
     this.connection = new Http2Connection(socket, {
       maxStreams,
       timers,
+      turns,
       onStream: (stream) => this.#take(stream, serve),
       onSent: () => this.paced.resume(),
       onError: (error) => logger.debug('a connection of gRPC broke', { error }),

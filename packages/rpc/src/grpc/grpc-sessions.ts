@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
-import { whenAborted } from '@flotilla/runtime';
+import { type Clock, whenAborted } from '@flotilla/runtime';
+import { ReadTurns } from '../http2/read-turns.ts';
 import { GrpcSession, type GrpcSessionOptions, type ServeCall } from './grpc-session.ts';
 
 /** The connections of one gRPC server. */
@@ -7,8 +8,9 @@ export class GrpcSessions {
   readonly #options: GrpcSessionOptions;
   readonly #open = new Set<GrpcSession>();
 
-  constructor(options: GrpcSessionOptions) {
-    this.#options = options;
+  constructor(options: Omit<GrpcSessionOptions, 'turns'> & { readonly clock: Clock }) {
+    const { clock, logger, maxStreams, probes, timers } = options;
+    this.#options = { logger, maxStreams, probes, timers, turns: new ReadTurns(timers, clock) };
   }
 
   /** Takes over a connection, from its first byte on. */

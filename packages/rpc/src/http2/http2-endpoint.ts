@@ -37,6 +37,7 @@ import {
   settingsFrame,
   writeFrameHeader,
 } from './http2-frame.ts';
+import { ReadTurns } from './read-turns.ts';
 import type { RequestHeaders } from './request-headers.ts';
 import type { FlowConnection, StreamFlow } from './stream-flow.ts';
 
@@ -47,6 +48,8 @@ export interface EndpointOptions {
   /** Called when `unsentBytes` may have fallen. */
   readonly onSent?: (() => void) | undefined;
   readonly timers: Pick<Timers, 'after' | 'defer'>;
+  /** Shared by the connections of one server. */
+  readonly turns?: ReadTurns | undefined;
 }
 
 const pingDelayMs = 10;
@@ -58,7 +61,9 @@ const windowStep = 64 * 1024;
 const maxHeaderBlockBytes = 256 * 1024;
 /** While more bytes than these wait for the peer, nothing is read from it. */
 const mostUnreadBytes = 64 * 1024 * 1024;
-/** A whole message is copied into frames only while fewer bytes than these wait for the socket. */
+/** Reading goes on between the turns until so many bytes wait for theirs, since a paused socket gives only one chunk in a turn. */
+const mostUntakenBytes = 1024 * 1024;
+/** A message of several frames is copied into them only while fewer bytes than these wait for the socket. */
 const mostFramedBytes = 256 * 1024;
 
 /** One end of an HTTP/2 connection. A server and a client add who opens streams, and what their headers say. */
@@ -69,6 +74,7 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
   /** The window that the peer gives each new stream. */
   protected initialSendWindow = defaultWindow;
   readonly #options: EndpointOptions;
+  readonly #turns: ReadTurns;
   readonly #streamWindow: number;
   readonly #headers = new HeaderDecoder();
   /** Streams whose data wait for the connection's flow-control window. */
@@ -77,6 +83,9 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
   readonly #ahead = new Set<Stream>();
   #blockedBytes = 0;
   #received: Buffer = Buffer.alloc(0);
+  /** The chunks behind `#received`. */
+  readonly #untaken: Buffer[] = [];
+  #untakenBytes = 0;
   /** Headers that come in more than one frame. */
   #block: { readonly stream: number; readonly flags: number; readonly parts: Buffer[]; bytes: number } | undefined;
   #sendWindow = defaultWindow;
@@ -93,6 +102,7 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
   constructor(socket: Socket, options: EndpointOptions, streamWindow: number) {
     this.socket = socket;
     this.#options = options;
+    this.#turns = options.turns ?? new ReadTurns(options.timers);
     this.#streamWindow = streamWindow;
     this.out = new FrameWriter(socket, () => options.onSent?.());
     socket.on('error', options.onError);
@@ -100,7 +110,7 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
     socket.on('end', () => socket.destroySoon());
     socket.on('drain', () => {
       this.out.isFull = false;
-      if (!this.#isResting) socket.resume();
+      if (this.#untakenBytes <= mostUntakenBytes) socket.resume();
       for (const stream of this.streams.values()) if (stream.pending.length === 0) stream.tellDrained();
       if (this.#ahead.size > 0) options.timers.defer(() => this.#sendAhead());
       options.onSent?.();
@@ -162,7 +172,8 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
     while (pending.length > 0) {
       const room = Math.min(this.#sendWindow, stream.sendWindow);
       const bytes = pending[0] as Buffer;
-      const isAhead = stream.hasStarted && stream.isFinished && this.out.bytes >= mostFramedBytes;
+      const isLarge = pending.length > 1 || bytes.length > maxPayloadBytes;
+      const isAhead = isLarge && stream.hasStarted && stream.isFinished && this.out.bytes >= mostFramedBytes;
       if (isAhead || (room <= 0 && bytes.length > 0)) {
         if (isAhead) this.#sendLater(stream);
         else if (this.#sendWindow <= 0) this.#blocked.add(stream);
@@ -304,35 +315,47 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
 
   #take(chunk: Buffer): void {
     if (this.#hasFailed) return;
-    let received = this.#received.length === 0 ? chunk : this.#received;
-    if (received !== chunk && chunk.length > 0) received = Buffer.concat([received, chunk]);
-    try {
-      let at = 0;
-      let left = this.framesPerTurn;
-      for (; left > 0 && received.length - at >= frameHeaderBytes && !this.socket.destroyed; left -= 1) {
-        const header = readFrameHeader(received, at);
-        checkFrameHeader(header);
-        const end = at + frameHeaderBytes + header.length;
-        if (end > received.length) break;
-        this.#takeFrame(header, received.subarray(at + frameHeaderBytes, end));
-        at = end;
-      }
-      this.#received = received.subarray(at);
-      if (left === 0) this.#rest();
-      else this.#adjustReading();
-    } catch (error) {
-      this.#fail(error);
-    }
+    this.#untaken.push(chunk);
+    this.#untakenBytes += chunk.length;
+    if (this.#isResting) this.#adjustReading();
+    else if (this.#takeFrames()) this.#turns.add(() => this.#takeFrames());
   }
 
-  /** Lets other connections have the thread before the next frames are taken. */
-  #rest(): void {
-    this.#isResting = true;
-    this.socket.pause();
-    this.#options.timers.after(1, () => {
-      this.#isResting = false;
-      this.#take(Buffer.alloc(0));
-    });
+  /** Takes at most `framesPerTurn` frames, and tells whether more may wait. */
+  #takeFrames(): boolean {
+    let left = this.framesPerTurn;
+    try {
+      while (left > 0 && !this.socket.destroyed) {
+        left = this.#takeReceived(left);
+        const chunk = left > 0 ? this.#untaken.shift() : undefined;
+        if (chunk === undefined) break;
+        this.#untakenBytes -= chunk.length;
+        this.#received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk]);
+      }
+    } catch (error) {
+      this.#fail(error);
+      return false;
+    }
+    this.#isResting = left === 0;
+    this.#adjustReading();
+    return this.#isResting;
+  }
+
+  /** Takes the whole frames of `#received`, up to `most`, and returns what is left of that number. */
+  #takeReceived(most: number): number {
+    const received = this.#received;
+    let at = 0;
+    let left = most;
+    for (; left > 0 && received.length - at >= frameHeaderBytes && !this.socket.destroyed; left -= 1) {
+      const header = readFrameHeader(received, at);
+      checkFrameHeader(header);
+      const end = at + frameHeaderBytes + header.length;
+      if (end > received.length) break;
+      this.#takeFrame(header, received.subarray(at + frameHeaderBytes, end));
+      at = end;
+    }
+    if (at > 0) this.#received = received.subarray(at);
+    return left;
   }
 
   /** Tells the peer what is wrong, and ends the connection. */
@@ -408,7 +431,7 @@ export abstract class Http2Endpoint<Stream extends StreamFlow> implements FlowCo
 
   /** Headers, resets and the answers to pings and settings have no window that would bound them. */
   #adjustReading(): void {
-    if (this.socket.writableLength > mostUnreadBytes) this.socket.pause();
+    if (this.socket.writableLength > mostUnreadBytes || this.#untakenBytes > mostUntakenBytes) this.socket.pause();
     else if (this.socket.isPaused()) this.socket.resume();
   }
 

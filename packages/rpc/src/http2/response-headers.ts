@@ -49,7 +49,9 @@ export class ResponseHeaderWriter {
 
   /** The trailers of a failed response; with `isWhole` no headers were sent before. */
   failure(code: number, message: string, isWhole: boolean): Buffer {
-    const status = statusFields(code, percentEncode(message.slice(0, longestMessage)));
+    if (latestFailure.code !== code || latestFailure.message !== message)
+      latestFailure = { code, message, status: statusFields(code, percentEncode(message.slice(0, longestMessage))) };
+    const { status } = latestFailure;
     return isWhole ? Buffer.concat([this.start(), status]) : this.#plain(status);
   }
 
@@ -66,6 +68,9 @@ const firstOk = Buffer.concat([literal('grpc-status', '0', true), literal('grpc-
 const startAfterType = Buffer.concat([status200, Buffer.of(0x80 | (staticFields + 1))]);
 const startAfterOk = Buffer.concat([status200, Buffer.of(0x80 | (staticFields + 3))]);
 const laterOk = Buffer.of(0x80 | (staticFields + 2), 0x80 | (staticFields + 1));
+
+/** A flood gets the same refusal over and over, and encoding it was a tenth of what a refusal costs. */
+let latestFailure = { code: 0, message: '', status: statusFields(0, '') };
 
 function statusFields(code: number, message: string): Buffer {
   return Buffer.concat([literal('grpc-status', String(code)), literal('grpc-message', message)]);
