@@ -23,13 +23,13 @@ export class GrpcFront {
   readonly #sessions: GrpcSessions;
   readonly #openings: Http2Openings;
 
-  constructor(methods: OfferedMethods, config: ServerConfig, { logger, timers }: Runtime) {
+  constructor(methods: OfferedMethods, config: ServerConfig, { clock, logger, timers }: Runtime) {
     const probes = {
       everyMs: config.keepaliveTimeMs ?? defaultServerConfig.keepaliveTimeMs,
       patienceMs: config.keepaliveTimeoutMs ?? defaultServerConfig.keepaliveTimeoutMs,
     };
     this.#methods = methods;
-    this.#sessions = new GrpcSessions({ maxStreams: config.maxConcurrentStreams, probes, logger, timers });
+    this.#sessions = new GrpcSessions({ maxStreams: config.maxConcurrentStreams, probes, clock, logger, timers });
     this.#openings = new Http2Openings(timers);
   }
 

@@ -15,6 +15,7 @@ interface Ask {
   readonly regionId?: number;
   readonly bytes?: number;
   readonly patienceMs?: number;
+  readonly isUnpaced?: boolean;
   readonly isGone?: () => boolean;
 }
 
@@ -37,6 +38,7 @@ function doorOf(costMs: number, tripMs = 0) {
     const startMs = world.nowMs;
     return door.visitorOf(client).run<number | string>(demandFor(rank, regionId, 0, bytes), {
       patienceMs,
+      isUnpaced: plan.isUnpaced,
       sender: { isGone: plan.isGone ?? (() => false) },
       run: (ticket) => work(ticket).then(() => world.nowMs - startMs),
       refused: ({ cause }) => cause,
@@ -229,4 +231,57 @@ test('the renewal of a lease does not pass the door, and the end of one never wa
 test("a request waits for half of its caller's time at most", () => {
   const contexts = [{}, { maxExecutionDurationMs: 600 }, { maxExecutionDurationMs: 600, maxWaitMs: 0 }];
   expect(contexts.map((fields) => patienceOf({ context: kvrpcpb.Context.create(fields) }))).toEqual([Infinity, 300, 0]);
+});
+
+test("an unpaced client's burst succeeds whole, although it arrives over seconds", async () => {
+  const { ask, settled, world } = doorOf(1);
+  const [client, calls] = [{}, []] as [object, Promise<number | string>[]];
+  for (let step = 0; step < 30; step += 1) {
+    calls.push(...times(300, () => ask(client, { isUnpaced: true })));
+    await world.advance(100);
+  }
+  expect((await settled(calls)).filter((outcome) => typeof outcome !== 'number')).toEqual([]);
+});
+
+test.each([
+  { name: 'waits for its whole patience', perStep: 300, lastingFromStep: 130 },
+  { name: 'piles up', perStep: 1_000, lastingFromStep: 70 },
+])("once an unpaced client's flood $name, its calls end quickly, and later bursts may wait again", async (plan) => {
+  const { ask, settled, store, world } = doorOf(1);
+  const [client, late] = [{}, []] as [object, Promise<number | string>[]];
+  const call = () => ask(client, { isUnpaced: true, patienceMs: 5_000 });
+  for (let step = 0; step < 160; step += 1) {
+    const calls = times(plan.perStep, call);
+    if (step >= plan.lastingFromStep) late.push(...calls);
+    await world.advance(100);
+  }
+  expect(store.served).toBeGreaterThan(15_000);
+  const doneMs = (await settled(late, 2_000)).filter((outcome) => typeof outcome === 'number');
+  expect(doneMs.length).toBeGreaterThan(2_000);
+  expect(Math.max(...doneMs)).toBeLessThan(1_000);
+  expect((await settled(times(3_000, call))).filter((outcome) => typeof outcome !== 'number')).toEqual([]);
+});
+
+test('an overloaded client is turned away unread while it has more waiting than can begin in time', async () => {
+  const { ask, door, settled, world } = doorOf(1);
+  const client = {};
+  const call = () => ask(client, { isUnpaced: true, patienceMs: 1_000 });
+  const isTurnedAway = () => door.visitorOf(client).isTurnedAway('write', 1);
+  times(3_000, call);
+  await world.advance(900);
+  expect(isTurnedAway()).toBe(false);
+  await world.advance(200);
+  const calls = [];
+  let turnedAway = 0;
+  for (let step = 0; step < 500; step += 1) {
+    for (let at = 0; at < 50; at += 1) {
+      if (isTurnedAway()) turnedAway += 1;
+      else calls.push(call());
+    }
+    await world.advance(10);
+  }
+  const outcomes = await settled(calls, 2_000);
+  expect(turnedAway).toBeGreaterThan(17_000);
+  expect(outcomes.filter((outcome) => typeof outcome === 'number').length).toBeGreaterThan(4_500);
+  expect(isTurnedAway()).toBe(false);
 });

@@ -188,7 +188,7 @@ export class Admission {
     return this.#refusedAtMs >= sinceMs;
   }
 
-  /** Counts calls that have ended with an error of overload. One that was only taken for such `isEvidence` of nothing. */
+  /** Counts calls that have ended with an error of overload. Only if they are evidence of it does `hasRefusedSince` tell of them. */
   noteRefused(calls: number, isEvidence = true): void {
     if (isEvidence) this.#refusedAtMs = this.#options.runtime.clock.monotonicMs();
     this.#refusedCalls += calls;

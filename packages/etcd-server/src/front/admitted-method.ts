@@ -18,16 +18,22 @@ const ranks = new Map<string, Rank>([
   [Lease.leaseRevoke.path, 'finishing'],
 ]);
 
-/** Lets the calls of etcd's clients pass the store's door, each connection as one client. A refused call gets etcd's "too many requests". */
+/**
+ * Lets the calls of etcd's clients pass the store's door, each connection as one client. A call waits for half of its timeout at most, so that
+ * one that begins has time to end. A refused call gets etcd's "too many requests".
+ */
 export function behindDoor(methods: readonly ServedMethod[], door: Door): ServedMethod[] {
   return methods.map((served): ServedMethod => {
     const rank = ranks.get(served.method.path);
     if (served.type !== 'unary' || rank === undefined) return served;
     return {
       ...served,
+      refusalOf: (call) =>
+        door.visitorOf(call.connection ?? served).isTurnedAway(rank, machineRegionId) ? tooManyRequests : undefined,
       answer: (request, call) =>
         door.visitorOf(call.connection ?? served).run(demandFor(rank, machineRegionId, 0, request.length), {
-          patienceMs: Number.POSITIVE_INFINITY,
+          patienceMs: (call.timeoutMs ?? Number.POSITIVE_INFINITY) / 2,
+          isUnpaced: call.timeoutMs !== undefined,
           sender: call,
           run: () => served.answer(request, call),
           refused,

@@ -1,4 +1,4 @@
-import type { Call, Http2Stream } from '@flotilla/rpc/server';
+import { type Call, type Http2Stream, timeoutMsOf } from '@flotilla/rpc/server';
 import type { Identity } from '@flotilla/security';
 import { EtcdError, grpcCode } from '../etcd-error.ts';
 import type { ConnectedClient } from './connected-client.ts';
@@ -22,6 +22,10 @@ export class GrpcCall implements Call {
     this.token = (headers.get('token') ?? headers.get('authorization')) || undefined;
     this.connection = client;
     this.#stream = stream;
+  }
+
+  get timeoutMs(): number {
+    return timeoutMsOf(this.#stream.headers.get('grpc-timeout')) ?? Number.POSITIVE_INFINITY;
   }
 
   isGone(): boolean {

@@ -128,7 +128,9 @@ export class GrpcFront {
     session.readRequest(stream, maxMessageBytes, (request) => {
       const call = new GrpcCall(stream, client);
       this.#meter.receivedBytes += prefixBytes + request.length;
-      session.run(stream, served.isPaced === true, () => served.answer(request, call).then(respond, fail));
+      const refusal = served.refusalOf?.(call);
+      if (refusal !== undefined) fail(refusal);
+      else session.run(stream, served.isPaced === true, () => served.answer(request, call).then(respond, fail));
     });
   }
 

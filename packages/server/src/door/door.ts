@@ -8,7 +8,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { type ClientInfo, unknownClient } from '@flotilla/runtime/internal';
 import { Gate, type GateFigures, type GateRule } from './gate.ts';
 import { RefusalSpell } from './refusal-spell.ts';
-import { type Demand, type Refusal, Share, type Ticket, type Waiter } from './ticket.ts';
+import { type Demand, type Rank, type Refusal, Share, type Ticket, type Waiter } from './ticket.ts';
 
 /** The gates of a door. */
 export type GateName = 'writes' | 'reads' | 'passes';
@@ -47,7 +47,7 @@ export interface SenderAtDoor {
 }
 
 /** A request whose sender waits for a promise. */
-export interface Errand<Answer> extends Pick<Waiter, 'patienceMs'> {
+export interface Errand<Answer> extends Pick<Waiter, 'patienceMs' | 'isUnpaced'> {
   readonly sender?: SenderAtDoor | undefined;
   /** Does the work. */
   readonly run: (ticket: Ticket) => Promise<Answer>;
@@ -123,6 +123,13 @@ export class Visitor {
     return gates.writes.enter(this.#writes, demand);
   }
 
+  /** Refuses a request of an unpaced client before it is read, if that client's overload has lasted and the request would wait in vain. */
+  isTurnedAway(rank: Rank, regionId: number): boolean {
+    const { reads, writes } = this.door.gates;
+    if (rank === 'read') return reads.turnsAway(this.#reads, regionId);
+    return rank === 'write' && writes.turnsAway(this.#writes, regionId);
+  }
+
   /** Runs a request in its turn, which is mostly at once. */
   run<Answer>(demand: Demand, errand: Errand<Answer>): Promise<Answer> {
     const ticket = this.enter(demand);
@@ -130,6 +137,7 @@ export class Visitor {
     return new Promise((resolve) => {
       ticket.awaitTurn({
         patienceMs: errand.patienceMs,
+        isUnpaced: errand.isUnpaced,
         isGone: () => errand.sender?.isGone?.() === true,
         begin(waitedMs) {
           if (slowsClientDown(demand)) errand.sender?.onWaited?.(waitedMs);

@@ -22,12 +22,12 @@ export class FairQueue {
     return this.#closed.size > 0 && this.#closed.has(regionId);
   }
 
-  add(ticket: Ticket): Lane {
+  add(ticket: Ticket, nowMs: number): Lane {
     const { share } = ticket;
     const { regionId } = ticket.demand;
     let lane = share.lanes.get(regionId);
     if (lane === undefined) {
-      lane = { share, regionId, tickets: new Line(), link: undefined };
+      lane = { share, regionId, sinceMs: nowMs, tickets: new Line(), begun: 0, link: undefined };
       share.lanes.set(regionId, lane);
       this.#list(lane);
     }

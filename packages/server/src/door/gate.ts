@@ -3,6 +3,7 @@ import { DelayLimit, type LimitBounds, Line, type Link } from '@flotilla/runtime
 import { FairQueue } from './fair-queue.ts';
 import { Round } from './round.ts';
 import { type Demand, type RefusalCause, type Share, Ticket, type TicketIssuer, type Waiter } from './ticket.ts';
+import { backlogMs, noteRefusal, waitBoundsOf, wouldWaitInVain } from './wait-bounds.ts';
 
 /** The settings of a `Gate`. */
 export interface GateRule extends LimitBounds {
@@ -43,11 +44,6 @@ const leastPatienceTicks = 4;
 const mostPatienceTicks = 40;
 /** The stuck weight of all regions is at most that of so many closed ones, which bounds the memory behind a disk that hangs. */
 const mostStuckRegions = 128;
-/** A client whose oldest request has waited this long sends more than its share, and does not heed what it is told. */
-const backlogMs = 1_000;
-const longestWaitMs = 5_000;
-/** Less patience than this would refuse a request that only waits for the next turn. */
-const shortestWaitMs = 20;
 
 /**
  * Admits one kind of work up to its `DelayLimit`, and keeps the rest waiting in a `FairQueue`.
@@ -117,20 +113,39 @@ export class Gate implements TicketIssuer {
     return ticket;
   }
 
+  /** See `Visitor.isTurnedAway`. */
+  turnsAway(share: Share, regionId: number): boolean {
+    const lane = share.lanes.get(regionId);
+    if (lane === undefined) return false;
+    const nowMs = this.#runtime.clock.monotonicMs();
+    if (!wouldWaitInVain(lane, nowMs)) return false;
+    share.overloadedAtMs = nowMs;
+    this.#refused.backlog += 1;
+    this.#hooks.onRefusal?.();
+    return true;
+  }
+
   wait(ticket: Ticket, waiter: Waiter): void {
     assert(ticket.state === 'outside' && ticket.wait === undefined, 'only a request that has not begun waits, once');
     const { demand, share } = ticket;
     const sinceMs = this.#runtime.clock.monotonicMs();
-    const patienceMs = Math.max(shortestWaitMs, Math.min(waiter.patienceMs, longestWaitMs));
-    const aheadMs = sinceMs - (share.lanes.get(demand.regionId)?.tickets.oldest?.item.wait?.sinceMs ?? sinceMs);
+    const lane = share.lanes.get(demand.regionId);
+    const { mostAheadMs, patienceMs } = waitBoundsOf(waiter, share, lane, sinceMs);
+    const aheadMs = sinceMs - (lane?.tickets.oldest?.item.wait?.sinceMs ?? sinceMs);
     const { mostWaiting, mostWaitingBytes } = this.#rule;
     const fullness = Math.max(this.#queue.size / mostWaiting, this.#waitingBytes / mostWaitingBytes);
-    if (aheadMs > Math.min(patienceMs, backlogMs)) this.#turnAway(ticket, waiter, 'backlog', aheadMs);
+    if (aheadMs > mostAheadMs) this.#turnAway(ticket, waiter, 'backlog', aheadMs);
     // Half of the room is kept for clients that have nothing waiting.
     else if (fullness >= (share.lanes.size > 0 ? 0.5 : 1)) this.#turnAway(ticket, waiter, 'memory', aheadMs);
     else {
       const deadline = this.#deadlines.add(ticket, sinceMs + patienceMs);
-      ticket.wait = { waiter, lane: this.#queue.add(ticket), sinceMs, deadline };
+      ticket.wait = {
+        waiter,
+        lane: this.#queue.add(ticket, sinceMs),
+        sinceMs,
+        begunBefore: lane?.begun ?? 0,
+        deadline,
+      };
       this.#waitingBytes += demand.bytes;
       this.#tickSoon();
       this.#endTurnSoon();
@@ -221,7 +236,8 @@ export class Gate implements TicketIssuer {
       this.#refuse(ticket, 'gone');
       return;
     }
-    const { sinceMs, waiter } = this.#endWait(ticket);
+    const { lane, sinceMs, waiter } = this.#endWait(ticket);
+    lane.begun += 1;
     this.#waited += 1;
     this.#waitedMs += nowMs - sinceMs;
     ticket.startMs = nowMs;
@@ -238,7 +254,10 @@ export class Gate implements TicketIssuer {
   #turnAway(ticket: Ticket, waiter: Waiter, cause: RefusalCause, waitedMs: number): void {
     ticket.state = 'ended';
     this.#refused[cause] += 1;
-    if (cause !== 'gone') this.#hooks.onRefusal?.();
+    if (cause !== 'gone') {
+      noteRefusal(ticket.share, waitedMs, this.#runtime.clock.monotonicMs());
+      this.#hooks.onRefusal?.();
+    }
     waiter.refuse({ cause, retryAfterMs: Math.ceil(Math.min(backlogMs, Math.max(tickMs, waitedMs))) });
   }
 

@@ -30,6 +30,8 @@ export interface Refusal {
 export interface Waiter {
   /** The longest wait that is of use to the sender. */
   readonly patienceMs: number;
+  /** Whether the sender is a foreign client that sends all its calls at once, since it cannot be told to keep some back. */
+  readonly isUnpaced?: boolean | undefined;
   /** Whether the sender has given up meanwhile. */
   readonly isGone?: (() => boolean) | undefined;
   readonly begin: (waitedMs: number) => void;
@@ -54,13 +56,19 @@ export class Share {
   readonly open = new Line<Lane>();
   /** Its link among the shares that have an open lane. */
   link: Link<Share> | undefined;
+  /** When one of its requests was last refused for a long backlog. */
+  overloadedAtMs = Number.NEGATIVE_INFINITY;
 }
 
 /** The requests of one client that wait for one region, in their order. */
 export interface Lane {
   readonly share: Share;
   readonly regionId: number;
+  /** Since when requests have been waiting in it without a break. */
+  readonly sinceMs: number;
   readonly tickets: Line<Ticket>;
+  /** The requests that have begun from it. */
+  begun: number;
   /** Its link among the share's open lanes. */
   link: Link<Lane> | undefined;
 }
@@ -79,7 +87,9 @@ export class Ticket {
   state: TicketState = 'outside';
   /** Its link in its lane while it waits, and among the working tickets afterwards. */
   link: Link<Ticket> | undefined;
-  wait: { waiter: Waiter; lane: Lane; sinceMs: number; deadline: QueuedDeadline<Ticket> } | undefined;
+  wait:
+    | { waiter: Waiter; lane: Lane; sinceMs: number; begunBefore: number; deadline: QueuedDeadline<Ticket> }
+    | undefined;
   startTick = 0;
   /** When it began, if it had to wait. */
   startMs: number | undefined;
