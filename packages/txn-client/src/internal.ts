@@ -4,4 +4,5 @@ export { isUnimplemented } from '@flotilla/scheduler-client';
 export { admissionErrors } from './admit.ts';
 export { claimIn, yieldToClaim } from './claim-wait.ts';
 export type { KeyPatch } from './patches/patch-buffer.ts';
+export { withinRowLimits } from './store-passes.ts';
 export { prepareCollection } from './version-collector.ts';

@@ -9,7 +9,7 @@ import { MergedScan } from './merged-scan.ts';
 import type { ByteRange } from './range-scan.ts';
 import type { PairAhead } from './read-memory.ts';
 import type { ReadSet } from './read-set.ts';
-import { addKeys, addPairs, addRange, countLasting, matchingPages, matchingPairs } from './row-reads.ts';
+import { addPairs, addRange, countLasting, matchingPairs } from './row-reads.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 import { checkKeySize, type WriteBuffer } from './write-buffer.ts';
@@ -140,9 +140,7 @@ export class ViewReader<Data> implements ReadView<Data> {
     const { reads, time, writes } = this.#options;
     const merged = new MergedScan(range, limit, writes, reads);
     const firstPairs = Number.isFinite(limit) ? limit + Math.min(limit, writes?.size ?? 0) : firstPagePairs;
-    const { where } = range;
-    if (where === undefined) return { merged, pages: this.#reader.pages(range, time, firstPairs) };
-    return { merged, pages: matchingPages(this.#reader, range, where, time, firstPairs) };
+    return { merged, pages: this.#reader.pages(range, time, firstPairs) };
   }
 
   /** Adds the entries of a range to totals, with the reader's own writes as they are at the call. The whole range counts as read. */
@@ -156,11 +154,8 @@ export class ViewReader<Data> implements ReadView<Data> {
     };
     const addAmongWrites = async (start: Uint8Array, end: Uint8Array) => {
       const written = new Set(own.map(({ key }) => keyText(key)));
-      const part = { start, end, isReverse: false, keysOnly: !totals.needsValues };
-      const { where } = totals;
-      const pages = where
-        ? matchingPages(reader, part, where, time, firstPagePairs)
-        : reader.pages(part, time, firstPagePairs);
+      const part = { start, end, isReverse: false, keysOnly: !totals.needsValues, where: totals.where };
+      const pages = reader.pages(part, time, firstPagePairs);
       while (!pages.isDone)
         addPairs(
           (await pages.next()).filter(({ key }) => !written.has(keyText(key))),
@@ -193,7 +188,7 @@ export class ViewReader<Data> implements ReadView<Data> {
     const known = keys.map((key) => this.#knownOf(key));
     const unread = keys.filter((_, at) => known[at] === 'unread');
     return this.#options.guard(async () => {
-      if (unread.length > 0) await addKeys(this.#reader, unread, totals, this.#options.time);
+      if (unread.length > 0) await this.#reader.selectPairs(unread, { totals }, this.#options.time);
       addPairs(await Promise.all(known.filter((one) => one !== 'unread')), totals);
     });
   }

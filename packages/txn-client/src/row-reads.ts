@@ -3,23 +3,12 @@ import { keyText } from '@flotilla/region';
 import { type Condition, countOnly, RowSelection, Totals } from '@flotilla/txn-format/internal';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
-import type { ByteRange, Pages } from './range-scan.ts';
+import type { ByteRange } from './range-scan.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 import { selectHere } from './store-passes.ts';
 
 /** Gives the time of each request. */
 type TimeOfStep = () => CallTime;
-
-/** The pages of the pairs of a range that meet a condition. `firstPairs` is how many the caller wants at first. */
-export function matchingPages(
-  reader: SnapshotReader,
-  range: ByteRange,
-  where: Condition,
-  time: TimeOfStep,
-  firstPairs: number,
-): Pages {
-  return reader.pages({ ...range, where }, time, firstPairs);
-}
 
 /** The pairs of keys in their order, with `undefined` for those that are absent or do not meet the condition. */
 export async function matchingPairs(
@@ -40,16 +29,6 @@ export async function addRange(
   time: TimeOfStep,
 ): Promise<void> {
   for (const pages = reader.totalPages(range, { totals }, time); !pages.isDone; ) await pages.next();
-}
-
-/** Adds the entries with these keys to totals. */
-export async function addKeys(
-  reader: SnapshotReader,
-  keys: readonly Uint8Array[],
-  totals: Totals,
-  time: TimeOfStep,
-): Promise<void> {
-  await reader.selectPairs(keys, { totals }, time);
 }
 
 /** Counts the rows of a range that have no expiry. The others go to `onExpiring`, a page at a time. */

@@ -171,7 +171,7 @@ export class StorePasses {
     const { returnsExpiring, totals, where } = selection;
     const order =
       this.#orders.get(selection) ??
-      refusing(() => ({
+      withinRowLimits(() => ({
         returnsExpiring,
         totals: totals === undefined ? noBytes : encodeTotalsSpec(totals.spec),
         where: where === undefined ? noBytes : encodeCondition(where),
@@ -186,19 +186,19 @@ type Build = (context: kvrpcpb.Context, region: ScanAnswer['region']) => Partial
 /** The pairs of an answer that the caller gets. What the selection adds up has been added afterwards. */
 export function selectedOf({ response: { pairs }, totals }: ScanAnswer, selection: RowSelection): readonly BytePair[] {
   if (totals === undefined) return selectHere(pairs, selection);
-  refusing(() => selection.totals?.merge(totals));
+  withinRowLimits(() => selection.totals?.merge(totals));
   return pairs;
 }
 
 /** As `selectedOf`, for pairs that no store has selected. */
 export function selectHere(pairs: readonly (BytePair | undefined)[], selection: RowSelection): BytePair[] {
-  return refusing(() =>
+  return withinRowLimits(() =>
     pairs.filter((pair): pair is BytePair => pair !== undefined && selection.takes(pair.key, pair.value)),
   );
 }
 
-/** @throws {TransactionError} with code `invalidArgument` at a limit of a condition or of totals. */
-function refusing<Result>(work: () => Result): Result {
+/** Runs work on rows. @throws {TransactionError} with code `invalidArgument` at a limit of a condition or of totals. */
+export function withinRowLimits<Result>(work: () => Result): Result {
   try {
     return work();
   } catch (error) {

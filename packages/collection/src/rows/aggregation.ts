@@ -1,11 +1,11 @@
 // From the options of `aggregate` to totals, and from those to its result.
+import { withinRowLimits } from '@flotilla/txn-client/internal';
 import type { StoredPair } from '@flotilla/txn-format';
 import {
   type Grouping,
   type GroupTotals,
   isFieldPath,
   maxTimeZoneLength,
-  RowWorkError,
   rowWorkLimits,
   Totals,
 } from '@flotilla/txn-format/internal';
@@ -48,23 +48,17 @@ export class Aggregation {
       max: listOf('max', pathIn),
       groupBy: listOf('groupBy', (given) => groupingIn(shape, given)),
     };
-    try {
-      this.totals = new Totals(spec, conditionIn(shape, asked));
-    } catch (error) {
-      throw asCallError(error);
-    }
+    this.totals = withinRowLimits(() => new Totals(spec, conditionIn(shape, asked)));
     this.isForStores = !shape.hasOwnCodec || !this.totals.needsValues;
     this.#shape = shape;
   }
 
   /** Adds an entry that the client has, if it meets the condition. */
   add({ key, value }: StoredPair): void {
-    try {
+    withinRowLimits(() => {
       if (this.isForStores) this.totals.add(key, value);
       else this.totals.addDecoded(key, this.#shape.decode(key, value));
-    } catch (error) {
-      throw asCallError(error);
-    }
+    });
   }
 
   /** What `aggregate` resolves with. Its type follows from the options, and so is the caller's to name. */
@@ -85,10 +79,6 @@ export class Aggregation {
     }
     return result;
   }
-}
-
-function asCallError(error: unknown): unknown {
-  return error instanceof RowWorkError ? invalid(error.message) : error;
 }
 
 function pathIn(given: unknown, option: string): string {

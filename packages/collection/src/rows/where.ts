@@ -1,5 +1,6 @@
 // From the option `where` to a condition as data.
 import { types } from 'node:util';
+import { withinRowLimits } from '@flotilla/txn-client/internal';
 import { isIndexPart, type RowField, type StoredPair } from '@flotilla/txn-format';
 import {
   type Condition,
@@ -8,7 +9,6 @@ import {
   encodeCondition,
   isFieldPath,
   matcherOf,
-  RowWorkError,
   valueMatcherOf,
 } from '@flotilla/txn-format/internal';
 import { invalid, shown } from '../call-options.ts';
@@ -45,13 +45,11 @@ export function selectorOf(shape: ValueShape, range: object): Selector | undefin
 /** As `selectorOf`, for the condition itself. It shares nothing with the caller's objects. */
 export function conditionIn(shape: ValueShape, range: object): Condition | undefined {
   if (!('where' in range)) return undefined;
-  try {
+  return withinRowLimits(() => {
     const condition = new WhereReader(shape).whole(range.where, 0);
     if (isEmpty(condition)) return undefined;
     return decodeCondition(encodeCondition(condition));
-  } catch (error) {
-    throw error instanceof RowWorkError ? invalid(error.message) : error;
-  }
+  });
 }
 
 /** Whether a condition holds for every entry by an empty part, as `allOf({})` and `anyOf({}, { a: 1 })` do. */
