@@ -25,6 +25,7 @@ export interface Row {
   /** CPU of the load generator for one operation; 0 with the client embedded. */
   readonly generatorCpuUs: number;
   readonly errors: number;
+  readonly firstError?: string | undefined;
 }
 
 /** How long a system answered no put after its leader was killed: the median, and its ratio to etcd's. */
@@ -117,6 +118,7 @@ function rowOf(group: readonly Measurement[], all: readonly Measurement[]): Row 
     serverCpuUs: cpuUs((name) => !isGenerator(name)),
     generatorCpuUs: cpuUs(isGenerator),
     errors: sum(group.map(({ result }) => result.errors)),
+    firstError: group.find(({ result }) => result.firstError !== undefined)?.result.firstError,
   };
 }
 
@@ -181,10 +183,13 @@ export function renderSummary({ rows, failovers, processes }: Summary): string {
   for (const { name, cpuSeconds, peakBytes } of processes) {
     usage.push([name, cpuSeconds.toFixed(2), whole(peakBytes / 1024 ** 2)]);
   }
-  return [loads, costs, kills, usage]
-    .filter((one) => one.length > 0)
-    .map((one) => one.toString())
-    .join('\n\n');
+  const errors = rows
+    .filter(({ firstError }) => firstError !== undefined)
+    .map(
+      (row) => `First error of ${row.operation}, ${row.clients} clients, ${systemNames[row.system]}: ${row.firstError}`,
+    );
+  const tables = [loads, costs, kills, usage].filter((one) => one.length > 0).map((one) => one.toString());
+  return [...tables, ...errors].join('\n\n');
 }
 
 /** The display names of the systems. */
