@@ -1,6 +1,7 @@
 import { flotillapb, type metapb } from '@flotilla/protocol';
 import type { Admission } from './admission/admission.ts';
 import type { Destination, OpenRequest } from './admission/workload.ts';
+import { currentCall } from './observe/call-record.ts';
 import type { RegionRequest, RegionResponse } from './region-request.ts';
 
 /** Single writes to a region share this destination, whatever their method, so that those of one key are held back together. */
@@ -21,6 +22,7 @@ export class CountedRequest {
   readonly #admission: Admission;
   readonly #method: string;
   readonly #weight: number;
+  readonly #call = currentCall();
   #open: OpenRequest | undefined;
 
   constructor(admission: Admission, request: Pick<RegionRequest<never, unknown>, 'isWrite' | 'weight'>, path: string) {
@@ -47,6 +49,7 @@ export class CountedRequest {
   /** Tells the client's pace of the store's answer to an attempt that was sent at `sentMs`. */
   noteAnswer(response: Obstacles, sentMs: number, waitedMs = 0): void {
     const { regionError } = response;
+    if (waitedMs > 0) this.#call?.noteStoreWait(waitedMs);
     const isRefused = regionError?.serverIsBusy?.retryAfterMs !== undefined;
     if (isRefused) this.#admission.noteStoreRefusal(sentMs);
     if (this.#open !== undefined && (isRefused || (waitedMs > 0 && regionError === undefined)))

@@ -25,6 +25,7 @@ import { CountedRequest, singleWrites } from './counted-request.ts';
 import { type FirstAttempt, FirstAttempts, type ResultOf } from './first-attempts.ts';
 import { LateAnswerError, whileWorthWaiting } from './late-answer.ts';
 import type { LocalStore } from './local-store.ts';
+import { during } from './observe/call-record.ts';
 import { type CachedRegion, firstChoice } from './region-cache.ts';
 import type { RegionDirectory } from './region-directory.ts';
 import { describeRefusal, learnFromRefusal } from './region-refusal.ts';
@@ -178,8 +179,9 @@ export class RegionCaller {
   ): Promise<Result> {
     if (this.#isClosed) return Promise.reject(new ClosedError('the client was closed'));
     const fast = this.#first.run(resultOf, request, options);
-    return (
-      fast ?? this.#callInTime(request, options).then(({ region, response }) => resultOf(response, request, region))
+    return during(
+      'leader',
+      fast ?? this.#callInTime(request, options).then(({ region, response }) => resultOf(response, request, region)),
     );
   }
 

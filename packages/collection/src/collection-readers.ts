@@ -1,5 +1,6 @@
 // Snapshots and transactions with `in`. Those of `@flotilla/txn-client` know only stored keys.
 
+import { observed, observeMethods, subjectOf } from '@flotilla/client/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { FenceHolder, SnapshotReader } from '@flotilla/txn-client';
 import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
@@ -7,6 +8,7 @@ import type { Collection } from './collection-calls.ts';
 import { CollectionView, TransactionCollection } from './collection-view.ts';
 import { type Home, shapeOf } from './entries/collection-home.ts';
 import { writeFencesOf } from './entries/write-fence.ts';
+import { keyCalls, keyReads } from './observed-calls.ts';
 import { PendingUpdates } from './pending-updates.ts';
 
 /** A snapshot of the transactional keys and of all collections. */
@@ -36,6 +38,10 @@ export class DatabaseSnapshot<Data> extends ViewReader<Data> implements Snapshot
   readonly #home: Home;
   readonly #reader: SnapshotReader;
 
+  static {
+    observeMethods(DatabaseSnapshot.prototype, keyReads);
+  }
+
   constructor(home: Home, ...view: ConstructorParameters<typeof ViewReader<Data>>) {
     super(...view);
     this.#home = home;
@@ -43,7 +49,7 @@ export class DatabaseSnapshot<Data> extends ViewReader<Data> implements Snapshot
   }
 
   in<Value, Key, Input>(collection: Collection<Value, Key, Input>): CollectionView<Value, Key> {
-    return new CollectionView(shapeOf<Value, Key>(collection, this.#home), () => this);
+    return observed(new CollectionView(shapeOf<Value, Key>(collection, this.#home), () => this), subjectOf(collection));
   }
 
   /** Ends the snapshot: later reads are refused, and its versions may be collected. */
@@ -62,6 +68,10 @@ export class DatabaseTransaction<Data> extends ClientTransaction<Data> implement
   /** Programs call `in` for each read and write. */
   readonly #views = new Map<object, unknown>();
   #numbers = 0;
+
+  static {
+    observeMethods(DatabaseTransaction.prototype, keyCalls);
+  }
 
   constructor(home: Home, ...[begin, options, codec, deps]: ConstructorParameters<typeof ClientTransaction<Data>>) {
     super(begin, options, codec, deps);
@@ -85,7 +95,7 @@ export class DatabaseTransaction<Data> extends ClientTransaction<Data> implement
       this.#pendingUpdates,
       this.#runtime,
     );
-    this.#views.set(target, view);
+    this.#views.set(target, observed(view, subjectOf(collection)));
     return view;
   }
 

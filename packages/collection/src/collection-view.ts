@@ -1,3 +1,4 @@
+import { type CallPlans, observeAs, observed, observeMethods, subjectOf } from '@flotilla/client/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { BytePair, ByteRange, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
 import { checkOptions, checkRange, invalid, refuseStaleness, shown } from './call-options.ts';
@@ -13,6 +14,7 @@ import { preparedNow } from './entries/prepared-items.ts';
 import { type ExpiryOptions, expiryOfWrite, expiryOptions } from './entries/write-expiry.ts';
 import type { Index, IndexQueries, NoClear } from './indexes/index-calls.ts';
 import { IndexView } from './indexes/index-view.ts';
+import { changeCall, transactionCalls, viewCalls } from './observed-calls.ts';
 import { entryPatch } from './patches/entry-patch.ts';
 import type { Patch } from './patches/patch-calls.ts';
 import type { PendingUpdates } from './pending-updates.ts';
@@ -28,6 +30,10 @@ export const scanOptions: object = { ...boundOptions, ...whereOption, limit: tru
 export class CollectionView<Value, Key = string> {
   readonly #shape: CollectionShape<Value, Key>;
   readonly #reader: (keys?: readonly Uint8Array[]) => PairReader | Promise<PairReader>;
+
+  static {
+    observeMethods(CollectionView.prototype, viewCalls satisfies CallPlans<CollectionView<unknown>, 'by'>);
+  }
 
   /** For `snapshot.in` and `tx.in`. `reader` is told the keys of a read that names them. */
   constructor(
@@ -116,7 +122,11 @@ export class CollectionView<Value, Key = string> {
 
   /** The lookups of an index, which see a transaction's own writes. */
   by(name: string): IndexQueries<Value, Key, Record<never, never>> & Index<Value, Key, Record<never, never>> & NoClear {
-    return new IndexView(this.#shape, name, { options: {}, reader: () => this.#reader() });
+    const view = new IndexView<Value, Key, Record<never, never>>(this.#shape, name, {
+      options: {},
+      reader: () => this.#reader(),
+    });
+    return observed(view, subjectOf(this)?.index(name));
   }
 
   async #aggregate(call: string, range: KeyRange<Bound<Key>>, known: object, options: unknown): Promise<Aggregation> {
@@ -174,6 +184,14 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   readonly #writer: EntryAccess;
   readonly #updates: () => PendingUpdates;
   readonly #runtime: Runtime;
+
+  static {
+    type Others = keyof CollectionView<unknown> | 'increment' | 'update';
+    observeMethods(
+      TransactionCollection.prototype,
+      transactionCalls satisfies CallPlans<TransactionCollection<unknown>, Others>,
+    );
+  }
 
   /** For `tx.in`. */
   constructor(
@@ -236,7 +254,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
       checkOptions('update', options, expiryOptions);
       return updating(this.#shape, change, expiryOfWrite('update', options));
     };
-    return this.#change(key, prepare, (storedKey, value) => this.#shape.decode(storedKey, value));
+    return this.#change('update', key, prepare, (storedKey, value) => this.#shape.decode(storedKey, value));
   }
 
   /** Adds to a number, from 0 for an absent key. Like any write of a transaction, it conflicts with other writes of the key. @throws {BoundsError} */
@@ -246,7 +264,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
       checkStep(by);
       return incrementing(this.#shape, storedKey, by, boundsOf(options), expiryOfWrite('increment', options));
     };
-    return this.#change(key, prepare, (storedKey, value) => this.#shape.numberIn(storedKey, value));
+    return this.#change('increment', key, prepare, (storedKey, value) => this.#shape.numberIn(storedKey, value));
   }
 
   /**
@@ -275,6 +293,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
 
   /** Runs a change after the earlier ones of its key. This is not `async`, because the commit has to wait for the very promise that the caller gets. */
   #change<Result>(
+    call: string,
     key: Key,
     prepare: (key: Uint8Array) => EntryChange,
     resultOf: (key: Uint8Array, value: Uint8Array) => unknown,
@@ -282,12 +301,13 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     try {
       const storedKey = this.#shape.storedKey(key);
       const change = prepare(storedKey);
-      return this.#updates().run(storedKey, async () => {
+      const run = async (): Promise<Result> => {
         const [present] = await (await this.#writer.reader([storedKey])).readPairs([storedKey]);
         const value = await change(present);
         this.#writer.write(storedKey, value);
         return (value && resultOf(storedKey, value)) as Result;
-      });
+      };
+      return this.#updates().run(storedKey, () => observeAs(this, call, changeCall, [key], run));
     } catch (error) {
       return Promise.reject(error);
     }

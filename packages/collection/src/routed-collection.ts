@@ -1,3 +1,4 @@
+import { type CallPlans, currentCall, during, observed, observeMethods, subjectOf } from '@flotilla/client/internal';
 import { type CallKind, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
@@ -50,6 +51,7 @@ import { ClearableIndexView } from './indexes/index-clear.ts';
 import { createIndex, dropIndex, listIndexes } from './indexes/index-management.ts';
 import { changeInTransaction, writeAnyEntry } from './indexes/indexed-writes.ts';
 import { lookUpLatest } from './indexes/unique-lookup.ts';
+import { collectionCalls } from './observed-calls.ts';
 import { entryPatch } from './patches/entry-patch.ts';
 import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewrite.ts';
 import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
@@ -87,6 +89,13 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
   readonly #deps: CollectionDependencies;
   readonly #lacksWriteId = (): boolean => !this.#deps.leaderTimestamps.hasWriteId;
   #lastIndex: { readonly name: string; readonly view: QueryableIndex<Value, Key> } | undefined;
+
+  static {
+    observeMethods(
+      RoutedCollection.prototype,
+      collectionCalls satisfies CallPlans<RoutedCollection<unknown, string>, 'by'>,
+    );
+  }
 
   constructor(shape: CollectionShape<Value, Key>, deps: CollectionDependencies) {
     this.name = shape.name;
@@ -343,7 +352,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
   by(name: string): QueryableIndex<Value, Key> {
     // Programs call `by` for each lookup, and mostly with the name of the call before.
     if (this.#lastIndex === undefined || this.#lastIndex.name !== name)
-      this.#lastIndex = { name, view: this.#indexView(name) };
+      this.#lastIndex = { name, view: observed(this.#indexView(name), subjectOf(this)?.index(name)) };
     return this.#lastIndex.view;
   }
 
@@ -455,7 +464,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     const time = new CallTime(this.#deps, limits, undefined, sinceMs);
     try {
       await time
-        .waitFor("this client's earlier updates of the key", () => permit.acquire([key]))
+        .waitFor("this client's earlier updates of the key", () => during('lock', permit.acquire([key])))
         .catch((error: TransactionError) => {
           throw error.code === 'cancelled' ? error : new TransactionError('lockTimeout', error.message);
         });
@@ -475,6 +484,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     const inherited = place.inherit();
     let pair = inherited === undefined ? await read() : inherited.pair;
     for (let tries = 0; tries < maxSwaps; tries += 1) {
+      currentCall()?.noteRun();
       const value = await change(pair);
       // A write that the deadline cuts off would have an unknown outcome.
       if (time.isTooLateToAsk) throw time.explain(time.late('no time was left when the function of update returned'));

@@ -5,10 +5,11 @@ import { CertificateFiles, findUser } from '@flotilla/security';
 import { checkName, type NameOption } from './client-name.ts';
 import type { Database } from './database.ts';
 import { databaseOver, type WaitOption } from './database-over.ts';
+import { checkObserveOptions, type ObserveOptions, observeOptions } from './observe-options.ts';
 import { retryableIfUnreached } from './unreached-scheduler.ts';
 
 /** How a cluster is reached. */
-export interface ConnectOptions extends NameOption, WaitOption {
+export interface ConnectOptions extends NameOption, ObserveOptions, WaitOption {
   /** Directory of the user's certificates, for a cluster with TLS: `ca.crt`, and `root.crt` and `root.key`, or those of another user. */
   readonly certs?: string | undefined;
   /** Whose certificate of that directory is used. Unless given, that of root, or the only one that is there. */
@@ -26,6 +27,7 @@ const checkOptions = optionCheck<ConnectOptions>('connect', {
   maxWaitMs: true,
   timeoutMs: true,
   signal: true,
+  ...observeOptions,
 });
 
 /**
@@ -41,6 +43,7 @@ export async function connect(
   checkOptions(options);
   checkName(options);
   const { certs, maxWaitMs, timeoutMs = 10_000, signal, user } = options;
+  checkObserveOptions(options);
   resolveRawClientConfig({ maxWaitMs });
   const endpoints = typeof address === 'string' ? address.split(',').map((each) => each.trim()) : [...address];
   const world = createSystemRuntime({ logger: silentLogger, clientName: options.name });
@@ -66,5 +69,8 @@ export async function connect(
     certificates?.close();
     await schedulerClient.close();
   };
-  return databaseOver({ runtime, schedulerClient }, { maxWaitMs, timeoutMs, schedulers: endpoints, close });
+  return databaseOver(
+    { runtime, schedulerClient },
+    { maxWaitMs, timeoutMs, observe: options, schedulers: endpoints, close },
+  );
 }

@@ -6,6 +6,7 @@ import { CloseWaits } from '@flotilla/runtime/internal';
 import { createTransactionClient } from '@flotilla/transaction';
 import type { TransactionClient } from '@flotilla/transaction/internal';
 import { Database, type DatabaseParts } from './database.ts';
+import type { ObserveOptions } from './observe-options.ts';
 
 /** How long the calls of a database may wait when it has more work than it can do. */
 export interface WaitOption {
@@ -20,6 +21,7 @@ export interface WaitOption {
 export interface DatabasePlan extends WaitOption {
   /** The default timeout of calls. */
   readonly timeoutMs: number;
+  readonly observe?: ObserveOptions | undefined;
   /** The scheduler's addresses, for a cluster that is reached over the network alone. */
   readonly schedulers?: readonly string[] | undefined;
   /** Called with each client of transactions when it has been made. */
@@ -35,7 +37,7 @@ export interface DatabasePlan extends WaitOption {
 /** A database whose clients of raw keys, transactions and coordination share one cache of regions and one connection to each store. */
 export function databaseOver(
   reach: ClusterReach,
-  { close, maxWaitMs, onTransact, schedulers, sessions, storeMetrics, timeoutMs }: DatabasePlan,
+  { close, maxWaitMs, observe, onTransact, schedulers, sessions, storeMetrics, timeoutMs }: DatabasePlan,
 ): Database {
   const { runtime, schedulerClient } = reach;
   const config = resolveRawClientConfig({ requestTimeoutMs: timeoutMs, maxWaitMs });
@@ -59,6 +61,8 @@ export function databaseOver(
     coordinate: () => coordinatorOver({ ...shared, closeWaits, maxWaitMs, schedulers, sessions, timeoutMs }),
     cluster: shared,
     closeWaits,
+    observe,
+    address: schedulers?.[0],
     storeMetrics,
     timeoutMs,
     close(closing) {

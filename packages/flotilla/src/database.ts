@@ -1,5 +1,5 @@
 import type { BackupSize } from '@flotilla/client';
-import type { RawClient } from '@flotilla/client/internal';
+import { observeMethods, type RawClient } from '@flotilla/client/internal';
 import type {
   ConfigCenter,
   CallOptions as CoordinationCall,
@@ -36,7 +36,9 @@ import type {
 import { closeWaitsOf } from './adapted-database.ts';
 import { type BackupOptions, backUp } from './backup.ts';
 import type { ClusterAccess } from './cluster-access.ts';
+import { byteCalls, DatabaseObserver, databaseCalls } from './database-observer.ts';
 import { NotTextError } from './not-text-error.ts';
+import type { ObserveOptions } from './observe-options.ts';
 import { type ReadyOptions, untilReady } from './ready.ts';
 
 /** A key or a value: a text, which is stored as UTF-8, or any bytes. */
@@ -114,6 +116,10 @@ export interface DatabaseParts {
   readonly closeWaits?: CloseWaits | undefined;
   /** The default timeout of calls. */
   readonly timeoutMs?: number | undefined;
+  /** What the database tells of its calls. */
+  readonly observe?: ObserveOptions | undefined;
+  /** The address by which the program has reached a cluster. */
+  readonly address?: string | undefined;
   /** Closes the resources that the client and the coordinator use, in what is left of the time of the database's close. */
   readonly close: (closing: Closing) => Promise<void>;
 }
@@ -138,40 +144,51 @@ export class Database implements AsyncDisposable {
    * @throws {TransactionError} with code `invalidArgument` for a name that has not 1 to 128 characters, or an unknown option.
    */
   readonly collection = ((name: string, options?: CollectionOptions) => {
-    return this.#transact().collection(name, options as undefined);
+    return this.#observer.collection(this.#transact().collection(name, options as undefined));
   }) as TypedCollectionFactory;
   /**
    * A named queue of jobs, which transactions reach by `tx.in`. This makes no call.
    *
    * @throws {TransactionError} with code `invalidArgument` for a name that has not 1 to 122 characters, or an unknown option.
    */
-  readonly queue = ((name: string, options?: undefined) => this.#transact().queue(name, options)) as QueueFactory;
+  readonly queue = ((name: string, options?: undefined) =>
+    this.#observer.queue(this.#transact().queue(name, options))) as QueueFactory;
   readonly #parts: DatabaseParts;
+  readonly #observer: DatabaseObserver;
   readonly #closing = new AbortController();
   readonly #singleClose: SingleClose;
   #coordinator: Coordinator | undefined;
   #textTransactions: (TransactionClient<string> & QueueCalls) | undefined;
   #byteTransactions: TransactionClient<Uint8Array> | undefined;
 
+  static {
+    observeMethods(Database.prototype, databaseCalls);
+  }
+
   /** For `open` and `connect`. */
   constructor(parts: DatabaseParts) {
+    const observer = new DatabaseObserver(parts.cluster.runtime.clock, parts.observe, parts.address);
     this.#parts = parts;
+    this.#observer = observer;
     this.#singleClose = new SingleClose(parts.cluster.runtime);
     if (parts.closeWaits) closeWaitsOf.set(this, { runtime: parts.cluster.runtime, waits: parts.closeWaits });
     this.bytes = {
       get: (key, options) => parts.client.get(bytesOf(key), options),
       scan: (range, options) => parts.client.scan(byteRangeOf(range ?? {}), options),
-      transaction: (body, options) => this.#transactBytes().transaction(body, options),
-      begin: (options) => this.#transactBytes().begin(options),
-      snapshot: (options) => this.#transactBytes().snapshot(options),
+      transaction: (body, options) => this.#transactBytes().transaction(observer.closure(body), options),
+      begin: (options) => this.#transactBytes().begin(options).then(observer.own),
+      snapshot: (options) => this.#transactBytes().snapshot(options).then(observer.own),
     };
+    observeMethods(this.bytes, byteCalls);
+    observer.own(this.bytes);
+    observer.own(this);
   }
 
   /** The value of a key; `undefined` when there is none. @throws {NotTextError} for a text key whose value is none. */
   get(key: string, options?: CallOptions): Promise<string | undefined>;
   get(key: Uint8Array, options?: CallOptions): Promise<Uint8Array | undefined>;
   async get(key: TextOrBytes, options?: CallOptions): Promise<TextOrBytes | undefined> {
-    const value = await this.bytes.get(key, options);
+    const value = await this.#parts.client.get(bytesOf(key), options);
     return value === undefined || typeof key !== 'string' ? value : textOf(value, key);
   }
 
@@ -215,17 +232,17 @@ export class Database implements AsyncDisposable {
     body: (tx: TransactionBody<string> & JoinCalls) => Promise<Result>,
     options?: TransactionOptions,
   ): Promise<Result> {
-    return this.#transact().transaction(body, options);
+    return this.#transact().transaction(this.#observer.closure(body), options);
   }
 
   /** Begins a transaction that is committed by hand; with `await using` it is rolled back unless it was. */
   begin(options?: BeginOptions): Promise<Transaction<string> & JoinCalls> {
-    return this.#transact().begin(options);
+    return this.#transact().begin(options).then(this.#observer.own);
   }
 
   /** A read-only view of the transactional keys and the collections, now or at an earlier time. A view need not be closed; `await using` ends it early. */
   snapshot(options?: SnapshotOptions): Promise<Snapshot<string> & AsyncDisposable> {
-    return this.#transact().snapshot(options);
+    return this.#transact().snapshot(options).then(this.#observer.own);
   }
 
   /** The names of the collections that hold keys, in ascending order. */
@@ -300,7 +317,7 @@ export class Database implements AsyncDisposable {
   }
 
   /**
-   * Metrics in Prometheus's text format, for the program's own `/metrics`: those of its waiting and refused calls, those of the queues and,
+   * Metrics in Prometheus's text format, for the program's own `/metrics`: the counts, errors, durations and waits of its calls, those of the queues and,
    * unless a node serves the database, those of the store. All processes of a shared directory get the same ones of queues and store.
    */
   async metrics(options: CallOptions = {}): Promise<string> {
@@ -310,6 +327,7 @@ export class Database implements AsyncDisposable {
     return readMetrics(
       {
         queues: this.#transact(),
+        calls: this.#observer.tallies,
         admissions: cluster.routes?.admissions,
         runtime: cluster.runtime,
         storeMetrics,

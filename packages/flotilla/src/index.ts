@@ -112,6 +112,7 @@ export type { BackupOptions } from './backup.ts';
 export { type ConnectOptions, connect } from './connect.ts';
 export type { ByteView, CallOptions, Database, DeletePrefixOptions, Pair, ScanRange, TextOrBytes } from './database.ts';
 export { NotTextError } from './not-text-error.ts';
+export type { SlowCall } from './observe-options.ts';
 export { type OpenOptions, open } from './open.ts';
 export type { ReadyOptions } from './ready.ts';
 export { type RestoreOptions, type RestoreProgress, type RestoreResult, restore } from './restore.ts';

@@ -1,14 +1,17 @@
 import { CancelledError, ClosedError, DeadlineExceededError } from '@flotilla/client';
+import type { CallTallies } from '@flotilla/client/internal';
 import type { Admission } from '@flotilla/client/routing';
 import { Deadline, optionCheck, type Runtime, untilAborted } from '@flotilla/runtime';
 import { registerClientMetrics } from '@flotilla/server/internal/admission-metrics';
 import { registerQueueMetrics } from '@flotilla/server/metrics';
 import type { QueueCalls } from '@flotilla/transaction/internal';
 import { Registry } from 'prom-client';
+import { registerCallMetrics } from './call-metrics.ts';
 
 /** The database whose metrics are read. `closed` aborts when it closes. */
 export interface MeasuredDatabase {
   readonly queues: QueueCalls;
+  readonly calls: CallTallies;
   readonly admissions: Iterable<Admission> | undefined;
   readonly storeMetrics: ((signal: AbortSignal) => Promise<string>) | undefined;
   readonly runtime: Runtime;
@@ -39,6 +42,7 @@ export async function readMetrics(database: MeasuredDatabase, options: Limits): 
   );
   const registry = new Registry();
   registerQueueMetrics(registry, queues, runtime);
+  registerCallMetrics(registry, database.calls);
   if (admissions !== undefined) registerClientMetrics(registry, () => [...admissions].map((one) => one.figures()));
   // The store comes first: queues that cannot be counted, as while a directory has no holder, would merely be left out.
   const ofStore = (await storeMetrics?.(deadline.signal)) ?? '';

@@ -7,12 +7,13 @@ import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver, type WaitOption } from './database-over.ts';
 import type { WaitLimits } from './node-wait.ts';
+import type { ObserveOptions } from './observe-options.ts';
 import type { LifetimeOption } from './version-lifetime.ts';
 
 /** Opens a cluster of one inside this process, in a directory or in memory. */
 export async function openAlone(
   directory: string | undefined,
-  options: LifetimeOption & NameOption & WaitLimits & WaitOption,
+  options: LifetimeOption & NameOption & WaitLimits & WaitOption & ObserveOptions,
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
@@ -28,6 +29,7 @@ export async function openAlone(
   const database = databaseOver(reach, {
     timeoutMs,
     maxWaitMs: options.maxWaitMs,
+    observe: options,
     sessions,
     storeMetrics: local.metrics,
     onTransact: () => local.upkeep.startCollecting(),

@@ -4,6 +4,7 @@ import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver, type WaitOption, warnOfClose } from './database-over.ts';
 import { NodeWait, type WaitLimits } from './node-wait.ts';
+import type { ObserveOptions } from './observe-options.ts';
 import { applyLifetime, type LifetimeOption } from './version-lifetime.ts';
 
 /** The options with which `open` runs a storage node inside the program. All others need `listen`. */
@@ -28,7 +29,7 @@ const unused = '127.0.0.1:0';
 /** Starts a storage node on a directory, and gives the database of its cluster. Closing the database ends the node. */
 export async function openNode(
   dataDir: string,
-  options: NameOption & NodeOptions & WaitLimits & WaitOption & LifetimeOption,
+  options: NameOption & NodeOptions & WaitLimits & WaitOption & ObserveOptions & LifetimeOption,
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
@@ -64,7 +65,12 @@ export async function openNode(
     process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_NODE_STOPPED' });
     return node.close().catch(() => {});
   });
-  return databaseOver(node.clientParts, { timeoutMs, maxWaitMs: options.maxWaitMs, close: closeDatabase });
+  return databaseOver(node.clientParts, {
+    timeoutMs,
+    maxWaitMs: options.maxWaitMs,
+    observe: options,
+    close: closeDatabase,
+  });
 }
 
 /** Bundlers do not follow a name that is an argument. The node has threads, pages and native code, which no bundle can hold. */

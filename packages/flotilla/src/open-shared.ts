@@ -5,6 +5,7 @@ import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import { databaseOver, type WaitOption } from './database-over.ts';
 import type { WaitLimits } from './node-wait.ts';
+import type { ObserveOptions } from './observe-options.ts';
 import { applyLifetime, type LifetimeOption } from './version-lifetime.ts';
 
 /** A process that has waited this long for a holder gets a warning. */
@@ -13,7 +14,11 @@ const warnAfterMs = 10_000;
 /** Opens a directory that other processes may have open too. `timeoutMs` is the default timeout of calls. */
 export async function openShared(
   path: string,
-  options: NameOption & WaitLimits & WaitOption & LifetimeOption & { readonly hold?: boolean | undefined },
+  options: NameOption &
+    WaitLimits &
+    WaitOption &
+    ObserveOptions &
+    LifetimeOption & { readonly hold?: boolean | undefined },
   timeoutMs: number,
   archive?: DatabaseArchive,
 ): Promise<Database> {
@@ -35,6 +40,7 @@ export async function openShared(
   return databaseOver(directory.reach, {
     timeoutMs,
     maxWaitMs: options.maxWaitMs,
+    observe: options,
     storeMetrics: directory.metrics,
     close,
   });

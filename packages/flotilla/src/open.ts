@@ -6,11 +6,12 @@ import type { Database } from './database.ts';
 import type { DatabaseArchive } from './database-archive.ts';
 import type { WaitOption } from './database-over.ts';
 import { directoryOf } from './directory-argument.ts';
+import { checkObserveOptions, type ObserveOptions, observeOptions } from './observe-options.ts';
 import { type NodeOptions, openNode } from './open-node.ts';
 import { checkLifetime, type LifetimeOption } from './version-lifetime.ts';
 
 /** How a database is opened. */
-export interface OpenOptions extends LifetimeOption, NameOption, NodeOptions, WaitOption {
+export interface OpenOptions extends LifetimeOption, NameOption, NodeOptions, ObserveOptions, WaitOption {
   /**
    * The default timeout of calls, which defaults to 10,000 ms. If it is given, it is also the longest that `open` waits for other nodes,
    * or with `hold: false` for a holder.
@@ -48,6 +49,7 @@ const checkOptions = optionCheck<OpenOptions>('open', {
   versionLifetimeMs: true,
   listen: true,
   ...needingListen,
+  ...observeOptions,
 });
 
 /**
@@ -80,6 +82,7 @@ async function openDatabase(directory: string | undefined, options: OpenOptions,
   resolveRawClientConfig({ requestTimeoutMs: timeoutMs, maxWaitMs: options.maxWaitMs });
   checkLifetime(options);
   checkName(options);
+  checkObserveOptions(options);
   const { hold = true, listen, shared = false } = options;
   if (typeof shared !== 'boolean') throw new TypeError(`shared must be true or false; got ${typeof shared}`);
   if (typeof hold !== 'boolean') throw new TypeError(`hold must be true or false; got ${typeof hold}`);

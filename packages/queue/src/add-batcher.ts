@@ -1,7 +1,14 @@
 import type { Clock } from '@flotilla/runtime';
 import { Line } from '@flotilla/runtime/internal';
 import { TransactionError } from '@flotilla/txn-client';
-import { admissionErrors, type Waiter, type WaitQueue } from '@flotilla/txn-client/internal';
+import {
+  admissionErrors,
+  type CallRecord,
+  currentCall,
+  type Waiter,
+  type WaitQueue,
+  withinCall,
+} from '@flotilla/txn-client/internal';
 import type { CheckedJob } from './checked-job.ts';
 import { limits } from './queue-limits.ts';
 
@@ -9,6 +16,8 @@ import { limits } from './queue-limits.ts';
 export interface WaitingJob {
   readonly job: CheckedJob;
   readonly bytes: number;
+  /** The record of its `add`, if that has one. */
+  readonly record?: CallRecord | undefined;
   /** Set when its transaction has succeeded. */
   id: string;
 }
@@ -45,7 +54,8 @@ export class AddBatcher {
   /** `bytes` is the size of the job's value, which has passed its schema. */
   add(job: CheckedJob, bytes: number): Promise<string> {
     const { clock, timeoutMs, waits } = this.#options;
-    const call = { job, bytes, id: '' };
+    const call = { job, bytes, record: currentCall(), id: '' };
+    call.record?.noteWaits('admission', 1);
     // What a job takes of a transaction, in jobs.
     const weight = Math.max(1, Math.floor((limits.maxBatchJobs * bytes) / limits.maxBatchBytes));
     const arrivedAtMs = clock.monotonicMs();
@@ -60,7 +70,8 @@ export class AddBatcher {
     const turn = waits.join(this.#line, arrival, undefined);
     if (!this.#isRunning) {
       this.#isRunning = true;
-      void Promise.resolve().then(() => this.#run());
+      // A shared transaction belongs to no one call. All of its time counts as the commit of each.
+      void Promise.resolve().then(() => withinCall(undefined, () => this.#run()));
     }
     return turn.then(() => call.id);
   }
@@ -95,6 +106,8 @@ export class AddBatcher {
       bytes += next.call.bytes;
       if (batch.length === limits.maxBatchJobs || (batch.length > 0 && bytes > limits.maxBatchBytes)) break;
       waits.take(next, nowMs);
+      next.call.record?.noteWaits('admission', -1);
+      next.call.record?.noteWaits('commit', 1);
       batch.push(next);
     }
     try {

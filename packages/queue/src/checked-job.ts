@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import type { CollectionShape } from '@flotilla/collection';
 import { bytesOfText, invalid, maxSpanMs, shown } from '@flotilla/collection';
+import { currentCall } from '@flotilla/txn-client/internal';
 import type { JobOptions } from './queue-calls.ts';
 import { limits } from './queue-limits.ts';
 
@@ -14,6 +15,8 @@ export interface CheckedJob {
   readonly atMs: number | undefined;
   /** `undefined` if the id is free once the job is done. */
   readonly keepIdMs: number | undefined;
+  /** See `JobState.trace`. */
+  readonly trace?: string | undefined;
 }
 
 /** The names of `JobOptions`. */
@@ -40,6 +43,7 @@ export function checkedJob(
     delayMs: delayMs === undefined ? 0 : checkedMs('delayMs', delayMs),
     atMs: at === undefined ? undefined : checkedDate(at),
     keepIdMs: id === undefined ? undefined : checkedMs('keepIdMs', keepIdMs ?? limits.defaultKeepIdMs) || undefined,
+    trace: currentCall()?.traceParent,
   };
   const encoded = shape.content(value);
   if (!(encoded instanceof Promise)) return { content: Buffer.from(encoded), ...job };

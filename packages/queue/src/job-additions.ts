@@ -78,7 +78,7 @@ export class JobAdditions {
     this.#additions = this.#additions.slice(additions.length);
     this.#removals.clear();
     for (const { content, id, job, number, wait } of winners.values()) {
-      const state = edit.storeValue(id, content, job.keepIdMs);
+      const state = edit.storeValue(id, content, job.keepIdMs, job.trace);
       if (job.id === undefined && wait.delayMs === 0) edit.putAt(id, state);
       else edit.putWaiting(wait, id, state, undefined, number);
     }
@@ -109,7 +109,7 @@ async function replaceHeld(edit: QueueEdit, found: FoundHeld, winners: Map<strin
     winners.set(id, { ...winner, wait: { ...wait, untilMs, delayMs: untilMs - edit.timeMs } });
     return;
   }
-  const state = newState(content, job.keepIdMs, edit.leadMs || undefined);
+  const state = newState(content, job.keepIdMs, edit.leadMs || undefined, job.trace);
   const againAtMs = edit.nowMs + physicalMsIn(wait.delayMs, edit.leadMs);
   await rewritePickup(edit, found, {
     claim: pickup,

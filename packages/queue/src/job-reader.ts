@@ -13,16 +13,7 @@ import { readEarlyJobs } from './early-jobs.ts';
 import { bundleOf } from './held-bundles.ts';
 import { type DueJob, type DueRecord, jobsIn } from './job-bundles.ts';
 import { type FoundFailed, type FoundHeld, findJobs, heldJobs } from './job-finder.ts';
-import type {
-  FailedJob,
-  FailedRange,
-  JobError,
-  JobInfo,
-  JobList,
-  JobRange,
-  JobStateName,
-  ListedJob,
-} from './queue-calls.ts';
+import type { FailedJob, FailedRange, JobError, JobInfo, JobRange, JobStateName, ListedJob } from './queue-calls.ts';
 import type { QueueEdit } from './queue-edit.ts';
 import { limits } from './queue-limits.ts';
 import {
@@ -66,18 +57,6 @@ export class JobReader<Value> {
     }, options);
   }
 
-  list(range?: JobRange): JobList<Value> {
-    let page: Promise<ListedJob<Value>[]> | undefined;
-    return {
-      // biome-ignore lint/suspicious/noThenProperty: a list is meant to be awaited.
-      then: (onJobs, onError) => {
-        page ??= this.#page(range);
-        return page.then(onJobs, onError);
-      },
-      [Symbol.asyncIterator]: () => this.#pages(range),
-    };
-  }
-
   async failed(range?: FailedRange): Promise<FailedJob<Value>[]> {
     checkRange('failed', range, failedOptions);
     const { after, limit = limits.defaultListedJobs, signal, timeoutMs } = range ?? {};
@@ -91,18 +70,18 @@ export class JobReader<Value> {
     });
   }
 
-  async *#pages(range: JobRange | undefined): AsyncGenerator<ListedJob<Value>> {
+  async *pages(range: JobRange | undefined): AsyncGenerator<ListedJob<Value>> {
     checkJobRange(range);
     let after = range?.after;
     for (let left = range?.limit ?? Number.POSITIVE_INFINITY; left > 0; left -= limits.listPageJobs) {
-      const page = await this.#page({ ...range, after, limit: Math.min(left, limits.listPageJobs) });
+      const page = await this.page({ ...range, after, limit: Math.min(left, limits.listPageJobs) });
       after = page[limits.listPageJobs - 1]?.cursor;
       yield* page;
       if (after === undefined) return;
     }
   }
 
-  async #page(range: JobRange | undefined): Promise<ListedJob<Value>[]> {
+  async page(range: JobRange | undefined): Promise<ListedJob<Value>[]> {
     checkJobRange(range);
     const { after = 'waiting:', limit = limits.defaultListedJobs, signal, state, timeoutMs } = range ?? {};
     const first = stateNames.findIndex((name) => after.startsWith(`${name}:`));

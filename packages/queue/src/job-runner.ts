@@ -1,6 +1,7 @@
 import type { AsyncResource } from 'node:async_hooks';
 import { assert, type TimerHandle } from '@flotilla/runtime';
 import { TransactionError } from '@flotilla/txn-client';
+import type { CallSubject } from '@flotilla/txn-client/internal';
 import { HandlerContext } from './handler-context.ts';
 import { JobAttempt } from './job-attempt.ts';
 import { isPermanent, jobErrorOf } from './job-errors.ts';
@@ -8,7 +9,7 @@ import { JobPrefetch } from './job-prefetch.ts';
 import type { RunningJob } from './queue-calls.ts';
 import type { QueueClock } from './queue-clock.ts';
 import { limits } from './queue-limits.ts';
-import { type HeldJob, idAt } from './queue-records.ts';
+import { type HeldJob, idAt, isPosition } from './queue-records.ts';
 import type { WorkSettings } from './work-settings.ts';
 import type { WorkerReports } from './worker-reports.ts';
 import type { Outcome, TakenJob } from './worker-round.ts';
@@ -17,6 +18,8 @@ import type { Outcome, TakenJob } from './worker-round.ts';
 export interface RunnerDependencies<Value> {
   readonly handler: (job: RunningJob<Value>) => unknown;
   readonly decode: (id: string, content: Uint8Array | undefined) => Value;
+  /** The queue, if its calls are observed. */
+  readonly subject?: CallSubject | undefined;
   readonly settings: WorkSettings<Value>;
   readonly clock: QueueClock;
   readonly reports: WorkerReports<Value>;
@@ -190,7 +193,7 @@ export class JobRunner<Value> {
   }
 
   #begin({ content, held }: TakenJob): void {
-    const { clock, decode, handler, settings } = this.#deps;
+    const { clock, decode, handler, settings, subject } = this.#deps;
     const { claim: pickup, place } = held;
     assert(pickup > this.#lastBegun, 'claims begin once, and in ascending order', {
       claim: pickup,
@@ -215,8 +218,12 @@ export class JobRunner<Value> {
       const result = handler(attempt.begin(decode(idAt(place), content)));
       return settings.timeoutMs === undefined ? result : this.#timed(attempt, result, settings.timeoutMs);
     };
+    const factsOf = () => {
+      const id = idAt(place);
+      return { id, hasOwnId: !isPosition(id), attempt: attempt.number, traceParent: held.state.trace };
+    };
     this.#context
-      .enter(scope, attempt, handle)
+      .enter(scope, attempt, subject === undefined ? handle : () => subject.job(factsOf, handle))
       .then(onResolved, (error: unknown) => this.#fail(attempt, scope, attempt.timeout ?? error));
   }
 

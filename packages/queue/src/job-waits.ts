@@ -2,50 +2,47 @@
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '@flotilla/collection';
 import { TransactionError } from '@flotilla/txn-client';
 import type { DrainOptions, JobInfo, Queue } from './queue-calls.ts';
+import { countJobs } from './queue-counts.ts';
 import type { QueueStore } from './queue-store.ts';
 
-type Time = Pick<QueueStore<unknown>, 'clock' | 'runtime'>;
+type Store = Pick<QueueStore<unknown>, 'call' | 'clock' | 'name' | 'runtime'>;
 
 /** The pause between two looks is a tenth of the time waited so far, within these bounds. */
 const pauseMs = { least: 10, most: 1_000 };
 
 /** See `Queue.drained`. */
-export async function awaitDrained(
-  queue: Pick<Queue, 'counts' | 'name'>,
-  time: Time,
-  options: DrainOptions = {},
-): Promise<void> {
+export async function awaitDrained(store: Store, options: DrainOptions = {}): Promise<void> {
   checkOptions('drained', options, { ...callOptions, ignoreDelayed: true });
   const { ignoreDelayed = false, signal } = options;
   if (typeof ignoreDelayed !== 'boolean')
     throw invalid(`ignoreDelayed: must be true or false, got ${shown(ignoreDelayed)}`);
-  await lookUntil(time, options, async () => {
-    const { active, delayed, waiting } = await queue.counts({ signal });
+  await lookUntil(store, options, async () => {
+    const { active, delayed, waiting } = await store.call(countJobs, { signal });
     if (waiting + active + (ignoreDelayed ? 0 : delayed) === 0) return undefined;
-    return `queue ${shown(queue.name)} still has ${waiting} waiting, ${delayed} delayed and ${active} active jobs`;
+    return `queue ${shown(store.name)} still has ${waiting} waiting, ${delayed} delayed and ${active} active jobs`;
   });
 }
 
 /** See `Queue.ended`. */
 export async function awaitEnd<Value>(
-  queue: Queue<Value>,
-  time: Time,
+  jobs: Pick<Queue<Value>, 'get'>,
+  store: Store,
   id: string,
   options: CollectionCallOptions = {},
 ): Promise<JobInfo<Value> | undefined> {
   checkOptions('ended', options, callOptions);
   let job: JobInfo<Value> | undefined;
-  await lookUntil(time, options, async () => {
-    job = await queue.get(id, { signal: options.signal });
+  await lookUntil(store, options, async () => {
+    job = await jobs.get(id, { signal: options.signal });
     if (job === undefined || job.state === 'done' || job.state === 'failed') return undefined;
-    return `job ${shown(id)} of queue ${shown(queue.name)} is still ${job.state}`;
+    return `job ${shown(id)} of queue ${shown(store.name)} is still ${job.state}`;
   });
   return job;
 }
 
 /** `look` says what is still awaited, or `undefined`. */
 async function lookUntil(
-  { clock, runtime }: Time,
+  { clock, runtime }: Store,
   { signal, timeoutMs = Number.POSITIVE_INFINITY }: CollectionCallOptions,
   look: () => Promise<string | undefined>,
 ): Promise<void> {

@@ -2,6 +2,7 @@ import { type CollectionCallOptions, callOptions, checkOptions, shown } from '@f
 import { assert, InvariantError, keepProcessAlive, nextTurn, pauseAfter, type TimerHandle } from '@flotilla/runtime';
 import { Closing, type GiveUpReason } from '@flotilla/runtime/internal';
 import { TransactionError } from '@flotilla/txn-client';
+import type { CallSubject } from '@flotilla/txn-client/internal';
 import { HandlerContext } from './handler-context.ts';
 import { type ClockReading, type JobOffer, localMsBefore } from './job-offer.ts';
 import { JobPoller } from './job-poller.ts';
@@ -65,7 +66,12 @@ export class LeasingWorker<Value> implements ClientWorker {
   #clockReading: ClockReading | undefined;
   #wake = (): void => {};
 
-  constructor(store: QueueStore<Value>, handler: (job: RunningJob<Value>) => unknown, settings: WorkSettings<Value>) {
+  constructor(
+    store: QueueStore<Value>,
+    handler: (job: RunningJob<Value>) => unknown,
+    settings: WorkSettings<Value>,
+    subject?: CallSubject,
+  ) {
     const { clock } = store;
     const reports = new WorkerReports(store.name, settings.onError);
     const onError = (error: unknown): void => reports.trouble(error);
@@ -81,6 +87,7 @@ export class LeasingWorker<Value> implements ClientWorker {
     this.#stalls = new StallWatch(store.runtime.timers, 'take jobs or to record their ends', onError);
     this.#runner = new JobRunner({
       handler,
+      subject,
       decode: (id, content) => store.decode(id, content),
       settings,
       clock,

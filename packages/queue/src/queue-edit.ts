@@ -98,8 +98,8 @@ export class QueueEdit {
   }
 
   /** The state of a new job. A value that the state does not carry is written to `job/`. */
-  storeValue(id: string, content: Buffer, keepIdMs: number | undefined): JobState {
-    const state = newState(content, keepIdMs, this.leadMs || undefined);
+  storeValue(id: string, content: Buffer, keepIdMs: number | undefined, trace?: string): JobState {
+    const state = newState(content, keepIdMs, this.leadMs || undefined, trace);
     if (!carriesValue(state)) this.values.put(prefixOf.job + id, content);
     return state;
   }

@@ -47,6 +47,8 @@ export interface JobState {
   readonly keepIdMs?: number | undefined;
   /** The occurrence for which a schedule has added the job, in calendar time. Workers of 0.5 drop it when an attempt ends. */
   readonly scheduledMs?: number | undefined;
+  /** The span that added the job, as W3C's `traceparent`. Workers of 0.7 drop it when an attempt ends. */
+  readonly trace?: string | undefined;
   /** A small value, as text if it is UTF-8. */
   readonly text?: string | undefined;
   readonly base64?: string | undefined;
@@ -156,18 +158,18 @@ export function isSoundState(state: JobState): boolean {
 }
 
 /** The state of a new job. */
-export function newState(content: Buffer, keepIdMs: number | undefined, leadMs?: number): JobState {
+export function newState(content: Buffer, keepIdMs: number | undefined, leadMs?: number, trace?: string): JobState {
   const bytes = content.length;
-  if (bytes > limits.maxCarriedBytes) return { bytes, keepIdMs, leadMs };
+  if (bytes > limits.maxCarriedBytes) return { bytes, keepIdMs, leadMs, trace };
   const text = utf8TextOf(content);
   return text === undefined
-    ? { bytes, keepIdMs, leadMs, base64: content.toString('base64') }
-    : { bytes, keepIdMs, leadMs, text };
+    ? { bytes, keepIdMs, leadMs, trace, base64: content.toString('base64') }
+    : { bytes, keepIdMs, leadMs, trace, text };
 }
 
 /** The state with which a job starts afresh. */
-export function withoutAttempts({ base64, bytes, keepIdMs, scheduledMs, text }: JobState): JobState {
-  return { bytes, keepIdMs, scheduledMs, text, base64 };
+export function withoutAttempts({ base64, bytes, keepIdMs, scheduledMs, text, trace }: JobState): JobState {
+  return { bytes, keepIdMs, scheduledMs, trace, text, base64 };
 }
 
 /** The state of a job whose worker has lived to see an attempt end. */

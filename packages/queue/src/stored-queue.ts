@@ -9,7 +9,7 @@ import {
 } from '@flotilla/collection';
 import type { DatabaseTransaction } from '@flotilla/collection/internal';
 import { TransactionError } from '@flotilla/txn-client';
-import { WaitQueue } from '@flotilla/txn-client/internal';
+import { type CallPlans, observeAs, observeMethods, subjectOf, WaitQueue } from '@flotilla/txn-client/internal';
 import { AddBatcher } from './add-batcher.ts';
 import { type CheckedJob, checkedId, checkedJob, jobOptions } from './checked-job.ts';
 import { checkedTimes } from './cron-times.ts';
@@ -18,6 +18,7 @@ import { JobReader } from './job-reader.ts';
 import { removeJobs } from './job-removal.ts';
 import { awaitDrained, awaitEnd } from './job-waits.ts';
 import { LeasingWorker } from './leasing-worker.ts';
+import { joinedCalls, listCalls, queueCalls } from './observed-calls.ts';
 import type { QueueActivity } from './queue-activity.ts';
 import type {
   DrainOptions,
@@ -28,6 +29,7 @@ import type {
   JobOptions,
   JobPrefix,
   JobRange,
+  ListedJob,
   NewJob,
   Queue,
   QueueCounts,
@@ -61,6 +63,10 @@ export class StoredQueue<Value> implements Queue<Value> {
   readonly #reader: JobReader<Value>;
   readonly #activity: QueueActivity;
   readonly #batcher: AddBatcher;
+
+  static {
+    observeMethods(StoredQueue.prototype, queueCalls satisfies CallPlans<StoredQueue<unknown>, 'list' | 'work'>);
+  }
 
   /** @throws {TransactionError} with code `invalidArgument`. */
   constructor(name: string, options: QueueOptions | undefined, deps: QueueDependencies) {
@@ -111,7 +117,7 @@ export class StoredQueue<Value> implements Queue<Value> {
   work(handler: (job: RunningJob<Value>) => unknown, options?: WorkOptions<Value>): QueueWorker {
     if (typeof handler !== 'function') throw invalid(`work: expected a function, got ${shown(handler)}`);
     const settings = workSettingsOf(options, this.#store.runtime.random);
-    return this.#activity.start(() => new LeasingWorker(this.#store, handler, settings));
+    return this.#activity.start(() => new LeasingWorker(this.#store, handler, settings, subjectOf(this)));
   }
 
   async counts(options?: Options): Promise<QueueCounts> {
@@ -129,15 +135,23 @@ export class StoredQueue<Value> implements Queue<Value> {
   }
 
   ended(id: string, options?: Options): Promise<JobInfo<Value> | undefined> {
-    return awaitEnd(this, this.#store, id, options);
+    return awaitEnd(this.#reader, this.#store, id, options);
   }
 
   drained(options?: DrainOptions): Promise<void> {
-    return awaitDrained(this, this.#store, options);
+    return awaitDrained(this.#store, options);
   }
 
   list(range?: JobRange): JobList<Value> {
-    return this.#reader.list(range);
+    let page: Promise<ListedJob<Value>[]> | undefined;
+    return {
+      // biome-ignore lint/suspicious/noThenProperty: a list is meant to be awaited.
+      then: (onJobs, onError) => {
+        page ??= observeAs(this, 'list', listCalls.page, [], () => this.#reader.page(range));
+        return page.then(onJobs, onError);
+      },
+      [Symbol.asyncIterator]: () => observeAs(this, 'list', listCalls.items, [], () => this.#reader.pages(range)),
+    };
   }
 
   failed(range?: FailedRange): Promise<FailedJob<Value>[]> {
@@ -189,11 +203,12 @@ export class StoredQueue<Value> implements Queue<Value> {
     const additions = byName.get(this.name) ?? new JobAdditions(new QueueEdit(this.#store, tx));
     joined.set(tx, byName.set(this.name, additions));
     return {
-      add: (value, options) => {
-        checkOptions('add', options, jobOptions);
-        return additions.add(checkedJob(this.#store.shape, value, options));
-      },
-      remove: (id) => additions.remove(checkedId(id)),
+      add: (value, options) =>
+        observeAs(this, 'add', joinedCalls.add, [value], () => {
+          checkOptions('add', options, jobOptions);
+          return additions.add(checkedJob(this.#store.shape, value, options));
+        }),
+      remove: (id) => observeAs(this, 'remove', joinedCalls.remove, [id], () => additions.remove(checkedId(id))),
     };
   }
 

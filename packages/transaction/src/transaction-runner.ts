@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import type { RawClientConfig, StoreChannels } from '@flotilla/client';
+import { currentCall, during } from '@flotilla/client/internal';
 import { type CallKind, type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import type { CollectionCalls, ConfinedDependencies, Home } from '@flotilla/collection';
 import { DatabaseSnapshot, DatabaseTransaction } from '@flotilla/collection/internal';
@@ -256,6 +257,7 @@ export class TransactionRunner<Data> {
           const run = { attempt, isRepeatable, mayPresume, claim, timeOfRuns: time, isOfProgram: plan.isOfProgram };
           tx = await this.#begin(options, run, call);
         }
+        currentCall()?.noteRun();
         age ??= tx.snapshotVersion as bigint;
         try {
           const result = await body(tx);
@@ -279,7 +281,7 @@ export class TransactionRunner<Data> {
           if (attempt >= config.lockAheadAfter && !(failure instanceof PresumptionError))
             claim = (claim ?? new Claim(age, this.deps, plan.isOfProgram)).add(tx.usedKeys, runMs, failure.key);
           const lostAtMs = time.spentMs;
-          const mayRun = await this.#awaitRun(attempt, claim, time);
+          const mayRun = await during('lock', this.#awaitRun(attempt, claim, time));
           time.heldUpBy(() => failure);
           if (mayRun) continue;
           const waitedMs = Math.round(time.spentMs - lostAtMs);

@@ -1,5 +1,5 @@
 import type { CallOptions } from '@flotilla/client';
-import { overloadedError } from '@flotilla/client/internal';
+import { during, overloadedError } from '@flotilla/client/internal';
 import type { Admission, RegionCallOptions } from '@flotilla/client/routing';
 import { Deadline, type DeadlineErrors, type Runtime, retryPolicies } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
@@ -104,12 +104,15 @@ export class CallTime extends Deadline<TransactionError> {
 
   /** As `waitFor`, for a question to the scheduler that every call of a burst may have. Admission counts the wait as a request. */
   askScheduler<T>(what: string, work: () => Promise<T>): Promise<T> {
-    return this.#wait(what, work, 'lookups');
+    return during('scheduler', this.#wait(what, work, 'lookups'));
   }
 
   /** A timestamp that is later than this moment. */
   timestamp(source: TimestampSource): Promise<bigint> {
-    return this.#wait('a timestamp from the scheduler', () => source.next(), 'timestamps');
+    return during(
+      'scheduler',
+      this.#wait('a timestamp from the scheduler', () => source.next(), 'timestamps'),
+    );
   }
 
   /** The error for a time that has ended for the given reason. */

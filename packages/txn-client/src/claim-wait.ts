@@ -1,5 +1,7 @@
 // No call fails because of another's claim. A writer waits for a claim until it has only its reserve of time left, and then overrules the claim.
+
 import { RegionRefusalError } from '@flotilla/client';
+import { during } from '@flotilla/client/internal';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { Deadline } from '@flotilla/runtime';
 import type { CallTime } from './call-time.ts';
@@ -39,7 +41,10 @@ export async function yieldToClaim(
   // A call that was late before it met the claim still gives a short claim the time to end.
   const dueInMs = Math.max(remainingMs - reserveMs(time, msPerCall * waits.callsBehind(claimed)), remainingMs / 4);
   const deadline = new Deadline(deps.runtime, { signal: time.options.signal, timeoutMs: Math.min(dueInMs, mostMs) });
-  const ahead = await waits.joinBehind(claimed, deadline, (signal) => awaitEnd(claimed, deps, signal));
+  const ahead = await during(
+    'lock',
+    waits.joinBehind(claimed, deadline, (signal) => awaitEnd(claimed, deps, signal)),
+  );
   time.throwIfCancelled();
   const timeout = () => claimedFor(claimed.key, time.spentMs);
   if (deadline.spentMs > time.limitMs / 4) time.heldUpBy(timeout);

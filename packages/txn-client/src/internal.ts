@@ -1,4 +1,17 @@
-export { type Waiter, WaitQueue } from '@flotilla/client/internal';
+export {
+  type CallPlans,
+  type CallRecord,
+  type CallSubject,
+  currentCall,
+  listedRows,
+  observeAs,
+  observeMethods,
+  oneRow,
+  subjectOf,
+  type Waiter,
+  WaitQueue,
+  withinCall,
+} from '@flotilla/client/internal';
 export type { Admission } from '@flotilla/client/routing';
 export { isUnimplemented } from '@flotilla/scheduler-client';
 export { admissionErrors } from './admit.ts';

@@ -1,3 +1,4 @@
+import { during } from '@flotilla/client/internal';
 import type { kvrpcpb } from '@flotilla/protocol';
 import type { CallTime } from './call-time.ts';
 import { Claim } from './claim.ts';
@@ -58,7 +59,7 @@ export class KeyWait {
   async behind(lock: kvrpcpb.LockInfo | undefined, time: CallTime): Promise<void> {
     if (this.#waitsInLine) {
       this.#own ??= new Claim(this.#age, this.#deps).add({ written: this.#keys });
-      const outcome = await this.#own.take(time).catch((error: unknown) => {
+      const outcome = await during('lock', this.#own.take(time)).catch((error: unknown) => {
         // The deadline has cut a request off behind other claims.
         if (error instanceof TransactionError && error.code === 'conflict') return 'late';
         throw error;

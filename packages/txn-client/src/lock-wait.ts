@@ -1,4 +1,5 @@
 import type { CallOptions } from '@flotilla/client';
+import { during } from '@flotilla/client/internal';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { Deadline } from '@flotilla/runtime';
 import { isShortlyBefore } from '@flotilla/txn-format';
@@ -78,7 +79,7 @@ export async function asLockWait(
   time: CallTime,
   wait: Promise<void>,
 ): Promise<void> {
-  await wait.finally(() => time.heldUpBy(() => lockTimeout(lock, deps, time)));
+  await during('lock', wait).finally(() => time.heldUpBy(() => lockTimeout(lock, deps, time)));
   if (time.isTooLateToAsk) throw lockTimeout(lock, deps, time);
 }
 

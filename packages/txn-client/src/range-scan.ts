@@ -47,6 +47,8 @@ export interface ScanAnswer {
   readonly response: kvrpcpb.WholeScanResponse;
   /** Set if the store has selected the pairs: their totals, which are empty unless some were asked for. */
   readonly totals?: Uint8Array | undefined;
+  /** The pairs from which the store has selected, if it tells. */
+  readonly examined?: number | undefined;
   /** A user's key at which the rest of the region can be split; may be empty. */
   readonly middleKey?: Uint8Array | undefined;
 }

@@ -1,3 +1,4 @@
+import { currentCall, during } from '@flotilla/client/internal';
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isReservedKey, keyBefore } from '@flotilla/region';
 import {
@@ -142,12 +143,13 @@ export class SnapshotReader {
   #ask(keys: readonly Uint8Array[], time: CallTime): Promise<kvrpcpb.GetResponse[]> {
     const waitMs = this.#storeWaitMs(time);
     const requests = keys.map((key) => this.#getRequest(key, noLocks, waitMs));
-    return this.#reads.getAll(requests, time);
+    return during('leader', this.#reads.getAll(requests, time));
   }
 
   #pairOf(key: Uint8Array, answer: kvrpcpb.GetResponse): BytePair | undefined {
     this.#keepFollowed(answer);
     if (answer.notFound) return undefined;
+    currentCall()?.noteExamined(1);
     const pair = { key, value: answer.value, commitTs: answer.commitTs, startTs: answer.startTs };
     this.memory.addFound(pair);
     return pair;
@@ -202,7 +204,10 @@ export class SnapshotReader {
     const unread = await this.#storePasses().passKeys(keys, selection, timeOfPart, {
       fields: (time, isRepeated) => this.#readFields(time, isRepeated),
       settle: (errors, time, passed) => this.settle(errors, time, passed),
-      take: (answer) => void pairs.push(...selectedOf(answer, selection)),
+      take: (answer) => {
+        noteExamined(answer);
+        pairs.push(...selectedOf(answer, selection));
+      },
     });
     const read = unread.length === 0 ? [] : await this.getPairs(unread, timeOfPart);
     return pairs.concat(selectHere(read, selection));
@@ -221,6 +226,7 @@ export class SnapshotReader {
       ask: (page, time, isRepeated) => this.#askForPage(page, time, isRepeated, selection),
       settle: (errors, time, passed) => this.settle(errors, time, passed),
       take: (answer) => {
+        noteExamined(answer);
         this.#keepFollowed(answer.response);
         return selection === undefined ? answer.response.pairs : selectedOf(answer, selection);
       },
@@ -278,6 +284,7 @@ export class SnapshotReader {
       compareKeys(region.startKey, page.start) <= 0 &&
       (region.endKey.length === 0 || compareKeys(page.end, region.endKey) <= 0);
     if (pairs.length < limit && (isCut || resumeKey.length > 0 || !holdsRange)) return undefined;
+    noteExamined(this.#firstPage.answer);
     this.#firstPage = undefined;
     return pairs;
   }
@@ -294,7 +301,9 @@ export class SnapshotReader {
   }
 
   #keepFollowed({ followed }: Pick<kvrpcpb.ScanResponse, 'followed'>): void {
-    if (followed !== undefined) for (const pair of followed.pairs) this.memory.addAhead(pair.key, pair);
+    if (followed === undefined) return;
+    currentCall()?.noteExamined(followed.pairs.length);
+    for (const pair of followed.pairs) this.memory.addAhead(pair.key, pair);
   }
 
   /** Asks at once for the catalog and the entries that other regions hold, which the caller would ask for one after the other. */
@@ -368,7 +377,8 @@ export class SnapshotReader {
       pastLeadMs,
       waitMs,
     });
-    if (selection === undefined && !isLong) return askInOrder(page, (key) => this.#reads.scan(key, request, time));
+    if (selection === undefined && !isLong)
+      return askInOrder(page, (key) => during('leader', this.#reads.scan(key, request, time)));
     const isPlain = withEntries !== true && withCatalog !== true && maxLockWaitMs === undefined;
     return askInOrder(page, async (key) => {
       const mayPass = selection !== undefined || isPlain;
@@ -429,6 +439,10 @@ function asksFor(page: ScanPage, range: ByteRange, limit: number): boolean {
     end === undefined || range.end === undefined ? end === range.end : compareKeys(end, range.end) === 0;
   const isAlike = range.where === undefined && isReverse === range.isReverse && keysOnly === range.keysOnly;
   return isAlike && page.limit === limit && hasSameEnd && compareKeys(start, range.start) === 0;
+}
+
+function noteExamined({ examined, response }: ScanAnswer): void {
+  currentCall()?.noteExamined(examined ?? response.pairs.length);
 }
 
 function hasError({ error }: kvrpcpb.GetResponse): boolean {

@@ -153,11 +153,11 @@ export class StorePasses {
         undefined,
         weight,
       );
-      const { errors, middleKey, refusal, resumeKey, totals } = response;
+      const { errors, examined, middleKey, refusal, resumeKey, totals } = response;
       if (refusal !== '') throw new TransactionError('invalidArgument', refusal);
       const pairs =
         errors.length > 0 ? errors.map((error) => kvrpcpb.KvPair.create({ error })) : unpackPairs(response.packedPairs);
-      return { region, response: kvrpcpb.ScanResponse.create({ pairs, resumeKey }), totals, middleKey };
+      return { region, response: kvrpcpb.ScanResponse.create({ pairs, resumeKey }), totals, middleKey, examined };
     } catch (error) {
       if (!isUnimplemented(error)) throw error;
       clusterVersion.forget();

@@ -1,3 +1,4 @@
+import { during } from '@flotilla/client/internal';
 import { keyText } from '@flotilla/region';
 import { type CloseOptions, optionCheck } from '@flotilla/runtime';
 import { closeOptionCheck } from '@flotilla/runtime/internal';
@@ -177,7 +178,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   commit(): Promise<void> {
-    return this.#end.commit(() => this.isWriting);
+    const committing = this.#end.commit(() => this.isWriting);
+    return during('commit', committing);
   }
 
   async rollback(options?: CloseOptions): Promise<void> {

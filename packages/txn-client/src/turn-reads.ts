@@ -3,6 +3,7 @@
 //
 // Invariant: each read ends as it would have ended alone. What a store leaves unanswered is asked again, and after a refusal that one
 // read may have caused, each read goes by itself.
+import { currentCall, withinCall } from '@flotilla/client/internal';
 import { type RegionAnswer, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
@@ -90,7 +91,11 @@ export class TurnReads {
     const isApart =
       read.type === 'scan' && (read.request.limit > maxSharedPairs || read.request.version === leaderTimestamp);
     if (isApart || requests.hasDetour) this.#sendAlone(read);
-    else if (this.#gathered.push(read) === 1) afterContinuations(runtime.timers, () => this.#flush());
+    else if (this.#gathered.push(read) === 1) {
+      // The callbacks of a turn share an asynchronous context, which may be that of another call.
+      const call = currentCall();
+      afterContinuations(runtime.timers, () => withinCall(call, () => this.#flush()));
+    }
   }
 
   #flush(): void {

@@ -11,9 +11,11 @@
 // - A call that waits here holds no lock and has no request under way. So nothing waits for it but its caller.
 // - The single writes to a key begin in the order of their calls, unless their region splits or merges while it is stuck.
 // - While a call waits, a tick is due. So the wait ends even if no request does.
+
 import { keyText } from '@flotilla/region';
 import { assert, type TimerHandle } from '@flotilla/runtime';
 import { Line } from '@flotilla/runtime/internal';
+import { during } from '../observe/call-record.ts';
 import type { RegionCallOptions } from '../region-request.ts';
 import { AdmittedCall } from './admitted-call.ts';
 import { BurstLines } from './burst-lines.ts';
@@ -139,7 +141,7 @@ export class Admission {
     const { signal, sinceMs = nowMs, timeoutMs = this.#options.timeoutMs } = limits ?? {};
     const lines = this.#lines[kind.line];
     const refusal = this.#queue.turnAway(this.#weightAhead(lines, weight), weight, timeoutMs, errors);
-    if (refusal !== undefined) return refusal;
+    if (refusal !== undefined) return during('admission', refusal);
     if (!this.isCrowded) this.#round = { startMs: nowMs, weight: 0, lastMs: 0, usualMs: 0 };
     admitted.sinceMs = sinceMs;
     const arrival = {
@@ -159,7 +161,7 @@ export class Admission {
       const leave = (): void => lines.leave(name);
       turn.then(leave, leave);
     }
-    return turn.then(() => this.#perform(admitted, kind, work));
+    return during('admission', turn).then(() => this.#perform(admitted, kind, work));
   }
 
   /** Takes in a request that was sent at `sentMs`, by the monotonic clock, and has just been answered. */

@@ -1,4 +1,5 @@
 // Has the leaders of a range delete its entries, a page for each request.
+import { currentCall } from '@flotilla/client/internal';
 import { weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, successorOf } from '@flotilla/region';
@@ -41,6 +42,7 @@ export async function* clearedPages(
       clearPage(deps, order, answers, routed, time),
     );
     from = response.resumeKey.length > 0 ? clusterKeyOf(successorOf(response.resumeKey)) : keyBehind(region);
+    currentCall()?.noteExamined(response.count);
     yield response;
   }
 }

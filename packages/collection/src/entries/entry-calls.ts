@@ -1,5 +1,6 @@
 // The two calls on a single key. Each is one request to the key's leader, unless a transaction's lock or claim is in the way. A write for which the
 // leader fetches no timestamp asks the scheduler first.
+import { currentCall } from '@flotilla/client/internal';
 import { weightOf } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { textOfRepetitionFailure } from '@flotilla/runtime/internal';
@@ -32,7 +33,9 @@ export function readEntry(
   const asked = deps.requests.byClusterKey('get', clusterKeyOf(key), tinykvpb.TinyKv.kvGet, build, time.options);
   return asked.then(({ response: { commitTs, error, notFound, startTs, value } }) => {
     if (error !== undefined) return freshReader(deps, time).then((reader) => reader.getPair(key, time));
-    return notFound ? undefined : { key, value, commitTs, startTs };
+    if (notFound) return undefined;
+    currentCall()?.noteExamined(1);
+    return { key, value, commitTs, startTs };
   });
 }
 

@@ -1,4 +1,5 @@
 // Calls on ranges of a collection, which go from region to region.
+import { currentCall } from '@flotilla/client/internal';
 import { weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
 import {
@@ -92,6 +93,7 @@ export async function visitEntries(
         const { region, response } = answer;
         const { errors, resumeKey } = response;
         count += response.count;
+        currentCall()?.noteExamined(response.count);
         if (errors.length === 0) return resumeKey.length > 0 ? clusterKeyOf(successorOf(resumeKey)) : keyBehind(region);
         const locks = errors.flatMap(({ locked }) => locked ?? []);
         if (!deletes || locks.length === 0) await reader.settle(errors, time);

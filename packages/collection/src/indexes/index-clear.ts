@@ -1,5 +1,7 @@
 // The `clear` of an index. The rows of one snapshot name the candidates, so the call ends however much others write, and misses no entry that
 // moves within the range. Whoever deletes a candidate, a leader or a transaction, first checks that it still lies in the range.
+
+import { observeMethods } from '@flotilla/client/internal';
 import { weightOfRange } from '@flotilla/client/routing';
 import { compareKeys, keyOfText, keyText } from '@flotilla/region';
 import { admit, type BytePair } from '@flotilla/txn-client';
@@ -16,6 +18,7 @@ import {
 } from '../call-options.ts';
 import { emptyBoundOf } from '../entries/clear-warning.ts';
 import { boundOptions, type CollectionShape } from '../entries/collection-shape.ts';
+import { indexWrites } from '../observed-calls.ts';
 import { whereOption } from '../rows/where.ts';
 import { Clearing, clearSelectorOf } from './clearing.ts';
 import type { CollectionIndex, WholeIndexRange, WholeIndexValue } from './index-calls.ts';
@@ -41,6 +44,10 @@ export class ClearableIndexView<Value, Key>
   readonly #shape: CollectionShape<unknown, Key>;
   readonly #name: string;
   readonly #deps: IndexDependencies;
+
+  static {
+    observeMethods(ClearableIndexView.prototype, indexWrites);
+  }
 
   constructor(shape: CollectionShape<Value, Key>, name: string, deps: IndexDependencies, source: LookupSource) {
     super(shape, name, source);

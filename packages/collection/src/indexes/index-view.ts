@@ -1,3 +1,4 @@
+import { type CallPlans, observeMethods } from '@flotilla/client/internal';
 import { weightOfRange } from '@flotilla/client/routing';
 import { compareKeys, indexCatalogKey, prefixEnd, successorOf } from '@flotilla/region';
 import { rangeFlawOf } from '@flotilla/runtime';
@@ -19,6 +20,7 @@ import type { Entry } from '../entries/entry.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from '../entries/pager.ts';
 import { partsIn } from '../entries/part-bounds.ts';
 import { preparedNow } from '../entries/prepared-items.ts';
+import { indexCalls } from '../observed-calls.ts';
 import { Aggregation, aggregateOptions } from '../rows/aggregation.ts';
 import { aggregateKeys, selectedPairs } from '../rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from '../rows/where.ts';
@@ -202,6 +204,10 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   readonly #name: string;
   readonly #source: LookupSource;
   readonly #knownAs: string;
+
+  static {
+    observeMethods(IndexView.prototype, indexCalls satisfies CallPlans<IndexView<unknown, string, object>, 'clear'>);
+  }
 
   /** @throws {TransactionError} with code `invalidArgument` for what is no name. */
   constructor(shape: CollectionShape<Value, Key>, name: string, source: LookupSource) {

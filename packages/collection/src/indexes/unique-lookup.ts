@@ -1,6 +1,7 @@
 // A lookup in a unique index needs no snapshot. An entry that has the fields at some moment of the call is the answer, since no other has
 // them then. And there is no such entry if the row is absent at some moment, provided that the index is ready from before until after.
 
+import { currentCall } from '@flotilla/client/internal';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { indexCatalogKey } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
@@ -36,6 +37,7 @@ export async function lookUpLatest(
   const { response } = await deps.requests.byClusterKey('get', clusterKeyOf(key), kvGet, build, time.options);
   const { error, followed, notFound, value } = response;
   if (error !== undefined) return undefined;
+  if (!notFound) currentCall()?.noteExamined(1 + (followed?.pairs.length ?? 0));
   const pair =
     followed?.pairs[0] ??
     (await readEntry(deps, notFound ? indexCatalogKey(rows.collection) : rows.entryKeyOf(value), time));

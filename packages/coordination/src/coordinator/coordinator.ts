@@ -1,6 +1,5 @@
 import { type CloseOptions, createPinoLogger, createSystemRuntime, type Runtime } from '@flotilla/runtime';
 import { type CloseWaits, type Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
-import { trace } from '@opentelemetry/api';
 import type { Registry } from 'prom-client';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
 import { ConfigCenter, type ConfigCenterOptions } from '../config-center/config-center.ts';
@@ -11,8 +10,8 @@ import { createServiceRegistry } from '../registry/backend-service-registry.ts';
 import type { ServiceRegistry } from '../registry/service-registry.ts';
 import { type BackendSessions, sessionsOf } from '../session/backend-sessions.ts';
 import { inBackground } from '../session/session.ts';
-import { CallObserver } from './call-observer.ts';
 import { type CoordinationConfig, type PartialCoordinationConfig, resolveCoordinationConfig } from './config.ts';
+import { CoordinationCalls } from './coordination-calls.ts';
 import { CoordinationMetrics } from './coordination-metrics.ts';
 import { ObservedBackend } from './observed-backend.ts';
 import { observeMethods } from './observed-methods.ts';
@@ -73,7 +72,7 @@ export class Coordinator implements AsyncDisposable {
   /** Where the metrics are, if they are enabled. */
   readonly metrics: Registry | undefined;
   readonly #parts: CoordinatorParts;
-  readonly #observer: CallObserver;
+  readonly #observer: CoordinationCalls;
   readonly #sessions: BackendSessions;
   readonly #singleClose: SingleClose;
   #registry: { readonly inner: ServiceRegistry; readonly outer: ServiceRegistry } | undefined;
@@ -88,11 +87,11 @@ export class Coordinator implements AsyncDisposable {
     this.#parts = parts;
     const metrics = config.enableMetrics ? new CoordinationMetrics(options.metricsRegistry) : undefined;
     this.metrics = metrics?.registry;
-    this.#observer = new CallObserver({
+    this.#observer = new CoordinationCalls({
       clock: runtime.clock,
       logger: runtime.logger,
       metrics,
-      tracer: config.enableTracing ? trace.getTracer('@flotilla/coordination') : undefined,
+      isTraced: config.enableTracing,
     });
     this.backend = new ObservedBackend(parts.backend, {
       clock: runtime.clock,

@@ -22,13 +22,13 @@ import type {
 import type { Watch, WatchRequest, WatchUpdate } from '../backend/watch.ts';
 import { ClosableIterator } from '../closable-iterator.ts';
 import { checkOptionsOf, checkRequestOf } from './backend-options.ts';
-import type { CallObserver } from './call-observer.ts';
+import type { CoordinationCalls } from './coordination-calls.ts';
 import type { RetryPolicy } from './retry-policy.ts';
 
 /** The observer and the retries of a backend's calls. */
 export interface BackendSurroundings {
   readonly clock: Clock;
-  readonly observer: CallObserver;
+  readonly observer: CoordinationCalls;
   readonly retry: RetryPolicy;
 }
 

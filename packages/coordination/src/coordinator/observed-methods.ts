@@ -1,4 +1,4 @@
-import type { CallObserver } from './call-observer.ts';
+import type { CoordinationCalls } from './coordination-calls.ts';
 
 /** Which methods of an object are observed. */
 export interface ObservedMethods<Target> {
@@ -14,7 +14,7 @@ export interface ObservedMethods<Target> {
 export function observeMethods<Target extends object>(
   target: Target,
   methods: ObservedMethods<Target>,
-  observer: CallObserver,
+  observer: CoordinationCalls,
 ): Target {
   const { part, calls, views = [] } = methods;
   const includes = (names: readonly string[], name: string | symbol): name is string =>

@@ -1,3 +1,4 @@
+import { namingCaller } from '@flotilla/client/internal';
 import type { ScopeOptions } from '../call-scope.ts';
 import { callScope } from '../call-scope.ts';
 import { ConflictError, withCoordinationErrors } from '../coordination-error.ts';
@@ -45,7 +46,11 @@ export class Barrier {
   }
 
   /** Waits until the barrier is down; returns at once if it is. */
-  async wait(options: ScopeOptions = {}): Promise<void> {
+  wait(options: ScopeOptions = {}): Promise<void> {
+    return namingCaller(this.#wait(options));
+  }
+
+  async #wait(options: ScopeOptions): Promise<void> {
     const { backend, runtime } = this.#options;
     const action = `waiting at ${this.#what}`;
     using scope = callScope(runtime, action, options);

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util';
+import { namingCaller } from '@flotilla/client/internal';
 import { successorOf } from '@flotilla/region';
 import type { KeyValue } from '../backend/key-value.ts';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
@@ -56,7 +57,11 @@ export class DoubleBarrier {
    * @throws {SessionLostError} when the lease ended during the wait.
    * @throws {TimeoutError} or {CancelledError} when the wait is over; nothing is left behind.
    */
-  async enter(options: EnterOptions = {}): Promise<Participant> {
+  enter(options: EnterOptions = {}): Promise<Participant> {
+    return namingCaller(this.#join(options));
+  }
+
+  async #join(options: EnterOptions): Promise<Participant> {
     const { backend, runtime, renewIntervalMs } = this.#options;
     const ttlMs = options.ttlMs ?? this.#options.defaultTtlMs ?? defaultTtlMs;
     using bounds = callScope(runtime, `entering ${this.#what}`, options);

@@ -1,3 +1,4 @@
+import { namingCaller } from '@flotilla/client/internal';
 import { type CloseOptions, type Deadline, whenAborted } from '@flotilla/runtime';
 import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
@@ -56,7 +57,7 @@ export class HoldKeeper implements AsyncDisposable {
       void tidying.then(() => this.#tidying.delete(tidying));
     };
     const stand = { backend, runtime, what, place, closed: this.#closed.signal, onAbandoned, enter };
-    const options = await standInLine(stand, { signal, timeoutMs, ttlMs, renewIntervalMs }, onlyIfFree);
+    const options = await namingCaller(standInLine(stand, { signal, timeoutMs, ttlMs, renewIntervalMs }, onlyIfFree));
     return options === undefined ? undefined : this.keep(make(options));
   }
 

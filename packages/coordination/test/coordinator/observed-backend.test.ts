@@ -1,8 +1,8 @@
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
-import { type Span, SpanStatusCode, type Tracer } from '@opentelemetry/api';
+import { type Span, SpanStatusCode, type Tracer, trace } from '@opentelemetry/api';
 import { Registry } from 'prom-client';
-import { expect, test } from 'vitest';
-import { CallObserver } from '../../src/coordinator/call-observer.ts';
+import { afterEach, expect, test } from 'vitest';
+import { CoordinationCalls } from '../../src/coordinator/coordination-calls.ts';
 import { CoordinationMetrics } from '../../src/coordinator/coordination-metrics.ts';
 import { ObservedBackend } from '../../src/coordinator/observed-backend.ts';
 import { RetryPolicy } from '../../src/coordinator/retry-policy.ts';
@@ -11,6 +11,8 @@ import { ScriptedBackend } from './scripted-backend.ts';
 
 const retryConfig = { maxRetries: 2, initialIntervalMs: 100, maxIntervalMs: 2_000, multiplier: 1.5, jitter: 0 };
 const put = { key: Buffer.from('a secret key'), value: Buffer.from('a secret value') };
+
+afterEach(() => trace.disable());
 
 /** Keeps the spans that were ended. */
 function memoryTracer() {
@@ -37,7 +39,8 @@ function observed(outcomes: readonly (BackendErrorCode | 'ok')[]) {
   const logger = createMemoryLogger();
   const metrics = new CoordinationMetrics(new Registry());
   const { spans, tracer } = memoryTracer();
-  const observer = new CallObserver({ clock: runtime.clock, logger, metrics, tracer });
+  trace.setGlobalTracerProvider({ getTracer: () => tracer });
+  const observer = new CoordinationCalls({ clock: runtime.clock, logger, metrics, isTraced: true });
   const retry = new RetryPolicy(retryConfig, runtime);
   const backend = new ObservedBackend(scripted.backend, { clock: runtime.clock, observer, retry });
   return { world, scripted, backend, logger, metrics, spans };

@@ -38,6 +38,7 @@ export class RegionPasses {
   async pass(request: kvrpcpb.PassRequest): Promise<kvrpcpb.PassResponse> {
     const passed = await (request.keys.length > 0 ? this.#passKeys(request) : this.#passRange(request));
     const {
+      examined,
       middleKey = noBytes,
       packed: packedPairs = noBytes,
       refusal = '',
@@ -46,7 +47,16 @@ export class RegionPasses {
       totals = noBytes,
     } = passed;
     const errors = passed.pairs.flatMap(({ error }) => error ?? []);
-    return kvrpcpb.PassResponse.create({ regionError, errors, packedPairs, totals, resumeKey, middleKey, refusal });
+    return kvrpcpb.PassResponse.create({
+      regionError,
+      errors,
+      packedPairs,
+      totals,
+      resumeKey,
+      middleKey,
+      refusal,
+      examined,
+    });
   }
 
   async close(): Promise<void> {

@@ -23,6 +23,7 @@ export interface RowResults {
   readonly totals: Uint8Array;
   readonly refusal: string;
   readonly middleKey: Uint8Array;
+  readonly examined: number;
 }
 
 const noBytes = new Uint8Array(0);
@@ -36,14 +37,14 @@ export function selectionOf({ returnsExpiring, totals, where }: EncodedOrder): R
 
 /** The response of a pass that has taken `pairs`, among which are its errors. @throws {RowWorkError} */
 export function responseOf(
-  { totals }: RowSelection,
+  { examined, totals }: RowSelection,
   pairs: readonly kvrpcpb.KvPair[],
   resumeKey: Uint8Array,
 ): Scanned<RowResults> {
   const { create } = kvrpcpb.ScanResponse;
   const errors = pairs.filter(({ error }) => error !== undefined);
   if (errors.length > 0) return create({ pairs: errors.slice(0, maxKeyErrors) });
-  return { ...create({ resumeKey }), packed: packPairs(pairs), totals: totals?.encode() ?? noBytes };
+  return { ...create({ resumeKey }), packed: packPairs(pairs), totals: totals?.encode() ?? noBytes, examined };
 }
 
 /** As `scanRegion`, with an order for the pairs. */

@@ -19,6 +19,8 @@ export class RowSelection {
   readonly returnsExpiring: boolean;
   /** Whether `takes` needs more of a value than its expiry. */
   readonly needsValues: boolean;
+  /** The pairs that `takes` was asked about. */
+  examined = 0;
   readonly #matches: ((stored: Uint8Array) => boolean) | undefined;
 
   constructor(order: RowOrder) {
@@ -36,6 +38,7 @@ export class RowSelection {
 
   /** Whether a pair is to be returned. If not, it may have been added to the totals. @throws {RowWorkError} at a limit of those. */
   takes(key: Uint8Array, stored: Uint8Array): boolean {
+    this.examined += 1;
     if (this.totals === undefined || (this.returnsExpiring && expiryOf(stored) !== undefined))
       return this.#matches?.(stored) !== false;
     this.totals.add(key, stored);
