@@ -14,7 +14,7 @@ export interface NodeMemberOptions {
   readonly directory: DataDirectory;
   readonly members: RememberedMembers;
   readonly watch: DamageWatch;
-  readonly probe?: Pick<ReadinessProbe, 'hasSickDisk'> | undefined;
+  readonly probe?: Pick<ReadinessProbe, 'hasSickDisk' | 'isStarved'> | undefined;
   readonly runtime: Runtime;
   readonly cleanup: CleanupStack;
   /** The process's place for a member. Its services are served where the node is reached. */
@@ -40,7 +40,8 @@ export class NodeMember {
     const engine = this.#engine;
     const own = { name: nodeMemberName, address, config: { maxPeerCount: config.maxPeerCount } };
     const disk = { diskStallMs: config.diskStallMs, isDiskSick: () => probe?.hasSickDisk === true };
-    const member = await host.open({ ...own, ...disk, engine, runtime, invitation });
+    const isStarved = () => probe?.isStarved === true;
+    const member = await host.open({ ...own, ...disk, isStarved, engine, runtime, invitation });
     watch.watchMember(member, engine);
     return member;
   }

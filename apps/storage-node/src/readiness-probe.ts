@@ -20,7 +20,7 @@ export class ReadinessProbe {
   waitsFor: string | undefined;
   /** What the cluster lacks, for as long as it is being founded. */
   founding: string | undefined;
-  #store: Pick<RaftStore, 'diskTrouble' | 'status'> | undefined;
+  #store: Pick<RaftStore, 'cpuShortage' | 'diskTrouble' | 'status'> | undefined;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** When each new region without a leader was first seen. */
   #newSinceMs = new Map<number, number>();
@@ -34,8 +34,13 @@ export class ReadinessProbe {
     return this.#store?.diskTrouble?.()?.hasQuickerPeers === true;
   }
 
+  /** Whether the process gets far less CPU time than other nodes'. The node stays ready, since it still answers. */
+  get isStarved(): boolean {
+    return this.#store?.cpuShortage?.() !== undefined;
+  }
+
   /** The store whose regions count from now on. */
-  watch(store: Pick<RaftStore, 'diskTrouble' | 'status'>): void {
+  watch(store: Pick<RaftStore, 'cpuShortage' | 'diskTrouble' | 'status'>): void {
     this.#store = store;
   }
 

@@ -41,6 +41,7 @@ import { maxRecordKeyBytes, openTransactionStore, type TransactionStore } from '
 import type { Registry } from 'prom-client';
 import type { CleanupStack } from './cleanup-stack.ts';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
+import { cpuGaugeOf } from './cpu-gauge.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { Databases } from './databases.ts';
 import { sizeOfDirectory } from './directory-size.ts';
@@ -150,6 +151,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
       firstData: await firstDataOf(parts),
       directoryFormat: { format, mark },
       otherDiskWork: () => parts.host?.member?.diskWork,
+      cpuGauge: config.diskStallMs === 0 ? undefined : cpuGaugeOf(runtime),
       onFatal: fail,
       signal,
     }),

@@ -56,6 +56,13 @@ groups:
           severity: warning
         annotations:
           summary: A node has handed over three times within an hour because its disk hung or was slow. Check its disk.
+      - alert: FlotillaCpuStarved
+        expr: flotilla_store_cpu_starved == 1 or increase(flotilla_store_cpu_starvations_total[1h]) > 2
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node gets far less CPU time than the others, or has done so three times within an hour. Raise its CPU limit, or look at its machine.
       - alert: FlotillaDamagedData
         expr: flotilla_store_damaged_ranges > 0 or flotilla_node_awaits_renewal == 1
         for: 10m

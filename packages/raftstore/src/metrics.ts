@@ -84,6 +84,10 @@ export interface StoreMetricsSnapshot extends Partial<FlowFigures> {
   readonly diskSick?: number;
   /** Times that the store has found its disk sick and begun to hand over. */
   readonly diskSicknesses?: number;
+  /** 1 while the process gets far less CPU time than those of other stores. */
+  readonly cpuStarved?: number;
+  /** Times that the store has found itself starved and begun to hand over. */
+  readonly cpuStarvations?: number;
   /** An estimate of the bytes that were deleted, and whose range has not been compacted for it yet. */
   readonly deletedBytes?: number;
   /** Bytes that compactions of deleted ranges have given back to the file system. */
@@ -137,6 +141,7 @@ export class StoreMetrics {
   electionsWon = 0;
   slowWrites = 0;
   diskSicknesses = 0;
+  cpuStarvations = 0;
   soleReplicaReads = 0;
   readonly urgentEntries = 0;
   logBytes = 0;

@@ -8,6 +8,7 @@ import type { FirstData } from './bootstrap.ts';
 import type { RegionChange, SnapshotEvent, SplitChange } from './change-feeds.ts';
 import type { CommandResult } from './command-result.ts';
 import type { RaftStoreConfig } from './config.ts';
+import type { CpuGauge } from './cpu/cpu-gauge.ts';
 import type { Inconsistency } from './consistency/inconsistency.ts';
 import type { DiskSpace } from './disk/disk-space.ts';
 import type { RegionMachineKind } from './machine/region-machine.ts';
@@ -42,6 +43,8 @@ export interface RaftStore extends Required<RaftStoreHandle> {
   replicaView?(header: raft_cmdpb.RaftRequestHeader): ReplicaViewOutcome;
   /** What is wrong with the pace of the store's disk; `undefined` while nothing is. */
   diskTrouble?(): flotillapb.DiskTrouble | undefined;
+  /** How little CPU time the process gets; `undefined` unless the store is starved. */
+  cpuShortage?(): flotillapb.CpuShortage | undefined;
   /**
    * Splits a region that is led here, at keys in order or, without any, in the middle. Resolves once and never rejects: with
    * the parts in `response.adminResponse.split`, or with an error as `execute` has them.
@@ -96,6 +99,8 @@ export interface OpenRaftStoreOptions {
   readonly diskSpace?: DiskSpace | undefined;
   /** The operations of another database of this process, such as the scheduler's. When they hang, the store's disk counts as sick. */
   readonly otherDiskWork?: (() => DiskWork | undefined) | undefined;
+  /** With it, a store that gets far less CPU time than the others hands over what it leads. */
+  readonly cpuGauge?: CpuGauge | undefined;
   /** Whether snapshots and split checks work on threads that open the same kv database (by default), or in this thread. */
   readonly taskWorkers?: 'inline' | 'thread' | undefined;
   /** The state machines that replicas of this cluster have, the same on all of its stores; none unless given. */

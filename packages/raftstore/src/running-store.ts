@@ -262,6 +262,10 @@ export class RunningStore implements RaftStore {
     return this.#wiring.diskHealth.trouble;
   }
 
+  cpuShortage(): flotillapb.CpuShortage | undefined {
+    return this.#wiring.cpuHealth.shortage;
+  }
+
   announceStop(): void {
     if (this.health.value.status === 'serving') this.#wiring.announceStop();
   }
@@ -300,6 +304,7 @@ export class RunningStore implements RaftStore {
     const hasFailed = this.health.value.status === 'failed';
     if (!hasFailed) this.health.next({ status: 'closing' });
     this.#wiring.ticks.stop();
+    this.#wiring.cpuHealth.close();
     this.#wiring.damage.stop();
     this.#reclaiming.abort();
     this.#wiring.machines.endSubscriptions();
@@ -339,6 +344,7 @@ export class RunningStore implements RaftStore {
     this.#logger.fatal('the store has to stop', { error });
     this.health.next({ status: 'failed', error });
     this.#wiring.ticks.stop();
+    this.#wiring.cpuHealth.close();
     this.#reclaiming.abort();
     void this.#abandon(`the store has failed (${error.code})`);
     this.#options.onFatal?.(error);

@@ -11,6 +11,8 @@ import type { RaftStoreConfig } from './config.ts';
 import { ConsistencyChecker } from './consistency/consistency-checker.ts';
 import type { Inconsistency } from './consistency/inconsistency.ts';
 import { StoreDamage } from './damage/store-damage.ts';
+import { CpuHealth } from './cpu/cpu-health.ts';
+import { isUnfitToLead } from './peer/unfit-store.ts';
 import { DiskHealth } from './disk/disk-health.ts';
 import { DiskWatch } from './disk/disk-watch.ts';
 import { refusalOfSickFollower } from './disk/sick-disk.ts';
@@ -88,6 +90,7 @@ export class StoreWiring {
   readonly consistency: ConsistencyChecker;
   readonly disk: DiskWatch;
   readonly diskHealth: DiskHealth;
+  readonly cpuHealth: CpuHealth;
   readonly damage: StoreDamage;
   readonly machines: RegionMachines;
   readonly inconsistencies: Subject<Inconsistency> = new Subject<Inconsistency>();
@@ -130,6 +133,7 @@ export class StoreWiring {
     this.raftWorker = this.#createRaftWorker();
     this.disk = new DiskWatch(options.diskSpace, config, logger, options.kvEngine.space);
     this.diskHealth = this.#watchDiskHealth();
+    this.cpuHealth = this.#watchCpuHealth();
     this.damage = this.#watchDamage();
     this.consistency = this.#createConsistencyChecker();
     this.machines = new RegionMachines({
@@ -186,6 +190,10 @@ export class StoreWiring {
       this.diskHealth.hear(fromStoreId, message.extra.disk);
       return 'accepted';
     }
+    if (message.extra?.cpu !== undefined) {
+      this.cpuHealth.hear(fromStoreId, message.extra.cpu);
+      return 'accepted';
+    }
     this.flow.received(message);
     const outcome = this.host.router.send(message.regionId, { type: 'raftMessage', message });
     const final = outcome === 'notFound' ? this.storeMailbox.send({ type: 'storeRaftMessage', message }) : outcome;
@@ -231,6 +239,7 @@ export class StoreWiring {
       regionTasksPending: this.tasks.region.pending,
       diskFull: this.disk.isFull ? 1 : 0,
       diskSick: this.diskHealth.trouble === undefined ? 0 : 1,
+      cpuStarved: this.cpuHealth.isStarved ? 1 : 0,
       ...this.damage.figures,
       damagedReplicas: peers.filter((peer) => peer.isDamaged).length,
       valueCacheHits: this.#options.kvEngine.valueCacheHits ?? 0,
@@ -270,6 +279,21 @@ export class StoreWiring {
         if (!this.diskHealth.isSick) return;
         this.metrics.diskSicknesses += 1;
         this.logWriter.endWaits();
+        this.raftWorker.wakeLeaders();
+      },
+    });
+  }
+
+  #watchCpuHealth(): CpuHealth {
+    return new CpuHealth({
+      ...this.#options,
+      storeId: this.#storeId,
+      neighbours: () => this.#neighbours(),
+      send: (message) => this.host.send(message),
+      onChange: () => {
+        this.schedulerMailbox.send({ type: 'storeHeartbeat', stats: this.#storeStats() });
+        if (!this.cpuHealth.isStarved) return;
+        this.metrics.cpuStarvations += 1;
         this.raftWorker.wakeLeaders();
       },
     });
@@ -480,6 +504,7 @@ export class StoreWiring {
       timers: runtime.timers,
       onTick: () => {
         this.diskHealth.tick();
+        this.cpuHealth.tick();
         this.raftWorker.tick();
         this.slowWrites.kv.check();
         this.slowWrites.raft.check();
@@ -509,6 +534,7 @@ export class StoreWiring {
       consistency: this.consistency,
       disk: this.disk,
       diskHealth: this.diskHealth,
+      cpuHealth: this.cpuHealth,
       damage: this.damage,
       machines: this.machines,
       scheduler: this.schedulerMailbox,
@@ -544,7 +570,7 @@ export class StoreWiring {
       applyingSnapCount: this.snapshots.applying,
       startTime: Math.floor(this.#startTimeMs / 1000),
       opLatencies: this.#latencies.take(),
-      isBusy: this.disk.isFull || this.diskHealth.isSick || this.host.applyQueue.bytes >= config.maxApplyQueueBytes,
+      isBusy: this.disk.isFull || isUnfitToLead(this) || this.host.applyQueue.bytes >= config.maxApplyQueueBytes,
     });
   }
 }

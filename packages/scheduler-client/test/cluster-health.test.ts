@@ -115,6 +115,13 @@ test('a store with a sick disk is named', () => {
   expect(findings[0]?.todo).toMatch(/^It has waited 2\.4 s for its raft log\. The store hands over/);
 });
 
+test('a starved store is named', () => {
+  const cpuShortage = { ownPermille: 98, othersPermille: 950 };
+  const { findings, headline } = judge([up(1), up(2), up(3, { cpuShortage })], [regionOn(1, 2, 3)]);
+  expect(headline).toBe('Store 3 at host-3:7410 is starved of CPU time: it gets 10 % of a core, and other nodes get 95 %');
+  expect(findings).toMatchObject([{ kind: 'cpuStarved', severity: 'warning' }]);
+});
+
 test('too few replicas are a warning as soon as there is a second store', () => {
   const what = '1 region has too few replicas: 2 of 3';
   expect(judge(three, [regionOn(1, 2, 3), regionOn(1, 2)]).findings).toMatchObject([

@@ -40,7 +40,8 @@ function storeRow({ report, labels = [], regions, leaders }: StoreOverview): Cel
 
 function stateOf(report: StoreOverview['report']): Cell {
   if (report.type !== 'answered') return { text: 'no answer', style: 'red' };
-  return report.status.diskTrouble === undefined ? { text: 'up', style: 'green' } : { text: 'sick disk', style: 'red' };
+  if (report.status.diskTrouble !== undefined) return { text: 'sick disk', style: 'red' };
+  return report.status.cpuShortage === undefined ? { text: 'up', style: 'green' } : { text: 'starved', style: 'red' };
 }
 
 function peerRow({ region }: RegionOverview, status: PeerStatus, isFirst: boolean): Cell[] {

@@ -157,6 +157,7 @@ function jsonOf(overview: ClusterOverview): object {
         : {}),
       ...(report.type === 'answered' ? { damage: report.status.damage, downLinks: report.status.links?.down } : {}),
       diskTrouble: report.type === 'answered' ? diskTroubleJson(report.status.diskTrouble) : undefined,
+      cpuShortage: report.type === 'answered' ? report.status.cpuShortage : undefined,
       overload: report.type === 'answered' ? report.status.overload : undefined,
     })),
     regions: overview.regions.map(({ region, leader, peers }) => ({

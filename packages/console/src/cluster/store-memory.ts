@@ -14,6 +14,7 @@ export interface RememberedStore {
   /** `undefined` for a store of an earlier version. */
   readonly damage?: flotillapb.DamageReport | undefined;
   readonly downLinks?: readonly flotillapb.DownLink[] | undefined;
+  readonly cpuShortage?: flotillapb.CpuShortage | undefined;
   readonly diskTrouble?: flotillapb.DiskTrouble | undefined;
   readonly overload?: flotillapb.Overload | undefined;
 }
@@ -81,7 +82,7 @@ export class StoreMemory {
     const outcome = await askHistory(this.#access, storeId, this.#requestOf(storeId), this.#call);
     const known = this.#stores.get(storeId) ?? nothing;
     if (outcome.type === 'answered') {
-      const { damage, diskTrouble, links, overload, traffic, inconsistencies } = outcome.response;
+      const { cpuShortage, damage, diskTrouble, links, overload, traffic, inconsistencies } = outcome.response;
       this.#onTraffic(traffic);
       this.#stores.set(storeId, {
         refusal: undefined,
@@ -89,6 +90,7 @@ export class StoreMemory {
         inconsistencies,
         damage,
         downLinks: links?.down,
+        cpuShortage,
         diskTrouble,
         overload,
       });

@@ -112,6 +112,7 @@ export class GlanceReader {
     const { store } = info;
     if (store === undefined) return [];
     const {
+      cpuShortage,
       damage,
       diskTrouble,
       downLinks = [],
@@ -119,7 +120,7 @@ export class GlanceReader {
       overload,
       refusal,
     } = this.#memory.stores.get(store.id) ?? {};
-    const answer = { damage, diskTrouble, inconsistencies, links: { down: [...downLinks] }, overload };
+    const answer = { cpuShortage, damage, diskTrouble, inconsistencies, links: { down: [...downLinks] }, overload };
     return [{ store, info, answer: refusal === undefined ? answer : undefined }];
   }
 

@@ -6,6 +6,7 @@ import { sendExtra } from '../peer/extra-message.ts';
 import { collectLog, compactBeforeSleep } from '../peer/log-compaction.ts';
 import { heartbeat } from '../peer/periodic-duties.ts';
 import type { Replica } from '../peer/replica.ts';
+import { isUnfitToLead } from '../peer/unfit-store.ts';
 import { measureIfUnknown } from '../split/split-check.ts';
 import { liveMembersOf } from './live-members.ts';
 import { wake } from './waking.ts';
@@ -128,7 +129,7 @@ function mayFollowToSleep(peer: Replica, from: metapb.Peer, extra: raft_serverpb
 
 /** Whether the peer is a leader at rest that knows all of `members` to have caught up, so that it may ask them to sleep. */
 function mayLeadToSleep(peer: Replica, members: readonly metapb.Peer[]): boolean {
-  if (peer.context.diskHealth.isSick) return false;
+  if (isUnfitToLead(peer.context)) return false;
   if (!peer.isLeader || !isAtRest(peer) || !peer.sizeEstimate.isSettled) return false;
   const status = peer.node.status();
   return status.transferee === 0 && haveAll(status, members);

@@ -6,6 +6,7 @@ import { isOnSickDisk } from '../disk/sick-disk.ts';
 import { invalidRequest, serverIsBusy } from '../region-error.ts';
 import type { Reply } from '../reply.ts';
 import type { Replica } from './replica.ts';
+import { isUnfitAt } from './unfit-store.ts';
 
 /**
  * Hands leadership to another peer, or tells why not. Answered at once: a transfer leaves no entry behind, and whether it
@@ -66,11 +67,15 @@ export function areOthersEnough(peer: Replica): boolean {
   );
 }
 
-/** A voter on a sick disk is the last resort of a leader that cannot stay. */
+/** A voter on an unfit store is the last resort of a leader that cannot stay. A starved store still serves, so it also stands in for a leader that does not. */
 function successorsOf(peer: Replica): ProgressStatus[] {
   const able = ableVotersOf(peer);
-  const healthy = able.filter(({ id }) => !isOnSickDisk(peer, id));
-  return healthy.length === 0 && peer.node.mustHandOver ? able : healthy;
+  const healthy = able.filter(({ id }) => !isUnfitAt(peer.context, peer.findPeer(id)?.storeId));
+  if (healthy.length > 0) return healthy;
+  if (peer.node.mustHandOver) return able;
+  const { cpuHealth, disk, diskHealth } = peer.context;
+  const isMerelyStarved = cpuHealth.isStarved && !diskHealth.isSick && !disk.isFull && !peer.isDamaged;
+  return isMerelyStarved ? [] : able.filter(({ id }) => !isOnSickDisk(peer, id));
 }
 
 function ableVotersOf(peer: Replica): ProgressStatus[] {
@@ -98,6 +103,7 @@ function checkTarget(peer: Replica, targetId: number): errorpb.Error | undefined
   if (stopping.has(member.storeId)) return serverIsBusy(`peer ${targetId} is on a store that stops`);
   // A successor that lags still serves sooner than one that has to be elected.
   if (stopping.isStopping) return undefined;
+  if (peer.context.cpuHealth.isStarvedAt(member.storeId)) return serverIsBusy(`peer ${targetId} is starved of CPU time`);
   if (peer.membersBehind.has(targetId)) return serverIsBusy(`peer ${targetId} has many entries yet to apply`);
   const lag = peer.node.lastIndex - progress.match;
   if (lag <= peer.context.config.maxTransferLagEntries) return undefined;

@@ -8,6 +8,7 @@ import type { ChangeFeeds } from '../change-feeds.ts';
 import type { RaftStoreConfig } from '../config.ts';
 import type { ConsistencyChecker } from '../consistency/consistency-checker.ts';
 import type { StoreDamage } from '../damage/store-damage.ts';
+import type { CpuHealth } from '../cpu/cpu-health.ts';
 import type { DiskHealth } from '../disk/disk-health.ts';
 import type { DiskWatch } from '../disk/disk-watch.ts';
 import type { StoreLiveness } from '../hibernation/store-liveness.ts';
@@ -52,6 +53,7 @@ export interface StoreServices {
   readonly consistency: ConsistencyChecker;
   readonly disk: DiskWatch;
   readonly diskHealth: DiskHealth;
+  readonly cpuHealth: CpuHealth;
   readonly damage: StoreDamage;
   readonly machines: RegionMachines;
   /** The mailbox of the scheduler worker, which talks to the scheduler. */

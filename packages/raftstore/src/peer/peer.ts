@@ -39,6 +39,7 @@ import { announceHash, beginComparison } from './consistency-check.ts';
 import { carriesRange, handleNoMember, handleRaftMessage } from './incoming-message.ts';
 import { JoinedWrites } from './joined-writes.ts';
 import { LeaderContact } from './leader-contact.ts';
+import { isUnfitToLead } from './unfit-store.ts';
 import { isBehind } from './leader-transfer.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { askSoonAfterStart, askWhetherMember } from './membership-ask.ts';
@@ -307,7 +308,7 @@ export class Peer implements AppliedReplica {
   /** A base tick has passed. */
   tick(): void {
     if (this.isDestroying) return;
-    this.node.setReluctant(this.context.diskHealth.isSick || this.context.stopping.isStopping || isBehind(this));
+    this.node.setReluctant(isUnfitToLead(this.context) || this.context.stopping.isStopping || isBehind(this));
     // A region that is neither old nor new must not be led from here.
     if (!this.isResuming) this.node.tick();
     this.#followContact();

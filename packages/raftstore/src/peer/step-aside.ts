@@ -1,16 +1,17 @@
 import { areOthersEnough, bestSuccessor, isBehind, readySuccessor, successorAfter } from './leader-transfer.ts';
 import type { Replica } from './replica.ts';
+import { isUnfitToLead } from './unfit-store.ts';
 
 /**
  * Lets a leader that can do nothing hand its leadership to one voter after the other, until one takes it: because its disk is full
- * or sick, its data are damaged, its own removal is next in the log, or the region is being merged into one that has no replica here. A voter on a
+ * or sick, its process is starved of CPU time, its data are damaged, its own removal is next in the log, or the region is being merged into one that has no replica here. A voter on a
  * full disk is passed over, since it would ignore the order to campaign. A new leader with a long backlog to apply hands over too, but
  * only to a voter that has none. Called at each tick.
  */
 export function stepAside(peer: Replica): void {
   const { timetable } = peer;
-  if (peer.isLeader && peer.context.diskHealth.isSick && !peer.node.mustHandOver) {
-    leaveSickDisk(peer);
+  if (peer.isLeader && isUnfitToLead(peer.context) && !peer.node.mustHandOver) {
+    leaveUnfitStore(peer);
     return;
   }
   if (
@@ -30,7 +31,7 @@ export function stepAside(peer: Replica): void {
 }
 
 /** Callers wait meanwhile, so the voter with the longest log is asked first, and as soon as there is one. */
-function leaveSickDisk(peer: Replica): void {
+function leaveUnfitStore(peer: Replica): void {
   const { timetable } = peer;
   if (!timetable.stepAside.pass()) return;
   // An election that needs the vote of a sick log may never end, whereas this leader can still serve reads.

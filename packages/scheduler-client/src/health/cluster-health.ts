@@ -17,7 +17,7 @@ export interface StoreCondition {
   readonly info?: flotillapb.WholeStoreInfo | undefined;
   /** What the store says of itself; `undefined` if it does not answer. */
   readonly answer:
-    | Pick<flotillapb.StoreHistoryResponse, 'damage' | 'diskTrouble' | 'inconsistencies' | 'links' | 'overload'>
+    | Pick<flotillapb.StoreHistoryResponse, 'cpuShortage' | 'damage' | 'diskTrouble' | 'inconsistencies' | 'links' | 'overload'>
     | undefined;
 }
 
@@ -61,6 +61,7 @@ export function judgeHealth(condition: ClusterCondition, keyText?: KeyText): Hea
     ...stores.flatMap(({ answer, store }) => (answer?.damage ? damageFindings(store.id, answer.damage, nowMs) : [])),
     ...stores.filter(({ store }) => !replaced.includes(store.id)).flatMap(storeFindings),
     ...diskFindings(condition),
+    ...cpuFindings(condition),
     ...linkFindings(condition),
     ...dataFindings(condition),
     ...overloadFindings(condition),
@@ -145,6 +146,20 @@ function diskFindings({ stores }: ClusterCondition): Finding[] {
     if (trouble === undefined) return [];
     const severity = trouble.hasQuickerPeers ? 'warning' : 'trouble';
     return { kind: 'diskSick', severity, ...describeDiskTrouble(store, trouble) };
+  });
+}
+
+function cpuFindings({ stores }: ClusterCondition): Finding[] {
+  const percent = (permille: number): string => `${Math.max(1, Math.round(permille / 10))} %`;
+  return stores.flatMap(({ answer, store }) => {
+    if (answer?.cpuShortage === undefined) return [];
+    const { othersPermille, ownPermille } = answer.cpuShortage;
+    return {
+      kind: 'cpuStarved',
+      severity: 'warning',
+      what: `Store ${store.id} at ${store.address} is starved of CPU time: it gets ${percent(ownPermille)} of a core, and other nodes get ${percent(othersPermille)}`,
+      todo: 'The node hands over what it leads, and returns by itself when it gets enough. Raise its CPU limit, or look for what else runs on its machine.',
+    };
   });
 }
 

@@ -12,6 +12,7 @@ export type FindingKind =
   | 'healed'
   | 'diskNearlyFull'
   | 'diskSick'
+  | 'cpuStarved'
   | 'linkDown'
   | 'overloaded'
   | 'hotSpot'

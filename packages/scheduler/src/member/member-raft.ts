@@ -41,8 +41,9 @@ export interface MemberRaftOptions {
   /** Sends messages to another member; resolves with whether they have arrived there. */
   readonly send: (memberId: number, messages: readonly Message[]) => Promise<boolean>;
   readonly diskStallMs: number;
-  readonly isDiskSick: () => boolean;
-  /** Hands leadership to another member, since this one's disk hangs or is slow. */
+  /** Whether the member's node has a sick disk, or is starved of CPU time. */
+  readonly isUnfit: () => boolean;
+  /** Hands leadership to another member, since this one's disk hangs or is slow, or its node is unfit. */
   readonly handOverTo: (memberId: number) => void;
   /** Hears after anything may have changed: leadership, members, state. */
   readonly onChange: () => void;
@@ -258,9 +259,9 @@ export class MemberRaft {
     if (this.#ticksWithoutLeader % patience === 0) this.#step((node) => node.tick());
   }
 
-  /** A leader on a sick disk offers leadership to the others in turn, and any other member on one campaigns last. */
+  /** A leader on a sick disk or a starved node offers leadership to the others in turn, and any other such member campaigns last. */
   #watchDisk(): void {
-    const isSick = this.#options.isDiskSick();
+    const isSick = this.#options.isUnfit();
     const leading = this.#node.isLeader && !this.#isSoleVoter ? this.#node.status() : undefined;
     this.#lags.tick(leading);
     this.#node.setReluctant(isSick || this.#lags.isStalled);

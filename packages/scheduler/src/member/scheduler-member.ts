@@ -54,6 +54,8 @@ export interface SchedulerMemberOptions extends Omit<SchedulerCoreOptions, 'engi
   readonly diskStallMs?: number | undefined;
   /** Whether the member's node has found its disk sick. The member then leads only where no other can. */
   readonly isDiskSick?: (() => boolean) | undefined;
+  /** Whether the member's node has found itself starved of CPU time, with the same effect. */
+  readonly isStarved?: (() => boolean) | undefined;
 }
 
 /** How often the leading member looks whether the members have to change. */
@@ -116,10 +118,11 @@ export class SchedulerMember {
       members,
       runtime,
       diskStallMs: options.diskStallMs ?? defaultDiskStallMs,
-      isDiskSick: options.isDiskSick ?? (() => false),
+      isUnfit: () => options.isDiskSick?.() === true || options.isStarved?.() === true,
       handOverTo: (memberId) => {
         this.#transferLead(memberId);
-        runtime.logger.warn('the disk hangs or is slow: this member hands the scheduler over', { to: memberId });
+        const cause = options.isStarved?.() === true ? 'the process is starved of CPU time' : 'the disk hangs or is slow';
+        runtime.logger.warn(`${cause}: this member hands the scheduler over`, { to: memberId });
       },
       send: (memberId, messages) => this.#send(memberId, messages),
       onChange: () => this.#follow(),

@@ -12,6 +12,7 @@ type GaugeField =
   | 'claimedRanges'
   | 'diskFull'
   | 'diskSick'
+  | 'cpuStarved'
   | `damaged${'Ranges' | 'Replicas'}`
   | 'deletedBytes'
   | 'pendingLogBytes'
@@ -69,6 +70,7 @@ export const storeCounters: readonly StoreFigure<CounterField>[] = figures<Count
   electionsWon: 'Elections won by peers of this store.',
   pacedWrites: 'Write commands that had to wait because compactions lag behind, here or on a follower.',
   diskSicknesses: 'Times that the store has handed over what it led because its disk hung or was slow.',
+  cpuStarvations: 'Times that the store has handed over what it led because it was starved of CPU time.',
   slowWrites: 'Writes to a database that took too long.',
   consistencyChecks: 'Hashes of regions that were computed.',
   consistencyChecksSkipped: 'Hashes left out because too much was being hashed, or their region was written too fast.',
@@ -91,6 +93,7 @@ export const storeGauges: readonly StoreFigure<GaugeField>[] = figures<GaugeFiel
   pacedWriteBytes: 'Bytes of the writes that flow control holds back now.',
   damagedRanges: 'Key ranges that are damaged on this store and have not been repaired.',
   damagedReplicas: 'Replicas with damaged data, those that are being rebuilt included.',
+  cpuStarved: "1 while the store's process gets far less CPU time than those of other stores.",
   diskSick: "1 while the store's disk hangs, or is far slower than those of other stores.",
   diskFull: '1 while the store refuses puts because its disk has no room.',
   deletedBytes: 'An estimate of the bytes that were deleted, and whose range has not been compacted for it yet.',

@@ -9,7 +9,7 @@ import { storeMetricsMessage } from '../metrics/store-metrics-message.ts';
 
 /** The dependencies of the admin service. */
 export interface AdminServiceOptions {
-  readonly store: RaftStoreHandle & Pick<MeasuredStore, 'metrics'> & Pick<RaftStore, 'diskTrouble'>;
+  readonly store: RaftStoreHandle & Pick<MeasuredStore, 'metrics'> & Pick<RaftStore, 'cpuShortage' | 'diskTrouble'>;
   /** The store as it is known to the scheduler. */
   readonly describe: () => metapb.Store;
   /** Unix time in milliseconds at which the store was opened. */
@@ -67,10 +67,10 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
 
 /** What ails a store now. It goes with the store's history to every console, the node's own included. */
 export function troublesOf(
-  store: Pick<RaftStore, 'diskTrouble'>,
+  store: Pick<RaftStore, 'cpuShortage' | 'diskTrouble'>,
   runtime: Runtime,
-): Pick<flotillapb.StoreHistoryResponse, 'diskTrouble' | 'links' | 'overload'> {
-  return { diskTrouble: store.diskTrouble?.(), overload: doorOf(store)?.spell.report, links: linksOf(runtime) };
+): Pick<flotillapb.StoreHistoryResponse, 'cpuShortage' | 'diskTrouble' | 'links' | 'overload'> {
+  return { cpuShortage: store.cpuShortage?.(), diskTrouble: store.diskTrouble?.(), overload: doorOf(store)?.spell.report, links: linksOf(runtime) };
 }
 
 function linksOf({ links }: Runtime): NonNullable<flotillapb.StoreHistoryResponse['links']> {
@@ -108,5 +108,5 @@ export function storeStatus(
   const regions = [...store.status()];
   const diskTrouble = store.diskTrouble?.();
   const overload = doorOf(store)?.spell.report;
-  return { clusterId, store: describe(), regions, startTimeMs, version, metrics, damage, diskTrouble, overload };
+  return { clusterId, store: describe(), regions, startTimeMs, version, metrics, damage, diskTrouble, overload, cpuShortage: store.cpuShortage?.() };
 }

@@ -319,6 +319,7 @@ export class TestCluster implements AsyncDisposable {
       snapshotDirectory: node.snapshots,
       diskSpace: { measure: async () => ({ capacityBytes: 2 ** 40, availableBytes: node.freeDiskBytes }) },
       otherDiskWork: () => node.otherDiskWork?.(),
+      cpuGauge: node.cpuGauge,
       taskWorkers: 'inline',
       machines: this.#machines,
       createTaskLife: (worker) => new TaskLife(() => node.taskFate?.(worker)),

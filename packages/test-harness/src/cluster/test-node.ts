@@ -32,6 +32,8 @@ export interface TestNode {
   taskFate: ((worker: string) => TaskFate | undefined) | undefined;
   /** The operations of a further database in the node's process. */
   otherDiskWork?: () => DiskWork | undefined;
+  /** Measures the CPU time of the node's process from its next start on. */
+  cpuGauge?: CpuGauge;
   storeId: number;
   fatal: RaftStoreError | undefined;
   /** The free disk space that is reported to the store. */

@@ -8,7 +8,7 @@ export const diskMutants: readonly Mutant[] = [
     id: 'sick-leader-stays',
     description: 'a leader on a sick disk keeps its region',
     profile: 'liveness',
-    edits: [{ module: 'raftstore/peer/step-aside', find: '        leaveSickDisk(peer);', replace: '' }],
+    edits: [{ module: 'raftstore/peer/step-aside', find: '        leaveUnfitStore(peer);', replace: '' }],
   },
   {
     id: 'callers-wait-for-sick-disk',
