@@ -4,7 +4,7 @@ import { type ConsoleCluster, createConsole } from '@flotilla/console';
 import type { OpenedDirectory } from '@flotilla/embedded/shared';
 import { Deadline } from '@flotilla/runtime';
 import { startHttpServer } from '@flotilla/server';
-import { registerQueueMetrics } from '@flotilla/server/metrics';
+import { joinMetrics, registerQueueMetrics } from '@flotilla/server/metrics';
 import { createTransactionClient } from '@flotilla/transaction';
 import { Registry } from 'prom-client';
 
@@ -42,7 +42,7 @@ export async function startConsole(
         const text = `no process that holds the directory has answered within ${timeoutMs} ms`;
         throw deadline.signal.aborted ? Object.assign(new Error(text, { cause }), { statusCode: 503 }) : cause;
       });
-      return ofStore + (await super.metrics());
+      return joinMetrics(ofStore, await super.metrics());
     }
   })();
   registerQueueMetrics(registry, queues, runtime);

@@ -1,6 +1,6 @@
 import { createRawClient } from '@flotilla/client';
 import type { RawClient } from '@flotilla/client/internal';
-import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import {
   type AskedStore,
   type BackupCondition,
@@ -16,12 +16,10 @@ import {
   type Tolerance,
   type ToleranceFacts,
 } from '@flotilla/scheduler-client';
-import { registerFindingMetrics } from '@flotilla/server/metrics';
+import { Collector, registerFindingMetrics } from '@flotilla/server/metrics';
 import { Gauge, type Registry } from 'prom-client';
 import { currentEndpoints, type SchedulerLink } from './scheduler-link.ts';
 
-/** A scrape must not hang on the rest of the cluster. */
-const scrapeWaitMs = 1_500;
 /** A look costs some microseconds for each replica. Its result is used again for a while, so that a large cluster hardly notices. */
 const reuseMsPerReplica = 2;
 /** Every node that is scraped asks every store. A second for each store beyond the first few keeps these calls in proportion to the stores. */
@@ -67,8 +65,8 @@ export class ClusterLook {
   #asking: Promise<ToleranceFacts> | undefined;
   #latest: { readonly verdict: ClusterVerdict; readonly untilMs: number } | undefined;
 
-  /** The findings of the latest look for a scrape that has ended, whether or not the scrape could wait for it. */
-  #scraped: readonly Finding[] = [];
+  /** The result of the latest look for a scrape that has ended, whether or not the scrape could wait for it. */
+  #scraped: { readonly findings: readonly Finding[]; readonly tolerance?: Tolerance } = { findings: [] };
 
   /** @param answerTimeoutMs A store that takes longer counts as silent. */
   constructor(link: SchedulerLink, runtime: Runtime, answerTimeoutMs = 1_000) {
@@ -106,23 +104,16 @@ export class ClusterLook {
 
   /** Adds the figures and the findings to a node's metrics. `own` gives the node's own store, which it can judge without the scheduler. */
   register(registry: Registry, own?: () => AskedStore): void {
-    // A scrape collects all gauges at once, and they share one judgement.
-    let judging: Promise<Tolerance | undefined> | undefined;
-    const judge = (): Promise<Tolerance | undefined> => {
-      judging ??= this.#judgeForScrape(own).finally(() => {
-        judging = undefined;
-      });
-      return judging;
-    };
+    const collector = new Collector(registry, { name: 'cluster', runtime: this.#runtime, gather: () => this.#judgeForScrape(own) });
     for (const { figureOf, help, name } of gauges) {
       const gauge: Gauge = new Gauge({
         name,
         help,
         registers: [registry],
-        collect: async () => gauge.set(figureOf(await judge())?.tolerates ?? 0),
+        collect: async () => gauge.set(figureOf((await collector.refresh()) ? this.#scraped.tolerance : undefined)?.tolerates ?? 0),
       });
     }
-    registerFindingMetrics(registry, () => judge().then(() => this.#scraped));
+    registerFindingMetrics(registry, () => collector.refresh().then(() => this.#scraped.findings));
   }
 
   async close(): Promise<void> {
@@ -132,19 +123,9 @@ export class ClusterLook {
   }
 
   /** A store that hangs makes every look outlast its scrape. So the look goes on, and its findings serve the next scrape. */
-  async #judgeForScrape(own: (() => AskedStore) | undefined): Promise<Tolerance | undefined> {
-    using deadline = new Deadline(this.#runtime, { timeoutMs: scrapeWaitMs });
-    const judging = this.verdict().then(
-      ({ findings, tolerance }) => {
-        this.#scraped = findings;
-        return tolerance;
-      },
-      async () => {
-        this.#scraped = await this.#findingsWithoutScheduler(own);
-        return undefined;
-      },
-    );
-    return await untilAborted(judging, deadline.signal).catch(() => undefined);
+  async #judgeForScrape(own: (() => AskedStore) | undefined): Promise<boolean> {
+    this.#scraped = await this.verdict().catch(async () => ({ findings: await this.#findingsWithoutScheduler(own) }));
+    return this.#scraped.tolerance !== undefined;
   }
 
   async #findingsWithoutScheduler(own: (() => AskedStore) | undefined): Promise<readonly Finding[]> {

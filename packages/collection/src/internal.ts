@@ -1,6 +1,7 @@
 export type { QueryableCollection } from './collection-calls.ts';
 export { DatabaseSnapshot, DatabaseTransaction } from './collection-readers.ts';
 export type { CollectionOptions } from './entries/collection-shape.ts';
+export { type KeyPage, readKeyPage } from './entries/key-page.ts';
 export type { IndexOptions, QueryableIndex } from './indexes/index-calls.ts';
 export { removeRetiredRows } from './indexes/retired-rows.ts';
 export { nextStepOf } from './indexes/schema-change.ts';

@@ -123,6 +123,13 @@ groups:
           severity: warning
         annotations:
           summary: A job has waited for more than ten minutes. The queue's workers are down or too few. `flotilla queue list` shows the counts.
+      - alert: FlotillaMetricsMissing
+        expr: flotilla_collector_success == 0 and flotilla_collector_age_seconds > 300
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node has not gathered all figures of a collector for five minutes, so other alerts may stay silent. Run `flotilla status` and `flotilla queue list`.
       - alert: FlotillaArchiveBehind
         expr: max(flotilla_findings{kind=~"archiveBehind|archiveTaken"}) > 0
         for: 2m

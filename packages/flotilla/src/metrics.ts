@@ -3,7 +3,7 @@ import type { CallTallies } from '@flotilla/client/internal';
 import type { Admission } from '@flotilla/client/routing';
 import { Deadline, optionCheck, type Runtime, untilAborted } from '@flotilla/runtime';
 import { registerClientMetrics } from '@flotilla/server/internal/admission-metrics';
-import { registerQueueMetrics } from '@flotilla/server/metrics';
+import { joinMetrics, registerQueueMetrics } from '@flotilla/server/metrics';
 import type { QueueCalls } from '@flotilla/transaction/internal';
 import { Registry } from 'prom-client';
 import { registerCallMetrics } from './call-metrics.ts';
@@ -24,6 +24,9 @@ interface Limits {
   readonly timeoutMs?: number | undefined;
 }
 
+/** Each call counts the queues anew, so it waits longer than a node's scrape, which has the figures of the last. */
+const longestQueueWaitMs = 5_000;
+
 const checkOptions = optionCheck<Limits>('metrics', { signal: true, timeoutMs: true });
 
 /** The metrics of a database, in Prometheus's text format. @throws {ClientError} */
@@ -41,10 +44,12 @@ export async function readMetrics(database: MeasuredDatabase, options: Limits): 
     },
   );
   const registry = new Registry();
-  registerQueueMetrics(registry, queues, runtime);
   registerCallMetrics(registry, database.calls);
+  const ending = new AbortController();
+  const waitMs = Math.min(longestQueueWaitMs, (timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
+  registerQueueMetrics(registry, queues, runtime, undefined, { signal: ending.signal, waitMs });
   if (admissions !== undefined) registerClientMetrics(registry, () => [...admissions].map((one) => one.figures()));
   // The store comes first: queues that cannot be counted, as while a directory has no holder, would merely be left out.
   const ofStore = (await storeMetrics?.(deadline.signal)) ?? '';
-  return ofStore + (await untilAborted(registry.metrics(), deadline.signal));
+  return joinMetrics(ofStore, await untilAborted(registry.metrics(), deadline.signal).finally(() => ending.abort()));
 }

@@ -38,7 +38,7 @@ export function endMsOf(key: string, leases: Leases): number {
 /** Reads all records, or those with a longer prefix. The time of a dead worker's lease is over. */
 export async function scanLeases(edit: QueueEdit, prefix: string = prefixOf.lease): Promise<Leases> {
   const leases: Leases = new Map();
-  for await (const { key, value } of edit.records.scan({ prefix })) {
+  for await (const { key, value } of edit.scan({ prefix })) {
     const lease = edit.parse(key, value, isLease);
     if (lease === undefined) continue;
     const isCutShort = lease.untilMs > edit.nowMs && edit.isOfDeadWorker(key);

@@ -52,8 +52,7 @@ async function readCounts(edit: QueueEdit) {
   ]);
   const { fromMs, jobs } = sum.dueLater(edit.nowMs);
   const soon = { start: prefixOf.due + firstPlaceAt(edit.nowMs + 1), end: prefixOf.due + firstPlaceAt(fromMs) };
-  let delayed = jobs + early.size;
-  for await (const _key of edit.records.keys(soon)) delayed += 1;
+  const delayed = jobs + early.size + (await edit.count(soon));
   let waiting = sum.queued - delayed;
   let active = 0;
   for (const [key, lease] of leases) {
@@ -65,7 +64,7 @@ async function readCounts(edit: QueueEdit) {
 
 async function readTallies(edit: QueueEdit, limit: number): Promise<{ readonly keys: string[]; readonly sum: Tally }> {
   const found = { keys: [] as string[], sum: new Tally() };
-  for await (const { key, value } of edit.records.scan({ prefix: prefixOf.count, limit })) {
+  for await (const { key, value } of edit.scan({ prefix: prefixOf.count, limit })) {
     found.keys.push(key);
     found.sum.addRecord(parseRecord(key, value));
   }

@@ -29,6 +29,14 @@ import {
 } from './queue-records.ts';
 import { Tally } from './queue-tally.ts';
 
+/** Keys of a queue's collection. The bounds are ASCII. */
+interface RecordRange {
+  readonly prefix?: string;
+  readonly start?: string;
+  readonly end?: string;
+  readonly limit?: number | undefined;
+}
+
 /** A queue's collection, for its records and for the values of its jobs. */
 export interface QueueCollections {
   readonly records: Collection<string>;
@@ -63,8 +71,11 @@ export class QueueEdit {
   #lastStep: (() => Promise<void>) | undefined;
   /** The jobs for `due/`, which are written together so that they can share bundles. */
   readonly #arrivals: DueJob[] = [];
+  readonly #listed: readonly string[] | undefined;
 
-  constructor(collections: QueueCollections, tx: DatabaseTransaction<unknown>, now?: bigint) {
+  /** `listed` are all keys of the queue in the snapshot of a transaction that only reads, in order. They save its scans. */
+  constructor(collections: QueueCollections, tx: DatabaseTransaction<unknown>, now?: bigint, listed?: readonly string[]) {
+    this.#listed = listed;
     this.records = tx.in(collections.records);
     this.values = tx.in(collections.values);
     tx.beforeCommit(this.#finish);
@@ -269,18 +280,43 @@ export class QueueEdit {
     return found;
   }
 
+  /** The records of a range, in order. */
+  scan(range: RecordRange): AsyncIterable<{ readonly key: string; readonly value: string }> {
+    return this.#listed === undefined ? this.records.scan(range) : this.#scanListed(this.#listed, range);
+  }
+
+  /** The number of records in a range. */
+  async count(range: RecordRange): Promise<number> {
+    let count = 0;
+    for await (const _item of this.#listed === undefined ? this.records.keys(range) : this.scan(range)) count += 1;
+    return count;
+  }
+
   /** The records of `due/` from one place up to another, which is left out. */
   async *dueRecords(from: string, to: string, limit?: number): AsyncGenerator<DueRecord> {
     const range = { start: prefixOf.due + from, end: prefixOf.due + to, limit };
     let last = from;
     let unreadable = 0;
-    for await (const { key, value } of this.records.scan(range)) {
+    for await (const { key, value } of this.scan(range)) {
       const record = this.parseDue(key, value);
       last = key.slice(prefixOf.due.length);
       if (record === undefined) unreadable += 1;
       else yield record;
     }
     if (limit !== undefined && unreadable > 0) yield* this.dueRecords(`${last}\0`, to, unreadable);
+  }
+
+  /** A listed key may have been only locked, and then has no value. */
+  async *#scanListed(listed: readonly string[], { end, limit = listed.length, prefix = '', start = '' }: RecordRange) {
+    const keys = listed.filter((key) => key.startsWith(prefix) && key >= start && (end === undefined || key < end));
+    for (let wanted = limit; wanted > 0 && keys.length > 0; ) {
+      const some = keys.splice(0, wanted);
+      for (const [at, value] of (await this.records.getMany(some)).entries()) {
+        if (value === undefined) continue;
+        wanted -= 1;
+        yield { key: some[at] as string, value };
+      }
+    }
   }
 
   #putNamed(position: string, id: string, state: JobState, whereabouts: Whereabouts): void {

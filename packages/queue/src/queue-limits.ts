@@ -48,6 +48,8 @@ export const limits = {
   maxClearedJobs: 64, // In one piece of `clear`, for which workers may have to wait.
   listPageJobs: 256,
   surveyedQueuesAtOnce: 16,
+  singlySurveyedQueues: 16, // Beyond these, a survey lists keys by pages.
+  surveyedPageKeys: 512,
 
   // Rounds.
   renewalShare: 0.2, // After this share of its time a lease is renewed.

@@ -3,3 +3,4 @@ export type { FailedJob, Queue, QueueCalls, QueueFactory } from '@flotilla/queue
 export { type PurgeOptions, type PurgeResult, purge } from './purge.ts';
 export type { TransactionClient } from './transaction-client.ts';
 export type { JoinCalls } from './transaction-runner.ts';
+export { surveyEachQueue } from '@flotilla/queue/internal';

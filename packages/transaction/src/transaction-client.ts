@@ -21,7 +21,7 @@ import type { CollectionOptions, MigrationSteps } from '@flotilla/collection/int
 import { removeRetiredRows } from '@flotilla/collection/internal';
 import type { QueueDependencies, QueueOptions } from '@flotilla/queue';
 import { QueueActivity, queueCollectionPrefix, StoredQueue } from '@flotilla/queue';
-import type { QueueCalls, QueueFactory } from '@flotilla/queue/internal';
+import { type QueueCalls, type QueueFactory, queueDependencies } from '@flotilla/queue/internal';
 import type { CloseOptions } from '@flotilla/runtime';
 import { Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
@@ -144,6 +144,10 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
       transactWithoutSnapshot,
       transact: (body, options, weight) => transactions.run(body, options, { weight }),
     };
+  }
+
+  get [queueDependencies](): QueueDependencies {
+    return this.#queues;
   }
 
   async queues(options?: CollectionCallOptions): Promise<string[]> {

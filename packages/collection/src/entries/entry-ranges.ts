@@ -107,7 +107,7 @@ export async function visitEntries(
 }
 
 /** A commit under way ends within this time. One user's lock must not fail the listing for all. */
-const maxLockWaitMs = 1_000;
+export const maxLockWaitMs = 1_000;
 
 /** The names of the collections that hold keys, or a key that stays locked. */
 export async function listCollections(

@@ -1,9 +1,13 @@
-import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
-import { type QueueSurvey, surveyQueues, type WholeQueueCalls } from '@flotilla/transaction';
+import type { Runtime } from '@flotilla/runtime';
+import type { QueueSurvey, WholeQueueCalls } from '@flotilla/transaction';
+import { surveyEachQueue } from '@flotilla/transaction/internal';
 import { Gauge, type Registry } from 'prom-client';
+import { Collector, type CollectorOptions } from './collector.ts';
 
-/** A scrape must not hang on the rest of the cluster. */
-const scrapeWaitMs = 1_500;
+/** A single slow queue fails by its own time, before the others are given up. */
+const queueTimeoutMs = 3_000;
+/** The figures of a queue that cannot be read are reported for this long, so that its alert goes on. */
+const keptMs = 300_000;
 const states = ['waiting', 'delayed', 'active', 'failed'] as const;
 
 /** Adds the counts of all queues and the ages of their oldest waiting jobs to `registry`. A scrape asks nobody, and so wakes no region, unless `mayHaveQueues`. */
@@ -12,30 +16,28 @@ export function registerQueueMetrics(
   client: WholeQueueCalls,
   runtime: Runtime,
   mayHaveQueues: () => Promise<boolean> = async () => true,
+  limits: Pick<CollectorOptions, 'signal' | 'waitMs'> = {},
 ): void {
-  let asking: Promise<boolean> | undefined;
-  const survey = async () => {
-    using deadline = new Deadline(runtime, { timeoutMs: scrapeWaitMs });
-    // The question is a read of the disk, which may hang. It is not asked again meanwhile, as each such read keeps a thread of the pool.
-    asking ??= mayHaveQueues().finally(() => {
-      asking = undefined;
-    });
-    if (!(await untilAborted(asking, deadline.signal))) return [];
-    // A single slow queue fails by its own time, before the others are given up.
-    return await surveyQueues(client, { signal: deadline.signal, timeoutMs: scrapeWaitMs / 2 });
-  };
-  // A scrape collects all gauges at once, and they share one survey.
-  let underWay: Promise<({ readonly name: string } & (QueueSurvey | { readonly error: string }))[]> | undefined;
-  const readQueues = async () => {
-    underWay ??= survey()
-      .catch((error: unknown) => {
-        runtime.logger.debug('the queues were not counted for a scrape', { error });
-        return [];
-      })
-      .finally(() => {
-        underWay = undefined;
+  const { clock } = runtime;
+  const known = new Map<string, QueueSurvey & { readonly name: string; readonly atMs: number }>();
+  const gather = async (signal: AbortSignal): Promise<boolean> => {
+    const gone = new Set(known.keys());
+    let isComplete = true;
+    if (await mayHaveQueues()) {
+      await surveyEachQueue(client, { signal, timeoutMs: queueTimeoutMs }, (queue) => {
+        gone.delete(queue.name);
+        if ('error' in queue) isComplete = false;
+        else known.set(queue.name, { ...queue, atMs: clock.monotonicMs() });
       });
-    return (await underWay).flatMap((queue) => ('error' in queue ? [] : [queue]));
+    }
+    for (const name of gone) known.delete(name);
+    return isComplete;
+  };
+  const collector = new Collector(registry, { name: 'queues', runtime, gather, ...limits });
+  const readQueues = async () => {
+    await collector.refresh();
+    const nowMs = clock.monotonicMs();
+    return [...known.values()].filter(({ atMs }) => nowMs - atMs < keptMs);
   };
   const jobs: Gauge = new Gauge({
     name: 'flotilla_queue_jobs',
