@@ -104,13 +104,18 @@ export class ClusterLook {
 
   /** Adds the figures and the findings to a node's metrics. `own` gives the node's own store, which it can judge without the scheduler. */
   register(registry: Registry, own?: () => AskedStore): void {
-    const collector = new Collector(registry, { name: 'cluster', runtime: this.#runtime, gather: () => this.#judgeForScrape(own) });
+    const collector = new Collector(registry, {
+      name: 'cluster',
+      runtime: this.#runtime,
+      gather: () => this.#judgeForScrape(own),
+    });
     for (const { figureOf, help, name } of gauges) {
       const gauge: Gauge = new Gauge({
         name,
         help,
         registers: [registry],
-        collect: async () => gauge.set(figureOf((await collector.refresh()) ? this.#scraped.tolerance : undefined)?.tolerates ?? 0),
+        collect: async () =>
+          gauge.set(figureOf((await collector.refresh()) ? this.#scraped.tolerance : undefined)?.tolerates ?? 0),
       });
     }
     registerFindingMetrics(registry, () => collector.refresh().then(() => this.#scraped.findings));

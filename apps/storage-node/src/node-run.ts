@@ -19,7 +19,7 @@ import {
   startHttpServer,
   storeStatus,
 } from '@flotilla/server';
-import { registerQueueMetrics } from '@flotilla/server/metrics';
+import { registerQueueMetrics, registerSizeMetrics } from '@flotilla/server/metrics';
 import { createTransactionClient } from '@flotilla/transaction';
 import { Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';
@@ -284,6 +284,7 @@ function runOf(
   const collector = createTransactionClient({ schedulerClient: link.client, runtime, localStore: newClient() });
   context.cleanup.push('the transaction client', (signal) => collector.close({ signal }));
   registerQueueMetrics(context.registry, collector, runtime, () => hasQueueRecords(data));
+  registerSizeMetrics(context.registry, transactions.sizes, runtime);
   const { versionLifetimeMs = defaultStorageNodeConfig.versionLifetimeMs } = context.config;
   const collection = { client: collector, schedulerClient: link.client, defaultLifetimeMs: versionLifetimeMs, runtime };
   context.cleanup.push('collection', startVersionCollection(store, collection));

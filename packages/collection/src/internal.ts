@@ -1,5 +1,6 @@
 export type { QueryableCollection } from './collection-calls.ts';
 export { DatabaseSnapshot, DatabaseTransaction } from './collection-readers.ts';
+export { type CollectionSize, estimateSizes } from './collection-sizes.ts';
 export type { CollectionOptions } from './entries/collection-shape.ts';
 export { type KeyPage, readKeyPage } from './entries/key-page.ts';
 export type { IndexOptions, QueryableIndex } from './indexes/index-calls.ts';

@@ -11,6 +11,7 @@ import { ElsewhereHint, KeySpaceBar } from './key-space-bar.tsx';
 import { Notice } from './notice.tsx';
 import type { PageProps } from './page.ts';
 import { bytes, moment, span } from './quantity.ts';
+import { Sizes } from './size-table.tsx';
 import { type EditOutcome, ValueEditor } from './value-editor.tsx';
 
 /** The page that lists raw keys and the keys of collections by prefix, and shows their values. */
@@ -21,6 +22,7 @@ export function DataBrowser({ rest }: PageProps) {
   return (
     <>
       <KeySpaceBar collection={place.collection} isEmptyEntrance={rest === '' && isEmpty} round={round} />
+      <Sizes />
       <KeyBrowser
         key={place.collection ?? ''}
         place={place}

@@ -30,7 +30,7 @@ function RegionFacts({ detail }: { readonly detail: RegionDetail }) {
       <dl class="facts">
         <dt>Keys</dt>
         <dd>
-          {row.keys}, about {whole(detail.keyCount)} of them
+          {row.keys}, about {whole(detail.keyCount)} of them (an estimate, with old versions)
         </dd>
         <dt>Replicas</dt>
         <dd>{replicas.join(', ')}</dd>

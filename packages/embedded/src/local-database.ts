@@ -122,7 +122,7 @@ export async function openLocalDatabase(
     upkeep,
     whenLeading: () => keepingAlive(runtime, awaitFirstLeaders(store, runtime.timers)),
     metrics: async () =>
-      (await import('./store-metrics.ts')).storeMetrics(store, transactions, archive?.status.bind(archive)),
+      (await import('./store-metrics.ts')).storeMetrics(store, transactions, archive?.status.bind(archive), runtime),
     startArchive: (options, isChecked) => keepingAlive(runtime, startArchive(options, isChecked)),
     async beginServing() {
       if (directory === undefined || !existsSync(join(directory, restoreNames.unused))) return;

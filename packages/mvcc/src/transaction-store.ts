@@ -38,6 +38,7 @@ import { batchRollback } from './steps/rollback.ts';
 import { findChange, findChangedKey } from './steps/scan.ts';
 import { checkTxnStatus } from './steps/status.ts';
 import type { StoreHooks } from './store-hooks.ts';
+import { StoredSizes } from './stored-sizes.ts';
 import { TransactionCounts, type TransactionFigures } from './transaction-figures.ts';
 import { type Arbiter, VerifiedResolution } from './verified-resolution.ts';
 import { WaitTable } from './wait-table.ts';
@@ -64,7 +65,7 @@ export interface TransactionStoreOptions {
   readonly watermarks?: WatermarkSource | undefined;
   /** For how long the store's node keeps old versions while the scheduler's setting is 0; ten minutes unless given. */
   readonly defaultLifetimeMs?: number | undefined;
-  /** The database that holds the regions, from which a worker reads long passes. Without it they are read as short ones are. */
+  /** The database that holds the regions, from which a worker reads long passes, and sizes are estimated. Without it passes are read as short ones are. */
   readonly kvEngine?: Engine | undefined;
   /** Where that worker runs; in line unless given. Whoever chooses threads waits for `whenClosed` before closing the database. */
   readonly passWorker?: 'inline' | 'thread' | undefined;
@@ -90,6 +91,8 @@ export class TransactionStore {
   readonly entries: EntryStore;
   /** The reads that any replica answers. */
   readonly nearby: NearbyReads;
+  /** The sizes of collections and indexes. */
+  readonly sizes: StoredSizes;
   /** See the option of that name. */
   readonly defaultLifetimeMs: number;
   readonly #arbiter: TransactionStoreOptions['arbiter'];
@@ -156,6 +159,7 @@ export class TransactionStore {
     this.entries = new EntryStore(this.#steps, writer, this.#reads, schemas, sweepers);
     this.#garbageCollector = new GarbageCollector(this.#steps, this.#counts);
     this.nearby = new NearbyReads(this.#steps, this.#counts, watermarks);
+    this.sizes = new StoredSizes(kvEngine, storage, runtime.clock);
     this.#waits = new WaitTable(runtime.clock);
   }
 

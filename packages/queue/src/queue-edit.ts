@@ -74,7 +74,12 @@ export class QueueEdit {
   readonly #listed: readonly string[] | undefined;
 
   /** `listed` are all keys of the queue in the snapshot of a transaction that only reads, in order. They save its scans. */
-  constructor(collections: QueueCollections, tx: DatabaseTransaction<unknown>, now?: bigint, listed?: readonly string[]) {
+  constructor(
+    collections: QueueCollections,
+    tx: DatabaseTransaction<unknown>,
+    now?: bigint,
+    listed?: readonly string[],
+  ) {
     this.#listed = listed;
     this.records = tx.in(collections.records);
     this.values = tx.in(collections.values);

@@ -118,7 +118,9 @@ test('a store with a sick disk is named', () => {
 test('a starved store is named', () => {
   const cpuShortage = { ownPermille: 98, othersPermille: 950 };
   const { findings, headline } = judge([up(1), up(2), up(3, { cpuShortage })], [regionOn(1, 2, 3)]);
-  expect(headline).toBe('Store 3 at host-3:7410 is starved of CPU time: it gets 10 % of a core, and other nodes get 95 %');
+  expect(headline).toBe(
+    'Store 3 at host-3:7410 is starved of CPU time: it gets 10 % of a core, and other nodes get 95 %',
+  );
   expect(findings).toMatchObject([{ kind: 'cpuStarved', severity: 'warning' }]);
 });
 

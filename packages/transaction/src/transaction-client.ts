@@ -18,11 +18,11 @@ import {
   UpdateLines,
 } from '@flotilla/collection';
 import type { CollectionOptions, MigrationSteps } from '@flotilla/collection/internal';
-import { removeRetiredRows } from '@flotilla/collection/internal';
+import { type CollectionSize, estimateSizes, removeRetiredRows } from '@flotilla/collection/internal';
 import type { QueueDependencies, QueueOptions } from '@flotilla/queue';
 import { QueueActivity, queueCollectionPrefix, StoredQueue } from '@flotilla/queue';
 import { type QueueCalls, type QueueFactory, queueDependencies } from '@flotilla/queue/internal';
-import type { CloseOptions } from '@flotilla/runtime';
+import { assert, type CloseOptions } from '@flotilla/runtime';
 import { Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { Transaction, TransactionBody } from '@flotilla/txn-client';
@@ -35,6 +35,7 @@ import {
   type GarbageCollectionResult,
   RetryQueue,
   type TransactionEncoding,
+  TransactionError,
   toTransactionError,
 } from '@flotilla/txn-client';
 import {
@@ -89,6 +90,20 @@ export function createTransactionClient<Encoding extends TransactionEncoding = '
   options: TransactionClientOptions & { readonly encoding?: Encoding | undefined },
 ): TransactionClient<DataOf<Encoding>> & QueueCalls {
   return new RoutingTransactionClient(options, codecOf(options.encoding));
+}
+
+/** The sizes of the collections, queues and indexes that the user of a client may read; `undefined` while a node is of release 0.7. */
+export async function collectionSizes(
+  client: TransactionClient<unknown>,
+  options: CollectionCallOptions = {},
+): Promise<CollectionSize[] | undefined> {
+  assert(client instanceof RoutingTransactionClient, 'a client comes from createTransactionClient');
+  try {
+    return await client.sizes(options);
+  } catch (error) {
+    if (error instanceof TransactionError && error.code === 'unsupported') return undefined;
+    throw error;
+  }
 }
 
 const checkCloseOptions = closeOptionCheck('close');
@@ -163,6 +178,10 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
 
   collections(options?: CollectionCallOptions): Promise<string[]> {
     return listCollections(this.#entries, options);
+  }
+
+  sizes(options: CollectionCallOptions): Promise<CollectionSize[]> {
+    return estimateSizes(this.#entries, options);
   }
 
   migrate(steps: MigrationSteps, options?: MigrateOptions): Promise<MigrationResult> {

@@ -24,7 +24,8 @@ export function addCollectionCommands(program: Command, run: Run): void {
   const collection = program.command('collection').description('list collections, and copy existing keys into one');
   collection
     .command('list')
-    .description('the names of the collections that hold keys')
+    .description('the collections, with estimates of the sizes of collections, indexes and queues')
+    .option('--sizes', 'show the table of sizes also in a pipe, which otherwise gets only the names')
     .addOption(directoryOption())
     .action(runs(run, async () => (await import('./collection-list.ts')).collectionList));
   withEncoding(collection.command('import'))

@@ -21,8 +21,8 @@ export async function withPrivateStore<T>(
     machines: [createCoordinationMachine()],
     storeConfig: { maxKeyBytes: maxRecordKeyBytes },
   });
-  const { schedulerClient, store } = node;
-  const transactions = openTransactionStore({ store, schedulerClient, runtime, sweeps: false });
+  const { kvEngine, schedulerClient, store } = node;
+  const transactions = openTransactionStore({ store, kvEngine, schedulerClient, runtime, sweeps: false });
   try {
     return await work({ schedulerClient, runtime, localStore: createLocalStore(store, undefined, transactions) });
   } finally {

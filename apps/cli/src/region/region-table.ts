@@ -155,6 +155,7 @@ export function sizeText(bytes: number): string {
   return `${amount >= 100 || power === 0 ? Math.round(amount) : amount.toFixed(1)} ${units[power]}`;
 }
 
+/** A region's keys are counted now and then, with their old versions, and those of a large one are only extrapolated. */
 function countText(count: number): string {
-  return count === 0 ? '-' : grouped(count);
+  return count === 0 ? '-' : `~${grouped(count)}`;
 }

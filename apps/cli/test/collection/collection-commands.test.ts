@@ -45,6 +45,27 @@ test('commands and programs see the same keys, apart from the raw ones', async (
   expect(await run('scan')).toBe('a1\traw\n');
 });
 
+test('collection list shows sizes to people and in JSON, and a pipe gets the names', async () => {
+  const photos = transactions.client.collection('photos');
+  await photos.put('a', { by: 'Hurley', data: 'x'.repeat(100_000) });
+  await photos.createIndex('by', { on: 'by' });
+  await transactions.client.queue('prints').add(1);
+  expect(await run('collection list')).toMatch(/^photos\nqueue:prints\n/m);
+  const table = await run('collection list --sizes');
+  expect(table).toMatch(/photos +│ collection +│ ~9\d\.\d KiB.*\n.*photos +│ index by +│ < 16 KiB/);
+  expect(table).toMatch(/queue:prints +│ queue +│ < 16 KiB/);
+  const { collections, sizes } = JSON.parse(await run('collection list --json'));
+  expect(collections).toContain('photos');
+  expect(sizes).toContainEqual({
+    collection: 'photos',
+    kind: 'index',
+    index: 'by',
+    approximateBytes: expect.any(Number),
+  });
+  await photos.dropIndex('by');
+  await photos.clear();
+});
+
 test('a structured value is shown as text, and copied byte for byte', async () => {
   const value = { at: new Date(0), tags: new Set([1n]) };
   const text = '{ at: 1970-01-01T00:00:00.000Z, tags: Set(1) { 1n } }';

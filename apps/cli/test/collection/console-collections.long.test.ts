@@ -13,8 +13,8 @@ import { grantedEntriesOf } from '../../src/account/collection-grant.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger });
 const node = await openLocalNode({ runtime, dataDirectory: undefined, machines: [createCoordinationMachine()] });
-const { schedulerClient, store } = node;
-const transactions = openTransactionStore({ store, schedulerClient, runtime });
+const { kvEngine, schedulerClient, store } = node;
+const transactions = openTransactionStore({ store, kvEngine, schedulerClient, runtime });
 const parts = { schedulerClient, runtime, localStore: createLocalStore(store, undefined, transactions) };
 const db = createTransactionClient(parts);
 const coordinator = coordinatorOver(parts);
@@ -232,4 +232,13 @@ test('shows a failed job to those who may read its queue, and retries it for tho
   rights = new Rights([grant('read', 'queue:mails'), grant('write', 'queue:mails')]);
   expect([await retry(), await retry()]).toEqual([200, 409]);
   expect(await ofQueue('job', payload)).toMatchObject({ job: { state: 'waiting' }, isEditable: true });
+});
+
+test('tells the sizes of what the sender may read whole', async () => {
+  for (const name of ['holds', 'decks', 'masts'])
+    await db.collection(name).put('a', 'x'.repeat(name === 'decks' ? 900 : 9));
+  rights = new Rights([grant('read', 'holds'), grant('read', 'decks'), grant('read', 'masts', 'a')]);
+  expect((await get('/sizes')).sizes).toEqual(
+    ['decks', 'holds'].map((collection) => ({ collection, kind: 'collection', approximateBytes: expect.any(Number) })),
+  );
 });

@@ -45,7 +45,7 @@ describe('looks at regions', () => {
     expect(await bench.run('region', 'list')).toBe(0);
     const { output } = bench.terminal;
     expect(output).toMatch(/^2 regions\n/);
-    expect(output).toMatch(/│ 2 +│ -∞ – m +│ 3\/5 +│ 1 +│ 1 2 3 +│ 2\.5 MiB +│ 12,345 +│/);
+    expect(output).toMatch(/│ 2 +│ -∞ – m +│ 3\/5 +│ 1 +│ 1 2 3 +│ 2\.5 MiB +│ ~12,345 +│/);
     expect(output).toMatch(/│ 4 +│ m – ∞ +│ 3\/5 +│ 1 +│ 1 2… 3! +│/);
   });
 

@@ -14,9 +14,10 @@ export async function openMemoryTransactions(): Promise<{
 }> {
   const runtime = createSystemRuntime({ logger: silentLogger });
   const schedulerClient = new MockScheduler(runtime).createClient();
+  const kvEngine = new MemoryEngine();
   const store = await openRaftStore({
     runtime,
-    kvEngine: new MemoryEngine(),
+    kvEngine,
     raftEngine: new MemoryEngine(),
     transport: { send: () => 'unknownStore', sendSnapshot: () => Promise.reject(new Error('alone')) },
     schedulerClient,
@@ -24,7 +25,7 @@ export async function openMemoryTransactions(): Promise<{
     snapshotDirectory: new MemorySnapshotDirectory(runtime.clock),
     taskWorkers: 'inline',
   });
-  const transactions = openTransactionStore({ store, schedulerClient, runtime });
+  const transactions = openTransactionStore({ store, kvEngine, schedulerClient, runtime });
   const localStore = createLocalStore(store, undefined, transactions);
   const client = createTransactionClient({ schedulerClient, runtime, localStore });
   return {

@@ -1,7 +1,8 @@
 // What there is beside the raw keys. The node reads with its own rights, so each answer is narrowed to those of the sender.
 import { spanOfKey } from '@flotilla/security';
 import { searchKey } from '@flotilla/transaction';
-import type { DataElsewhere, DataSpaces } from '../api/data.ts';
+import { collectionSizes } from '@flotilla/transaction/internal';
+import type { DataElsewhere, DataSizes, DataSpaces } from '../api/data.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import { type Allows, readsPrefix, usesKey } from './key-permission.ts';
 
@@ -12,6 +13,13 @@ export async function readSpaces({ transactions }: ClusterAccess, allows: Allows
     hasRaw: allows({ type: 'area', area: 'raw' }),
     collections: names.filter((name) => allows(readsPrefix(name, new Uint8Array(0)))),
   };
+}
+
+/** The sizes of what a sender may read. */
+export async function readSizes({ transactions }: ClusterAccess, allows: Allows): Promise<DataSizes> {
+  const all = allows({ type: 'area', area: 'collections' }) ? await collectionSizes(transactions) : [];
+  const sizes = all?.filter(({ collection }) => allows(readsPrefix(collection, new Uint8Array(0))));
+  return { sizes: sizes?.sort((left, right) => right.approximateBytes - left.approximateBytes) ?? null };
 }
 
 /** Where else a key exists. What cannot be read before `signal` aborts is left out. */

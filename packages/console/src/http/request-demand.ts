@@ -20,6 +20,7 @@ export const regionTopics = /^(regions|heat|decisions|region:\d+)$/;
 /** The routes whose answers hold only what the sender may read. */
 const narrowedPaths: readonly string[] = [
   '/api/data/spaces',
+  '/api/data/sizes',
   '/api/data/elsewhere',
   '/api/data/indexes',
   '/api/data/tuple',

@@ -10,7 +10,7 @@ import { readConfigHistory } from '../coordination/coordination-reader.ts';
 import { bytes, changeData, changeEntry, dataDelete, dataPut, entryDelete, entryPut } from '../data/data-change.ts';
 import { readByIndex, readData, readEntries, readEntry, readRegionOfKey, readValue } from '../data/data-reader.ts';
 import { type Allows, readsPrefix } from '../data/key-permission.ts';
-import { readElsewhere, readSpaces } from '../data/key-spaces.ts';
+import { readElsewhere, readSizes, readSpaces } from '../data/key-spaces.ts';
 import { keyOfTupleText } from '../data/tuple-text.ts';
 import { previewSetting, settingChange } from '../decision/decision-reader.ts';
 import { readJob, readJobs, readSchedules } from '../queue/job-reader.ts';
@@ -87,6 +87,7 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
     return readRegionOfKey(access().cluster.schedulerClient, name, key);
   });
   api.get('/api/data/spaces', (request) => readSpaces(access(), allowsOf(request)));
+  api.get('/api/data/sizes', (request) => readSizes(access(), allowsOf(request)));
   api.get('/api/data/elsewhere', async (request): Promise<DataElsewhere> => {
     const { key } = valueQuery.parse(request.query);
     using deadline = new Deadline(runtime, { timeoutMs: searchMs });

@@ -16,6 +16,7 @@ import { gainOf, leastGain, type PlacedPile, planReclaim } from './reclaim-plan.
 import { SliceCompactor } from './slice-compactor.ts';
 import { findSliceEnd } from './slice-end.ts';
 import type { ReclaimOptions, Space, SpaceStats } from './space.ts';
+import { WriteSamples } from './write-samples.ts';
 
 const mib = 1024 * 1024;
 const noKey = new Uint8Array(0);
@@ -53,6 +54,7 @@ export class SpaceReclaimer implements Space {
   readonly #compactor: SliceCompactor;
   readonly #piles = new DeletePiles();
   readonly #leftTables = new LeftTables();
+  readonly #samples = new WriteSamples();
   /** The piles of the range that is being compacted. */
   #taken: readonly Pile[] = [];
   #options: ReclaimOptions | undefined;
@@ -92,6 +94,7 @@ export class SpaceReclaimer implements Space {
     for (const batch of batches) {
       if (this.#compactor.isOwn(batch)) continue;
       this.#writtenBytes += batch.byteLength;
+      this.#samples.add(batch);
       collectDeletedKeys(batch, keys);
     }
     // Keys that cannot be read, as in a damaged range, have to be deleted all the same.
@@ -103,6 +106,10 @@ export class SpaceReclaimer implements Space {
       this.#unsavedBytes += pile.bytes;
     }
     if (this.#unsavedBytes >= unsavedBytesLimit) this.#save();
+  }
+
+  async bufferedBytes(): Promise<(range: KeyRange) => number> {
+    return this.#samples.latest((await this.#parts.files.logs()).bytes);
   }
 
   reclaim(options: ReclaimOptions): void {

@@ -55,6 +55,8 @@ export interface Space {
   purge?(signal?: AbortSignal): Promise<void>;
   /** Does now what `reclaim` and LevelDB would do in a quiet time, for a process that may not live to see one. */
   catchUp?(signal: AbortSignal): Promise<void>;
+  /** Gives a function that estimates what a range has in the write buffer now, and so in LevelDB's log. `approximateSize` lacks these bytes. */
+  bufferedBytes?(): Promise<(range: KeyRange) => number>;
   /** The free bytes that the largest compaction may need, which writes its new tables before it removes the old ones. */
   workingBytes(): Promise<number>;
 }

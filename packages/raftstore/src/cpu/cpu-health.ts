@@ -141,7 +141,8 @@ export class CpuHealth {
 
   #probe(gauge: CpuGauge): Promise<number> {
     const { clock } = this.#options.runtime;
-    if (this.#latestProbe !== undefined && clock.monotonicMs() < this.#latestProbe.untilMs) return this.#latestProbe.share;
+    if (this.#latestProbe !== undefined && clock.monotonicMs() < this.#latestProbe.untilMs)
+      return this.#latestProbe.share;
     const probe = { share: gauge.probe(probeMs, false), untilMs: Number.POSITIVE_INFINITY };
     this.#latestProbe = probe;
     return probe.share.finally(() => {

@@ -103,7 +103,8 @@ function checkTarget(peer: Replica, targetId: number): errorpb.Error | undefined
   if (stopping.has(member.storeId)) return serverIsBusy(`peer ${targetId} is on a store that stops`);
   // A successor that lags still serves sooner than one that has to be elected.
   if (stopping.isStopping) return undefined;
-  if (peer.context.cpuHealth.isStarvedAt(member.storeId)) return serverIsBusy(`peer ${targetId} is starved of CPU time`);
+  if (peer.context.cpuHealth.isStarvedAt(member.storeId))
+    return serverIsBusy(`peer ${targetId} is starved of CPU time`);
   if (peer.membersBehind.has(targetId)) return serverIsBusy(`peer ${targetId} has many entries yet to apply`);
   const lag = peer.node.lastIndex - progress.match;
   if (lag <= peer.context.config.maxTransferLagEntries) return undefined;

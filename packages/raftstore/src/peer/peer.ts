@@ -39,7 +39,6 @@ import { announceHash, beginComparison } from './consistency-check.ts';
 import { carriesRange, handleNoMember, handleRaftMessage } from './incoming-message.ts';
 import { JoinedWrites } from './joined-writes.ts';
 import { LeaderContact } from './leader-contact.ts';
-import { isUnfitToLead } from './unfit-store.ts';
 import { isBehind } from './leader-transfer.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { askSoonAfterStart, askWhetherMember } from './membership-ask.ts';
@@ -66,6 +65,7 @@ import {
 import { askForSnapshot } from './snapshot-request.ts';
 import type { SnapshotSource } from './snapshot-source.ts';
 import { Timetable } from './timetable.ts';
+import { isUnfitToLead } from './unfit-store.ts';
 
 /** The initial state of a peer. */
 export interface PeerOptions {

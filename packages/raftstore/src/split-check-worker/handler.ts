@@ -3,7 +3,7 @@ import type { Engine, EngineReader } from '@flotilla/engine';
 import type { GrowthCheck, SplitCheckResult, SplitCheckTask } from './message.ts';
 import { readPairs } from './region-pairs.ts';
 import { SplitKeyFinder } from './split-key-finder.ts';
-import { storedBytesOf, storedMiddleOf } from './stored-size.ts';
+import { sampledKeysOf, storedBytesOf, storedMiddleOf } from './stored-size.ts';
 
 type Finding = Pick<
   Extract<SplitCheckResult, { type: 'checked' }>,
@@ -39,16 +39,20 @@ export class SplitCheckHandler implements TaskHandler<SplitCheckTask, SplitCheck
     return task.isEstimate === true ? estimateOf(await storedBytesOf(this.#engine, task)) : this.#measure(task);
   }
 
-  /** A region that was found large is not read again until its tables have shrunk by half. */
+  /** A region that was found large is only sampled until its tables have shrunk by half. */
   async #measureGrowing(task: SplitCheckTask, growth: GrowthCheck): Promise<Finding> {
     const stored = await storedBytesOf(this.#engine, task);
     if (stored >= growth.maxBytes)
-      return { ...estimateOf(stored), isRough: true, splitKeys: await this.#halve(task, stored) };
+      return { ...(await this.#sampled(task, stored)), splitKeys: await this.#halve(task, stored) };
     if (task.isEstimate === true) return { ...estimateOf(stored), isRough: true };
     const staysLarge = growth.largeAtBytes !== undefined && 2 * stored > growth.largeAtBytes;
     const small = staysLarge || stored >= task.maxBytes ? undefined : await this.#measureIfSmall(task);
     const largeAtBytes = Math.max(stored, staysLarge ? growth.largeAtBytes : 0);
-    return small ?? { ...estimateOf(Math.max(stored, task.maxBytes)), isRough: true, largeAtBytes };
+    return small ?? { ...(await this.#sampled(task, Math.max(stored, task.maxBytes))), largeAtBytes };
+  }
+
+  async #sampled(task: SplitCheckTask, storedBytes: number): Promise<Finding> {
+    return { ...estimateOf(storedBytes), keys: await sampledKeysOf(this.#engine, task), isRough: true };
   }
 
   async #measureIfSmall(task: SplitCheckTask): Promise<Finding | undefined> {

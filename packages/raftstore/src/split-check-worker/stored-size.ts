@@ -1,15 +1,36 @@
-import { dataRanges, type Engine } from '@flotilla/engine';
+import { dataRange, dataRanges, type Engine } from '@flotilla/engine';
 import { compareKeys, type KeyRange } from '@flotilla/region';
 import { readPairs } from './region-pairs.ts';
 
 /** Keys that differ only beyond so many bytes are not told apart. */
 const maxPrefixBytes = 256;
 
+/** The sample of each column family from which its records are extrapolated. */
+const sampleLimits = { limit: 1_024, maxBytes: 1024 * 1024 };
+/** The tables' indexes go by blocks, and so tell little of a shorter range. */
+const leastTellingBytes = 32 * 1024;
+
 /** What a range takes in the database's tables, by their indexes. The tables are compressed, and lack the latest writes. */
 export async function storedBytesOf(engine: Engine, { endKey, startKey }: KeyRange): Promise<number> {
   let bytes = 0;
   for (const range of dataRanges(startKey, endKey)) bytes += await engine.approximateSize(range);
   return bytes;
+}
+
+/** The records of a range, by what the first ones of each column family take in the tables. */
+export async function sampledKeysOf(engine: Engine, { endKey, startKey }: KeyRange): Promise<number> {
+  let keys = 0;
+  for (const family of ['default', 'write', 'history'] as const) {
+    const range = dataRange(family, startKey, endKey);
+    const sample = await engine.scan({ ...range, ...sampleLimits });
+    const last = sample.at(-1)?.key;
+    if (last === undefined) continue;
+    const stored = await engine.approximateSize({ ...range, end: last });
+    const bytes =
+      stored >= leastTellingBytes ? stored : sample.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+    keys += Math.round(sample.length * (1 + (await engine.approximateSize({ ...range, start: last })) / bytes));
+  }
+  return keys;
 }
 
 /** A key near the middle of a range that takes `bytes` in the tables, found byte by byte from their indexes; `undefined` if they show none. */

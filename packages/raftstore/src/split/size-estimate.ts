@@ -15,7 +15,7 @@ const roughLifetimeMs = 300_000;
  * A replica's estimate of its region's size. The region is worth measuring when its size is unknown, or was found too
  * large, or it has grown by an eighth of `regionSplitBytes` since, or half of its keys were deleted. Under heavy writes
  * the measurement may wait: see `canWait`. With `measuresLazily`, neither a split nor writes below `regionMaxBytes` are a reason.
- * A rough size costs no reading, and is renewed after `regionSplitBytes` of writes, or after some minutes.
+ * A rough size costs only a small sample, and is renewed after `regionSplitBytes` of writes, or after some minutes.
  */
 export class SizeEstimate {
   /** When the leader considers measuring. */

@@ -42,6 +42,7 @@ test('the tables tell the size and the middle of a grown region', async () => {
   const whole = await measure(3_000_000);
   expect(whole).toMatchObject({ readsFrom: [], splitKeys: [] });
   expect(whole.bytes / 2_000_000).toBeCloseTo(1, 1);
+  expect(whole.keys / 2_000).toBeCloseTo(1, 1);
   const { readsFrom, splitKeys } = await measure(1_500_000);
   const middle = /key\/(18|19|2)/;
   expect(splitKeys.map((key) => Buffer.from(key).toString())).toEqual([expect.stringMatching(/^key\/(18|19|20)\d\d$/)]);
@@ -50,7 +51,9 @@ test('the tables tell the size and the middle of a grown region', async () => {
 
 test('a region that compresses well is found large, and is read again only when its tables have shrunk', async () => {
   const measure = await openRegion((bytes) => Buffer.alloc(bytes));
-  const { bytes, largeAtBytes = 0 } = await measure(3_000_000);
+  const { bytes, keys, largeAtBytes = 0 } = await measure(3_000_000);
+  // The sample spans only a dozen blocks.
+  expect(Math.abs(keys / 2_000 - 1)).toBeLessThan(0.15);
   expect(largeAtBytes).toBeLessThan(sizes.maxBytes);
   expect(bytes).toBeGreaterThanOrEqual(sizes.maxBytes);
   expect(await measure(3_000_000, largeAtBytes)).toMatchObject({ bytes, isRough: true, readsFrom: [] });

@@ -17,7 +17,10 @@ export interface StoreCondition {
   readonly info?: flotillapb.WholeStoreInfo | undefined;
   /** What the store says of itself; `undefined` if it does not answer. */
   readonly answer:
-    | Pick<flotillapb.StoreHistoryResponse, 'cpuShortage' | 'damage' | 'diskTrouble' | 'inconsistencies' | 'links' | 'overload'>
+    | Pick<
+        flotillapb.StoreHistoryResponse,
+        'cpuShortage' | 'damage' | 'diskTrouble' | 'inconsistencies' | 'links' | 'overload'
+      >
     | undefined;
 }
 

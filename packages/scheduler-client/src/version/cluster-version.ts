@@ -70,6 +70,8 @@ const firstVersions = {
   pageWrites: 8,
   /** A leader applies patches. An earlier store refuses them without harm. */
   patches: 8,
+  /** A leader estimates the sizes of collections and indexes. An earlier store lacks the call. */
+  sizes: 8,
 } as const;
 
 /** Something that a cluster may use only from some version on. */

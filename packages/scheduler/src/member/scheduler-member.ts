@@ -121,7 +121,8 @@ export class SchedulerMember {
       isUnfit: () => options.isDiskSick?.() === true || options.isStarved?.() === true,
       handOverTo: (memberId) => {
         this.#transferLead(memberId);
-        const cause = options.isStarved?.() === true ? 'the process is starved of CPU time' : 'the disk hangs or is slow';
+        const cause =
+          options.isStarved?.() === true ? 'the process is starved of CPU time' : 'the disk hangs or is slow';
         runtime.logger.warn(`${cause}: this member hands the scheduler over`, { to: memberId });
       },
       send: (memberId, messages) => this.#send(memberId, messages),

@@ -110,6 +110,7 @@ const tables = [
     kvClearEntries: storeCall(pageFields.clearEntries),
     kvFillRows: storeCall(pageFields.fillRows),
     kvRemoveRows: storeCall(pageFields.removeRows, admin),
+    kvEstimateSizes: storeCall(transaction.estimateSizes),
     kvReadChanges: storeCall(transaction.readChanges),
     kvAwaitChange: storeCall(transaction.awaitChange),
     kvSteerFeed: storeCall(transaction.steerFeed),

@@ -220,6 +220,12 @@ export const transactionFields = {
 
   scan: message(scanFields),
 
+  // The handler leaves out the collections that the sender may not read.
+  estimateSizes: message<kvrpcpb.EstimateSizesRequest>({
+    context,
+    from: { ...upTo(({ maxKeyBytes }) => 2 * maxKeyBytes), demandsOf: () => [{ type: 'area', area: 'collections' }] },
+  }),
+
   pass: message<kvrpcpb.PassRequest>({
     ...{ context, endKey: bound, version: timestamp, passLocks, pastLeadMs: compared, waitMs: boundedByHandler },
     keys: list(

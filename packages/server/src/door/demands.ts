@@ -124,6 +124,7 @@ export const demands: ReadonlyMap<string, DemandOf> = new Map([
   rule(Transactions.kvClearEntries, pass),
   rule(Transactions.kvFillRows, pass),
   rule(Transactions.kvRemoveRows, pass),
+  rule(Transactions.kvEstimateSizes, pass),
   rule(Transactions.kvScanLocks, pass),
   rule(Transactions.kvGc, pass),
   rule(Commits.readCommits, pass),

@@ -84,7 +84,8 @@ export class Collector {
         labelNames: ['collector'],
         registers: [registry],
         async collect() {
-          const set = async (one: Collector) => gauge.set({ collector: one.#options.name }, figureOf(one, await one.refresh()));
+          const set = async (one: Collector) =>
+            gauge.set({ collector: one.#options.name }, figureOf(one, await one.refresh()));
           await Promise.all(collectors.map(set));
         },
       });

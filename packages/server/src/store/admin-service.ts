@@ -70,7 +70,12 @@ export function troublesOf(
   store: Pick<RaftStore, 'cpuShortage' | 'diskTrouble'>,
   runtime: Runtime,
 ): Pick<flotillapb.StoreHistoryResponse, 'cpuShortage' | 'diskTrouble' | 'links' | 'overload'> {
-  return { cpuShortage: store.cpuShortage?.(), diskTrouble: store.diskTrouble?.(), overload: doorOf(store)?.spell.report, links: linksOf(runtime) };
+  return {
+    cpuShortage: store.cpuShortage?.(),
+    diskTrouble: store.diskTrouble?.(),
+    overload: doorOf(store)?.spell.report,
+    links: linksOf(runtime),
+  };
 }
 
 function linksOf({ links }: Runtime): NonNullable<flotillapb.StoreHistoryResponse['links']> {
@@ -108,5 +113,16 @@ export function storeStatus(
   const regions = [...store.status()];
   const diskTrouble = store.diskTrouble?.();
   const overload = doorOf(store)?.spell.report;
-  return { clusterId, store: describe(), regions, startTimeMs, version, metrics, damage, diskTrouble, overload, cpuShortage: store.cpuShortage?.() };
+  return {
+    clusterId,
+    store: describe(),
+    regions,
+    startTimeMs,
+    version,
+    metrics,
+    damage,
+    diskTrouble,
+    overload,
+    cpuShortage: store.cpuShortage?.(),
+  };
 }

@@ -117,6 +117,7 @@ function serveDataCalls(serve: Serve, store: TransactionStore): void {
   serve(Transactions.kvClearEntries, (request) => entries.clear(request));
   serve(Transactions.kvFillRows, (request) => entries.fill(request));
   serve(Transactions.kvRemoveRows, (request) => store.removeRows(request));
+  serve(Transactions.kvEstimateSizes, (request, sender) => store.sizes.ofRegion(request, sender));
   serve(Transactions.kvReadChanges, (request) => entries.readChanges(request));
   serve(Transactions.kvAwaitChange, (request, sender) =>
     entries.awaitChange(withShortWait(request), sender && feedUserOf(sender, request)),

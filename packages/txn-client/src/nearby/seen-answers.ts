@@ -18,6 +18,7 @@ const silent = [
   ...[Transactions.kvAwaitUnlock, Transactions.kvClaimKeys, Transactions.kvTxnWait],
   ...[Transactions.kvGc, Transactions.kvScanLocks, Transactions.kvFenceEntries, Transactions.kvReadClock],
   ...[Transactions.kvReadChanges, Transactions.kvAwaitChange, Transactions.kvFillRows, Transactions.kvRemoveRows],
+  Transactions.kvEstimateSizes,
 ];
 
 const notes = new Map<string, Note<never, never>>([

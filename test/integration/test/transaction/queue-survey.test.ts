@@ -21,8 +21,14 @@ test('queues that are read by pages have the figures that each tells by itself',
   const fill = async (name: string, at: number): Promise<void> => {
     const queue = client.queue(name);
     // Jobs with ids have two records each, so that one queue is longer than a page.
-    const named = Array.from({ length: at === 30 ? 300 : random.integer(0, 4) }, (_, id) => ({ value: id, id: `j${id}` }));
-    const delayed = Array.from({ length: random.integer(0, 3) }, () => ({ value: 0, delayMs: random.integer(1, 90_000) }));
+    const named = Array.from({ length: at === 30 ? 300 : random.integer(0, 4) }, (_, id) => ({
+      value: id,
+      id: `j${id}`,
+    }));
+    const delayed = Array.from({ length: random.integer(0, 3) }, () => ({
+      value: 0,
+      delayMs: random.integer(1, 90_000),
+    }));
     await queue.addMany([...named, ...delayed]);
     await queue.addMany(Array.from({ length: random.integer(1, 20) }, (_, value) => ({ value })));
   };
@@ -30,12 +36,17 @@ test('queues that are read by pages have the figures that each tells by itself',
   const release = new AbortController();
   const hold = () => new Promise((resolve) => release.signal.addEventListener('abort', resolve));
   const fail = () => Promise.reject(new PermanentError('no'));
-  const workers = [client.queue(names[40] as string).work(hold), client.queue(names[41] as string).work(fail)];
+  const workers = [client.queue(names[40] as string).work(hold), client.queue(names[41] as string).work(fail, { onError: () => {} })];
   await cluster.run(client.collection('queue:tenant-9x').put('count/sum', { failed: 'x' }));
   await cluster.sleep(2_000);
   const surveyed = await cluster.run(surveyQueues(client));
-  const singly = await cluster.run(surveyQueues({ ...client, queues: () => client.queues(), closeQueues: () => undefined }));
-  const roughly = (queue: object) => ({ ...queue, oldestWaitingMs: 'oldestWaitingMs' in queue && (queue.oldestWaitingMs as number) >= 1_000 });
+  const singly = await cluster.run(
+    surveyQueues({ ...client, queues: () => client.queues(), closeQueues: () => undefined }),
+  );
+  const roughly = (queue: object) => ({
+    ...queue,
+    oldestWaitingMs: 'oldestWaitingMs' in queue && (queue.oldestWaitingMs as number) >= 1_000,
+  });
   expect(surveyed.map(({ name }) => name)).toEqual([...names, 'tenant-9x']);
   expect(surveyed.map(roughly)).toEqual(singly.map(roughly));
   expect(surveyed[40]).not.toMatchObject({ active: 0 });

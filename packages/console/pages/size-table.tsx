@@ -1,0 +1,58 @@
+import { useState } from 'preact/hooks';
+import type { DataSizes } from '../src/api/data.ts';
+import { useAnswer } from './answer.ts';
+import { Column } from './column.tsx';
+import { linkTo } from './data-place.ts';
+import { bytes, whole } from './quantity.ts';
+
+const mostRows = 100;
+/** Estimates go by blocks and samples of some kibibytes. */
+const leastShownBytes = 16 * 1024;
+
+/** The sizes of collections, indexes and queues. Every region is asked for them, so they are read only when they are opened. */
+export function Sizes() {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>Sizes of collections, indexes and queues</summary>
+      {isOpen && <SizeTable />}
+    </details>
+  );
+}
+
+function SizeTable() {
+  const answer = useAnswer<DataSizes>('api/data/sizes', {});
+  if (answer === undefined) return <p class="soft">Asking the cluster …</p>;
+  if (answer instanceof Error) return <p class="notice">{answer.message}</p>;
+  const { sizes } = answer;
+  if (sizes === null) return <p class="soft">Sizes are unknown until all nodes run release 0.8.</p>;
+  if (sizes.length === 0) return <p class="soft">There are no collections.</p>;
+  return (
+    <div class="scroll">
+      <table>
+        <thead>
+          <tr>
+            <Column title="Name" />
+            <Column title="Kind" />
+            <Column title="Size" kind="number" />
+          </tr>
+        </thead>
+        <tbody>
+          {sizes.slice(0, mostRows).map(({ approximateBytes, collection, index = '(dropped)', kind }, at) => (
+            <tr key={at}>
+              <th scope="row">
+                <a href={linkTo({ collection })}>{collection}</a>
+              </th>
+              <td>{kind === 'index' ? `index ${index}` : kind}</td>
+              <td class="number">{approximateBytes < leastShownBytes ? '< 16 KiB' : `~${bytes(approximateBytes)}`}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      <p class="soft">
+        These are estimates for one replica, with old versions.
+        {sizes.length > mostRows && ` ${whole(sizes.length - mostRows)} smaller ones are left out.`}
+      </p>
+    </div>
+  );
+}
