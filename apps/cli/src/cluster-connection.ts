@@ -3,7 +3,13 @@ import type { ArchiveCalls } from '@flotilla/archive/calls';
 import type { BackupSource, Pair, RegionHashReport, StoreReport } from '@flotilla/client';
 import type { flotillapb } from '@flotilla/protocol';
 import type { OperatorClient, RegionWithLeader } from '@flotilla/scheduler-client';
-import type { PurgeOptions, PurgeResult, QueueCalls, TransactionClient } from '@flotilla/transaction/internal';
+import type {
+  HolderClient,
+  PurgeOptions,
+  PurgeResult,
+  QueueCalls,
+  TransactionClient,
+} from '@flotilla/transaction/internal';
 import type { RecordLimits } from './load/record-line.ts';
 
 /** A range of keys; an empty `end` is the end of all keys. */
@@ -87,6 +93,8 @@ export interface ClusterConnection extends DataAccess {
   records(): Promise<ClusterRecords>;
   /** The calls that start and stop an archive. The caller disposes of them. */
   archiveCalls(): Promise<ArchiveCalls>;
+  /** Lists and ends the transactions that hold locks or claims. */
+  holders(): Promise<Pick<HolderClient, 'abort' | 'list'>>;
   /** Removes what is past its lifetime from the files of all stores. */
   purge(options: PurgeOptions): Promise<PurgeResult>;
   close(): Promise<void>;

@@ -3,7 +3,7 @@ import { createRawClient } from '@flotilla/client';
 import type { RawClient } from '@flotilla/client/internal';
 import type { ClusterReach } from '@flotilla/client/routing';
 import type { OperatorClient, RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
-import type { QueueCalls, TransactionClient } from '@flotilla/transaction/internal';
+import type { HolderClient, QueueCalls, TransactionClient } from '@flotilla/transaction/internal';
 import type { ClusterConnection } from './cluster-connection.ts';
 import { CommandError } from './command-context.ts';
 import { exitCode } from './exit-code.ts';
@@ -46,6 +46,7 @@ export function connectionOver(
   };
   let transactions: (TransactionClient<Uint8Array> & QueueCalls) | undefined;
   let records: ClusterRecords | undefined;
+  let holders: HolderClient | undefined;
   return {
     ...rawAccess(schedulerClient.clusterId, client, bulkClient),
     storeReports: (signal, timeoutMs) => client.storeReports({ signal, timeoutMs }),
@@ -70,10 +71,16 @@ export function connectionOver(
       return records;
     },
     archiveCalls: async () => new (await import('@flotilla/archive/calls')).ArchiveCalls(reach),
+    holders: async () => {
+      const { HolderClient } = await import('@flotilla/transaction/internal');
+      holders ??= new HolderClient(reach);
+      return holders;
+    },
     purge: async (options) =>
       (await import('@flotilla/transaction/internal')).purge({ ...reach, config: { timeoutMs } }, options),
     close: async () => {
       await (await administration?.catch(() => undefined))?.close();
+      holders?.close();
       await records?.close();
       await transactions?.close();
       await bulk?.close();

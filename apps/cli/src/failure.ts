@@ -41,6 +41,7 @@ const exitCodeOfCode = new Map<string, ExitCode>([
   ['deadlock', exitCode.notDone],
   ['lockTimeout', exitCode.notDone],
   ['transactionTooLarge', exitCode.badData],
+  ['aborted', exitCode.notDone],
   ['duplicate', exitCode.notDone],
   ['unsupported', exitCode.notDone],
 ]);

@@ -21,6 +21,7 @@ import { addQueueCommands } from './queue/queue-program.ts';
 import { addRegionCommands, addStoreCommands } from './region/region-program.ts';
 import { addSchedulingCommands } from './scheduling/scheduling-program.ts';
 import type { Terminal } from './terminal.ts';
+import { addTransactionCommands } from './transaction/transaction-program.ts';
 
 /** How the program reaches the world beyond its arguments. */
 export interface ProgramWorld {
@@ -51,6 +52,7 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
   addCollectionCommands(program, run);
   addIndexCommands(program, run);
   addQueueCommands(program, run);
+  addTransactionCommands(program, run);
   program
     .command('purge')
     .description('remove erased data that are past their lifetime from the files of all replicas')

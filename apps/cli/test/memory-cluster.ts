@@ -111,6 +111,10 @@ export class MemoryCluster implements ClusterConnection {
     throw new Error('a cluster in memory has no files');
   }
 
+  async holders(): Promise<never> {
+    throw new Error('a cluster in memory has no stores');
+  }
+
   async archiveCalls(): Promise<never> {
     throw new Error('a cluster in memory has no archive');
   }

@@ -61,7 +61,7 @@ export class NodeConsole {
     const { runtime, cleanup } = this.#parts;
     // It uses the store and the scheduler, and so ends before them.
     cleanup.push('the console', () => this.pages.close());
-    history.follow(store, damage, () => troublesOf(store, runtime));
+    history.follow(store, damage, () => troublesOf(store, runtime, transactions));
     const stopCopying = copyHistories({ history, runtime, schedulerClient: link.client, storeId: store.storeId });
     cleanup.push("the copies of other stores' histories", stopCopying);
     this.#cluster = {

@@ -12,6 +12,7 @@ import { zone } from './quantity.ts';
 import { QueuePage } from './queue-page.tsx';
 import { RegionPage } from './region-page.tsx';
 import { isOfDirectory, source } from './source.ts';
+import { TransactionPage } from './transaction-page.tsx';
 
 interface Page {
   readonly path: string;
@@ -26,11 +27,12 @@ const nodePages: readonly Page[] = [
   { path: 'coordination', title: 'Coordination', Content: CoordinationPage },
   { path: 'data', title: 'Data', Content: DataBrowser },
   { path: 'queues', title: 'Queues', Content: QueuePage },
+  { path: 'transactions', title: 'Transactions', Content: TransactionPage },
   { path: 'playground', title: 'Playground', Content: PlaygroundPage },
 ];
 
 /** The directory of a program has no nodes and no scheduling to show. */
-const directoryPages = ['data', 'queues', 'coordination'].flatMap((name) =>
+const directoryPages = ['data', 'queues', 'transactions', 'coordination'].flatMap((name) =>
   nodePages.filter(({ path }) => path === name),
 );
 const pages = isOfDirectory ? directoryPages : nodePages;

@@ -110,6 +110,13 @@ groups:
           severity: warning
         annotations:
           summary: Calls are refused because programs ask for more than the cluster can do. Slow the programs down, or add nodes.
+      - alert: FlotillaLockWait
+        expr: max(flotilla_transactions_longest_lock_wait_seconds) > 5
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A transaction keeps others waiting for a lock. `flotilla transaction list` names it, and `flotilla transaction abort` ends it.
       - alert: FlotillaCertificateExpires
         expr: flotilla_certificate_days_left < 14
         labels:

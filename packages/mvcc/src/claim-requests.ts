@@ -1,7 +1,6 @@
 // Answers the requests by which a transaction takes, renews and releases its claim.
 import { kvrpcpb } from '@flotilla/protocol';
 import type { Timers } from '@flotilla/runtime';
-import { clusterKeyOf } from '@flotilla/txn-format';
 import { holdsKey } from '@flotilla/txn-format/internal';
 import type { ClaimPart, RegionClaim } from './claims/region-claim.ts';
 import { lockedError, maxKeyErrors } from './key-error.ts';
@@ -47,7 +46,8 @@ export async function answerClaim(request: Request, steps: RegionSteps): Promise
     }
     if (claims.hasFollowers(claim)) claim.noteInTheWay();
     const isOverruled = claim.state === 'overruled' || undefined;
-    return { ...response, isOverruled, inTheWayMs: Math.floor(claim.inTheWayMs) || undefined };
+    const isAborted = steps.notes.isAbortOrdered(claim.age) || undefined;
+    return { ...response, isOverruled, isAborted, inTheWayMs: Math.floor(claim.inTheWayMs) || undefined };
   } finally {
     claim.asking -= 1;
     if (releases) claims.end(claim);
@@ -76,10 +76,10 @@ async function awaitLocks(
   };
   while (true) {
     const response = await steps.change(request, create, { keys, isGroup: true, decide, isFinal: () => true });
-    const key = response.errors[0]?.locked?.key;
+    const lock = response.errors[0]?.locked;
     const leftMs = Math.floor(endMs - clock.monotonicMs());
-    if (key === undefined || leftMs <= 0 || claim.state !== 'live') return response;
-    await steps.waiters.wait(clusterKeyOf(key), leftMs);
+    if (lock === undefined || leftMs <= 0 || claim.state !== 'live') return response;
+    await steps.waiters.wait(contextOf(request), lock, leftMs);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { kvrpcpb } from '@flotilla/protocol';
 import { noteWait } from '@flotilla/runtime/internal';
-import { clusterKeyOf, isShortlyBefore } from '@flotilla/txn-format';
+import { isShortlyBefore } from '@flotilla/txn-format';
 import type { RegionSteps } from './region-steps.ts';
 
 /** A read waits no longer, whatever its client allows. The lock's client may have died, and only the reader's client can find that out. */
@@ -29,7 +29,8 @@ export class CommitWait {
   }
 
   /** Resolves with true once the lock has gone, and with false if it has outlasted the read's time, or the region refuses. */
-  async outlast({ waitMs = 0 }: Read, { key, lockVersion }: kvrpcpb.LockInfo): Promise<boolean> {
+  async outlast({ waitMs = 0 }: Read, lock: kvrpcpb.LockInfo): Promise<boolean> {
+    const { key, lockVersion } = lock;
     const steps = this.#steps;
     const isLocked = (): boolean | undefined => {
       const view = steps.storage.view(this.#context);
@@ -40,7 +41,7 @@ export class CommitWait {
     const leftMs = Math.floor(this.#sinceMs + Math.min(waitMs, maxReadWaitMs) - nowMs);
     if (leftMs > 0 && isLocked() === true) {
       noteWait(this.#context);
-      await steps.waiters.wait(clusterKeyOf(key), leftMs);
+      await steps.waiters.wait(this.#context, lock, leftMs);
     }
     return isLocked() === false;
   }

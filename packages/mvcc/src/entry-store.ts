@@ -9,6 +9,7 @@ import { clearPage } from './page-clear.ts';
 import type { RegionSteps } from './region-steps.ts';
 import type { SnapshotReads } from './snapshot-reads.ts';
 import { countedPerRequest, resumeKeyOf } from './steps/scan.ts';
+import type { TransactionCounts } from './transaction-figures.ts';
 import { ChangeReads } from './watch/change-reads.ts';
 import type { FeedUser } from './watch/client-feed.ts';
 import { StoreFeeds } from './watch/store-feeds.ts';
@@ -29,6 +30,7 @@ export class EntryStore {
   readonly #reads: SnapshotReads;
   readonly #changes: ChangeReads;
   readonly #sweepers: StoreSweepers;
+  readonly #counts: TransactionCounts;
   #isClosed = false;
 
   constructor(
@@ -37,7 +39,9 @@ export class EntryStore {
     reads: SnapshotReads,
     schemas: SchemaVersions,
     sweepers: StoreSweepers,
+    counts: TransactionCounts,
   ) {
+    this.#counts = counts;
     this.#schemas = schemas;
     this.#steps = steps;
     this.#writer = writer;
@@ -49,7 +53,7 @@ export class EntryStore {
   }
 
   write(request: kvrpcpb.WriteEntryRequest): Promise<kvrpcpb.WriteEntryResponse> {
-    return this.#writer.write(request);
+    return this.#writer.write(request).then(this.#counts.noteFailure);
   }
 
   async visit({ deletes, overrules, ...range }: kvrpcpb.VisitEntriesRequest): Promise<kvrpcpb.VisitEntriesResponse> {
@@ -87,7 +91,7 @@ export class EntryStore {
   }
 
   readChanges(request: kvrpcpb.ReadChangesRequest): Promise<kvrpcpb.ReadChangesResponse> {
-    return this.#changes.read(request);
+    return this.#changes.read(request).then(this.#counts.noteFailure);
   }
 
   awaitChange(request: kvrpcpb.AwaitChangeRequest, user?: FeedUser): Promise<kvrpcpb.AwaitChangeResponse> {

@@ -1,10 +1,11 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { RequestKind } from '@flotilla/raftstore';
 import { assert, type Runtime } from '@flotilla/runtime';
-import { noteWait } from '@flotilla/runtime/internal';
+import { clientOf, noteWait } from '@flotilla/runtime/internal';
 import { expiryOf } from '@flotilla/txn-format';
 import { type KeptKey, KeyClaims, type Writer } from './claims/key-claims.ts';
 import type { ClusterFeatures } from './cluster-features.ts';
+import { TransactionNotes } from './holders/transaction-notes.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import { LockWaiters } from './lock-waiters.ts';
@@ -95,6 +96,7 @@ export class RegionSteps {
   readonly limits: TransactionLimits;
   readonly hits: ShortcutHits = createShortcutHits();
   readonly waiters: LockWaiters;
+  readonly notes: TransactionNotes = new TransactionNotes();
   readonly claims: KeyClaims;
   readonly hooks: StoreHooks;
   readonly #shared: SharedState;
@@ -126,7 +128,7 @@ export class RegionSteps {
       limits,
       features,
     };
-    this.waiters = new LockWaiters(runtime.timers);
+    this.waiters = new LockWaiters(runtime);
     this.claims = new KeyClaims(runtime, hooks.expire);
   }
 
@@ -234,6 +236,7 @@ export class RegionSteps {
       const kept = this.claims.firstKept(context.regionId, scope.changes.taken, request);
       // Not awaited here, since the claim's own transaction needs the latches.
       if (kept !== undefined) return change.whenClaimed?.(kept) ?? this.#changeBehind(kept, request, create, change);
+      if (scope.changes.locked.length > 0) this.#noteClient(request);
       // Set in the turn in which the timestamp was computed, so that no read comes between.
       held.visibleFrom = computed?.() ?? 0n;
       const { addsData = false } = change;
@@ -250,6 +253,11 @@ export class RegionSteps {
     } finally {
       releaseAfter(settled, held);
     }
+  }
+
+  /** Prewrites, requests for locks and heart-beats name their transaction. A reader that pushes a commit does not. */
+  #noteClient({ context, primaryLock, startVersion }: Writer & { readonly primaryLock?: Uint8Array }): void {
+    if (primaryLock && startVersion) this.notes.noteClient(startVersion, primaryLock, clientOf(context));
   }
 
   #changeBehind<Response extends Answer>(

@@ -137,6 +137,7 @@ export class SnapshotReads {
       : await Promise.all([getting, ...scanning]);
     const regionError = got.regionError ?? pages.find((page) => page.regionError !== undefined)?.regionError;
     if (regionError !== undefined) return refusal(regionError);
+    for (const page of pages) this.#counts.noteFailure(page);
     const firstLeftOut = pages.findIndex((page) => reads.room?.takesScan(page) === false);
     return { gets: got.gets, scans: firstLeftOut < 0 ? pages : pages.slice(0, firstLeftOut) };
   }

@@ -1,4 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
+import { firstKeyError, type KeyErrorFields } from '@flotilla/protocol/internal';
 
 /** Counts of a store's transactions since it was opened. */
 export interface TransactionFigures {
@@ -8,7 +9,7 @@ export interface TransactionFigures {
   readonly commitsAtOnce: number;
   /** Requests that committed locked keys. */
   readonly commits: number;
-  /** Prewrites and locks that came second: another transaction had committed the key. */
+  /** Prewrites, locks and checks of reads that came second: another transaction had committed the key. */
   readonly conflicts: number;
   /** Requests that met the lock of another transaction. */
   readonly lockedKeysMet: number;
@@ -28,6 +29,8 @@ export interface TransactionFigures {
   readonly latchedKeys: number;
   /** Clients that wait for a lock to go, at the moment. */
   readonly waitingClients: number;
+  /** For how long a lock that is still there has kept others waiting. */
+  readonly longestLockWaitSeconds?: number;
   /** Claims that have their keys, at the moment. A claim counts once for each region. */
   readonly heldClaims?: number;
   /** How often each shortcut was taken. */
@@ -96,7 +99,10 @@ type LaterShortcut =
   | 'listedGarbage'
   | 'unreadRows';
 
-type Counter = Exclude<keyof TransactionFigures, 'latchedKeys' | 'waitingClients' | 'heldClaims' | 'shortcutHits'>;
+type Counter = Exclude<
+  keyof TransactionFigures,
+  'latchedKeys' | 'waitingClients' | 'longestLockWaitSeconds' | 'heldClaims' | 'shortcutHits'
+>;
 
 const { Action } = kvrpcpb;
 
@@ -134,6 +140,12 @@ export class TransactionCounts {
   checked({ action }: kvrpcpb.CheckTxnStatusResponse): void {
     if (action === Action.TTLExpireRollback) this.add('abandoned');
   }
+
+  /** Counts what was in the way of a request, and passes its answer on. */
+  readonly noteFailure = <Answer extends KeyErrorFields>(answer: Answer): Answer => {
+    this.failed(firstKeyError(answer));
+    return answer;
+  };
 
   /** A request was refused for what it found on a key. */
   failed(error: kvrpcpb.KeyError | undefined): void {

@@ -3,7 +3,7 @@ import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import { noteWait } from '@flotilla/runtime/internal';
-import { clusterKeyOf, laterOf, leaderTimestamp, withFixedExpiry } from '@flotilla/txn-format';
+import { laterOf, leaderTimestamp, withFixedExpiry } from '@flotilla/txn-format';
 import { hasTimeToLive } from '@flotilla/txn-format/internal';
 import { BackgroundScans } from './background-scans.ts';
 import { answerClaim } from './claim-requests.ts';
@@ -37,6 +37,7 @@ import { lockToAwait, type PrewriteFacts, prewrite } from './steps/prewrite.ts';
 import { batchRollback } from './steps/rollback.ts';
 import { findChange, findChangedKey } from './steps/scan.ts';
 import { checkTxnStatus } from './steps/status.ts';
+import { StoreHolders } from './store-holders.ts';
 import type { StoreHooks } from './store-hooks.ts';
 import { StoredSizes } from './stored-sizes.ts';
 import { TransactionCounts, type TransactionFigures } from './transaction-figures.ts';
@@ -93,6 +94,8 @@ export class TransactionStore {
   readonly nearby: NearbyReads;
   /** The sizes of collections and indexes. */
   readonly sizes: StoredSizes;
+  /** The calls of operators about locks and claims. */
+  readonly holders: StoreHolders;
   /** See the option of that name. */
   readonly defaultLifetimeMs: number;
   readonly #arbiter: TransactionStoreOptions['arbiter'];
@@ -156,10 +159,11 @@ export class TransactionStore {
     this.#backgroundScans = new BackgroundScans(this.#reads, this.#steps);
     const schemas = new SchemaVersions(this.#steps, indexAgent);
     const sweepers = new StoreSweepers(this.#steps, writer);
-    this.entries = new EntryStore(this.#steps, writer, this.#reads, schemas, sweepers);
+    this.entries = new EntryStore(this.#steps, writer, this.#reads, schemas, sweepers, this.#counts);
     this.#garbageCollector = new GarbageCollector(this.#steps, this.#counts);
     this.nearby = new NearbyReads(this.#steps, this.#counts, watermarks);
     this.sizes = new StoredSizes(kvEngine, storage, runtime.clock);
+    this.holders = new StoreHolders(this.#steps);
     this.#waits = new WaitTable(runtime.clock);
   }
 
@@ -194,6 +198,7 @@ export class TransactionStore {
   noteLeadershipLost(regionIds: readonly number[]): void {
     for (const regionId of regionIds) {
       this.#claims.forget(regionId);
+      this.#steps.waiters.forget(regionId);
       this.#steps.knowledge.forgetGarbage(regionId);
     }
     this.#steps.waiters.wakeAll();
@@ -206,6 +211,7 @@ export class TransactionStore {
       ...this.#counts.all,
       latchedKeys: latches.size,
       waitingClients: waiters.size,
+      longestLockWaitSeconds: (this.holders.longestWait()?.forMs ?? 0) / 1_000,
       heldClaims: this.#claims.heldCount,
       shortcutHits: { ...hits },
     };
@@ -343,7 +349,8 @@ export class TransactionStore {
     const create = kvrpcpb.CheckTxnStatusResponse.create;
     const response = await this.#steps.change(request, create, { keys: [request.primaryKey], whenEntered, decide });
     this.#counts.checked(response);
-    return response;
+    const client = response.lockTtl > 0 ? this.#steps.notes.clientOf(request.lockTs, request.primaryKey) : undefined;
+    return client === undefined ? response : { ...response, client };
   }
 
   async resolveLock(given: kvrpcpb.ResolveLockRequest): Promise<kvrpcpb.ResolveLockResponse> {
@@ -392,7 +399,8 @@ export class TransactionStore {
   }
 
   heartBeat(request: kvrpcpb.TxnHeartBeatRequest): Promise<kvrpcpb.TxnHeartBeatResponse> {
-    const decide = (scope: RequestScope) => heartBeat(request, scope);
+    const decide = (scope: RequestScope) =>
+      heartBeat(request, scope, this.#steps.notes.isAbortOrdered(request.startVersion));
     return this.#steps.change(request, kvrpcpb.TxnHeartBeatResponse.create, { keys: [request.primaryLock], decide });
   }
 
@@ -462,10 +470,8 @@ export class TransactionStore {
     for (const { endKey, startKey } of ranges) await this.#steps.maxReadTs.beforeRange(startKey, endKey, version);
     const isExpired = (key: Uint8Array, value: Uint8Array): boolean =>
       this.#steps.hasExpired(value) && !this.#claims.outlastsExpiry(request, key);
-    return this.#steps.withSnapshot(
-      request,
-      kvrpcpb.ValidateReadsResponse.create,
-      async (snapshot, _safePoint, { tombstones }) => {
+    return this.#steps
+      .withSnapshot(request, kvrpcpb.ValidateReadsResponse.create, async (snapshot, _safePoint, { tombstones }) => {
         const help = { isExpired, limits: this.#steps.limits, tombstones };
         for (const range of ranges) {
           const error = await findChange(snapshot, range, request, help);
@@ -476,24 +482,25 @@ export class TransactionStore {
         return kvrpcpb.ValidateReadsResponse.create({
           error: findChangedKey(request, this.#steps.scopeOf(view.value), isExpired),
         });
-      },
-    );
+      })
+      .then(this.#counts.noteFailure);
   }
 
   async awaitUnlock(request: kvrpcpb.AwaitUnlockRequest): Promise<kvrpcpb.AwaitUnlockResponse> {
     const view = this.#steps.enter(request, { keys: [request.key] });
     if (view.type === 'refused') return kvrpcpb.AwaitUnlockResponse.create({ regionError: view.error });
     if (request.claim !== undefined) {
-      const isClaimed = await this.#claims.awaitEnd(request.claim, request.waitMs);
+      const isClaimed = await this.#claims.awaitEnd(request);
       return kvrpcpb.AwaitUnlockResponse.create({ isClaimed });
     }
     const { lock } = this.#steps.scopeOf(view.value).records(request.key);
-    if (lock?.start === request.lockVersion) await this.#steps.waiters.wait(clusterKeyOf(request.key), request.waitMs);
+    if (lock?.start === request.lockVersion)
+      await this.#steps.waiters.wait(contextOf(request), { ...request, primaryLock: lock.primary }, request.waitMs);
     return kvrpcpb.AwaitUnlockResponse.create();
   }
 
   claimKeys(request: kvrpcpb.ClaimKeysRequest): Promise<kvrpcpb.ClaimKeysResponse> {
-    return answerClaim(request, this.#steps);
+    return answerClaim(request, this.#steps).then(this.#counts.noteFailure);
   }
 
   /** Lets a client of release 0.4 or 0.5 go on to its prewrite. A reservation promised nothing. */

@@ -59,7 +59,10 @@ export class VerifiedResolution {
     if (fate === undefined) return answer({ regionError: undecided });
     if (fate.type !== 'alive') return answer({ commitVersion: commitVersionOf(fate) });
     const { MinCommitTsPushed, NoAction } = kvrpcpb.Action;
-    return answer({ lockTtl: Math.max(1, lock.lockTtl), action: fate.mayPass ? MinCommitTsPushed : NoAction });
+    // Only a user whom the lock can keep waiting learns whose it is.
+    const client =
+      locks.length > 0 && (rights.mayRead(primaryKey) || rights.mayWrite(primaryKey)) ? fate.client : undefined;
+    return answer({ lockTtl: Math.max(1, lock.lockTtl), action: fate.mayPass ? MinCommitTsPushed : NoAction, client });
   }
 
   /** Ends each lock as its primary key has decided, whatever outcome the request names. */

@@ -1,3 +1,4 @@
+export { firstKeyError, type KeyErrorFields } from './answer-errors.ts';
 export { wholeCallOpening } from './command-opening.ts';
 export {
   earliestTimeOfPhysical,

@@ -15,8 +15,12 @@ export const msPerCall = 2;
 
 /** The claim for which a store has refused a write; `undefined` for any other failure. */
 export function claimIn(error: unknown): ClaimedKey | undefined {
-  const { claim, claimedKey: key } = (error instanceof RegionRefusalError && error.regionError.serverIsBusy) || {};
-  return claim === undefined || key === undefined ? undefined : { claim, key };
+  const {
+    claim,
+    claimedKey: key,
+    claimHolder: holder,
+  } = (error instanceof RegionRefusalError && error.regionError.serverIsBusy) || {};
+  return claim === undefined || key === undefined ? undefined : { claim, key, holder };
 }
 
 /** The time that a call keeps for its own work, and for the `aheadMs` of its client's calls that will go first. For a lone call it is one of the default ten seconds. */
@@ -46,7 +50,7 @@ export async function yieldToClaim(
     waits.joinBehind(claimed, deadline, (signal) => awaitEnd(claimed, deps, signal)),
   );
   time.throwIfCancelled();
-  const timeout = () => claimedFor(claimed.key, time.spentMs);
+  const timeout = () => claimedFor(claimed.key, time.spentMs, claimed.holder);
   if (deadline.spentMs > time.limitMs / 4) time.heldUpBy(timeout);
   if (time.isTooLateToAsk || (ahead === undefined && mostMs < dueInMs)) throw time.named(timeout());
   if (ahead !== undefined && !mayHaveLocks) await resumeInTurn(ahead, deps, time);

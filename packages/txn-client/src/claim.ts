@@ -18,7 +18,7 @@ import type { CallTime } from './call-time.ts';
 import { msPerCall, reserveMs } from './claim-wait.ts';
 import { type ClaimItem, type ClaimPart, firstPartOf, type UsedKeys, WantedKeys } from './claimed-keys.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
-import { lostTo, overruled, reportAdvice } from './contention-errors.ts';
+import { abortedByOperator, lostTo, overruled, reportAdvice } from './contention-errors.ts';
 import { byTransaction } from './lock-resolver.ts';
 import { lockTimeout, yieldTo } from './lock-wait.ts';
 import { type TransactionError, toTransactionError } from './transaction-error.ts';
@@ -99,7 +99,7 @@ export class Claim {
     this.#isOfProgram = isOfProgram;
   }
 
-  /** The error with which the transaction has to end, once the client has heard that a writer has overruled a slow run. */
+  /** The error with which the transaction has to end, once the client has heard that a writer has overruled a slow run, or of an operator's abort. */
   get failure(): TransactionError | undefined {
     return this.#failure;
   }
@@ -345,8 +345,9 @@ export class Claim {
     );
   }
 
-  #hear(stay: Stay, { inTheWayMs = 0, isOverruled }: kvrpcpb.ClaimKeysResponse): void {
+  #hear(stay: Stay, { inTheWayMs = 0, isAborted, isOverruled }: kvrpcpb.ClaimKeysResponse): void {
     if (stay.run === undefined) return;
+    if (isAborted) this.#failure ??= abortedByOperator();
     if (isOverruled && this.#stay === stay) this.release();
     if (!this.#isSlow) return;
     if (isOverruled) this.#failure ??= overruled();

@@ -13,15 +13,22 @@ export function deadlockAt(key: Uint8Array, other: bigint): TransactionError {
   return new TransactionError('deadlock', text, { key, other });
 }
 
-/** A key was kept from a call for as long as the call could wait. `by` completes "is locked by". */
-export function lockedBy(by: string, key: Uint8Array, other: bigint | undefined, waitedMs: number): TransactionError {
-  const text = `${describedKey(key)} is locked by ${by}; waited for ${Math.round(waitedMs)} ms`;
+/** A key was kept from a call for as long as the call could wait. `by` completes "is locked by", and `holder` "the holder is". */
+export function lockedBy(
+  by: string,
+  key: Uint8Array,
+  other: bigint | undefined,
+  waitedMs: number,
+  holder?: string,
+): TransactionError {
+  const named = holder === undefined ? '' : `; the holder is ${holder}`;
+  const text = `${describedKey(key)} is locked by ${by}; waited for ${Math.round(waitedMs)} ms${named}`;
   return new TransactionError('lockTimeout', text, { key, other, waitedMs });
 }
 
 /** A claim has kept a key from a call for as long as the call could wait. */
-export function claimedFor(key: Uint8Array, waitedMs: number): TransactionError {
-  return lockedBy('the claim of a transaction that runs again after a conflict', key, undefined, waitedMs);
+export function claimedFor(key: Uint8Array, waitedMs: number, holder?: string): TransactionError {
+  return lockedBy('the claim of a transaction that runs again after a conflict', key, undefined, waitedMs, holder);
 }
 
 /** What a program can do about a transaction whose claim keeps writers waiting. */
@@ -32,4 +39,9 @@ export const reportAdvice =
 export function overruled(): TransactionError {
   const text = "the transaction has kept a writer waiting for most of that writer's time, and is not run again";
   return new TransactionError('conflict', `${text}. ${reportAdvice}`);
+}
+
+/** An operator has ended the transaction. */
+export function abortedByOperator(): TransactionError {
+  return new TransactionError('aborted', 'an operator has aborted this transaction, and nothing of it was written');
 }

@@ -1,3 +1,4 @@
+import type { CallOptions } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import type { ClientDependencies } from './client-dependencies.ts';
 
@@ -7,10 +8,18 @@ export class HeartBeat {
   readonly #primary: Uint8Array;
   readonly #deps: ClientDependencies;
   readonly #ttlMs: () => number;
+  readonly #onAborted: () => void;
   #isUnderWay = false;
 
-  /** `ttlMs` tells how long the transaction is to live from its start, as of now. */
-  constructor(start: bigint, primary: Uint8Array, deps: ClientDependencies, ttlMs: () => number) {
+  /** `ttlMs` tells how long the transaction is to live from its start, as of now. `onAborted` hears that an operator has rolled it back. */
+  constructor(
+    start: bigint,
+    primary: Uint8Array,
+    deps: ClientDependencies,
+    ttlMs: () => number,
+    onAborted: () => void = () => {},
+  ) {
+    this.#onAborted = onAborted;
     this.#start = start;
     this.#primary = primary;
     this.#deps = deps;
@@ -25,22 +34,33 @@ export class HeartBeat {
   async beat(): Promise<void> {
     if (this.#isUnderWay) return;
     this.#isUnderWay = true;
-    const { config, requests } = this.#deps;
-    const build = (context: kvrpcpb.Context) => {
-      const request = { context, primaryLock: this.#primary, startVersion: this.#start, adviseLockTtl: this.#ttlMs() };
-      return kvrpcpb.TxnHeartBeatRequest.create(request);
-    };
     try {
-      const { kvTxnHeartBeat } = flotillapb.Transactions;
-      const options = { timeoutMs: config.lockTtlMs };
-      const answer = await requests.single('heart-beat', this.#primary, kvTxnHeartBeat, build, options);
+      const answer = await this.#send(this.#ttlMs, { timeoutMs: this.#deps.config.lockTtlMs });
+      if (answer.isAborted === true) this.#onAborted();
       // Other keys may be locked already, and whoever meets them asks here.
-      if (answer.error !== undefined) await this.#tellAlive();
+      else if (answer.error !== undefined) await this.#tellAlive();
     } catch {
       // The next one tries again; should all fail, others end the transaction, and its commit is told so.
     } finally {
       this.#isUnderWay = false;
     }
+  }
+
+  /** Asks whether an operator has rolled the transaction back, without prolonging its life. Resolves with false if no answer comes. */
+  isAborted(options: CallOptions): Promise<boolean> {
+    return this.#send(() => 0, options).then(
+      ({ isAborted }) => isAborted === true,
+      () => false,
+    );
+  }
+
+  #send(ttlMs: () => number, options: CallOptions): Promise<kvrpcpb.TxnHeartBeatResponse> {
+    const build = (context: kvrpcpb.Context) => {
+      const request = { context, primaryLock: this.#primary, startVersion: this.#start, adviseLockTtl: ttlMs() };
+      return kvrpcpb.TxnHeartBeatRequest.create(request);
+    };
+    const { kvTxnHeartBeat } = flotillapb.Transactions;
+    return this.#deps.requests.single('heart-beat', this.#primary, kvTxnHeartBeat, build, options);
   }
 
   async #tellAlive(): Promise<void> {

@@ -2,11 +2,14 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { clusterKeyOf } from '@flotilla/txn-format';
+import type { CallTime } from './call-time.ts';
 import type { ClientDependencies, KeptSchemaVersions } from './client-dependencies.ts';
+import { abortedByOperator } from './contention-errors.ts';
 import { HeartBeat } from './heart-beat.ts';
 import type { PatchBuffer } from './patches/patch-buffer.ts';
-import type { Presumptions } from './presumptions.ts';
+import { PresumptionError, type Presumptions } from './presumptions.ts';
 import type { CommitPlan, RoutableMutation } from './prewriter.ts';
+import type { TransactionError } from './transaction-error.ts';
 import { undo } from './undo.ts';
 import type { WriteBuffer } from './write-buffer.ts';
 
@@ -25,6 +28,11 @@ interface Patches {
   readonly buffer: PatchBuffer;
   readonly schemaVersions: KeptSchemaVersions;
   seenAt(name: string): bigint | undefined;
+}
+
+/** Hears that an operator has rolled the transaction back. */
+interface AbortableRun {
+  fail(error: TransactionError): unknown;
 }
 
 const { Op } = kvrpcpb;
@@ -50,8 +58,10 @@ export class HeldLocks {
   #stage: Stage = 'open';
   /** Whether a commit has worked on the writes, so that they are fixed even at the stage `open`. */
   isSealed = false;
+  readonly #run: AbortableRun | undefined;
 
-  constructor(start: bigint, startMs: number, writes: WriteBuffer, deps: ClientDependencies) {
+  constructor(start: bigint, startMs: number, writes: WriteBuffer, deps: ClientDependencies, run?: AbortableRun) {
+    this.#run = run;
     this.#start = start;
     this.#startMs = startMs;
     this.#writes = writes;
@@ -150,7 +160,26 @@ export class HeldLocks {
   /** Renews the primary key's lock until `stopRenewal`. */
   keepAlive(): void {
     assert(this.#primary !== undefined, 'only a lock is renewed', { start: this.#start });
-    this.#heartBeat ??= new HeartBeat(this.#start, this.#primary, this.#deps, () => this.ttlMs());
+    this.#heartBeat ??= new HeartBeat(
+      this.#start,
+      this.#primary,
+      this.#deps,
+      () => this.ttlMs(),
+      () => {
+        this.stopRenewal();
+        this.#run?.fail(abortedByOperator());
+      },
+    );
+  }
+
+  /**
+   * A transaction that finds itself undone would run again, unless an operator has undone it. The next heart-beat would tell, but too late.
+   * Returns `undefined` for an error that has another reason.
+   */
+  explainUndoing(error: TransactionError | undefined, time: CallTime): Promise<TransactionError> | undefined {
+    if (error?.code !== 'conflict' || error instanceof PresumptionError) return undefined;
+    if (error.key !== undefined && error.other !== this.#start) return undefined;
+    return this.#heartBeat?.isAborted(time.options).then((isAborted) => (isAborted ? abortedByOperator() : error));
   }
 
   stopRenewal(): void {

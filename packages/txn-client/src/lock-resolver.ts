@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from '@flotilla/client';
 import { asBuffer, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import type { ClientInfo } from '@flotilla/runtime/internal';
 import type { TransactionFate } from '@flotilla/txn-format';
 import { ClaimLine, laterOf, maxTimestamp, msBetween } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
@@ -38,6 +39,15 @@ export function isBadLock(error: unknown): boolean {
 /** The most cached outcomes, so that not every lock of a large transaction costs a status request. */
 const maxKnownFates = 2_048;
 
+/** What the latest question has shown of a transaction that goes on. */
+export interface LiveHolder {
+  /** When it began, by this process's monotonic clock. */
+  readonly beganMs: number;
+  readonly client: ClientInfo | undefined;
+}
+
+const maxLiveHolders = 256;
+
 const { TinyKv } = tinykvpb;
 const { Transactions } = flotillapb;
 
@@ -50,6 +60,8 @@ export class LockResolver {
   readonly #timestamps: TimestampSource;
   readonly #isOfDeadProcess: ((timestamp: bigint) => boolean) | undefined;
   readonly #known = new Map<bigint, { readonly transaction: string; readonly fate: TransactionFate }>();
+  /** The latest last. */
+  readonly #live = new Map<bigint, LiveHolder>();
 
   constructor(requests: RegionRequests, timestamps: TimestampSource, isOfDeadProcess?: (timestamp: bigint) => boolean) {
     this.#requests = requests;
@@ -67,8 +79,11 @@ export class LockResolver {
     if (this.#isOfDeadProcess?.(lock.lockVersion) === true)
       return this.finish(lock.lockVersion, lock.primaryLock, time);
     const now = await time.timestamp(this.#timestamps);
+    const nowMs = (time.options.sinceMs ?? 0) + time.spentMs;
     const question = { currentTs: now, callerStartTs: reader };
     const fate = await this.#ask(lock, { ...question, failIfNotExist: true }, time);
+    if (fate === undefined || fate.type === 'alive')
+      this.#noteLive(lock.lockVersion, { beganMs: nowMs - msBetween(lock.lockVersion, now), client: fate?.client });
     if (fate !== undefined) return fate;
     // The primary is not locked yet, so that the commit is later than this question, and the question later than the reader's snapshot.
     if (reader !== 0n) return { type: 'alive', mayPass: true };
@@ -85,6 +100,11 @@ export class LockResolver {
   async finish(start: bigint, primary: Uint8Array, time: CallTime): Promise<TransactionFate> {
     const lock = kvrpcpb.LockInfo.create({ primaryLock: primary, lockVersion: start });
     return (await this.#ask(lock, { currentTs: maxTimestamp }, time)) ?? { type: 'rolledBack' };
+  }
+
+  /** For the error of a call that has waited for the transaction. */
+  holderOf(start: bigint): LiveHolder | undefined {
+    return this.#live.get(start);
   }
 
   /** Whether a transaction is known to have ended. */
@@ -140,7 +160,7 @@ export class LockResolver {
     if (status.commitVersion > 0n) return this.#remember(lock, { type: 'committed', commit: status.commitVersion });
     if (status.lockInfo !== undefined) return this.#askSecondaries(lock, status, question, time);
     if (status.lockTtl > 0) {
-      return { type: 'alive', mayPass: status.action === kvrpcpb.Action.MinCommitTsPushed };
+      return { type: 'alive', mayPass: status.action === kvrpcpb.Action.MinCommitTsPushed, client: status.client };
     }
     return this.#remember(lock, { type: 'rolledBack' });
   }
@@ -158,7 +178,7 @@ export class LockResolver {
     const { lockVersion: start, primaryLock } = lock;
     const { currentTs = 0n } = question;
     const isExpired = currentTs === maxTimestamp || msBetween(start, currentTs) > status.lockTtl;
-    if (!isExpired) return { type: 'alive', mayPass: false };
+    if (!isExpired) return { type: 'alive', mayPass: false, client: status.client };
     let commit = status.lockInfo?.minCommitTs ?? 0n;
     let open: readonly PlacedKey[] = (status.lockInfo?.secondaries ?? []).map((key) => routable({ key }));
     while (open.length > 0) {
@@ -191,6 +211,15 @@ export class LockResolver {
   async #settle(lock: kvrpcpb.LockInfo, fate: TransactionFate, time: CallTime): Promise<TransactionFate> {
     await this.resolve([{ ...lock, key: lock.primaryLock }], fate, time);
     return fate;
+  }
+
+  #noteLive(start: bigint, { beganMs, client }: LiveHolder): void {
+    // A new leader may not know the client yet.
+    const holder = { beganMs, client: client ?? this.#live.get(start)?.client };
+    this.#live.delete(start);
+    this.#live.set(start, holder);
+    const [oldest] = this.#live.keys();
+    if (this.#live.size > maxLiveHolders) this.#live.delete(oldest as bigint);
   }
 
   #knownFateOf(lock: kvrpcpb.LockInfo): TransactionFate | undefined {

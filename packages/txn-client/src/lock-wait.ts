@@ -2,6 +2,7 @@ import type { CallOptions } from '@flotilla/client';
 import { during } from '@flotilla/client/internal';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { Deadline } from '@flotilla/runtime';
+import { boundedClient, clientText } from '@flotilla/runtime/internal';
 import { isShortlyBefore } from '@flotilla/txn-format';
 import { admit } from './admit.ts';
 import { CallTime } from './call-time.ts';
@@ -160,7 +161,16 @@ async function makeWay(
 export function lockTimeout(lock: kvrpcpb.LockInfo, deps: ClientDependencies, time: CallTime): TransactionError {
   const { key, lockVersion: other } = lock;
   const who = deps.isOwn(other) ? 'another transaction of this client, which goes on' : 'a transaction that goes on';
-  return time.named(lockedBy(who, key, other, time.spentMs));
+  return time.named(lockedBy(who, key, other, time.spentMs, holderText(other, deps)));
+}
+
+/** The transaction's id, as operators know it, and its client and age as far as they have been learned. */
+function holderText(start: bigint, { resolver, runtime }: ClientDependencies): string {
+  const { beganMs, client } = resolver.holderOf(start) ?? {};
+  const named = `transaction ${start}${client === undefined ? '' : ` of ${clientText(boundedClient(client))}`}`;
+  if (beganMs === undefined) return named;
+  const seconds = (runtime.clock.monotonicMs() - beganMs) / 1_000;
+  return `${named}, which began ${seconds.toFixed(seconds < 10 ? 1 : 0)} s ago`;
 }
 
 /** Whether a transaction waits for another, over any number of others. */

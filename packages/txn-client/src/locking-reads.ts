@@ -84,7 +84,8 @@ export class LockingReads {
       }
       return await locker.lock(keys);
     } catch (cause) {
-      const error = locker.explain(cause, keys[0]);
+      const failure = locker.explain(cause, keys[0]);
+      const error = await (run.locks.explainUndoing(failure, time) ?? failure);
       throw locker.hasLostAnswer ? run.fail(error) : run.failIfFinal(error);
     }
   }

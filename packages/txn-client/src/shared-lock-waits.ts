@@ -6,6 +6,8 @@ import type { Deadline } from '@flotilla/runtime';
 export interface ClaimedKey {
   readonly key: Uint8Array;
   readonly claim: string;
+  /** The claim's transaction in words, if the store has told. */
+  readonly holder?: string | undefined;
 }
 
 type Begin = (signal: AbortSignal) => Promise<void>;

@@ -67,7 +67,8 @@ export class TransactionEnd {
       await committer.run(time);
     } catch (cause) {
       const facts = { isPresuming: this.#reads.isPresuming, isRepeatable: run.begin.isRepeatable };
-      const error = cause instanceof PatchesLeftError ? undefined : await this.#rows.failureOf(cause, facts, time);
+      const failure = cause instanceof PatchesLeftError ? undefined : await this.#rows.failureOf(cause, facts, time);
+      const error = await (locks.explainUndoing(failure, time) ?? failure);
       if (error === undefined || error.code === 'lockTimeout') this.#resume(cause);
       else this.#failed(error, committer);
       if (error === undefined) return this.commit(isWriting);

@@ -29,6 +29,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `duplicate`: two entries would have the same fields in a unique index, or a queue already has a job's id.
  * - `outOfBounds`: the sum of an increment or a patch would lie below its `min` or above its `max`.
  * - `outdated`: the data have been through a step of `migrate` that is later than all of the program's, and not `compatible`.
+ * - `aborted`: an operator has ended the transaction, with `flotilla transaction abort` or in the console.
  * - `unsupported`: the cluster has nodes of an earlier release, which lacks what the call needs.
  */
 export type TransactionErrorCode =
@@ -49,6 +50,7 @@ export type TransactionErrorCode =
   | 'duplicate'
   | 'outOfBounds'
   | 'outdated'
+  | 'aborted'
   | 'unsupported';
 
 /** What a Standard Schema has found wrong with a value. */

@@ -59,7 +59,7 @@ export class TransactionRun {
     this.deps = deps;
     this.writes = new WriteBuffer(deps.config);
     this.patches = new PatchBuffer(this.writes, deps.config);
-    this.locks = new HeldLocks(begin.start, begin.startMs, this.writes, deps);
+    this.locks = new HeldLocks(begin.start, begin.startMs, this.writes, deps, this);
   }
 
   get state(): TransactionState {
@@ -127,9 +127,9 @@ export class TransactionRun {
     return error;
   }
 
-  /** Takes in the failure of a read or a lock. After a conflict, or without its snapshot, the transaction cannot go on. */
+  /** Takes in the failure of a read or a lock. After a conflict or an abort, or without its snapshot, the transaction cannot go on. */
   failIfFinal(error: TransactionError): TransactionError {
-    return error.isLostRace || error.code === 'snapshotExpired' ? this.fail(error) : error;
+    return error.isLostRace || error.code === 'snapshotExpired' || error.code === 'aborted' ? this.fail(error) : error;
   }
 
   enter(state: TransactionState): void {

@@ -59,6 +59,11 @@ export function shownTransactionalKey(key: Uint8Array): string {
   return lockName === undefined ? shownKey(key) : `${shownKey(lockName)} (fence)`;
 }
 
+/** The collection whose entry or index a transactional key belongs to. */
+export function collectionOfKey(key: Uint8Array): string | undefined {
+  return splitEntryKey(key)?.name ?? collectionOfIndexRange(key, key);
+}
+
 /** A transactional key in a sentence, such as `the key ["room", 7] of the collection "bookings"`. A long key is cut off. */
 export function describedKey(key: Uint8Array): string {
   const cut = (text: string): string =>

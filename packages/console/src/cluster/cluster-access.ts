@@ -12,7 +12,7 @@ import type {
   Tolerance,
 } from '@flotilla/scheduler-client';
 import { createTransactionClient, type IndexedCollection } from '@flotilla/transaction';
-import type { Queue, QueueCalls, TransactionClient } from '@flotilla/transaction/internal';
+import { HolderClient, type Queue, type QueueCalls, type TransactionClient } from '@flotilla/transaction/internal';
 import type { StoreHistory } from '../history/store-history.ts';
 
 /** The cluster as the node that serves the console reaches it. */
@@ -54,6 +54,7 @@ export class ClusterAccess {
   #channels: StoreChannels | undefined;
   #client: RawClient | undefined;
   #transactions: (TransactionClient<Uint8Array> & QueueCalls) | undefined;
+  #holders: HolderClient | undefined;
   #coordinator: Coordinator | undefined;
 
   constructor(cluster: ConsoleCluster, runtime: Runtime) {
@@ -128,6 +129,13 @@ export class ClusterAccess {
     return this.transactions.queue(name, { values: 'bytes' });
   }
 
+  /** The client that lists and ends transactions. */
+  get holders(): HolderClient {
+    const { schedulerClient, localStore } = this.cluster;
+    this.#holders ??= new HolderClient({ schedulerClient, localStore, runtime: this.#runtime });
+    return this.#holders;
+  }
+
   /** The client for locks, services and configuration. */
   get coordinator(): Coordinator {
     const { schedulerClient, localStore } = this.cluster;
@@ -139,6 +147,7 @@ export class ClusterAccess {
   async close(): Promise<void> {
     this.#closing.abort(new Error('the console is closing'));
     this.#channels?.close();
+    this.#holders?.close();
     await this.#coordinator?.close();
     await this.#client?.close();
     await this.#transactions?.close();

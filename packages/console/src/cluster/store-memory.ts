@@ -16,6 +16,7 @@ export interface RememberedStore {
   readonly downLinks?: readonly flotillapb.DownLink[] | undefined;
   readonly cpuShortage?: flotillapb.CpuShortage | undefined;
   readonly diskTrouble?: flotillapb.DiskTrouble | undefined;
+  readonly lockWait?: flotillapb.LockWait | undefined;
   readonly overload?: flotillapb.Overload | undefined;
 }
 
@@ -82,7 +83,8 @@ export class StoreMemory {
     const outcome = await askHistory(this.#access, storeId, this.#requestOf(storeId), this.#call);
     const known = this.#stores.get(storeId) ?? nothing;
     if (outcome.type === 'answered') {
-      const { cpuShortage, damage, diskTrouble, links, overload, traffic, inconsistencies } = outcome.response;
+      const { cpuShortage, damage, diskTrouble, links, lockWait, overload, traffic, inconsistencies } =
+        outcome.response;
       this.#onTraffic(traffic);
       this.#stores.set(storeId, {
         refusal: undefined,
@@ -92,6 +94,7 @@ export class StoreMemory {
         downLinks: links?.down,
         cpuShortage,
         diskTrouble,
+        lockWait,
         overload,
       });
       return;

@@ -1,6 +1,6 @@
 // The permissions that the Data page needs. A collection of `undefined` stands for the raw keys.
-import { collectionPrefix, entriesPrefix, prefixEnd } from '@flotilla/region';
-import { type Demand, spanOfKey, spanOfRange } from '@flotilla/security';
+import { collectionOfIndexRange, collectionPrefix, entriesPrefix, isReservedKey, prefixEnd } from '@flotilla/region';
+import { type Demand, type KeySpan, spanOfKey, spanOfRange } from '@flotilla/security';
 
 /** Whether the sender of a request has a permission. */
 export type Allows = (demand: Demand) => boolean;
@@ -20,6 +20,19 @@ export function usesKey(access: 'read' | 'write', collection: string | undefined
 export function readsPrefix(collection: string | undefined, prefix: Uint8Array): Demand {
   const start = grantedKeyOf(collection, prefix);
   return { type: 'keys', area: areaOf(collection), access: 'read', ...spanOfRange(start, prefixEnd(start)) };
+}
+
+/** Tells which transactional keys a viewer may read; `undefined` for an administrator. An index tells of its whole collection. */
+export function readableKeysOf(allows: Allows): ((key: Uint8Array) => boolean) | undefined {
+  const noKey = new Uint8Array(0);
+  const reads = (area: 'collections' | 'transactions', span: KeySpan) =>
+    allows({ type: 'keys', area, access: 'read', ...span });
+  if (allows({ type: 'admin' })) return undefined;
+  return (key) => {
+    const indexed = collectionOfIndexRange(key, key);
+    if (indexed !== undefined) return allows(readsPrefix(indexed, noKey));
+    return reads(isReservedKey(key) ? 'collections' : 'transactions', spanOfKey(key));
+  };
 }
 
 function areaOf(collection: string | undefined): 'raw' | 'collections' {

@@ -117,10 +117,19 @@ export class GlanceReader {
       diskTrouble,
       downLinks = [],
       inconsistencies = 0,
+      lockWait,
       overload,
       refusal,
     } = this.#memory.stores.get(store.id) ?? {};
-    const answer = { cpuShortage, damage, diskTrouble, inconsistencies, links: { down: [...downLinks] }, overload };
+    const answer = {
+      cpuShortage,
+      damage,
+      diskTrouble,
+      inconsistencies,
+      links: { down: [...downLinks] },
+      lockWait,
+      overload,
+    };
     return [{ store, info, answer: refusal === undefined ? answer : undefined }];
   }
 

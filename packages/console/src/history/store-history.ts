@@ -18,7 +18,10 @@ export interface StoreHistoryOptions {
   readonly directory: string;
 }
 
-type Troubles = Pick<flotillapb.StoreHistoryResponse, 'cpuShortage' | 'diskTrouble' | 'links' | 'overload'>;
+type Troubles = Pick<
+  flotillapb.StoreHistoryResponse,
+  'cpuShortage' | 'diskTrouble' | 'links' | 'lockWait' | 'overload'
+>;
 
 /** The interval between traffic samples. */
 export const trafficIntervalMs = 10_000;

@@ -24,6 +24,7 @@ const narrowedPaths: readonly string[] = [
   '/api/data/elsewhere',
   '/api/data/indexes',
   '/api/data/tuple',
+  '/api/transactions',
 ];
 
 /** The permissions that a request needs where senders are authenticated. */

@@ -5,11 +5,12 @@ import * as z from 'zod';
 import type { ConfigHistory } from '../api/coordination.ts';
 import type { DataElsewhere, DataIndexes, DataPage, DataTuple } from '../api/data.ts';
 import type { JobDetail } from '../api/queues.ts';
+import type { Transactions } from '../api/transactions.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import { readConfigHistory } from '../coordination/coordination-reader.ts';
 import { bytes, changeData, changeEntry, dataDelete, dataPut, entryDelete, entryPut } from '../data/data-change.ts';
 import { readByIndex, readData, readEntries, readEntry, readRegionOfKey, readValue } from '../data/data-reader.ts';
-import { type Allows, readsPrefix } from '../data/key-permission.ts';
+import { type Allows, readableKeysOf, readsPrefix } from '../data/key-permission.ts';
 import { readElsewhere, readSizes, readSpaces } from '../data/key-spaces.ts';
 import { keyOfTupleText } from '../data/tuple-text.ts';
 import { previewSetting, settingChange } from '../decision/decision-reader.ts';
@@ -28,7 +29,7 @@ export interface RequestRouteOptions {
 
 /** The largest value, as base64 in JSON. */
 const maxBodyBytes = 9 * 1024 * 1024;
-/** The longest that the search for a key in other key spaces takes. */
+/** The longest that the search for a key in other key spaces takes, or that for locks. */
 const searchMs = 5_000;
 
 const keyQuery = z.object({ key: z.string().min(1) });
@@ -50,6 +51,7 @@ const jobsQuery = ofQueue.extend({
   state: z.enum(['waiting', 'delayed', 'active', 'failed']).optional(),
   after: z.string().optional(),
 });
+const ofTransaction = z.object({ id: z.string() });
 const rollback = z.object({ key: z.string().min(1), version: z.string().regex(/^\d{1,19}$/) });
 
 /** Adds the routes for single reads and for changes. */
@@ -106,6 +108,11 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
     return { job, isEditable: isEditable && allowsOf(request)(usesQueue('write', queue)) };
   });
   api.get('/api/queues/schedules', ({ query }) => readSchedules(access().queue(ofQueue.parse(query).queue)));
+  api.get('/api/transactions', async (request): Promise<Transactions> => {
+    const allows = allowsOf(request);
+    const list = await access().holders.list({ timeoutMs: searchMs }, readableKeysOf(allows));
+    return { ...list, isEditable: isEditable && allows({ type: 'admin' }) };
+  });
   api.register(async (changes) => {
     changes.addHook('onRequest', async (_request, reply) => {
       if (isEditable) return undefined;
@@ -122,6 +129,7 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
       if (await access().queue(queue).retry(id)) return {};
       return reply.code(409).send({ error: 'the queue has no failed job with this id' });
     });
+    changes.post('/api/transactions/abort', ({ body }) => access().holders.abort(ofTransaction.parse(body).id));
     changes.post('/api/data/put', { bodyLimit: maxBodyBytes }, async ({ body }) => {
       const { in: name } = space.parse(body);
       if (name === undefined) await changeData(access().client, dataPut.parse(body));

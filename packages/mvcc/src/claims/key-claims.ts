@@ -1,7 +1,7 @@
-import type { errorpb, kvrpcpb } from '@flotilla/protocol';
+import type { errorpb, flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert, type Runtime } from '@flotilla/runtime';
-import { noteWait } from '@flotilla/runtime/internal';
+import { clientOf, noteWait } from '@flotilla/runtime/internal';
 import { type ClaimedKeys, ClaimLine, type ClaimPlace } from '@flotilla/txn-format';
 import type { TakenKey } from '../records/record-changes.ts';
 import { type ClaimPart, RegionClaim } from './region-claim.ts';
@@ -70,6 +70,25 @@ export class KeyClaims {
     return [...this.#live.values()].filter(({ isHeld }) => isHeld).length;
   }
 
+  live(): RegionClaim[] {
+    return [...this.#live.values()];
+  }
+
+  /** The writers that wait for a claim, and the claims that wait in line for one of the keys that it writes. */
+  waitersOf(claim: RegionClaim): flotillapb.KeyWaiter[] {
+    const waiters = claim.waiting.list();
+    if (!this.hasFollowers(claim)) return waiters;
+    const written = new Set([...claim.parts.values()].flatMap(({ keys }) => keys.written));
+    for (const other of this.#regions.get(claim.context.regionId)?.byId.values() ?? []) {
+      const open = other.state === 'live' ? [...other.parts.values()].filter(({ place }) => !place.isHeld) : [];
+      const name = open.flatMap(({ keys }) => [...keys.written, ...keys.read]).find((one) => written.has(one));
+      if (name === undefined || other === claim) continue;
+      const key = Buffer.from(name, 'latin1');
+      waiters.push({ client: clientOf(other.context), key, waitedMs: Math.round(other.inLineMs), idleMs: 0 });
+    }
+    return waiters;
+  }
+
   /** Whether a region has claims, which is rare. */
   hasAny(regionId: number): boolean {
     return this.#regions.size > 0 && this.#regions.has(regionId);
@@ -122,15 +141,15 @@ export class KeyClaims {
     });
     try {
       for (let response = refused; ; response = await again()) {
-        const name = response.regionError?.serverIsBusy?.claim;
-        if (name === undefined) return response;
+        const { claim: name, claimedKey } = response.regionError?.serverIsBusy ?? {};
+        if (name === undefined || claimedKey === undefined) return response;
         const claim = this.#live.get(name);
         const waitMs = Math.min(endMs - clock.monotonicMs(), briefMs - (claim?.heldMs ?? 0));
         if (claim === undefined && waitMs > 0) continue;
         if (claim === undefined) return response;
         met.push(claim);
         claim.writers.add(answered);
-        if (waitMs > 0 && (await claim.awaitChange(waitMs))) continue;
+        if (waitMs > 0 && (await claim.awaitChange(context, claimedKey, waitMs))) continue;
         claim.hasSentAway = true;
         return response;
       }
@@ -141,8 +160,8 @@ export class KeyClaims {
   }
 
   /** Waits for the claim that a refusal has named. Resolves with whether the claim is still in the way. */
-  async awaitEnd(name: string, waitMs: number): Promise<boolean> {
-    return (await this.#live.get(name)?.awaitChange(waitMs)) === false;
+  async awaitEnd({ claim = '', context, key, waitMs }: kvrpcpb.AwaitUnlockRequest): Promise<boolean> {
+    return (await this.#live.get(claim)?.awaitChange(context, key, waitMs)) === false;
   }
 
   /** Has an entry expire as soon as the claim that keeps it has ended. */
@@ -171,7 +190,7 @@ export class KeyClaims {
     if (this.#bytes + bytes > maxBytes || this.#isClosed) return undefined;
     const region: RegionClaims = this.#regions.get(regionId) ?? { line: new ClaimLine(), byId: new Map() };
     this.#joined += 1;
-    const claim = this.of(request) ?? new RegionClaim(claimId, `${regionId} ${this.#joined}`, context, this.#runtime);
+    const claim = this.of(request) ?? new RegionClaim(request, `${regionId} ${this.#joined}`, context, this.#runtime);
     assert(claim.state === 'live', 'only a live claim grows');
     const keys = claimedKeysOf(request);
     claim.parts.set(part, { keys, place: placeIn(region.line, age, claim, keys), isGranted: false });

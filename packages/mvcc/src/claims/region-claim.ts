@@ -1,6 +1,8 @@
 import { errorpb, type kvrpcpb } from '@flotilla/protocol';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import { clientOf, clientText } from '@flotilla/runtime/internal';
 import type { ClaimedKeys, ClaimPlace } from '@flotilla/txn-format';
+import { WaitingClients } from '../holders/waiting-clients.ts';
 
 /** One part of a claim, as one request has brought it. */
 export interface ClaimPart {
@@ -16,7 +18,11 @@ export class RegionClaim {
   readonly id: number;
   /** Names the claim to those who wait for it. */
   readonly name: string;
+  /** The start timestamp of the transaction's first run, by which operators know the claim. */
+  readonly age: bigint;
   readonly context: kvrpcpb.Context;
+  /** The writers that have waited for the claim. */
+  readonly waiting: WaitingClients;
   /** By their numbers. */
   readonly parts = new Map<number, ClaimPart>();
   /** Only a live claim keeps writers out. An overruled one is remembered so that its client can be told. */
@@ -37,11 +43,15 @@ export class RegionClaim {
   readonly #awaited = new Set<bigint>();
   readonly #wakers = new Set<(isWoken: boolean) => void>();
   readonly #runtime: Runtime;
+  readonly #joinedAtMs: number;
   #heldSinceMs: number | undefined;
   #inTheWaySinceMs: number | undefined;
 
-  constructor(id: number, name: string, context: kvrpcpb.Context, runtime: Runtime) {
-    this.id = id;
+  constructor({ age, claimId }: kvrpcpb.ClaimKeysRequest, name: string, context: kvrpcpb.Context, runtime: Runtime) {
+    this.id = claimId;
+    this.age = age;
+    this.waiting = new WaitingClients(runtime.clock);
+    this.#joinedAtMs = runtime.clock.monotonicMs();
     this.name = name;
     this.context = context;
     this.#runtime = runtime;
@@ -53,6 +63,10 @@ export class RegionClaim {
 
   get heldMs(): number {
     return this.#since(this.#heldSinceMs);
+  }
+
+  get inLineMs(): number {
+    return this.#since(this.#joinedAtMs);
   }
 
   /** The time since the claim first kept somebody waiting. */
@@ -86,17 +100,20 @@ export class RegionClaim {
   /** The answer to a writer of `key`. A client of release 0.6 or earlier takes it for any busy store's, and tries again. */
   refusal(key: Uint8Array): errorpb.Error {
     this.noteInTheWay();
+    const claimHolder = `transaction ${this.age} of ${clientText(clientOf(this.context))}, which has had its claim for ${Math.round(this.heldMs)} ms`;
     return errorpb.Error.create({
       message: 'a transaction that has lost a run has the key to itself',
-      serverIsBusy: { reason: 'key is claimed', claim: this.name, claimedKey: key },
+      serverIsBusy: { reason: 'key is claimed', claim: this.name, claimedKey: key, claimHolder },
     });
   }
 
-  /** Resolves with true when writers should try again, or with false after `waitMs`. */
-  awaitChange(waitMs: number): Promise<boolean> {
+  /** Lets a writer of `key` wait. Resolves with true when it should try again, or with false after `waitMs`. */
+  awaitChange(context: kvrpcpb.Context | undefined, key: Uint8Array, waitMs: number): Promise<boolean> {
+    const noteEnd = this.waiting.begin(clientOf(context), key);
     return new Promise((resolve) => {
       const finish = (isWoken: boolean): void => {
         timer.cancel();
+        noteEnd();
         this.#wakers.delete(finish);
         resolve(isWoken);
       };

@@ -3,13 +3,19 @@ import { keyText } from '@flotilla/region';
 import { distinctKeys, type RequestScope } from '../request-scope.ts';
 
 /** A sign of life of a transaction: its primary lock lives at least as long as the client advises. */
-export function heartBeat(request: kvrpcpb.TxnHeartBeatRequest, scope: RequestScope): kvrpcpb.TxnHeartBeatResponse {
+export function heartBeat(
+  request: kvrpcpb.TxnHeartBeatRequest,
+  scope: RequestScope,
+  isAbortOrdered = false,
+): kvrpcpb.TxnHeartBeatResponse {
   const { adviseLockTtl, primaryLock: primaryKey, startVersion: startTs } = request;
   const records = scope.records(primaryKey);
   const lock = records.lockOf(startTs);
   if (lock === undefined) {
     const error = kvrpcpb.KeyError.create({ txnNotFound: { startTs, primaryKey } });
-    return kvrpcpb.TxnHeartBeatResponse.create({ error });
+    // The order may have come after the commit, or may not have been carried out yet.
+    const isAborted = (isAbortOrdered && records.fateOf(startTs).type === 'rolledBack') || undefined;
+    return kvrpcpb.TxnHeartBeatResponse.create({ error, isAborted });
   }
   if (lock.ttl < adviseLockTtl) records.putLock(scope.changes, { ...lock, ttl: adviseLockTtl });
   return kvrpcpb.TxnHeartBeatResponse.create({ lockTtl: Math.max(lock.ttl, adviseLockTtl) });

@@ -20,8 +20,8 @@ export interface GrpcService {
   drain?(): void;
 }
 
-/** Called for each finished call: its method's path, its gRPC status code and how long it took. */
-export type CallObserver = (path: string, statusCode: number, durationMs: number) => void;
+/** Called for each finished call: its method's path, its gRPC status code, how long it took, and its single answer if it has one. */
+export type CallObserver = (path: string, statusCode: number, durationMs: number, answer?: unknown) => void;
 
 /** The context that all call handlers share. */
 export interface CallContext {
@@ -77,7 +77,7 @@ export function serveUnary<Request, Response>(
         throw new RequestError('invalidArgument', `request: ${bytes.length} bytes, the limit is ${maxRequestBytes}`);
       }
       const response = await handler(call.admit(decodeRequest(method.requestDeserialize, bytes)), call);
-      observe(method.path, 0, nowMs() - startMs);
+      observe(method.path, 0, nowMs() - startMs, response);
       return response;
     } catch (error) {
       const status = statusOf(error);

@@ -1,6 +1,7 @@
 // The one judgement of a cluster's health. `flotilla status`, the console and the metric behind the alerts only gather a
 // `ClusterCondition`, each as cheaply as it can, and show the findings. No threshold and no severity belongs anywhere else.
 import { type flotillapb, metapb } from '@flotilla/protocol';
+import { boundedClient, clientText } from '@flotilla/runtime/internal';
 import { describeDiskTrouble } from '../disk-trouble.ts';
 import { describeDownLinks } from '../down-links.ts';
 import { describeHotSpot } from '../hot-spot.ts';
@@ -19,7 +20,7 @@ export interface StoreCondition {
   readonly answer:
     | Pick<
         flotillapb.StoreHistoryResponse,
-        'cpuShortage' | 'damage' | 'diskTrouble' | 'inconsistencies' | 'links' | 'overload'
+        'cpuShortage' | 'damage' | 'diskTrouble' | 'inconsistencies' | 'links' | 'lockWait' | 'overload'
       >
     | undefined;
 }
@@ -50,6 +51,8 @@ export interface Health {
 type KeyText = (key: Uint8Array) => string;
 
 const leastFreeShare = 0.1;
+/** Half of a call's default timeout. */
+const longLockWaitMs = 5_000;
 const order = ['trouble', 'warning', 'note'] as const;
 
 /** Says in plain sentences whether a cluster is well, what is wrong, and what to do. Without `keyText`, no finding names a key. */
@@ -68,6 +71,7 @@ export function judgeHealth(condition: ClusterCondition, keyText?: KeyText): Hea
     ...linkFindings(condition),
     ...dataFindings(condition),
     ...overloadFindings(condition),
+    ...lockFindings(condition),
     ...replicaFindings(condition),
     ...hotSpotFindings(condition, keyText),
     ...(backups === undefined ? [] : backupFindings(backups)),
@@ -187,6 +191,25 @@ function overloadFindings({ stores }: ClusterCondition): Finding[] {
       todo: 'Programs ask for more than the cluster can do. Refused calls have no effect, and the others are served. Slow the programs down, or add nodes.',
     },
   ];
+}
+
+/** Each store tells of its longest wait. A transaction may keep others waiting at several stores, of which only some know its client. */
+function lockFindings({ stores }: ClusterCondition): Finding[] {
+  const waits = stores.flatMap(({ answer }) => answer?.lockWait ?? []).sort((a, b) => b.forMs - a.forMs);
+  return waits.flatMap((wait) => {
+    const { forMs, transaction } = wait;
+    const same = waits.filter((other) => other.transaction === transaction);
+    if (forMs < longLockWaitMs || same[0] !== wait) return [];
+    const client = same.find((other) => other.client !== undefined)?.client;
+    const owner = client === undefined ? '' : ` of ${clientText(boundedClient(client))}`;
+    return {
+      kind: 'lockWait',
+      severity: 'trouble',
+      what: `Transaction ${transaction}${owner} has kept others waiting for a lock for ${Math.round(forMs / 1_000)} s`,
+      todo: `Its program may have forgotten to end it, which flotilla transaction abort ${transaction} does. To see what it holds and who waits:`,
+      command: 'flotilla transaction list',
+    };
+  });
 }
 
 function hotSpotFindings({ silentScheduler, stores }: ClusterCondition, keyText: KeyText | undefined): Finding[] {

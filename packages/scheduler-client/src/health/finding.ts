@@ -15,6 +15,7 @@ export type FindingKind =
   | 'cpuStarved'
   | 'linkDown'
   | 'overloaded'
+  | 'lockWait'
   | 'hotSpot'
   | 'restoreUnfinished'
   | 'noArchive'

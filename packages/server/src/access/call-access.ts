@@ -125,6 +125,10 @@ const tables = [
     purgeRegion: storeCall(transaction.purgeRegion, admin),
     purgeFiles: storeCall(transaction.purgeFiles, admin),
   }),
+  rulesOf(flotillapb.Holders, {
+    listHolders: storeCall(transaction.listHolders),
+    announceAbort: storeCall(transaction.announceAbort, order),
+  }),
   rulesOf(flotillapb.Archives, {
     startArchive: call(order, cluster.startArchive),
     stopArchive: call(order, cluster.ofArchive),
@@ -199,6 +203,7 @@ export const largeAnswers: ReadonlySet<string> = new Set(
     ...[flotillapb.Transactions.kvReadChanges, flotillapb.Transactions.kvPessimisticLock],
     ...[flotillapb.Commits.readCommits, flotillapb.Commits.readRawChanges],
     flotillapb.Transactions.kvClearEntries,
+    flotillapb.Holders.listHolders,
     // A failed condition is answered with the value.
     flotillapb.Transactions.kvWriteEntry,
   ].map(({ path }) => path),

@@ -164,5 +164,6 @@ function withoutKeys(this: Readonly<Record<string, unknown>>, name: string, valu
   // `value` has already been through `toJSON`, which turns a Buffer into a list of its bytes.
   const field = this[name];
   if (field instanceof Uint8Array) return field.length === 0 ? undefined : hashOfKey(field);
+  if (typeof value === 'bigint') return String(value);
   return value === 0 || value === '' || (Array.isArray(value) && value.length === 0) ? undefined : value;
 }

@@ -170,8 +170,8 @@ export const commandBatch = message<flotillapb.CommandBatch>({
   ),
   givenUp: message<flotillapb.GivenUp, unknown>({ ids: list(Number.POSITIVE_INFINITY, compared) }),
   refusedCalls: compared,
-  // The stream cuts each text to its limit.
-  client: message<kvrpcpb.ClientInfo, unknown>({ name: {}, host: {}, pid: compared, user: {} }),
+  // The stream cuts a longer text instead of refusing it.
+  client: message<kvrpcpb.ClientInfo, unknown>({ name: upTo(256), host: upTo(512), pid: compared, user: upTo(256) }),
 });
 
 const noKey = new Uint8Array(0);

@@ -457,6 +457,11 @@ export const transactionFields = {
 
   surveyCommits: message<flotillapb.SurveyCommitsRequest>({ after: compared, upTo: timestamp }),
 
+  /** Any user with a grant may ask, and the handler leaves out what the user may not read. */
+  listHolders: message<flotillapb.ListHoldersRequest>({ startVersion: { demandsOf: () => [{ type: 'membership' }] } }),
+
+  announceAbort: message<flotillapb.AnnounceAbortRequest>({ startVersion: compared }),
+
   preparePurge: message<flotillapb.PreparePurgeRequest>({}),
 
   purgeRegion: message<flotillapb.PurgeRegionRequest>({ context, safePoint: timestamp }),

@@ -80,7 +80,7 @@ function rule<Request>(
 }
 
 const { TinyKv } = tinykvpb;
-const { Commits, Machines, Purges, RawBatch, Transactions } = flotillapb;
+const { Commits, Holders, Machines, Purges, RawBatch, Transactions } = flotillapb;
 const read = (request: Placed): Demand => demand('read', request);
 const write = (request: Placed): Demand => demand('write', request);
 const writeOf = (request: (Placed & kvrpcpb.WriteEntryRequest) | kvrpcpb.RawPutRequest): Demand =>
@@ -133,7 +133,7 @@ export const demands: ReadonlyMap<string, DemandOf> = new Map([
   ...[
     ...[Transactions.kvTxnHeartBeat, Transactions.kvWatermark, Transactions.kvReadClock, Transactions.kvSteerFeed],
     ...[Transactions.kvAwaitChange, Transactions.kvAwaitUnlock, Transactions.kvClaimKeys, Transactions.kvTxnWait],
-    ...[Transactions.kvReserveKeys, Commits.surveyCommits, ...Object.values(Purges)],
+    ...[Transactions.kvReserveKeys, Commits.surveyCommits, ...Object.values(Purges), ...Object.values(Holders)],
   ].map(({ path }) => [path, uncounted] as const),
 ]);
 

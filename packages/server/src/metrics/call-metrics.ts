@@ -1,5 +1,6 @@
 import type { CallObserver } from '@flotilla/rpc/server';
 import type { MetricValueWithName, Registry } from 'prom-client';
+import { codeOfAnswer } from './answer-code.ts';
 import { ScrapedMetrics } from './scraped-metrics.ts';
 
 /** Upper bounds of the histogram's buckets, inclusive. */
@@ -35,17 +36,22 @@ export function registerCallMetrics(registry: Registry): CallObserver {
   const metrics = new ScrapedMetrics(registry, 'flotilla_grpc_');
   const counts = () =>
     [...methods.values()].flatMap(({ calls, method }) => [...calls].map(([code, n]) => [{ method, code }, n] as const));
-  metrics.counter('calls_total', 'gRPC calls that ended, by method and status code.', counts, ['method', 'code']);
+  metrics.counter(
+    'calls_total',
+    'gRPC calls that ended, by method and status code. A failure inside an answer counts too: 10 is a lock, a claim or a conflict, 8 a busy store, and 14 a changed leader or region.',
+    counts,
+    ['method', 'code'],
+  );
   metrics.histogram('call_seconds', 'How long single-request gRPC calls took, by method.', (name) =>
     [...methods.values()].flatMap((figures) => valuesOf(name, figures)),
   );
-  return (path, statusCode, durationMs) => {
+  return (path, statusCode, durationMs, answer) => {
     let figures = methods.get(path);
     if (figures === undefined) {
       figures = new MethodFigures(path);
       methods.set(path, figures);
     }
-    figures.add(statusCode, durationMs);
+    figures.add(statusCode || codeOfAnswer(answer), durationMs);
   };
 }
 

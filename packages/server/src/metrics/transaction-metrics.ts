@@ -20,6 +20,7 @@ const counters = {
 const gauges = {
   latchedKeys: 'Keys that requests of transactions work on or wait for.',
   waitingClients: 'Clients that wait for a lock to go.',
+  longestLockWaitSeconds: 'For how long a lock that is still there has kept others waiting; the longest such time.',
   heldClaims: 'Claims by which transactions that have lost a run have keys to themselves.',
 } satisfies Record<Exclude<keyof TransactionFigures, keyof typeof counters | 'shortcutHits'>, string>;
 

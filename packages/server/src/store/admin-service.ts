@@ -2,6 +2,7 @@ import { errorpb, flotillapb, type metapb } from '@flotilla/protocol';
 import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import { type CallObserver, type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
+import type { TransactionStore } from '@flotilla/transaction/store';
 import type { ServerConfig } from '../config.ts';
 import { doorOf } from '../door/door.ts';
 import type { MeasuredStore } from '../metrics/store-metrics.ts';
@@ -10,6 +11,8 @@ import { storeMetricsMessage } from '../metrics/store-metrics-message.ts';
 /** The dependencies of the admin service. */
 export interface AdminServiceOptions {
   readonly store: RaftStoreHandle & Pick<MeasuredStore, 'metrics'> & Pick<RaftStore, 'cpuShortage' | 'diskTrouble'>;
+  /** The store's transactions, which tell of locks that keep others waiting. */
+  readonly transactions?: TransactionStore | undefined;
   /** The store as it is known to the scheduler. */
   readonly describe: () => metapb.Store;
   /** Unix time in milliseconds at which the store was opened. */
@@ -52,6 +55,7 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
       storeStatus: serveUnary(status, context, async () => ({
         ...storeStatus(options),
         links: linksOf(runtime),
+        lockWait: options.transactions?.holders.longestWait(),
         archive: options.archive?.(),
         ...options.backups?.(),
         isStopping: options.isStopping?.() ?? false,
@@ -59,7 +63,7 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
       regionHash: serveUnary(hash, context, (request) => regionHash(options.store, request)),
       storeHistory: serveUnary(storeHistory, context, async (request) => ({
         ...history(request),
-        ...troublesOf(options.store, runtime),
+        ...troublesOf(options.store, runtime, options.transactions),
       })),
     },
   };
@@ -69,12 +73,14 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
 export function troublesOf(
   store: Pick<RaftStore, 'cpuShortage' | 'diskTrouble'>,
   runtime: Runtime,
-): Pick<flotillapb.StoreHistoryResponse, 'cpuShortage' | 'diskTrouble' | 'links' | 'overload'> {
+  transactions?: TransactionStore,
+): Pick<flotillapb.StoreHistoryResponse, 'cpuShortage' | 'diskTrouble' | 'links' | 'lockWait' | 'overload'> {
   return {
     cpuShortage: store.cpuShortage?.(),
     diskTrouble: store.diskTrouble?.(),
     overload: doorOf(store)?.spell.report,
     links: linksOf(runtime),
+    lockWait: transactions?.holders.longestWait(),
   };
 }
 

@@ -308,7 +308,7 @@ export class ServedCommands {
         const text = `the answer has ${response.length} bytes, the limit is ${maxAnswerBytes}; ask for less at a time`;
         throw new RequestError('resourceExhausted', text);
       }
-      observe(path, 0, nowMs() - startMs);
+      observe(path, 0, nowMs() - startMs, answer);
       this.#send(run, { id, code: 0, details: '', response, waitedMs });
     } catch (error) {
       this.#refuse(run, error);

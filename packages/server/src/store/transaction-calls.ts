@@ -21,7 +21,7 @@ type Serve = <Request extends object, Response extends object>(
 ) => void;
 
 const { TinyKv } = tinykvpb;
-const { Commits, Purges, Transactions } = flotillapb;
+const { Commits, Holders, Purges, Transactions } = flotillapb;
 
 /**
  * The timestamps of these calls reach only records of keys that the sender may write, so an estimate of the scheduler's time is good enough
@@ -90,6 +90,10 @@ export function transactionHandlers(
   serve(Commits.readCommits, (request) => store.entries.commits.read(request));
   serve(Commits.readRawChanges, (request) => readRawChanges(replicas, request));
   serve(Commits.surveyCommits, async (request) => surveyCommits(replicas, store, request));
+  serve(Holders.listHolders, (request, sender) =>
+    store.holders.list(request, replicas.status(), sender && ((key) => sender.mayRead(key))),
+  );
+  serve(Holders.announceAbort, async (request) => store.holders.announceAbort(request));
   handlers.set(Transactions.kvSteerFeed.path, (request) => steerFeed(store, config, request));
   return handlers;
 }

@@ -113,6 +113,12 @@ export const dataCases: CommandCases<{ readonly directory: string }> = {
     await command.other('queue add mails 1 --id reminder');
     await command.run('mails reminder', /^ok\n$/);
   },
+  async 'transaction list'(command) {
+    await command.run('', /^(no transaction holds a lock or a claim\n$|┌)/);
+  },
+  async 'transaction abort'(command) {
+    await command.run('17', /^error: no transaction 17 holds a lock or a claim\n/, 1);
+  },
   async watch(command) {
     await command.interrupt('--in dogs --initial', /^put\t\w{32}\tdog\/shakespeare\tleader\ncurrent\t\w{32}\n/);
   },

@@ -1,0 +1,151 @@
+import { useEffect, useState } from 'preact/hooks';
+import type { AbortResult, HoldingTransaction, Transactions } from '../src/api/transactions.ts';
+import { useAnswer } from './answer.ts';
+import { Column } from './column.tsx';
+import { Notice } from './notice.tsx';
+import { counted, span } from './quantity.ts';
+import { Question } from './question.tsx';
+import { post } from './request.ts';
+
+const intervalMs = 2_000;
+const mostRows = 200;
+const mostKeys = 6;
+
+const outcomeTexts: Readonly<Record<AbortResult['outcome'], string>> = {
+  aborted: 'was aborted, and its keys are free.',
+  committed: 'had committed. All its writes stay, and its keys are free.',
+  claimEnded: 'has lost its claim. It fails unless it commits before its program hears of that.',
+  notFound: 'holds nothing any more.',
+};
+
+/** The page with the transactions that hold locks or claims. Each viewer has a list of their own, so the page asks for it again and again. */
+export function TransactionPage() {
+  const [round, setRound] = useState(0);
+  const [asked, setAsked] = useState<HoldingTransaction | undefined>(undefined);
+  const [news, setNews] = useState('');
+  const answer = useAnswer<Transactions>('api/transactions', {}, round);
+  const list = answer instanceof Error ? undefined : answer;
+  const askAgain = (): void => setRound((before) => before + 1);
+  useEffect(() => {
+    if (answer === undefined) return undefined;
+    const timer = setInterval(() => {
+      if (document.hidden) return;
+      // The next answer sets the next timer, so that requests do not pile up at a slow cluster.
+      clearInterval(timer);
+      askAgain();
+    }, intervalMs);
+    return () => clearInterval(timer);
+  }, [answer]);
+  const abort = async ({ id }: HoldingTransaction): Promise<void> => {
+    setAsked(undefined);
+    await post<AbortResult>('api/transactions/abort', { id }).then(
+      ({ outcome }) => setNews(`Transaction ${id} ${outcomeTexts[outcome]}`),
+      (error: Error) => setNews(`The abort has failed: ${error.message}`),
+    );
+    askAgain();
+  };
+  const more = (list?.transactions.length ?? 0) - mostRows;
+  return (
+    <>
+      <Notice role="alert" text={answer instanceof Error ? answer.message : notesText(list)} />
+      <Notice role="status" text={news} />
+      {answer === undefined && <p class="soft">Asking the database …</p>}
+      {list?.transactions.length === 0 && list.isComplete && (
+        <p class="soft">No transaction holds a lock or a claim.</p>
+      )}
+      {list !== undefined && list.transactions.length > 0 && (
+        <div class="scroll">
+          <table class="transactions" aria-label="Transactions that hold locks or claims">
+            <thead>
+              <tr>
+                <Column title="Transaction" />
+                <Column title="Age" kind="number" />
+                <Column title="Client" />
+                <Column title="Holds" />
+                <Column title="Waiting" />
+              </tr>
+            </thead>
+            <tbody>
+              {list.transactions.slice(0, mostRows).map((transaction) => (
+                <Row key={transaction.id} transaction={transaction} onAbort={list.isEditable ? setAsked : undefined} />
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+      {more > 0 && <p class="soft">The table leaves out {counted(more, 'younger transaction')}.</p>}
+      {asked !== undefined && (
+        <Question
+          title="Abort this transaction?"
+          answer="Abort it"
+          onAnswer={() => void abort(asked)}
+          onCancel={() => setAsked(undefined)}
+        >
+          <p>
+            Transaction {asked.id} of {asked.client?.text ?? 'an unknown client'} is rolled back, and its program gets
+            an error. If it has committed meanwhile, all its writes stay.
+          </p>
+        </Question>
+      )}
+    </>
+  );
+}
+
+function notesText(list: Transactions | undefined): string {
+  return (list?.notes ?? []).map((note) => `${note.charAt(0).toUpperCase()}${note.slice(1)}.`).join(' ');
+}
+
+interface RowProps {
+  readonly transaction: HoldingTransaction;
+  readonly onAbort: ((transaction: HoldingTransaction) => void) | undefined;
+}
+
+function Row({ transaction, onAbort }: RowProps) {
+  const { ageMs, claimCount, client, collections, id, isAbandoned, keys, lockCount, waiters } = transaction;
+  const counts = [lockCount > 0 && counted(lockCount, 'lock'), claimCount > 0 && counted(claimCount, 'claim')];
+  return (
+    <tr>
+      <th scope="row">
+        <code>{id}</code>
+        {onAbort && (
+          <button
+            type="button"
+            class="abort"
+            aria-label={`Abort transaction ${id}`}
+            onClick={() => onAbort(transaction)}
+          >
+            Abort …
+          </button>
+        )}
+      </th>
+      <td class="number">{span(ageMs)}</td>
+      <td>
+        {client?.text ?? 'Not known'}
+        {isAbandoned && <div class="soft">It is silent, so the next writer removes the locks.</div>}
+      </td>
+      <td>
+        {counts.filter(Boolean).join(' and ')}
+        {collections.length > 0 && ` in ${collections.join(', ')}`}
+        {keys.slice(0, mostKeys).map(({ kind, text }) => (
+          <div key={`${kind} ${text}`}>
+            <code>{text}</code>
+          </div>
+        ))}
+        {keys.length > mostKeys && <div class="soft">and more</div>}
+      </td>
+      <td>
+        {waiters.length === 0 && <span class="soft">Nobody</span>}
+        {waiters.slice(0, mostKeys).map(({ client: waiter, idleMs, text, waitedMs }, place) => (
+          <div key={place}>
+            {waiter.text}
+            <div class="soft">
+              at <code>{text}</code> for {span(waitedMs)}
+              {idleMs >= 1_000 && `, until ${span(idleMs)} ago`}
+            </div>
+          </div>
+        ))}
+        {waiters.length > mostKeys && <div class="soft">and {waiters.length - mostKeys} more</div>}
+      </td>
+    </tr>
+  );
+}
