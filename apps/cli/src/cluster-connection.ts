@@ -5,6 +5,8 @@ import type { flotillapb } from '@flotilla/protocol';
 import type { OperatorClient, RegionWithLeader } from '@flotilla/scheduler-client';
 import type {
   HolderClient,
+  LoadQuestion,
+  LoadView,
   PurgeOptions,
   PurgeResult,
   QueueCalls,
@@ -76,6 +78,8 @@ export interface DataAccess extends KeyAccess {
 export interface ClusterConnection extends DataAccess {
   /** Each store's status, or the reason why it did not answer. */
   storeReports(signal?: AbortSignal, timeoutMs?: number): Promise<readonly StoreReport[]>;
+  /** The calls that all stores have served in the last seconds. */
+  load(question: LoadQuestion): Promise<LoadView>;
   /** Every region, in key order, as the scheduler knows it. */
   regions(signal?: AbortSignal): Promise<readonly RegionWithLeader[]>;
   /** The scheduler's administration client, connected on first use. */

@@ -3,7 +3,7 @@ import { createRawClient } from '@flotilla/client';
 import type { RawClient } from '@flotilla/client/internal';
 import type { ClusterReach } from '@flotilla/client/routing';
 import type { OperatorClient, RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
-import type { HolderClient, QueueCalls, TransactionClient } from '@flotilla/transaction/internal';
+import type { HolderClient, LoadReader, QueueCalls, TransactionClient } from '@flotilla/transaction/internal';
 import type { ClusterConnection } from './cluster-connection.ts';
 import { CommandError } from './command-context.ts';
 import { exitCode } from './exit-code.ts';
@@ -47,9 +47,15 @@ export function connectionOver(
   let transactions: (TransactionClient<Uint8Array> & QueueCalls) | undefined;
   let records: ClusterRecords | undefined;
   let holders: HolderClient | undefined;
-  return {
+  let loads: LoadReader | undefined;
+  const connection: ClusterConnection = {
     ...rawAccess(schedulerClient.clusterId, client, bulkClient),
     storeReports: (signal, timeoutMs) => client.storeReports({ signal, timeoutMs }),
+    load: async (question) => {
+      const { LoadReader } = await import('@flotilla/transaction/internal');
+      loads ??= new LoadReader(reach, timeoutMs, connection.transactions);
+      return loads.read(question);
+    },
     regions: (signal) => allRegions(schedulerClient, signal),
     operators,
     transactions: async () => {
@@ -81,6 +87,7 @@ export function connectionOver(
     close: async () => {
       await (await administration?.catch(() => undefined))?.close();
       holders?.close();
+      loads?.close();
       await records?.close();
       await transactions?.close();
       await bulk?.close();
@@ -88,6 +95,7 @@ export function connectionOver(
       await close();
     },
   };
+  return connection;
 }
 
 async function allRegions(client: SchedulerClient, signal?: AbortSignal): Promise<readonly RegionWithLeader[]> {

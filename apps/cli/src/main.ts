@@ -44,7 +44,7 @@ function takeSignals(handler: (signal: NodeJS.Signals) => void): () => void {
 const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
   version: string;
 };
-const runtime = createSystemRuntime({ logger: createTerminalLogger(terminal) });
+const runtime = createSystemRuntime({ logger: createTerminalLogger(terminal), clientName: 'flotilla' });
 
 let user: Promise<Runtime> | undefined;
 

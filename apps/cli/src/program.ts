@@ -68,6 +68,7 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
     .description('show stores, regions, leaders, terms and log indexes, how many nodes can be lost, and what is wrong')
     .option('--check', 'end with 73 unless the cluster is well')
     .action(runs(run, async () => (await import('./command/status.ts')).status));
+  addTop(program, run);
   addRegionCommands(program, run);
   addStoreCommands(program, run);
   addSchedulingCommands(program, run);
@@ -324,6 +325,18 @@ function addCheck(program: Command, run: Run): void {
       ),
     )
     .action(runs(run, async () => (await import('./check/check.ts')).check));
+}
+
+function addTop(program: Command, run: Run): void {
+  program
+    .command('top')
+    .description('show who causes the load: calls, bytes and time by collection and client, busy keys, and slow calls')
+    .option('--once', 'print once, as in a pipe and with --json, instead of every second until Ctrl-C')
+    .option('--seconds <count>', 'how far to look back, at most 30', wholeNumber(1, 30), 10)
+    .addOption(new Option('--sort <by>', 'order of the rows').choices(['time', 'calls', 'bytes']).default('time'))
+    .option('--limit <rows>', 'rows of each table; default: 10, or what the screen takes', wholeNumber(1, 1_000))
+    .addOption(directoryOption('look at the shared directory of a program instead of a cluster'))
+    .action(runs(run, async () => (await import('./top/top.ts')).top));
 }
 
 function addConsole(program: Command, run: Run): void {

@@ -16,6 +16,10 @@ export interface Terminal {
   readonly isErrorTty: boolean;
   /** Width of the terminal in characters. */
   readonly columns: number;
+  /** Its height in lines. */
+  readonly rows: number;
+  /** Calls `listener` whenever the terminal gets another size, until the returned function is called. */
+  onResize(listener: () => void): () => void;
   /** Writes results. Resolves when there is room for more. @throws {OutputClosedError} when the reader has gone. */
   write(chunk: string | Uint8Array): Promise<void>;
   /** Resolves once all that was written has been taken. @throws {OutputClosedError} as `write` does. */
@@ -114,6 +118,13 @@ export function processTerminal(process: NodeJS.Process): ProcessTerminal {
     get columns() {
       // A pseudo-terminal whose size was never set reports 0.
       return (isOutputTty ? stdout.columns : stderr.columns) || 80;
+    },
+    get rows() {
+      return stdout.rows || 24;
+    },
+    onResize(listener) {
+      stdout.on('resize', listener);
+      return () => void stdout.off('resize', listener);
     },
     async write(chunk) {
       if (failure !== undefined) throw failure;

@@ -82,6 +82,9 @@ export class MemoryCluster implements ClusterConnection {
     for (let from = 0; from < pairs.length; from += 1_000) yield pairs.slice(from, from + 1_000);
   }
 
+  /** Set by tests that have real stores to ask. */
+  load: ClusterConnection['load'] = () => Promise.reject(new Error('this cluster keeps no accounts'));
+
   async storeReports(): Promise<readonly StoreReport[]> {
     return this.reports;
   }

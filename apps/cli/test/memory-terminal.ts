@@ -7,6 +7,8 @@ export class MemoryTerminal implements Terminal {
   isOutputTty = false;
   isErrorTty = false;
   columns = 100;
+  rows = 40;
+  readonly resizeListeners = new Set<() => void>();
   input: AsyncIterable<Uint8Array> = (async function* () {})();
   readonly chunks: Buffer[] = [];
   errors = '';
@@ -19,6 +21,11 @@ export class MemoryTerminal implements Terminal {
 
   async write(chunk: string | Uint8Array): Promise<void> {
     this.chunks.push(Buffer.from((this.isOutputTty ? this.#outputFilter.clean(chunk) : chunk) as Uint8Array));
+  }
+
+  onResize(listener: () => void): () => void {
+    this.resizeListeners.add(listener);
+    return () => void this.resizeListeners.delete(listener);
   }
 
   async flush(): Promise<void> {}

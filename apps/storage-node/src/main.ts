@@ -64,7 +64,7 @@ if (printConfig) {
 const output = new ProgramOutput(process, config, etcd?.logOutput === 'stderr' ? 'stderr' : 'stdout');
 const { logger } = output;
 for (const warning of etcd?.warnings ?? []) logger.warn(warning);
-const runtime = createSystemRuntime({ logger });
+const runtime = createSystemRuntime({ logger, clientName: 'flotilla-node' });
 const notifySocket = process.platform === 'linux' ? process.env['NOTIFY_SOCKET'] : undefined;
 // Made before the node has connections and threads; see `loadCLibrary`.
 const systemd = notifySocket ? new StartReport(notifierOf(notifySocket), runtime) : undefined;

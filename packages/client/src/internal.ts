@@ -21,3 +21,4 @@ export {
 } from './observe/observed-methods.ts';
 export type { RawClient } from './raw-client.ts';
 export { firstChoice } from './region-cache.ts';
+export { askStores } from './store-report.ts';

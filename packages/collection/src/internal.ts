@@ -4,6 +4,7 @@ export { type CollectionSize, estimateSizes } from './collection-sizes.ts';
 export type { CollectionOptions } from './entries/collection-shape.ts';
 export { type KeyPage, readKeyPage } from './entries/key-page.ts';
 export type { IndexOptions, QueryableIndex } from './indexes/index-calls.ts';
+export { indexNamesIn } from './indexes/index-copy.ts';
 export { removeRetiredRows } from './indexes/retired-rows.ts';
 export { nextStepOf } from './indexes/schema-change.ts';
 export type { MigrationSteps } from './migration/migration-calls.ts';

@@ -12,6 +12,7 @@ import { zone } from './quantity.ts';
 import { QueuePage } from './queue-page.tsx';
 import { RegionPage } from './region-page.tsx';
 import { isOfDirectory, source } from './source.ts';
+import { TopPage } from './top-page.tsx';
 import { TransactionPage } from './transaction-page.tsx';
 
 interface Page {
@@ -22,6 +23,7 @@ interface Page {
 
 const nodePages: readonly Page[] = [
   { path: '', title: 'At a glance', Content: GlancePage },
+  { path: 'top', title: 'Top', Content: TopPage },
   { path: 'regions', title: 'Regions', Content: RegionPage },
   { path: 'why', title: 'Why', Content: DecisionPage },
   { path: 'coordination', title: 'Coordination', Content: CoordinationPage },
@@ -32,7 +34,7 @@ const nodePages: readonly Page[] = [
 ];
 
 /** The directory of a program has no nodes and no scheduling to show. */
-const directoryPages = ['data', 'queues', 'transactions', 'coordination'].flatMap((name) =>
+const directoryPages = ['data', 'queues', 'transactions', 'coordination', 'top'].flatMap((name) =>
   nodePages.filter(({ path }) => path === name),
 );
 const pages = isOfDirectory ? directoryPages : nodePages;

@@ -11,6 +11,7 @@ import { addPlaygroundRoute, type PlaygroundAccess } from './http/playground-rou
 import { demandsOf, regionTopics } from './http/request-demand.ts';
 import { guardHeader, refusalOf } from './http/request-guard.ts';
 import { addRequestRoutes } from './http/request-routes.ts';
+import { addTopRoute } from './http/top-route.ts';
 import { withoutCollectionBounds } from './region/hidden-bounds.ts';
 import type { Topic } from './topic.ts';
 import { createTopics, type FindTopic } from './topics.ts';
@@ -105,13 +106,9 @@ class NodeConsole implements Console {
       api.get('/api/:topic', async (request, reply) => this.#read(request, reply, allowsOf(request)));
       const { isEditable, isOfDirectory = false, playground, runtime } = this.#options;
       if (playground !== undefined) addPlaygroundRoute(api, playground);
-      addRequestRoutes(api, {
-        access: () => (this.#opened as Opened).access,
-        allowsOf,
-        isEditable,
-        isOfDirectory,
-        runtime,
-      });
+      const access = (): ClusterAccess => (this.#opened as Opened).access;
+      addTopRoute(api, { access, allowsOf });
+      addRequestRoutes(api, { access, allowsOf, isEditable, isOfDirectory, runtime });
       api.setErrorHandler(async (error, _request, reply) => {
         const { statusCode, message } = failureOf(error);
         return reply.code(statusCode).send({ error: message });

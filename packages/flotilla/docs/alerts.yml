@@ -109,7 +109,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Calls are refused because programs ask for more than the cluster can do. Slow the programs down, or add nodes.
+          summary: Calls are refused because programs ask for more than the cluster can do. Slow the programs down, or add nodes. `flotilla top` shows who causes the load.
       - alert: FlotillaLockWait
         expr: max(flotilla_transactions_longest_lock_wait_seconds) > 5
         for: 1m

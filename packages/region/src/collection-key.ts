@@ -24,6 +24,8 @@ const catalogEnd = 0xfe;
 const nameStart = reservedStart.length + 1;
 /** A longer name is not put together letter by letter, which takes an object for each. */
 const maxShortNameBytes = 64;
+/** The longest name has 128 characters. */
+const maxNameBytes = 512;
 const beyondAscii = /[\u0080-\uffff]/;
 
 /** The prefix of the entries of all collections. */
@@ -78,6 +80,20 @@ export function collectionNameIn(key: Uint8Array): Uint8Array {
   let end = nameStart;
   while (end < key.length && key[end] !== nameEnd && key[end] !== catalogEnd) end += 1;
   return key.subarray(nameStart, end);
+}
+
+/**
+ * The length of the prefix that tells whose a key is: up to the end of the collection's name, and for a row up to the end of its index's id.
+ * It is 0 for a key of no collection. No such prefix begins another.
+ */
+export function ownerPrefixLength(key: Uint8Array): number {
+  if (!isEntryKey(key)) return 0;
+  const last = Math.min(key.length - 1, nameStart + maxNameBytes);
+  let end = nameStart;
+  while (end <= last && key[end] !== nameEnd && key[end] !== catalogEnd) end += 1;
+  if (end === nameStart || end > last) return 0;
+  const length = key[reservedStart.length] === indexLetter ? end + 9 : end + 1;
+  return length <= key.length ? length : 0;
 }
 
 /** The key of the record that lists a collection's indexes. */

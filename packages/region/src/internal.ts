@@ -1,2 +1,2 @@
-export { collectionOfEntry, indexOfRow } from './collection-key.ts';
+export { collectionOfEntry, indexOfRow, ownerPrefixLength } from './collection-key.ts';
 export { intersectionOf } from './key-range.ts';

@@ -4,6 +4,8 @@ import type { UnaryCaller } from './unary-method.ts';
 
 /** The credentials and the abort signal of a call. */
 export interface Call extends UnaryCaller {
+  /** The caller's end of the connection, as `host:port`. */
+  readonly address?: string | undefined;
   /** The caller's login token. */
   readonly token: string | undefined;
   /** The identity in the caller's certificate, where there are certificates. */

@@ -6,6 +6,7 @@ import { AccessList, Audit, type Demand, type Identity, siteRefusalOf, type Trus
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Registry } from 'prom-client';
 import { Visitors } from './access/visitors.ts';
+import { readableMetrics } from './metrics/readable-metrics.ts';
 import { ScrapedMetrics } from './metrics/scraped-metrics.ts';
 
 /** Whether a store can serve, and if not, why. */
@@ -104,7 +105,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   app.get('/metrics', async (request, reply) => {
     const refusal = monitorRefusalOf(request, reply);
     if (refusal !== undefined) return reply.code(403).type('text/plain').send(`${refusal}\n`);
-    return reply.type(registry.contentType).send(await registry.metrics());
+    const text = readableMetrics(await registry.metrics(), (demand) => visitors.allows(request, demand));
+    return reply.type(registry.contentType).send(text);
   });
   app.get('/status', async (request, reply) => {
     const refusal = monitorRefusalOf(request, reply);

@@ -3,6 +3,10 @@ export type { FailedJob, Queue, QueueCalls, QueueFactory } from '@flotilla/queue
 export { surveyEachQueue } from '@flotilla/queue/internal';
 export { type AbortResult, HolderClient } from './holders/holder-client.ts';
 export type { HolderList, HoldingTransaction } from './holders/holder-list.ts';
+export { mostLoadSeconds, slowCallMs, usualLoadSeconds } from './load/load-limits.ts';
+export { type LoadQuestion, LoadReader } from './load/load-reader.ts';
+export type { LoadFigures, LoadOrder, LoadView } from './load/load-view.ts';
+export { readableLoad } from './load/readable-load.ts';
 export { type PurgeOptions, type PurgeResult, purge } from './purge.ts';
 export { collectionSizes, type TransactionClient } from './transaction-client.ts';
 export type { JoinCalls } from './transaction-runner.ts';

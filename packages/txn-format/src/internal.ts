@@ -18,6 +18,6 @@ export {
   maxTimeZoneLength,
   type TotalsSpec,
 } from './rows/totals-spec.ts';
-export { collectionOfKey } from './shown-key.ts';
+export { collectionOfKey, shownRowKey } from './shown-key.ts';
 export { structuredContent } from './structured-content.ts';
 export { tupleBehind, tuplePartsFrom } from './tuple-part.ts';

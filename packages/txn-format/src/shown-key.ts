@@ -64,6 +64,12 @@ export function collectionOfKey(key: Uint8Array): string | undefined {
   return splitEntryKey(key)?.name ?? collectionOfIndexRange(key, key);
 }
 
+/** The fields in the key of a row of one of a collection's indexes, as `["acme", 7]`; empty for the start of the index. */
+export function shownRowKey(key: Uint8Array, collection: string): string {
+  const fields = fieldsOfRow(key, collection).map(textOfPart);
+  return fields.length === 0 ? '' : `[${fields.join(', ')}]`;
+}
+
 /** A transactional key in a sentence, such as `the key ["room", 7] of the collection "bookings"`. A long key is cut off. */
 export function describedKey(key: Uint8Array): string {
   const cut = (text: string): string =>
@@ -80,9 +86,9 @@ export function describedKey(key: Uint8Array): string {
   }
   const indexed = collectionOfIndexRange(key, key);
   if (indexed !== undefined) {
-    const fields = fieldsOfRow(key, indexed).map(textOfPart);
+    const fields = shownRowKey(key, indexed);
     const place = `an index of the collection ${quoted(Buffer.from(indexed))}`;
-    return fields.length === 0 ? place : `the value ${cut(`[${fields.join(', ')}]`)} in ${place}`;
+    return fields === '' ? place : `the value ${cut(fields)} in ${place}`;
   }
   const lockName = lockNameOfFence(key);
   return lockName === undefined ? `the key ${quoted(key)}` : `the fence of the lock ${quoted(lockName)}`;

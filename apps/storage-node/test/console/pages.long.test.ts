@@ -95,6 +95,8 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
         for (const [path, text] of [
           ['regions', 'Regions on stores'],
           ['why', 'balance-region'],
+          ['top', 'did not answer, so its calls are missing'],
+          ['top', '(raw keys)'],
           ['coordination', 'mailer-7'],
         ]) {
           await page.goto(`${cluster.urls[0]}/#/${path}`);

@@ -15,11 +15,19 @@ export interface IndexCopy {
 
 /** The indexes that a collection has in a snapshot, those that are still being built included. */
 export async function indexCopiesIn(snapshot: ReadView<unknown>, collection: string): Promise<IndexCopy[]> {
-  assert(snapshot instanceof ViewReader, 'a snapshot comes from a client of transactions');
-  const [catalog] = await snapshot.readPairs([indexCatalogKey(collection)]);
-  const { indexes } = decodeCatalog(catalog?.value);
-  return indexes.map((index) => {
+  return (await storedIndexesIn(snapshot, collection)).map((index) => {
     const { fields, on, ...others } = infoOfDefinition(index);
     return { name: index.name, keys: index.keys, options: { ...others, on: fields ?? on } };
   });
+}
+
+/** The names of those indexes, by the ids with which their rows begin. */
+export async function indexNamesIn(snapshot: ReadView<unknown>, collection: string): Promise<Map<string, string>> {
+  return new Map((await storedIndexesIn(snapshot, collection)).map(({ id, name }) => [id, name]));
+}
+
+async function storedIndexesIn(snapshot: ReadView<unknown>, collection: string): Promise<readonly StoredIndex[]> {
+  assert(snapshot instanceof ViewReader, 'a snapshot comes from a client of transactions');
+  const [catalog] = await snapshot.readPairs([indexCatalogKey(collection)]);
+  return decodeCatalog(catalog?.value).indexes;
 }

@@ -12,7 +12,13 @@ import type {
   Tolerance,
 } from '@flotilla/scheduler-client';
 import { createTransactionClient, type IndexedCollection } from '@flotilla/transaction';
-import { HolderClient, type Queue, type QueueCalls, type TransactionClient } from '@flotilla/transaction/internal';
+import {
+  HolderClient,
+  LoadReader,
+  type Queue,
+  type QueueCalls,
+  type TransactionClient,
+} from '@flotilla/transaction/internal';
 import type { StoreHistory } from '../history/store-history.ts';
 
 /** The cluster as the node that serves the console reaches it. */
@@ -56,6 +62,7 @@ export class ClusterAccess {
   #transactions: (TransactionClient<Uint8Array> & QueueCalls) | undefined;
   #holders: HolderClient | undefined;
   #coordinator: Coordinator | undefined;
+  #loads: LoadReader | undefined;
 
   constructor(cluster: ConsoleCluster, runtime: Runtime) {
     this.cluster = cluster;
@@ -143,11 +150,20 @@ export class ClusterAccess {
     return this.#coordinator;
   }
 
+  /** Asks the stores who causes their load. */
+  get loads(): LoadReader {
+    const { schedulerClient, localStore } = this.cluster;
+    const reach = { schedulerClient, localStore, runtime: this.#runtime };
+    this.#loads ??= new LoadReader(reach, 5_000, async () => this.transactions);
+    return this.#loads;
+  }
+
   /** Closes the clients that were opened. */
   async close(): Promise<void> {
     this.#closing.abort(new Error('the console is closing'));
     this.#channels?.close();
     this.#holders?.close();
+    this.#loads?.close();
     await this.#coordinator?.close();
     await this.#client?.close();
     await this.#transactions?.close();

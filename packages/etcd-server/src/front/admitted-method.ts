@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@flotilla/protocol';
-import type { ServedMethod } from '@flotilla/rpc/server';
-import { type Door, demandFor, type Rank } from '@flotilla/server/internal';
+import type { Call, ServedMethod } from '@flotilla/rpc/server';
+import { callKinds, connectedClient, type Door, demandFor, type Rank } from '@flotilla/server/internal';
 import { etcdError } from '../etcd-error.ts';
 
 const { KV, Lease } = etcdserverpb;
@@ -26,21 +26,38 @@ export function behindDoor(methods: readonly ServedMethod[], door: Door): Served
   return methods.map((served): ServedMethod => {
     const rank = ranks.get(served.method.path);
     if (served.type !== 'unary' || rank === undefined) return served;
+    const kind = callKinds.get(served.method.path);
+    const visitorOf = (call: Call) => door.visitorOf(call.connection ?? served, () => clientOf(call));
     return {
       ...served,
-      refusalOf: (call) =>
-        door.visitorOf(call.connection ?? served).isTurnedAway(rank, machineRegionId) ? tooManyRequests : undefined,
+      refusalOf(call) {
+        const visitor = visitorOf(call);
+        if (!visitor.isTurnedAway(rank, machineRegionId)) return undefined;
+        visitor.bookRefusal(kind, unread);
+        return tooManyRequests;
+      },
       answer: (request, call) =>
-        door.visitorOf(call.connection ?? served).run(demandFor(rank, machineRegionId, 0, request.length), {
+        visitorOf(call).run(demandFor(rank, machineRegionId, 0, request.length), {
           patienceMs: (call.timeoutMs ?? Number.POSITIVE_INFINITY) / 2,
           isUnpaced: call.timeoutMs !== undefined,
           sender: call,
+          kind,
+          request,
           run: () => served.answer(request, call),
           refused,
         }),
     };
   });
 }
+
+/** etcd's protocol has no way to tell a name or a process. */
+function clientOf({ address, commonName, identity }: Call) {
+  const user = identity?.type === 'user' ? identity.name : commonName;
+  return { ...connectedClient({ address, user }), name: 'etcd client' };
+}
+
+/** Stands for a request that is refused before it is read. */
+const unread = new Uint8Array(0);
 
 /** One error for all refusals, which would otherwise each cost a stack trace. */
 const tooManyRequests = etcdError('tooManyRequests');

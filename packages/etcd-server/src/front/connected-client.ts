@@ -1,4 +1,4 @@
 import type { Call } from '@flotilla/rpc/server';
 
-/** What a connection's certificate tells of its client; nothing on a connection without one. */
-export type ConnectedClient = Pick<Call, 'identity' | 'commonName'>;
+/** What a connection tells of its client. Without a certificate that is only the address. */
+export type ConnectedClient = Pick<Call, 'address' | 'identity' | 'commonName'>;

@@ -8,6 +8,7 @@ export const callerGone = new EtcdError(grpcCode.cancelled, 'context canceled');
 
 /** The call on a stream; its abort signal is created on first use. */
 export class GrpcCall implements Call {
+  readonly address: string | undefined;
   readonly identity: Identity | undefined;
   readonly commonName: string | undefined;
   readonly token: string | undefined;
@@ -17,6 +18,7 @@ export class GrpcCall implements Call {
 
   constructor(stream: Http2Stream, client: ConnectedClient) {
     const { headers } = stream;
+    this.address = client.address;
     this.identity = client.identity;
     this.commonName = client.commonName;
     this.token = (headers.get('token') ?? headers.get('authorization')) || undefined;

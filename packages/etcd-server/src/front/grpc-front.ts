@@ -68,7 +68,7 @@ export class GrpcFront {
 
   /** Serves the calls of a connection that are for these methods. */
   callsOf(session: GrpcSession, connected: ConnectedClient, place?: SparePlace): ServeCall {
-    const client: Client = { ...connected, session };
+    const client: Client = { ...connected, address: session.address, session };
     return (stream, path) => {
       const served = this.#methods.get(path);
       const encoding = stream.headers.get('grpc-encoding') ?? 'identity';

@@ -253,6 +253,7 @@ function callOf(request: IncomingMessage, response: ServerResponse, client: Conn
     token: token === '' ? undefined : token,
     signal,
     connection: request.socket,
+    address: `${request.socket.remoteAddress}:${request.socket.remotePort}`,
     isGone: () => signal.aborted,
   };
 }

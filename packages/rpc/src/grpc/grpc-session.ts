@@ -34,6 +34,8 @@ const deadlineExceeded = { code: grpcStatus.DEADLINE_EXCEEDED, message: 'context
 /** One client's connection to a gRPC server, with the budgets that all its calls share, whichever service they are for. */
 export class GrpcSession {
   readonly connection: Http2Connection;
+  /** The client's end, as `host:port`. */
+  readonly address: string | undefined;
   readonly paced: PacedCalls;
   /** Bytes of answers that have begun, and that have yet to be made. */
   owedBytes = 0;
@@ -44,6 +46,7 @@ export class GrpcSession {
   constructor(socket: Socket, options: GrpcSessionOptions, serverOf: (session: GrpcSession) => ServeCall) {
     const { logger, maxStreams, probes = defaultProbes, timers, turns } = options;
     this.#timers = timers;
+    this.address = socket.remoteAddress && `${socket.remoteAddress}:${socket.remotePort}`;
     this.paced = new PacedCalls(() => this.connection.unsentBytes + this.owedBytes);
     this.connection = new Http2Connection(socket, {
       maxStreams,

@@ -188,7 +188,8 @@ function overloadFindings({ stores }: ClusterCondition): Finding[] {
       kind: 'overloaded',
       severity: 'trouble',
       what: `The cluster is overloaded: ${sign} ${seconds} s`,
-      todo: 'Programs ask for more than the cluster can do. Refused calls have no effect, and the others are served. Slow the programs down, or add nodes.',
+      todo: 'Programs ask for more than the cluster can do. Refused calls have no effect, and the others are served. Slow the programs down, or add nodes. To see who causes the load:',
+      command: 'flotilla top',
     },
   ];
 }

@@ -3,7 +3,7 @@ import { flotillapb, healthpb, type MethodDefinition, schedulerpb, tinykvpb } fr
 import type { Demand } from '@flotilla/security';
 import { batchReadFields } from './batch-read-fields.ts';
 import { clusterFields as cluster } from './cluster-fields.ts';
-import { type Fields, type MessageRule, message } from './field-rules.ts';
+import { boundedByHandler, type Fields, type MessageRule, message } from './field-rules.ts';
 import { nearbyFields } from './nearby-fields.ts';
 import { pageFields } from './page-fields.ts';
 import * as store from './store-fields.ts';
@@ -175,6 +175,7 @@ const tables = [
     removeMember: call(order, cluster.removeMember),
   }),
   rulesOf(flotillapb.Admin, {
+    storeLoad: call(monitor, { seconds: boundedByHandler }),
     storeStatus: call(monitor, {}),
     regionHash: call(monitor, cluster.regionHash),
     storeHistory: call(monitor, cluster.storeHistory),

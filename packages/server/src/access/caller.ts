@@ -44,6 +44,11 @@ export class Caller {
     return isBound(this.identity) ? this.identity.name : undefined;
   }
 
+  /** Whether the caller has a permission. Nothing is logged: this decides what an answer leaves out. */
+  allows(demand: Demand): boolean {
+    return this.#allows(demand);
+  }
+
   /** Whether the caller may read a key of transactions. */
   mayRead(key: Uint8Array): boolean {
     return readsKeys('transactions', [key]).every(this.#allows);

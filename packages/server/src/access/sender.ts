@@ -1,3 +1,4 @@
+import type { Demand } from '@flotilla/security';
 import type { KeyRights } from '@flotilla/transaction/store';
 
 /** The user behind a request, as a handler needs to know them. */
@@ -6,6 +7,7 @@ export interface Sender extends KeyRights {
   /** As the methods of `Caller`. */
   whileAdmitted(path: string, request: unknown, end: (refusal: unknown) => void): () => void;
   checkLogin(): void;
+  allows(demand: Demand): boolean;
   mayWriteRange(start: Uint8Array, end: Uint8Array): boolean;
 }
 

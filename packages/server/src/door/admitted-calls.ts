@@ -3,6 +3,7 @@ import { flotillapb, type MethodDefinition, raft_cmdpb, tinykvpb } from '@flotil
 import type { CommandResult } from '@flotilla/raftstore';
 import { assert } from '@flotilla/runtime';
 import { followWaits, noteClient } from '@flotilla/runtime/internal';
+import { callKinds, kindOfCommand } from '../load/call-kinds.ts';
 import { demandOf, demandOfCommand, type Placed, patienceOf, regionErrorOf } from './demands.ts';
 import type { SenderAtDoor, Visitor } from './door.ts';
 import type { Refusal, Ticket } from './ticket.ts';
@@ -35,8 +36,18 @@ export function callInTurn(
 ): Promise<unknown> {
   noteClient((request as Placed).context, visitor.client);
   const demand = demandOf(path, request);
-  if (demand === undefined) return handle(request as never);
+  const kind = callKinds.get(path);
+  if (demand === undefined) {
+    if (kind === undefined) return handle(request as never);
+    const startMs = visitor.door.ledger.nowMs();
+    const answered = handle(request as never);
+    const book = (answer?: unknown): void => visitor.book(kind, request, answer, startMs);
+    answered.then(book, () => book());
+    return answered;
+  }
   return visitor.run(demand, {
+    kind,
+    request,
     patienceMs: patienceOf(request as Placed),
     sender,
     run(ticket) {
@@ -61,9 +72,11 @@ export function executeInTurn(
     readAtOnce(visitor, command, execute, hear);
     return;
   }
+  const startMs = visitor.door.ledger.nowMs();
   const ticket = visitor.enter(demandOfCommand(command));
   const end = (result: CommandResult): void => {
     ticket.end();
+    visitor.book(kindOfCommand(command), command, result.response, startMs, (ticket.startMs ?? startMs) - startMs);
     hear(result);
   };
   if (ticket.isIn) {
@@ -78,6 +91,7 @@ export function executeInTurn(
       execute(command, end);
     },
     refuse(refusal) {
+      visitor.bookRefusal(kindOfCommand(command), command);
       const header = raft_cmdpb.RaftResponseHeader.create({ error: regionErrorOf(refusal) });
       hear({ response: raft_cmdpb.RaftCmdResponse.create({ header }) });
     },
@@ -93,10 +107,15 @@ function readAtOnce(
 ): void {
   let ticket: Ticket | undefined;
   let isAnswered = false;
+  const { ledger } = visitor.door;
+  const kind = kindOfCommand(command);
+  const calls = ledger.draw(kind);
+  const startMs = calls === 0 ? 0 : ledger.nowMs();
   execute(command, (result) => {
     isAnswered = true;
     if (ticket === undefined) visitor.door.gates.reads.noteEnded(1);
     else ticket.end();
+    if (calls > 0) visitor.book(kind, command, result.response, startMs, 0, calls);
     hear(result);
   });
   if (isAnswered) return;

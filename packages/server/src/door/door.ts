@@ -6,6 +6,8 @@
 // which lets only one through while reads or writes wait.
 import type { Runtime } from '@flotilla/runtime';
 import { type ClientInfo, unknownClient } from '@flotilla/runtime/internal';
+import type { CallKind } from '../load/call-kinds.ts';
+import { Ledger, refusal as refusedCall } from '../load/ledger.ts';
 import { Gate, type GateFigures, type GateRule } from './gate.ts';
 import { RefusalSpell } from './refusal-spell.ts';
 import { type Demand, type Rank, type Refusal, Share, type Ticket, type Waiter } from './ticket.ts';
@@ -49,6 +51,9 @@ export interface SenderAtDoor {
 /** A request whose sender waits for a promise. */
 export interface Errand<Answer> extends Pick<Waiter, 'patienceMs' | 'isUnpaced'> {
   readonly sender?: SenderAtDoor | undefined;
+  /** What the ledger books. */
+  readonly kind?: CallKind | undefined;
+  readonly request?: unknown;
   /** Does the work. */
   readonly run: (ticket: Ticket) => Promise<Answer>;
   /** Gives the answer to a request that is refused, or throws it. */
@@ -61,6 +66,8 @@ type DoorRuntime = Pick<Runtime, 'clock' | 'describeClient' | 'timers'>;
 export class Door {
   readonly gates: Readonly<Record<GateName, Gate>>;
   readonly spell: RefusalSpell;
+  /** The account of all calls that have passed. */
+  readonly ledger: Ledger;
   /** Says who the clients in the store's own process are. */
   readonly describeOwnClient: Runtime['describeClient'];
   #refusedByClients = 0;
@@ -69,6 +76,7 @@ export class Door {
   constructor(runtime: DoorRuntime, rules: DoorRules = defaultDoorRules) {
     this.describeOwnClient = runtime.describeClient;
     this.spell = new RefusalSpell(runtime.clock);
+    this.ledger = new Ledger(runtime.clock);
     const onRefusal = (): void => this.spell.note(1);
     const writes = new Gate(rules.writes, runtime, { onRefusal });
     const reads = new Gate(rules.reads, runtime, { onRefusal });
@@ -88,7 +96,8 @@ export class Door {
   }
 
   /** A client that heeds the door keeps its excess to itself, so only its report shows the overload. */
-  noteRefusedByClient(calls: number): void {
+  noteRefusedByClient(calls: number, client = unknownClient): void {
+    if (calls > 0) this.ledger.bookRefusedByClient(client, calls);
     this.#refusedByClients += calls;
     this.spell.note(calls);
   }
@@ -132,38 +141,64 @@ export class Visitor {
 
   /** Runs a request in its turn, which is mostly at once. */
   run<Answer>(demand: Demand, errand: Errand<Answer>): Promise<Answer> {
+    const { ledger } = this.door;
     const ticket = this.enter(demand);
-    if (ticket.isIn) return runWith(ticket, errand);
+    // A call that has to wait is always booked.
+    const calls = ticket.isIn ? ledger.draw(errand.kind) : 1;
+    const startMs = calls === 0 ? 0 : ledger.nowMs();
+    if (ticket.isIn) return this.#runWith(ticket, errand, startMs, 0, calls);
     return new Promise((resolve) => {
       ticket.awaitTurn({
         patienceMs: errand.patienceMs,
         isUnpaced: errand.isUnpaced,
         isGone: () => errand.sender?.isGone?.() === true,
-        begin(waitedMs) {
+        begin: (waitedMs) => {
           if (slowsClientDown(demand)) errand.sender?.onWaited?.(waitedMs);
-          resolve(runWith(ticket, errand));
+          resolve(this.#runWith(ticket, errand, startMs, waitedMs, calls));
         },
-        refuse: (refusal) => resolve(Promise.resolve(refusal).then(errand.refused)),
+        refuse: (refusal) => {
+          this.bookRefusal(errand.kind, errand.request);
+          resolve(Promise.resolve(refusal).then(errand.refused));
+        },
       });
     });
+  }
+
+  /** Books a call of this client that has ended, as `Ledger.book` does. */
+  book(kind: CallKind | undefined, request: unknown, answer: unknown, startMs: number, waitedMs = 0, calls = 1): void {
+    if (kind !== undefined && calls > 0)
+      this.door.ledger.book(this.client, kind, request, answer, startMs, waitedMs, calls);
+  }
+
+  bookRefusal(kind: CallKind | undefined, request: unknown): void {
+    this.book(kind, request, refusedCall, 0);
+  }
+
+  #runWith<Answer>(
+    ticket: Ticket,
+    errand: Errand<Answer>,
+    startMs: number,
+    waitedMs: number,
+    calls: number,
+  ): Promise<Answer> {
+    const end = (answer?: Answer): void => {
+      ticket.end();
+      this.book(errand.kind, errand.request, answer, startMs, waitedMs, calls);
+    };
+    try {
+      const answer = errand.run(ticket);
+      answer.then(end, () => end());
+      return answer;
+    } catch (error) {
+      end();
+      return Promise.reject(error);
+    }
   }
 }
 
 /** Whether a client is told of a request's wait. A pass waits long by design, and must not slow down its client's other calls. */
 export function slowsClientDown({ rank }: Demand): boolean {
   return rank !== 'pass';
-}
-
-function runWith<Answer>(ticket: Ticket, { run }: Errand<Answer>): Promise<Answer> {
-  const end = (): void => ticket.end();
-  try {
-    const answer = run(ticket);
-    answer.then(end, end);
-    return answer;
-  } catch (error) {
-    end();
-    return Promise.reject(error);
-  }
 }
 
 const doors = new WeakMap<object, Door>();

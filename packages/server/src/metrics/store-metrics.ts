@@ -3,6 +3,7 @@ import type { RaftStoreHandle, StoreMetricsSnapshot } from '@flotilla/raftstore'
 import type { Registry } from 'prom-client';
 import { doorOf } from '../door/door.ts';
 import { registerDoorMetrics } from './admission-metrics.ts';
+import { registerLoadMetrics } from './load-metrics.ts';
 import { ScrapedMetrics } from './scraped-metrics.ts';
 import { storeCounters, storeGauges, storeLatencies } from './store-figures.ts';
 import { histogramValuesOf } from './store-histogram.ts';
@@ -18,7 +19,10 @@ export function registerStoreMetrics(registry: Registry, store: MeasuredStore): 
   const scraped = new ScrapedMetrics(registry, 'flotilla_store_');
   registerRegionGauges(scraped, store);
   const door = doorOf(store);
-  if (door !== undefined) registerDoorMetrics(registry, door);
+  if (door !== undefined) {
+    registerDoorMetrics(registry, door);
+    registerLoadMetrics(registry, door.ledger);
+  }
   const { metrics } = store;
   if (metrics === undefined) return;
   const read = (): StoreMetricsSnapshot => metrics.call(store);

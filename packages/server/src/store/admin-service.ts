@@ -5,6 +5,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
 import type { ServerConfig } from '../config.ts';
 import { doorOf } from '../door/door.ts';
+import { storeLoad } from '../load/load-call.ts';
 import type { MeasuredStore } from '../metrics/store-metrics.ts';
 import { storeMetricsMessage } from '../metrics/store-metrics-message.ts';
 
@@ -47,11 +48,15 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
   };
   return {
     definition: {
+      storeLoad: undecoded(flotillapb.Admin.storeLoad),
       storeStatus: undecoded(status),
       regionHash: undecoded(hash),
       storeHistory: undecoded(storeHistory),
     },
     implementation: {
+      storeLoad: serveUnary(flotillapb.Admin.storeLoad, context, async (request) =>
+        storeLoad(doorOf(options.store)?.ledger, request),
+      ),
       storeStatus: serveUnary(status, context, async () => ({
         ...storeStatus(options),
         links: linksOf(runtime),

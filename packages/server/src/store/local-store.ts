@@ -5,6 +5,7 @@ import type { TransactionStore } from '@flotilla/transaction/store';
 import { defaultServerConfig, type ServerConfig } from '../config.ts';
 import { callInTurn, executeInTurn } from '../door/admitted-calls.ts';
 import { type Door, doorOf, openDoor, type SenderAtDoor } from '../door/door.ts';
+import { storeLoad } from '../load/load-call.ts';
 import { createBackupCalls } from './backup-calls.ts';
 import { readFeed } from './feed-calls.ts';
 import { createMachineCalls } from './machine-calls.ts';
@@ -53,7 +54,7 @@ export function createLocalStore(
     storeId: calls.storeId,
     call: (path, request, sender) => calls.call(path, request, sender)?.then((answer) => ownAnswer(path, answer)),
     execute: (command, hear, sender) => calls.execute(command, (result) => hear(ownResult(result)), sender),
-    noteRefusedCalls: (count) => door?.noteRefusedByClient(count),
+    noteRefusedCalls: (count) => door?.noteRefusedByClient(count, door.describeOwnClient?.()),
     stream(path, request) {
       const stream = calls.stream(path, request);
       if (stream === undefined) return undefined;
@@ -91,7 +92,7 @@ function callsOf(
   const handlers = storeHandlers(store, config, transactions);
   const backups = runtime === undefined ? undefined : createBackupCalls(store, runtime);
   const machines = createMachineCalls(store, config);
-  const { Feeds, Machines } = flotillapb;
+  const { Admin, Feeds, Machines } = flotillapb;
   const own = door?.visitorOf(handlers, door.describeOwnClient);
   const visitorOf = (sender?: SenderAtDoor) =>
     sender?.client === undefined ? own : door?.visitorOf(sender.client, () => sender.clientInfo);
@@ -103,7 +104,10 @@ function callsOf(
     storeId: store.storeId,
     call(path, request, sender) {
       const handle = handlers.get(path);
-      if (handle === undefined) return backups?.call(path, request);
+      if (handle === undefined) {
+        if (door === undefined || path !== Admin.storeLoad.path) return backups?.call(path, request);
+        return Promise.resolve(storeLoad(door.ledger, request as flotillapb.StoreLoadRequest));
+      }
       const visitor = visitorOf(sender);
       return visitor === undefined ? handle(request as never) : callInTurn(visitor, path, request, handle, sender);
     },

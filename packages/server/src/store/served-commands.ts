@@ -11,6 +11,8 @@ import { followRequest, refusedAnswer } from '../door/admitted-calls.ts';
 import { demandOf, type Placed, patienceOf } from '../door/demands.ts';
 import { type Door, openDoor, slowsClientDown, type Visitor } from '../door/door.ts';
 import type { Ticket } from '../door/ticket.ts';
+import { callKinds } from '../load/call-kinds.ts';
+import { refusal as refusedCall } from '../load/ledger.ts';
 import { HeldCommands } from './held-commands.ts';
 import { createStoreCalls, type LocalStoreCalls } from './local-store.ts';
 import { type SingleKeyCall, singleKeyCalls } from './raw-service.ts';
@@ -97,6 +99,8 @@ interface Run {
   /** Its place among the stream's commands. */
   readonly number: number;
   readonly startMs: number;
+  /** Set once it has been decoded and permitted, until it is booked. */
+  request: unknown;
   /** Set once the door has let it in. */
   ticket: Ticket | undefined;
   waitedMs: number | undefined;
@@ -215,7 +219,7 @@ export class ServedCommands {
   #takeNotes({ client, givenUp, refusedCalls }: flotillapb.CommandBatch): void {
     // A stream keeps its first name, or one connection could pose as any number of clients.
     if (client !== undefined && this.#begun === 0) this.#visitor.client = this.#clientBy(client);
-    if (refusedCalls !== undefined) this.#parts.door.noteRefusedByClient(refusedCalls);
+    if (refusedCalls !== undefined) this.#parts.door.noteRefusedByClient(refusedCalls, this.#visitor.client);
     if (givenUp !== undefined) for (const id of givenUp.ids) this.#atDoor.get(id)?.drop();
   }
 
@@ -230,6 +234,7 @@ export class ServedCommands {
       isLarge,
       number: this.#begun,
       startMs,
+      request: undefined,
       ticket: undefined,
       waitedMs: undefined,
     };
@@ -237,6 +242,7 @@ export class ServedCommands {
     if (isLarge) this.#budget.begin();
     try {
       const { path, request } = this.#read(method, bytes);
+      run.request = request;
       const demand = demandOf(path, request);
       const ticket = demand && this.#visitor.enter(demand);
       if (ticket === undefined || ticket.isIn) this.#begin(run, path, request, ticket);
@@ -257,6 +263,7 @@ export class ServedCommands {
       },
       refuse: (refusal) => {
         this.#atDoor.delete(run.id);
+        this.#book(run, refusedCall, this.#parts.nowMs());
         this.#answer(run, refusedAnswer(path, refusal));
       },
     });
@@ -308,7 +315,9 @@ export class ServedCommands {
         const text = `the answer has ${response.length} bytes, the limit is ${maxAnswerBytes}; ask for less at a time`;
         throw new RequestError('resourceExhausted', text);
       }
-      observe(path, 0, nowMs() - startMs, answer);
+      const endMs = nowMs();
+      this.#book(run, answer, endMs);
+      observe(path, 0, endMs - startMs, answer);
       this.#send(run, { id, code: 0, details: '', response, waitedMs });
     } catch (error) {
       this.#refuse(run, error);
@@ -319,9 +328,22 @@ export class ServedCommands {
     const { id, method, startMs } = run;
     const { logger, nowMs, observe } = this.#parts;
     const { code, details } = statusOf(error);
+    this.#book(run, undefined, nowMs());
     if (method !== undefined) observe(method.path, code, nowMs() - startMs);
     if (isInternal({ code, details })) logger.error('a command failed', { id, error });
     this.#send(run, { id, code, details, response: noBytes, waitedMs: undefined });
+  }
+
+  #book(run: Run, answer: unknown, endMs: number): void {
+    const { method, request, startMs, ticket } = run;
+    if (method === undefined || request === undefined) return;
+    run.request = undefined;
+    const { ledger } = this.#parts.door;
+    const kind = callKinds.get(method.path);
+    const calls = ledger.draw(kind);
+    if (kind === undefined || calls === 0) return;
+    const waitedMs = (ticket?.startMs ?? startMs) - startMs;
+    ledger.book(this.#visitor.client, kind, request, answer, startMs, waitedMs, calls, endMs);
   }
 
   #send({ isLarge, number, ticket }: Run, answer: flotillapb.CommandAnswer): void {

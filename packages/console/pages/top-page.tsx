@@ -1,0 +1,184 @@
+import type { ComponentChildren } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { LoadFigures, LoadOrder, LoadView } from '../src/api/top.ts';
+import { Column } from './column.tsx';
+import { Notice } from './notice.tsx';
+import { bytes, delay, rate, span } from './quantity.ts';
+import { get } from './request.ts';
+
+const pauseMs = 2_000;
+const orders: readonly LoadOrder[] = ['time', 'calls', 'bytes'];
+
+/** The page that tells who causes the load, as `flotilla top` does. */
+export function TopPage() {
+  const [order, setOrder] = useState<LoadOrder>('time');
+  const [isPaused, setPaused] = useState(false);
+  const { failure, view } = useLoad(order, isPaused);
+  const notices = [...(failure === undefined ? [] : [failure]), ...(view?.missingStores ?? []).map(({ what }) => what)];
+  return (
+    <div class="top">
+      <Notice role="status" text={notices.map((text) => `${text}.`).join(' ')} />
+      <div class="controls">
+        <label>
+          Sort by
+          <select value={order} onChange={({ currentTarget }) => setOrder(currentTarget.value as LoadOrder)}>
+            {orders.map((each) => (
+              <option key={each}>{each}</option>
+            ))}
+          </select>
+        </label>
+        <button type="button" onClick={() => setPaused(!isPaused)}>
+          {isPaused ? 'Go on' : 'Pause'}
+        </button>
+        <span class="soft">{view === undefined ? 'Asking the stores …' : summaryOf(view)}</span>
+      </div>
+      {view !== undefined && <Tables view={view} />}
+    </div>
+  );
+}
+
+/** Asks again and again while the page is seen. What each visitor may see differs, so this is no topic of the live connection. */
+function useLoad(sort: LoadOrder, isPaused: boolean): { readonly view?: LoadView; readonly failure?: string } {
+  const [state, setState] = useState<{ readonly view?: LoadView; readonly failure?: string }>({});
+  useEffect(() => {
+    if (isPaused) return undefined;
+    let isCurrent = true;
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const ask = async (): Promise<void> => {
+      const answer = document.hidden
+        ? undefined
+        : await get<LoadView>('api/top', { sort }).catch((error: Error) => error);
+      if (!isCurrent) return;
+      if (answer instanceof Error) setState((last) => ({ ...last, failure: `No new figures: ${answer.message}` }));
+      else if (answer !== undefined) setState({ view: answer });
+      timer = setTimeout(ask, pauseMs);
+    };
+    void ask();
+    return () => {
+      isCurrent = false;
+      clearTimeout(timer);
+    };
+  }, [sort, isPaused]);
+  return state;
+}
+
+function summaryOf({ seconds, total }: LoadView): string {
+  const { readsPerSecond: reads, refusedPerSecond: refused, writesPerSecond: writes } = total;
+  return `In the last ${seconds} s: reads ${rate(reads)}, writes ${rate(writes)}, refused ${rate(refused)}`;
+}
+
+/** A column: its title, its cell, and whether that is a number. The first column names the row. */
+type Field<Row> = readonly [title: string, cell: (row: Row) => ComponentChildren, kind?: 'number'];
+
+const figures: readonly Field<LoadFigures>[] = [
+  [
+    'Share of time',
+    ({ timeShare }) => (
+      <>
+        {Math.round(100 * timeShare)} % <meter value={timeShare} aria-hidden="true" />
+      </>
+    ),
+    'number',
+  ],
+  ['Reads', ({ readsPerSecond }) => rate(readsPerSecond), 'number'],
+  ['Writes', ({ writesPerSecond }) => rate(writesPerSecond), 'number'],
+  ['Refused', ({ refusedPerSecond: n }) => <span class={n > 0 ? 'danger' : undefined}>{rate(n)}</span>, 'number'],
+  ['In', ({ bytesInPerSecond }) => `${bytes(bytesInPerSecond)}/s`, 'number'],
+  ['Out', ({ bytesOutPerSecond }) => `${bytes(bytesOutPerSecond)}/s`, 'number'],
+  ['Mean time', ({ meanMs }) => delay(meanMs), 'number'],
+];
+
+function Tables({ view }: { readonly view: LoadView }) {
+  const about = (perSecond: number): string => (perSecond === 0 ? '–' : `about ${rate(perSecond)}`);
+  return (
+    <>
+      <Table
+        title="By collection"
+        none="No calls."
+        rows={view.collections}
+        fields={[['Collection', ({ label }) => label], ...figures]}
+      />
+      <Table
+        title="By client"
+        none="No calls."
+        rows={view.clients}
+        fields={[['Client', ({ label }) => label], ...figures, ['Mostly in', ({ mostlyIn }) => mostlyIn.join(', ')]]}
+      />
+      <Table
+        title="Busiest keys"
+        none="No key is used often."
+        rows={view.keys}
+        fields={[
+          ['Key', ({ key }) => key],
+          ['Collection', ({ collection }) => collection],
+          ['Reads', ({ readsPerSecond }) => about(readsPerSecond), 'number'],
+          ['Writes', ({ writesPerSecond }) => about(writesPerSecond), 'number'],
+        ]}
+      />
+      <Table
+        title="Latest slow calls"
+        none="No call has taken a store 100 ms."
+        rows={view.slowCalls}
+        fields={[
+          ['Call', ({ call }) => call],
+          ['Ended', ({ atMs }) => `${span(Math.max(1_000, view.atMs - atMs))} ago`, 'number'],
+          ['Took', ({ timeMs }) => delay(timeMs), 'number'],
+          ['Queued', ({ waitedMs }) => delay(waitedMs === 0 ? null : waitedMs), 'number'],
+          ['Store', ({ storeId }) => storeId, 'number'],
+          ['Collection', ({ collection }) => collection],
+          ['Key', ({ key }) => key],
+          ['Client', ({ client }) => client],
+        ]}
+      />
+    </>
+  );
+}
+
+interface TableProps<Row> {
+  readonly title: string;
+  /** The text in the place of a table without rows. */
+  readonly none: string;
+  readonly rows: readonly Row[];
+  readonly fields: readonly Field<NoInfer<Row>>[];
+}
+
+function Table<Row>({ fields, none, rows, title }: TableProps<Row>) {
+  return (
+    <section>
+      <h2>{title}</h2>
+      {rows.length === 0 ? (
+        <p class="soft">{none}</p>
+      ) : (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: a table without links can be scrolled by keys only if it takes the focus.
+        <div class="scroll" tabIndex={0}>
+          <table aria-label={title}>
+            <thead>
+              <tr>
+                {fields.map(([name, , kind = 'text']) => (
+                  <Column key={name} title={name} kind={kind} />
+                ))}
+              </tr>
+            </thead>
+            <tbody>
+              {rows.map((row, at) => (
+                <tr key={at}>
+                  {fields.map(([name, cell, kind = 'text'], place) =>
+                    place === 0 ? (
+                      <th key={name} scope="row" class={kind}>
+                        {cell(row)}
+                      </th>
+                    ) : (
+                      <td key={name} class={kind}>
+                        {cell(row)}
+                      </td>
+                    ),
+                  )}
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+    </section>
+  );
+}
