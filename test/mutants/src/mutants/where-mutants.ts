@@ -16,4 +16,22 @@ export const whereMutants: readonly Mutant[] = [
     profile,
     edits: [{ module: 'txn-client/read-view', find: '...cuts.map(successorOf)', replace: '...cuts' }],
   },
+  {
+    id: 'pass-overlooks-locks',
+    description: 'the worker of a long pass is told of no lock, and so misses a commit that is under way',
+    profile: 'scenes',
+    edits: [{ module: 'mvcc/passes/region-passes', find: 'from <= name && name < to', replace: 'false' }],
+  },
+  {
+    id: 'pass-counts-expired',
+    description: 'the worker of a long pass takes no entry for expired',
+    profile: 'scenes',
+    edits: [
+      {
+        module: 'mvcc/passes/region-passes',
+        find: 'keysPerScan,\n        expiredUpToMs,',
+        replace: 'keysPerScan, expiredUpToMs: 0,',
+      },
+    ],
+  },
 ];

@@ -15,6 +15,7 @@ import { formerVotersCutOff } from './joint-scene.ts';
 import { campaignAfterAbandonedTransfer, restartAfterShorterLog } from './leader-scenes.ts';
 import { openingsAloneAndServed } from './openings-scene.ts';
 import { indexFromBuildToRemoval } from './page-scenes.ts';
+import { totalsOfLongPasses } from './pass-scene.ts';
 import { racingPatches } from './patch-scene.ts';
 import { batchBeyondAnswer, scanOverOverwrittenKey } from './read-scenes.ts';
 import { loneRelay } from './relay-scene.ts';
@@ -39,6 +40,7 @@ export const scenes: readonly Scene[] = [
   formerWriterBehindSplit,
   indexFromBuildToRemoval,
   racingPatches,
+  totalsOfLongPasses,
 ];
 
 /** The scene that a seed of the profile `scenes` plays. */
