@@ -11,4 +11,17 @@ export type { MigrationSteps } from './migration/migration-calls.ts';
 export type { Patch } from './patches/patch-calls.ts';
 export { allOf, anyOf, gt, gte, has, lt, lte, not, oneOf, startsWith } from './rows/operators.ts';
 export type { GroupBy, Where } from './rows/where-calls.ts';
+export {
+  type CollectionKinds,
+  type CollectionSample,
+  contentOfText,
+  keyKindOf,
+  kindsOf,
+  misfitOf,
+  sampleOf,
+} from './text/collection-kinds.ts';
+export { typedJsonOf, valueOfTypedJson } from './text/typed-json.ts';
+export { tupleOfText, valueOfText } from './text/value-text.ts';
+export { whereOfTexts } from './text/where-text.ts';
+export { encodeStructured, textOfValue } from './values/structured-value.ts';
 export { hearRetries } from './watch/collection-watch.ts';

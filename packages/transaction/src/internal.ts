@@ -1,6 +1,23 @@
 export type { CollectionOptions, CollectionSize, IndexOptions, MigrationSteps } from '@flotilla/collection/internal';
+export {
+  type CollectionKinds,
+  type CollectionSample,
+  contentOfText,
+  encodeStructured,
+  keyKindOf,
+  kindsOf,
+  misfitOf,
+  sampleOf,
+  textOfValue,
+  tupleOfText,
+  typedJsonOf,
+  valueOfText,
+  valueOfTypedJson,
+  whereOfTexts,
+} from '@flotilla/collection/internal';
 export type { FailedJob, Queue, QueueCalls, QueueFactory } from '@flotilla/queue/internal';
 export { surveyEachQueue } from '@flotilla/queue/internal';
+export { decodedContent, isStructured } from '@flotilla/txn-format';
 export { type AbortResult, HolderClient } from './holders/holder-client.ts';
 export type { HolderList, HoldingTransaction } from './holders/holder-list.ts';
 export { mostLoadSeconds, slowCallMs, usualLoadSeconds } from './load/load-limits.ts';

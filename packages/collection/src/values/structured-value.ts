@@ -1,4 +1,5 @@
 // Which values the format of `txn-format/src/structured-content.ts` keeps, and how they are written.
+import buffer from 'node:buffer';
 import { inspect, types } from 'node:util';
 import { dateOfSeconds, decodeStructured, isStructured } from '@flotilla/txn-format';
 import { structuredContent } from '@flotilla/txn-format/internal';
@@ -55,14 +56,23 @@ export function encodeStructured(value: unknown): Uint8Array {
 /** A structured value as Node prints it, on one line unless a width is given; `undefined` for any other content. */
 export function structuredText(content: Uint8Array, width = Number.POSITIVE_INFINITY): string | undefined {
   if (!isStructured(content)) return undefined;
-  const whole = { depth: null, maxArrayLength: null, maxStringLength: null };
   try {
-    return inspect(decodeStructured(content), {
-      ...whole,
-      breakLength: width,
-      compact: Number.isFinite(width) ? 3 : true,
-    });
+    return textOfValue(decodeStructured(content), width);
   } catch {
     return undefined;
+  }
+}
+
+/** A value as Node prints it, with nothing left out, on one line unless a width is given. `valueOfText` reads that back. */
+export function textOfValue(value: unknown, width = Number.POSITIVE_INFINITY): string {
+  const whole = { depth: null, maxArrayLength: null, maxStringLength: null };
+  // No option of `inspect` lifts the limit for Buffers.
+  const limited: { INSPECT_MAX_BYTES: number } = buffer;
+  const { INSPECT_MAX_BYTES: limit } = limited;
+  limited.INSPECT_MAX_BYTES = Number.POSITIVE_INFINITY;
+  try {
+    return inspect(value, { ...whole, breakLength: width, compact: Number.isFinite(width) ? 3 : true });
+  } finally {
+    limited.INSPECT_MAX_BYTES = limit;
   }
 }

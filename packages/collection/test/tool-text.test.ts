@@ -1,0 +1,104 @@
+import { decodeStructured, isStructured, tupleTextOf } from '@flotilla/txn-format';
+import { valueMatcherOf } from '@flotilla/txn-format/internal';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { conditionIn } from '../src/rows/where.ts';
+import { contentOfText, kindsOf, misfitOf } from '../src/text/collection-kinds.ts';
+import { typedJsonOf, valueOfTypedJson } from '../src/text/typed-json.ts';
+import { tupleOfText, valueOfText } from '../src/text/value-text.ts';
+import { whereOfTexts } from '../src/text/where-text.ts';
+import { encodeStructured, textOfValue } from '../src/values/structured-value.ts';
+import { encodeTuple } from '../src/values/tuple-key.ts';
+
+const seeded = { seed: 105, numRuns: 300 };
+const text = fc.oneof(
+  fc.string({ unit: 'binary' }),
+  fc.string({ unit: fc.constantFrom(...'\'"`\\\n}${ a'), maxLength: 120, size: 'max' }),
+  fc.constantFrom('$date', '$object', '$set', '__proto__', '7'),
+);
+const bytes = fc.uint8Array({ maxLength: 80, size: 'max' }).map((array) => Buffer.from(array));
+const leaf = fc.oneof(
+  ...[text, bytes, fc.double(), fc.bigInt(), fc.date(), fc.boolean(), fc.constantFrom(null, undefined, /[/]\/+/giu)],
+  ...[fc.float32Array(), fc.uint8Array(), fc.bigInt64Array()],
+);
+const { value: structured } = fc.letrec((tie) => ({
+  value: fc.oneof(
+    { maxDepth: 3 },
+    leaf,
+    fc.array(tie('value')),
+    fc.array(fc.tuple(text, tie('value')), { maxLength: 3 }).map(Object.fromEntries),
+    fc.array(tie('value')).map((items) => new Set(items)),
+    fc.array(fc.tuple(tie('value'), tie('value')), { maxLength: 3 }).map((pairs) => new Map(pairs)),
+  ),
+}));
+
+test('a structured value comes back from its text and from its typed JSON', () => {
+  const property = fc.property(structured, (value) => {
+    const copies = [
+      valueOfText(textOfValue(value)),
+      valueOfText(textOfValue(value, 40)),
+      valueOfTypedJson(JSON.parse(JSON.stringify(typedJsonOf(value)))),
+    ];
+    for (const copy of copies) expect(copy).toStrictEqual(value);
+  });
+  fc.assert(property, seeded);
+});
+
+test('a tuple comes back from its text', () => {
+  const part = fc.oneof(text, bytes, fc.double({ noNaN: true }), fc.bigInt(), fc.boolean());
+  const property = fc.property(fc.array(part, { minLength: 1 }), (tuple) => {
+    const key = encodeTuple('key', tuple);
+    expect(encodeTuple('key', tupleOfText(tupleTextOf(key) as string))).toEqual(key);
+  });
+  fc.assert(property, seeded);
+});
+
+test.each([
+  ['{email:b@example.org}', 'a string has quotes) at character 8'],
+  ['[1 2]', 'expected a comma or ]'],
+  ["'open", "expected the closing ' at the end"],
+  ['Uint8Array(1) [ 256 ]', 'cannot hold'],
+  ['process.exit(1)', 'expected a value'],
+  ['['.repeat(5_000), 'more than 1000 levels'],
+])('a text that is no value is refused with the cause: %#', (given, cause) => {
+  expect(() => valueOfText(given)).toThrow(cause);
+});
+
+test('conditions select by the short form and by the notation of the library', () => {
+  const day = '2024-05-01T12:00:00.000Z';
+  const values = [{ n: 1, at: new Date(day), tags: ['x'] }, { n: '1', at: day }, { n: 3, at: new Date(0) }, { at: 5 }];
+  const selected = (...texts: string[]) => {
+    const shape = { decode: () => undefined, hasJsonValues: false, hasOwnCodec: false };
+    const matches = valueMatcherOf(conditionIn(shape, { where: whereOfTexts(texts) })!);
+    return values.flatMap((value, at) => (matches(value) ? [at] : []));
+  };
+  expect([selected('n=1'), selected('n = "1"'), selected('n!=1'), selected('n=null')]).toEqual([
+    [0],
+    [1],
+    [1, 2, 3],
+    [3],
+  ]);
+  expect([selected('n>=1', 'n<3'), selected('at^=2024')]).toEqual([[0], [1]]);
+  expect([selected(`at=${day}`), selected('at>2024-01-01'), selected('at<2024-01-01')]).toEqual([[0, 1], [0, 1], [2]]);
+  expect(selected("anyOf({ tags: has('x') }, { n: oneOf([3]) })")).toEqual([0, 2]);
+  for (const bad of ['n', 'n=', 'n=>1', '=1', '{ n: big(1) }']) expect(() => selected(bad)).toThrow('cannot be read');
+});
+
+test('a write is judged by the entries that are there, also beside a damaged one', () => {
+  const [tuple, name] = [encodeTuple('key', ['acme', 7]), Buffer.from('a')];
+  const kinds = (key: Uint8Array, ...values: (string | Uint8Array)[]) =>
+    kindsOf({ entries: values.map((value) => ({ key, value: Buffer.from(value) })), isIndexed: false });
+  const misfit = (known: ReturnType<typeof kindsOf>, key: Uint8Array, typed: string) =>
+    misfitOf(known, key, contentOfText(typed, known.values));
+  expect(misfit(kinds(tuple, '{}'), name, '{}')).toContain('keys are tuples');
+  expect(misfit(kinds(name, '{}'), tuple, '{}')).toContain('keys are text');
+  expect(misfit(kinds(name, '{}', '{broken'), name, '{ a: 1 }')).toContain('no JSON');
+  expect(misfit(kindsOf({ entries: [], isIndexed: true }), name, 'word')).toContain('has an index');
+  for (const values of [[], ['7'], ['{}', 'word'], ['[INFO] up']])
+    expect(misfit(kinds(name, ...values), name, 'word')).toBeUndefined();
+  const dated = kinds(name, encodeStructured(new Date(0)));
+  expect(misfit(dated, name, '{ a: b }')).toContain('cannot be read');
+  expect(isStructured(contentOfText('{"a":1}', dated.values))).toBe(false);
+  for (const typed of ['{ at: 1970-01-01T00:00:00.000Z }', '{"at":{"$date":"1970-01-01"}}'])
+    expect(decodeStructured(contentOfText(typed, dated.values))).toEqual({ at: new Date(0) });
+});
