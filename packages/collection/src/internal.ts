@@ -25,3 +25,5 @@ export { tupleOfText, valueOfText } from './text/value-text.ts';
 export { whereOfTexts } from './text/where-text.ts';
 export { encodeStructured, textOfValue } from './values/structured-value.ts';
 export { hearRetries } from './watch/collection-watch.ts';
+export type { ChangeCalls, ChangeRange, ChangesOptions, Commit, CommitChange } from './watch/commit-calls.ts';
+export { commitsOf } from './watch/commit-feed.ts';

@@ -1,7 +1,6 @@
 import { type CallPlans, currentCall, during, observed, observeMethods, subjectOf } from '@flotilla/client/internal';
 import { type CallKind, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
-import { successorOf } from '@flotilla/region';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { admit, CallTime, goesNearby, NearbyReader, TransactionError } from '@flotilla/txn-client';
 import { clusterKeyOf, describedKey, entryValue, expiryOf } from '@flotilla/txn-format';
@@ -37,7 +36,6 @@ import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { nearbyReaderOf, readEntryNearby } from './entries/nearby-reads.ts';
 import { type AddOptions, addOptions, failureOfAdd, newKey } from './entries/new-key.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from './entries/pager.ts';
-import { comparisons, hasEquals } from './entries/part-bounds.ts';
 import { failingWith, preparedNow } from './entries/prepared-items.ts';
 import { freshReader, withinTime } from './entries/timed-call.ts';
 import type { UpdatePlace } from './entries/update-lines.ts';
@@ -57,8 +55,9 @@ import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewri
 import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
 import { aggregateRange } from './rows/selected-reads.ts';
 import { selectorOf, whereOption } from './rows/where.ts';
-import { CollectionWatch } from './watch/collection-watch.ts';
 import type { ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';
+import { watchOf } from './watch/watch-wording.ts';
+import { storedRangeOf } from './watch/watched-ranges.ts';
 
 /** A write with the value that it has stored; `undefined` for a deletion. */
 type ChangedEntry = WrittenEntry & { readonly value: Uint8Array | undefined };
@@ -308,26 +307,15 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
       checkRange('watch', range, known.watched);
       checkOptions('watch', options, known.watch);
       const bounds = range as KeyRange<Bound<Key>> & { readonly key?: Key };
-      const { after, end, key, prefix, start } = bounds;
+      const { after } = bounds;
       if (typeof after === 'string' && looksLikeVersion(after)) {
         throw invalid(
           'after: in the first argument this is a key; to resume behind a version, call watch(range, { after })',
         );
       }
-      const given = [after, end, prefix, start, ...comparisons.map((name) => bounds[name])];
-      if ('key' in range && (hasEquals(bounds) || given.some((bound) => bound !== undefined))) {
-        throw invalid('key: cannot be combined with the bounds of a range');
-      }
-      const one = 'key' in range ? this.#shape.storedKey(key as Key) : undefined;
-      const stored = one ? { start: one, end: successorOf(one), isReverse: false } : this.#shape.storedRange(bounds);
+      const stored = storedRangeOf(this.#shape, bounds);
       const { initial, previous, signal, timeoutMs } = range;
-      return new CollectionWatch(this.#deps, this.#deps.feeds, this.#shape, stored, {
-        initial,
-        previous,
-        signal,
-        timeoutMs,
-        ...options,
-      });
+      return watchOf(this.#deps, this.#shape, stored, { initial, previous, signal, timeoutMs, ...options });
     } catch (error) {
       return failingWith(error);
     }

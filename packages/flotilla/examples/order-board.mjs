@@ -1,5 +1,5 @@
 // A live order board. Run it three times, as `node order-board.mjs 0`, `… 1` and `… 2`, and open http://127.0.0.1:8080/.
-// Each process holds a replica. Kill any one: the page moves to another, and resumes behind the last version that it has seen.
+// Each process holds a replica. Kill any one: the page moves to another, and resumes behind the last commit that it has seen.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -18,14 +18,12 @@ const list = document.querySelector('ul');
 let after = '';
 function follow(at) {
   const source = new EventSource(origins[at] + '/changes?after=' + after);
-  let isCurrent = after !== '';
-  if (!isCurrent) list.replaceChildren();
-  source.onmessage = ({ data }) => {
-    const change = JSON.parse(data);
-    if (change.type === 'reset') list.replaceChildren();
-    if (change.type === 'put') list.appendChild(document.createElement('li')).textContent = change.value;
-    isCurrent = change.type === 'current' || (isCurrent && change.type !== 'reset');
-    after = isCurrent ? change.version : '';
+  source.onmessage = ({ data, lastEventId }) => {
+    const { changes, reset } = JSON.parse(data);
+    if (reset) list.replaceChildren();
+    for (const { type, value } of changes)
+      if (type === 'put') list.appendChild(document.createElement('li')).textContent = value;
+    after = lastEventId;
   };
   source.onerror = () => {
     source.close();
@@ -43,9 +41,10 @@ async function answer(request, response) {
   if (pathname !== '/changes') return response.setHeader('content-type', 'text/html').end(page);
   const gone = new AbortController();
   response.on('close', () => gone.abort()).setHeader('content-type', 'text/event-stream');
-  const after = searchParams.get('after') || undefined;
-  for await (const change of orders.watch({}, { after, initial: after === undefined, signal: gone.signal })) {
-    if (!response.write(`data: ${JSON.stringify(change)}\n\n`)) await once(response, 'drain', { signal: gone.signal });
+  const options = { after: searchParams.get('after'), initial: true, signal: gone.signal };
+  for await (const { cursor, changes, reset } of db.changes([{ collection: orders }], options)) {
+    const event = `id: ${cursor}\ndata: ${JSON.stringify({ changes, reset })}\n\n`;
+    if (!response.write(event)) await once(response, 'drain', { signal: gone.signal });
   }
 }
 

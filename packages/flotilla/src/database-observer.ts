@@ -33,6 +33,9 @@ export const databaseCalls = {
   backup: { waits: true },
 } as const;
 
+/** `db.changes`, which is no method of the prototype. */
+export const changesCall = { kind: 'feed', waits: true } as const;
+
 const defaultSlowCallMs = 100;
 
 /** Has the objects observed that a database gives to its program. */

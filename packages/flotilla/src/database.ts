@@ -1,5 +1,5 @@
 import type { BackupSize } from '@flotilla/client';
-import { observeMethods, type RawClient } from '@flotilla/client/internal';
+import { observeAs, observeMethods, type RawClient } from '@flotilla/client/internal';
 import type {
   ConfigCenter,
   CallOptions as CoordinationCall,
@@ -26,6 +26,8 @@ import type {
   TypedCollectionFactory,
 } from '@flotilla/transaction';
 import type {
+  ChangeCalls,
+  ChangesOptions,
   CollectionOptions,
   JoinCalls,
   MigrationSteps,
@@ -36,7 +38,7 @@ import type {
 import { closeWaitsOf } from './adapted-database.ts';
 import { type BackupOptions, backUp } from './backup.ts';
 import type { ClusterAccess } from './cluster-access.ts';
-import { byteCalls, DatabaseObserver, databaseCalls } from './database-observer.ts';
+import { byteCalls, changesCall, DatabaseObserver, databaseCalls } from './database-observer.ts';
 import { NotTextError } from './not-text-error.ts';
 import type { ObserveOptions } from './observe-options.ts';
 import { type ReadyOptions, untilReady } from './ready.ts';
@@ -108,7 +110,7 @@ export interface DatabaseParts {
   /** Makes a client of transactions over the same cluster; called when one with this encoding is first asked for. */
   readonly transact: <Encoding extends TransactionEncoding>(
     encoding: Encoding,
-  ) => TransactionClient<DataOf<Encoding>> & QueueCalls;
+  ) => TransactionClient<DataOf<Encoding>> & QueueCalls & ChangeCalls;
   readonly cluster: ClusterAccess;
   /** The metrics of the store in Prometheus's text format, where no node serves them. */
   readonly storeMetrics?: ((signal: AbortSignal) => Promise<string>) | undefined;
@@ -153,12 +155,21 @@ export class Database implements AsyncDisposable {
    */
   readonly queue = ((name: string, options?: undefined) =>
     this.#observer.queue(this.#transact().queue(name, options))) as QueueFactory;
+  /**
+   * The commits that change some ranges of collections, in order and each exactly once. Each item has a cursor, from which `after` resumes in
+   * any process. While the ranges are quiet, items without changes bring newer cursors. A wrong argument or cursor fails the first step with a
+   * `TransactionError` of code `invalidArgument`.
+   */
+  readonly changes = ((ranges: never, options?: ChangesOptions) =>
+    observeAs(this, 'changes', changesCall, [], () =>
+      this.#transact().changes(ranges, options),
+    )) as ChangeCalls['changes'];
   readonly #parts: DatabaseParts;
   readonly #observer: DatabaseObserver;
   readonly #closing = new AbortController();
   readonly #singleClose: SingleClose;
   #coordinator: Coordinator | undefined;
-  #textTransactions: (TransactionClient<string> & QueueCalls) | undefined;
+  #textTransactions: (TransactionClient<string> & QueueCalls & ChangeCalls) | undefined;
   #byteTransactions: TransactionClient<Uint8Array> | undefined;
 
   static {
@@ -352,7 +363,7 @@ export class Database implements AsyncDisposable {
     return this.close();
   }
 
-  #transact(): TransactionClient<string> & QueueCalls {
+  #transact(): TransactionClient<string> & QueueCalls & ChangeCalls {
     this.#textTransactions ??= this.#closedIfLate(this.#parts.transact('text'));
     return this.#textTransactions;
   }

@@ -107,6 +107,7 @@ export {
   type WholeQueue,
   type WorkOptions,
 } from '@flotilla/transaction';
+export type { ChangeRange, ChangesOptions, Commit, CommitChange } from '@flotilla/transaction/internal';
 export type { ArchiveOptions } from './archive-options.ts';
 export type { BackupOptions } from './backup.ts';
 export { type ConnectOptions, connect } from './connect.ts';

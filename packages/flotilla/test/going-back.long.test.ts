@@ -125,9 +125,24 @@ test.for(waysBack.flatMap((number) => setups.map(([name, serve]) => [name, numbe
     }
     const changes = watcher.collection('users').watch({ key: 'ada' }, { previous: true });
     await changes.next();
+    const ranges = [
+      { collection: watcher.collection('users'), key: 'ada' },
+      { collection: watcher.collection('quiet') },
+    ];
+    const feed = watcher.changes(ranges, { progressMs: 100 });
+    const { cursor: after } = (await feed.next()).value;
 
     await served.replaceBy(earlier, () => Promise.all(callers.map((call) => call())));
     await users.put('ada', { email: 'ada', age: 36 });
+    for (const commits of [feed, watcher.changes(ranges, { after, progressMs: 100 })]) {
+      const values: unknown[] = [];
+      let quietItems = 0;
+      for await (const item of commits) {
+        values.push(...item.changes.map(({ value }) => value));
+        if (values.length > 0 && item.changes.length === 0 && ++quietItems === 2) break;
+      }
+      expect(values).toEqual([{ email: 'ada', age: 36 }]);
+    }
     if (number === '0.4') {
       await expect(users.createIndex('folded', withOptions)).rejects.toMatchObject(unsupported);
       await expect(users.watch({}, { previous: true }).next()).rejects.toMatchObject(unsupported);

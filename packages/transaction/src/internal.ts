@@ -1,4 +1,14 @@
-export type { CollectionOptions, CollectionSize, IndexOptions, MigrationSteps } from '@flotilla/collection/internal';
+export type {
+  ChangeCalls,
+  ChangeRange,
+  ChangesOptions,
+  CollectionOptions,
+  CollectionSize,
+  Commit,
+  CommitChange,
+  IndexOptions,
+  MigrationSteps,
+} from '@flotilla/collection/internal';
 export {
   type CollectionKinds,
   type CollectionSample,

@@ -17,8 +17,8 @@ import {
   type Snapshot,
   UpdateLines,
 } from '@flotilla/collection';
-import type { CollectionOptions, MigrationSteps } from '@flotilla/collection/internal';
-import { type CollectionSize, estimateSizes, removeRetiredRows } from '@flotilla/collection/internal';
+import type { ChangeCalls, ChangesOptions, CollectionOptions, MigrationSteps } from '@flotilla/collection/internal';
+import { type CollectionSize, commitsOf, estimateSizes, removeRetiredRows } from '@flotilla/collection/internal';
 import type { QueueDependencies, QueueOptions } from '@flotilla/queue';
 import { QueueActivity, queueCollectionPrefix, StoredQueue } from '@flotilla/queue';
 import { type QueueCalls, type QueueFactory, queueDependencies } from '@flotilla/queue/internal';
@@ -88,7 +88,7 @@ export interface TransactionClient<Data> extends MigrationCalls {
  */
 export function createTransactionClient<Encoding extends TransactionEncoding = 'bytes'>(
   options: TransactionClientOptions & { readonly encoding?: Encoding | undefined },
-): TransactionClient<DataOf<Encoding>> & QueueCalls {
+): TransactionClient<DataOf<Encoding>> & QueueCalls & ChangeCalls {
   return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
@@ -110,12 +110,14 @@ const checkCloseOptions = closeOptionCheck('close');
 
 const ofProgram: RunPlan = { weight: transactionWeight, isOfProgram: true };
 
-class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCalls {
+class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCalls, ChangeCalls {
   readonly collection = ((name: string, options?: CollectionOptions) => {
     return new RoutedCollection(new CollectionShape(name, options), this.#entries);
   }) as TypedCollectionFactory;
   readonly queue = ((name: string, options?: QueueOptions) =>
     new StoredQueue(name, options, this.#queues)) as QueueFactory;
+  readonly changes = ((ranges: unknown, options?: ChangesOptions) =>
+    commitsOf(this.#entries, () => this.#schedulerClient.clusterId, ranges, options)) as ChangeCalls['changes'];
   readonly #entries: CollectionDependencies;
   readonly #queues: QueueDependencies;
   readonly #transactions: TransactionRunner<Data>;

@@ -9,6 +9,7 @@ const whereNames = [
 /** The names that public entries have gained since the latest release. Users are meant to call each, and the next release freezes it. */
 export const additions: readonly string[] = [
   'flotilla: SlowCall',
+  ...['ChangeRange', 'ChangesOptions', 'Commit', 'CommitChange'].map((name) => `flotilla: ${name}`),
   'flotilla/runtime: guardWorkerThreads',
   ...['flotilla', 'flotilla/transaction'].flatMap((entry) => whereNames.map((name) => `${entry}: ${name}`)),
 ];

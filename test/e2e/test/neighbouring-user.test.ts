@@ -511,6 +511,7 @@ test('a collection is granted apart from other collections and from the other tr
     salaries?.increment('ada'),
     salaries?.scan().next(),
     salaries?.watch().next(),
+    alice.transactions.changes([{ collection: orders! }, { collection: salaries! }]).next(),
   ];
   expect(await Promise.allSettled(refused)).toMatchObject(refused.map(() => ({ reason: { code: 'rejected' } })));
   for await (const { key } of (await alice.transactions.snapshot()).scan()) expect(key).not.toContain('salaries');
@@ -526,10 +527,15 @@ test('a watch of a collection ends when its permission is withdrawn, and the oth
     ),
   );
   const [kept, withdrawn] = [orders.watch(), prices.watch()];
-  await Promise.all([kept.next(), withdrawn.next()]);
+  const both = [{ collection: orders }, { collection: prices }];
+  const feed = alice.transactions.changes(both, { progressMs: 86_400_000 });
+  const [{ value: first }] = await Promise.all([feed.next(), kept.next(), withdrawn.next()]);
+  const feedEnded = expect(feed.next()).rejects.toMatchObject({ code: 'rejected' });
   const ended = expect(withdrawn.next()).rejects.toMatchObject({ code: 'rejected' });
   await flotilla('role revoke shop read collection prices');
-  await ended;
+  await Promise.all([ended, feedEnded]);
+  const resumed = alice.transactions.changes(both, { after: first.cursor });
+  await expect(resumed.next()).rejects.toMatchObject({ code: 'rejected' });
   await orders.put('2', 'hers');
   expect((await kept.next()).value).toMatchObject({ key: '2' });
   await kept.return?.();

@@ -70,6 +70,23 @@ test.skipIf(browserPath === undefined || process.platform === 'win32')(
     await server.heard(/mail to ada@example.org: Assigned to you: <b>torn<\/b> sail/);
     expect((await fetch(`${address}issues?cursor=forged`)).status).toBe(400);
 
+    // A browser that comes back with its last id hears of what it has missed.
+    const firstEvent = async (id: string): Promise<string> => {
+      const response = await fetch(`${address}changes?tag=keel`, { headers: { 'last-event-id': id } });
+      let text = `${response.status} `;
+      for await (const piece of response.body!.pipeThrough(new TextDecoderStream())) {
+        text += piece;
+        if (text.includes('\n\n')) break;
+      }
+      return text.split('\n\n')[0]!;
+    };
+    const id = /id: (\S+)\ndata: changed/.exec(await firstEvent(''))![1]!;
+    expect(await firstEvent(id)).toMatch(/^200 id: \S+$/);
+    const body = JSON.stringify({ title: 'rot', tags: ['keel'], assignee: 'bo@example.org' });
+    await fetch(`${address}issues`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+    expect(await firstEvent(id)).toMatch(/^200 id: \S+\ndata: changed$/);
+    expect(await firstEvent('forged')).toMatch(/^400 .*expected a cursor/);
+
     const beside = await open(directory, { shared: true, hold: false, ...patient });
     onTestFinished(() => beside.close());
     expect(await beside.queue('digests').schedules()).toMatchObject([{ name: 'nightly' }]);

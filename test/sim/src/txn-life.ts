@@ -3,7 +3,7 @@ import { type kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protoco
 import type { Random, SimulatedRuntime } from '@flotilla/runtime';
 import type { TestCluster } from '@flotilla/test-harness';
 import type { IndexingClient } from '@flotilla/transaction';
-import type { QueueCalls } from '@flotilla/transaction/internal';
+import type { ChangeCalls, QueueCalls } from '@flotilla/transaction/internal';
 import type { TxnAnswers } from './txn-answers.ts';
 
 /** The surroundings of a client's process. */
@@ -18,7 +18,7 @@ export interface LifeOptions {
  * for longer than its locks live; and some of its requests to lock keys come late, or once more.
  */
 export class Life {
-  readonly client: IndexingClient<Uint8Array> & QueueCalls;
+  readonly client: IndexingClient<Uint8Array> & QueueCalls & ChangeCalls;
   readonly died: Promise<void>;
   readonly runtime: SimulatedRuntime;
   /** Whether the process stands still now and then. */

@@ -155,7 +155,7 @@ const cases: [string, RegExp, Play][] = [
       for (const id of [1, 2]) put('A', 'x', id);
       history.watches.push({
         client: 'B',
-        range,
+        ranges: [range],
         after: versionOf(0),
         hasPrevious: false,
         began,

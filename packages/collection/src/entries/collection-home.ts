@@ -21,11 +21,12 @@ export function registerCollection<Value, Key>(
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for what is no collection of the database `home`. */
-export function shapeOf<Value, Key>(collection: object, home: Home): CollectionShape<Value, Key> {
+export function shapeOf<Value, Key>(collection: object, home: Home, field = 'in'): CollectionShape<Value, Key> {
   const found = made.get(collection);
-  if (found === undefined) throw invalid(`in: expected what db.collection(name) returns, got ${shown(collection)}`);
+  if (found === undefined)
+    throw invalid(`${field}: expected what db.collection(name) returns, got ${shown(collection)}`);
   const shape = found.shape as CollectionShape<Value, Key>;
   const { clusterId, soleStore = home.soleStore } = found.home;
   if (clusterId === home.clusterId && soleStore === (home.soleStore ?? soleStore)) return shape;
-  throw invalid(`in: the collection ${shown(shape.name)} belongs to another database`);
+  throw invalid(`${field}: the collection ${shown(shape.name)} belongs to another database`);
 }

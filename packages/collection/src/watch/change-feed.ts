@@ -3,7 +3,7 @@ import { keyText } from '@flotilla/region';
 import type { ClientDependencies } from '@flotilla/txn-client';
 import { SnapshotReader, TransactionError } from '@flotilla/txn-client';
 import { msBetween } from '@flotilla/txn-format';
-import { type ChangeBatch, ChangeRound, type WatchedRange } from './change-round.ts';
+import { type ChangeBatch, ChangeRound, type WatchedRanges } from './change-round.ts';
 import { FeedStreams } from './feed-stream.ts';
 import { PushedRange } from './pushed-range.ts';
 
@@ -18,20 +18,21 @@ interface UnderWay {
   readonly batch: Promise<ChangeBatch>;
 }
 
-/** The changes of one range, for all its watchers in a client. The leaders push them; a watcher that is behind reads them. */
+/** The changes of some ranges, for all their watchers in a client. The leaders push them; a watcher that is behind reads them. */
 export class ChangeFeed {
   watchers = 0;
   readonly #deps: ClientDependencies;
-  readonly #range: WatchedRange;
+  readonly #watched: WatchedRanges;
   readonly #pushed: PushedRange;
   readonly #closing = new AbortController();
   readonly #underWay = new Set<UnderWay>();
   #kept: ChangeBatch[] = [];
+  #isAskingForProgress = false;
 
-  constructor(deps: ClientDependencies, range: WatchedRange, streams: FeedStreams) {
+  constructor(deps: ClientDependencies, watched: WatchedRanges, streams: FeedStreams) {
     this.#deps = deps;
-    this.#range = range;
-    this.#pushed = new PushedRange(deps, range, streams, (batch) => this.#keep(batch));
+    this.#watched = watched;
+    this.#pushed = new PushedRange(deps, watched, streams, (batch) => this.#keep(batch));
   }
 
   /** Resolves when the leaders of the range have accepted the watch. `watcher` aborts when the watch ends. */
@@ -52,7 +53,7 @@ export class ChangeFeed {
     if (after < (await this.#deps.historyStart())) {
       throw new TransactionError('snapshotExpired', 'the history of changes is gone');
     }
-    return new ChangeRound(this.#deps, this.#range, after, reader, signal).run();
+    return new ChangeRound(this.#deps, this.#watched, after, reader, signal).run();
   }
 
   /** A batch that reaches beyond `position`; it may begin earlier. Waits while the range has no changes. */
@@ -66,6 +67,19 @@ export class ChangeFeed {
       const batch = await (step === 'read' ? this.#readOnce(position) : step);
       if (batch !== undefined && batch.upTo > position) return batch;
     }
+  }
+
+  /** Has a batch come that reaches the present, even if it is empty. Without a timestamp none comes, and the watcher asks again. */
+  askForProgress(): void {
+    if (this.#isAskingForProgress) return;
+    this.#isAskingForProgress = true;
+    void this.#deps.timestamps
+      .next()
+      .catch(() => 0n)
+      .then((now) => {
+        this.#isAskingForProgress = false;
+        this.#pushed.want(now);
+      });
   }
 
   /** Ends the wait of a watcher that has ended. */
@@ -103,7 +117,7 @@ export class ChangeFeed {
   }
 }
 
-/** The feeds of one client, by range. */
+/** The feeds of one client, by their ranges. */
 export class ChangeFeeds {
   /** Aborts when the client closes. */
   readonly closed: AbortSignal;
@@ -118,10 +132,11 @@ export class ChangeFeeds {
     this.closed = this.#closing.signal;
   }
 
-  /** The feed of a range, and the function by which the watcher leaves it. */
-  join(range: WatchedRange): { readonly feed: ChangeFeed; readonly leave: () => void } {
-    const name = `${range.withPrevious} ${range.start.length} ${keyText(range.start)}${keyText(range.end)}`;
-    const feed = this.#feeds.get(name) ?? new ChangeFeed(this.#deps, range, this.#streams);
+  /** The feed of some ranges, and the function by which the watcher leaves it. */
+  join({ ranges, withPrevious }: WatchedRanges): { readonly feed: ChangeFeed; readonly leave: () => void } {
+    const bounds = ranges.map(({ end, start }) => `${start.length} ${end.length} ${keyText(start)}${keyText(end)}`);
+    const name = `${withPrevious} ${bounds.join('')}`;
+    const feed = this.#feeds.get(name) ?? new ChangeFeed(this.#deps, { ranges, withPrevious }, this.#streams);
     this.#feeds.set(name, feed);
     feed.watchers += 1;
     const leave = (): void => {

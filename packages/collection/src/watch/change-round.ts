@@ -1,14 +1,15 @@
-import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import type { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
 import type { ClientDependencies, SnapshotReader } from '@flotilla/txn-client';
-import { CallTime } from '@flotilla/txn-client';
-import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import type { StoredRange } from '../entries/collection-shape.ts';
 import { keyBehind } from '../entries/entry-ranges.ts';
+import { changePages, type Span, spanOfRange } from './change-pages.ts';
 
 /** The keys that are watched, and what the leaders tell of their changes. */
-export interface WatchedRange extends StoredRange {
+export interface WatchedRanges {
+  /** Invariant: there is at least one, they are sorted, and they do not overlap. */
+  readonly ranges: readonly StoredRange[];
   readonly withPrevious: boolean;
 }
 
@@ -21,20 +22,24 @@ export interface FetchedChange {
   textKey: string | undefined;
 }
 
-/** All changes of a range that were committed after `after` and up to `upTo`, in the order of their versions. */
+/** A commit whose changes are left out of a batch, with the first and the last of its keys that are watched. */
+export interface LargeCommit {
+  readonly commitTs: bigint;
+  readonly startTs: bigint;
+  firstKey: Uint8Array;
+  lastKey: Uint8Array;
+}
+
+/** All changes of some ranges that were committed after `after` and up to `upTo`, in the order of their versions. */
 export interface ChangeBatch {
   readonly after: bigint;
   readonly upTo: bigint;
   readonly changes: readonly FetchedChange[];
+  /** The commits at `upTo`, in order, if they are too large for a batch. `changes` then ends before them. */
+  readonly large: readonly LargeCommit[];
   readonly bytes: number;
   /** Whether `upTo` was a fresh timestamp when the round began. */
   readonly isWhole: boolean;
-}
-
-/** Keys of the cluster that lie in one region, as far as the client knows. */
-export interface Span {
-  readonly from: Uint8Array;
-  readonly to: Uint8Array;
 }
 
 /** A round that gathers more than this keeps only the earlier half. */
@@ -44,30 +49,31 @@ const changeBytes = 256;
 const regionsAtOnce = 16;
 
 /**
- * Reads the changes of a range from all its regions, up to one timestamp. A round keeps nothing of regions for the next one, so that
+ * Reads the changes of some ranges from all their regions, up to one timestamp. A round keeps nothing of regions for the next one, so that
  * splits, merges, moves and elections can neither lose nor repeat a change.
  */
 export class ChangeRound {
   readonly #deps: ClientDependencies;
-  readonly #range: WatchedRange;
+  readonly #watched: WatchedRanges;
   readonly #after: bigint;
   readonly #reader: SnapshotReader;
   readonly #signal: AbortSignal;
   #upTo: bigint;
   #changes: kvrpcpb.EntryChange[] = [];
   #bytes = 0;
-  #maxBytes = maxRoundBytes;
+  /** Set once the commits at `#upTo` have proved too large to keep; by their start timestamps. */
+  #large: Map<bigint, LargeCommit> | undefined;
 
   /** The round reaches up to the reader's version. */
   constructor(
     deps: ClientDependencies,
-    range: WatchedRange,
+    watched: WatchedRanges,
     after: bigint,
     reader: SnapshotReader,
     signal: AbortSignal,
   ) {
     this.#deps = deps;
-    this.#range = range;
+    this.#watched = watched;
     this.#after = after;
     this.#reader = reader;
     this.#signal = signal;
@@ -76,74 +82,61 @@ export class ChangeRound {
 
   /** @throws {TransactionError} with code `snapshotExpired` if the history is gone; or what a request failed of. */
   async run(): Promise<ChangeBatch> {
-    await runBounded(await spansOf(this.#deps, this.#range, this.#signal), regionsAtOnce, (span) => this.#read(span));
-    this.#keepUpTo(this.#upTo);
+    const { ranges, withPrevious } = this.#watched;
+    const signal = this.#signal;
+    const query = { after: this.#after, reader: this.#reader, withPrevious, signal, upTo: () => this.#upTo };
+    await runBounded(await spansOf(this.#deps, ranges, signal), regionsAtOnce, async (span) => {
+      for await (const page of changePages(this.#deps, span, query)) this.#take(page);
+    });
+    this.#dropUnwanted();
+    const large = [...(this.#large?.values() ?? [])].sort((one, other) => (one.startTs < other.startTs ? -1 : 1));
     // A region that has merged meanwhile may have answered for two spans.
-    return batchOf(this.#changes, this.#after, this.#upTo, this.#upTo === this.#reader.version);
-  }
-
-  async #read(span: Span): Promise<void> {
-    const { requests } = this.#deps;
-    let firstAfter = 0n;
-    let isResumed = false;
-    let time = new CallTime(this.#deps, { signal: this.#signal });
-    for (let from: Uint8Array | undefined = span.from; from !== undefined && compareKeys(from, span.to) < 0; ) {
-      const { endKey, startKey } = boundsOf({ from, to: span.to }, this.#range);
-      const build = (context: kvrpcpb.Context) => {
-        const { passLocks } = this.#reader;
-        return kvrpcpb.ReadChangesRequest.create({
-          startKey,
-          endKey,
-          context,
-          after: this.#after,
-          // A region that has to pass over its records does so for later rounds too.
-          upTo: isResumed ? this.#upTo : this.#reader.version,
-          firstAfter,
-          passLocks,
-          withPrevious: this.#range.withPrevious,
-        });
-      };
-      const routed: Uint8Array = from;
-      // No watcher waits for a round that it has left, and giving a request up would put its store in doubt.
-      time.throwIfCancelled();
-      const { region, response } = await requests.byClusterKey(
-        'watch',
-        routed,
-        flotillapb.Transactions.kvReadChanges,
-        build,
-        { ...time.options, signal: undefined },
-      );
-      if (response.errors.length > 0) {
-        await this.#reader.settle(response.errors, time);
-        continue;
-      }
-      this.#take(response);
-      time = new CallTime(this.#deps, { signal: this.#signal });
-      firstAfter = response.resumeAfter;
-      isResumed = response.changes.length > 0 && response.resumeKey.length > 0;
-      from = response.resumeKey.length > 0 ? clusterKeyOf(response.resumeKey) : keyBehind(region);
-    }
+    return { ...batchOf(this.#changes, this.#after, this.#upTo, this.#upTo === this.#reader.version), large };
   }
 
   #take({ changes, upTo }: kvrpcpb.ReadChangesResponse): void {
-    if (upTo < this.#upTo) this.#upTo = upTo;
+    this.#endAt(upTo);
     for (const change of changes) {
       this.#changes.push(change);
       this.#bytes += sizeOf(change);
     }
-    if (this.#bytes <= this.#maxBytes) return;
-    const middle = this.#changes.sort(byVersion)[(this.#changes.length - 1) >> 1] as kvrpcpb.EntryChange;
-    if (middle.commitTs < this.#upTo) this.#upTo = middle.commitTs;
-    this.#keepUpTo(this.#upTo);
-    // One transaction may be larger than the limit, and stays together.
-    this.#maxBytes = Math.max(maxRoundBytes, 1.5 * this.#bytes);
+    if (this.#bytes <= maxRoundBytes) return;
+    let bytes = 0;
+    const middle = this.#changes.sort(byVersion).find((change) => {
+      bytes += sizeOf(change);
+      return bytes > maxRoundBytes / 2;
+    }) as kvrpcpb.EntryChange;
+    this.#endAt(middle.commitTs);
+    this.#dropUnwanted();
+    if (this.#bytes <= 0.75 * maxRoundBytes) return;
+    this.#large = new Map();
+    this.#dropUnwanted();
   }
 
-  #keepUpTo(upTo: bigint): void {
+  #endAt(upTo: bigint): void {
+    if (upTo >= this.#upTo) return;
     this.#upTo = upTo;
-    this.#changes = this.#changes.filter(({ commitTs }) => commitTs <= upTo);
+    this.#large = undefined;
+  }
+
+  /** Drops the changes beyond `#upTo`, and keeps only a note of those of large commits. */
+  #dropUnwanted(): void {
+    const large = this.#large;
+    const upTo = this.#upTo;
+    for (const change of this.#changes) if (large !== undefined && change.commitTs === upTo) noteLarge(large, change);
+    const last = large === undefined ? upTo : upTo - 1n;
+    this.#changes = this.#changes.filter(({ commitTs }) => commitTs <= last);
     this.#bytes = this.#changes.reduce((sum, change) => sum + sizeOf(change), 0);
   }
+}
+
+function noteLarge(large: Map<bigint, LargeCommit>, { commitTs, key, startTs }: kvrpcpb.EntryChange): void {
+  // A key may be a view of its whole page.
+  const commit = large.get(startTs);
+  if (commit === undefined)
+    large.set(startTs, { commitTs, startTs, firstKey: Buffer.from(key), lastKey: Buffer.from(key) });
+  else if (compareKeys(key, commit.firstKey) < 0) commit.firstKey = Buffer.from(key);
+  else if (compareKeys(key, commit.lastKey) > 0) commit.lastKey = Buffer.from(key);
 }
 
 /** Sorts changes into a batch, and keeps one of each. */
@@ -151,27 +144,33 @@ export function batchOf(found: kvrpcpb.EntryChange[], after: bigint, upTo: bigin
   const changes = found
     .sort(byVersion)
     .filter((change, at, all) => at === 0 || byVersion(all[at - 1] as kvrpcpb.EntryChange, change) !== 0)
-    .map((change) => ({ change, version: undefined, content: undefined, textKey: undefined }));
-  return { after, upTo, changes, bytes: changes.reduce((sum, { change }) => sum + sizeOf(change), 0), isWhole };
+    .map(fetchedOf);
+  const bytes = changes.reduce((sum, { change }) => sum + sizeOf(change), 0);
+  return { after, upTo, changes, large: [], bytes, isWhole };
 }
 
-/** Cuts a range at the bounds of its regions. */
-async function spansOf({ requests }: ClientDependencies, range: StoredRange, signal: AbortSignal): Promise<Span[]> {
-  const end = clusterKeyOf(range.end);
+/** A change of which no watcher has computed anything yet. */
+export function fetchedOf(change: kvrpcpb.EntryChange): FetchedChange {
+  return { change, version: undefined, content: undefined, textKey: undefined };
+}
+
+/** Cuts ranges at the bounds of their regions, as far as the client knows them. */
+async function spansOf(
+  { requests }: ClientDependencies,
+  ranges: readonly StoredRange[],
+  signal: AbortSignal,
+): Promise<Span[]> {
   const spans: Span[] = [];
-  for (let from = clusterKeyOf(range.start); compareKeys(from, end) < 0; ) {
-    const region = await requests.regionOf(from, signal);
-    const behind = region && keyBehind(region);
-    const to = behind !== undefined && compareKeys(behind, end) < 0 ? behind : end;
-    spans.push({ from, to });
-    from = to;
+  for (const { from: first, range, to: end } of ranges.map(spanOfRange)) {
+    for (let from = first; compareKeys(from, end) < 0; ) {
+      const region = await requests.regionOf(from, signal);
+      const behind = region && keyBehind(region);
+      const to = behind !== undefined && compareKeys(behind, end) < 0 ? behind : end;
+      spans.push({ range, from, to });
+      from = to;
+    }
   }
   return spans;
-}
-
-/** A span as transactional keys. A region's bound need not stand for one; the store reads no further than its region. */
-export function boundsOf({ from, to }: Span, range: StoredRange): kvrpcpb.ReadRange {
-  return { startKey: userKeyOf(from) ?? range.start, endKey: userKeyOf(to) ?? range.end };
 }
 
 /** The memory that a change takes in a client. */

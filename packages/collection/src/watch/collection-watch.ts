@@ -1,4 +1,3 @@
-import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { assert, joinAbort, nextTurn, onceAborted, retry, untilAborted } from '@flotilla/runtime';
 import type { ClientDependencies } from '@flotilla/txn-client';
@@ -10,59 +9,72 @@ import {
   TransactionError,
   toTransactionError,
 } from '@flotilla/txn-client';
-import { contentOf, maxTimestamp } from '@flotilla/txn-format';
+import { maxTimestamp } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
-import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
-import { formatVersion, parseVersion, type Timestamps, versionBehind } from '../entries/version.ts';
-import type { ChangeFeed, ChangeFeeds } from './change-feed.ts';
-import type { FetchedChange } from './change-round.ts';
+import type { CollectionDependencies } from '../collection-dependencies.ts';
+import type { Timestamps } from '../entries/version.ts';
+import type { ChangeFeed } from './change-feed.ts';
+import type { ChangeBatch, FetchedChange, LargeCommit, WatchedRanges } from './change-round.ts';
 import { FlattenedPages } from './flattened-pages.ts';
+import { LargeCommitReader } from './large-commit.ts';
+import { ProgressTimer } from './progress-timer.ts';
 import { lostStreamText } from './pushed-range.ts';
-import type { Change, ChangeWithPrevious as Reported, WatchOptions } from './watch-calls.ts';
 
-const { EntryChangeKind: Kind } = kvrpcpb;
+/** What a watch follows, and how. */
+export interface WatchPlan extends WatchedRanges {
+  /** Whether the present entries are given when the watch begins without resuming. */
+  readonly initial: boolean;
+  readonly hasEntriesAfterReset: boolean;
+  /** How often a quiet watch is `current` again; never unless given. */
+  readonly progressMs?: number;
+  readonly signal: AbortSignal | undefined;
+  readonly timeoutMs: number | undefined;
+}
+
+/** Turns what a watch finds into the items of its reader. The items of one call are read before the next call is made. */
+export interface Wording<Item> {
+  /** The version behind which the watch resumes, if it does; `lost` resets it. `now` is a fresh timestamp. */
+  beginning(now: bigint): Timestamps | 'lost' | undefined;
+  /** The history is gone, and the watch begins anew. */
+  reset(now: bigint): Iterable<Item>;
+  /** Some of the present entries. `noteUse` keeps their snapshot. */
+  entries(pairs: readonly BytePair[], noteUse: () => void): Iterable<Item>;
+  /** The watch has caught up, and has given all changes up to a timestamp. */
+  current(position: bigint): Iterable<Item>;
+  /** The changes from `first` to before `end`. They end with a commit, unless that `goesOn` in the next call. */
+  changes(changes: readonly FetchedChange[], first: number, end: number, goesOn: boolean): Iterable<Item>;
+}
+
 /** A reader that waits for nothing else would keep the event loop from turning for a whole batch. */
 const changesPerTurn = 1_024;
 
-type Pages<Value, Key> = AsyncGenerator<Iterable<Reported<Value, Key>>>;
+type Pages<Item> = AsyncGenerator<Iterable<Item>>;
 
-/** One watch. It takes a batch of changes from its range's feed whenever its reader has read the last one. */
-export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Reported<Value, Key>> {
+/** One call of `watch` or `db.changes`. It takes a batch of changes from the feed of its ranges whenever its reader has read the last one. */
+export class CollectionWatch<Item> implements AsyncIterableIterator<Item> {
   /** Hears of the failures after which the watch tries again. */
   onRetry: ((error: TransactionError) => void) | undefined;
   readonly #deps: ClientDependencies;
-  readonly #shape: CollectionShape<Value, Key>;
-  readonly #range: StoredRange;
-  readonly #withPrevious: boolean;
-  readonly #timeoutMs: number | undefined;
+  readonly #plan: WatchPlan;
+  readonly #wording: Wording<Item>;
   readonly #ending = new AbortController();
   readonly #feed: ChangeFeed;
-  readonly #changes: FlattenedPages<Reported<Value, Key>>;
+  readonly #progress: ProgressTimer | undefined;
+  readonly #changes: FlattenedPages<Item>;
 
-  /** @throws {TransactionError} with code `invalidArgument` or `closed`. */
-  constructor(
-    deps: ClientDependencies,
-    feeds: ChangeFeeds,
-    shape: CollectionShape<Value, Key>,
-    range: StoredRange,
-    options: WatchOptions,
-  ) {
-    const { after, initial = false, previous = false, signal, timeoutMs } = options;
-    if (typeof initial !== 'boolean') throw invalid(`initial: must be true or false, got ${shown(initial)}`);
-    if (typeof previous !== 'boolean') throw invalid(`previous: must be true or false, got ${shown(previous)}`);
-    if (initial && after !== undefined)
-      throw invalid('initial: cannot be combined with after; a watch either begins or resumes');
+  /** @throws {TransactionError} with code `closed`. */
+  constructor(deps: CollectionDependencies, plan: WatchPlan, wording: Wording<Item>) {
     if (deps.isClosed()) throw new TransactionError('closed', 'the client is closed');
-    const resumed = after === undefined ? undefined : parseVersion('after', after);
+    const { progressMs, signal } = plan;
     this.#deps = deps;
-    this.#shape = shape;
-    this.#range = range;
-    this.#withPrevious = previous;
-    this.#timeoutMs = timeoutMs;
-    const { feed, leave } = feeds.join({ ...range, withPrevious: previous });
+    this.#plan = plan;
+    this.#wording = wording;
+    const { feed, leave } = deps.feeds.join(plan);
     this.#feed = feed;
+    if (progressMs !== undefined)
+      this.#progress = new ProgressTimer(deps.runtime, progressMs, () => feed.askForProgress());
     const end = (): void => this.#ending.abort();
-    const unlisten = [signal, feeds.closed].map((other) => other && joinAbort(other, end));
+    const unlisten = [signal, deps.feeds.closed].map((other) => other && joinAbort(other, end));
     onceAborted(this.#ending.signal, () => {
       for (const remove of unlisten) remove?.();
       feed.release(this.#ending.signal);
@@ -72,7 +84,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
     // Asked for now, so that the watch sees every write that this client begins after the call.
     const begun = this.#persist((time) => time.timestamp(deps.timestamps));
     deps.leaderTimestamps.orderBehind(begun);
-    this.#changes = new FlattenedPages(this.#run(begun, resumed, initial));
+    this.#changes = new FlattenedPages(this.#run(begun));
     onceAborted(this.#ending.signal, () => this.#changes.end());
   }
 
@@ -80,31 +92,33 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
     return this;
   }
 
-  next(): Promise<IteratorResult<Reported<Value, Key>>> {
+  next(): Promise<IteratorResult<Item>> {
     return this.#changes.next();
   }
 
   /** Ends the watch, also while `next` waits. */
-  return(): Promise<IteratorResult<Reported<Value, Key>>> {
+  return(): Promise<IteratorResult<Item>> {
     this.#ending.abort();
     return Promise.resolve({ done: true, value: undefined });
   }
 
-  async *#run(begun: Promise<bigint>, resumed: Timestamps | undefined, initial: boolean): Pages<Value, Key> {
+  async *#run(begun: Promise<bigint>): Pages<Item> {
     const { signal } = this.#ending;
+    const { hasEntriesAfterReset, initial, withPrevious } = this.#plan;
     try {
       let now = await begun;
-      const feature = this.#withPrevious ? 'the previous values of a watch' : 'collections';
+      const feature = withPrevious ? 'the previous values of a watch' : 'collections';
       await this.#persist(async (time) => requireFeature(this.#deps.clusterVersion, feature, time));
-      // A version of the future comes from another cluster.
-      let isReset = resumed !== undefined && resumed.commit > now;
+      let beginning = this.#wording.beginning(now);
       while (true) {
         try {
-          if (isReset) yield [{ type: 'reset', version: versionBehind(now) }];
-          yield* this.#follow(isReset ? undefined : resumed, now, isReset || initial);
+          if (beginning === 'lost') {
+            yield this.#wording.reset(now);
+            yield* this.#follow(undefined, now, hasEntriesAfterReset);
+          } else yield* this.#follow(beginning, now, initial && beginning === undefined);
         } catch (error) {
           if (!(error instanceof TransactionError) || error.code !== 'snapshotExpired') throw error;
-          isReset = true;
+          beginning = 'lost';
           now = await this.#persist((time) => time.timestamp(this.#deps.timestamps));
         }
       }
@@ -115,8 +129,9 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
     }
   }
 
-  async *#follow(resumed: Timestamps | undefined, now: bigint, withEntries: boolean): Pages<Value, Key> {
+  async *#follow(resumed: Timestamps | undefined, now: bigint, withEntries: boolean): Pages<Item> {
     const { signal } = this.#ending;
+    const wording = this.#wording;
     if (withEntries) yield* this.#entries(now);
     const { commit: behind, start } = resumed ?? { commit: now, start: maxTimestamp };
     // Other transactions may have been committed at the same timestamp as the last one that the watcher has seen.
@@ -128,81 +143,52 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
         await this.#persist((time) =>
           time.waitFor('the leaders of its range', () => this.#feed.open(position, signal)),
         );
-      yield [{ type: 'current', version: versionBehind(now) }];
+      yield wording.current(now);
     }
     while (true) {
       const after = position;
-      const batch = await this.#persist(
-        () => (isCurrent ? this.#feed.next(after, signal) : this.#feed.read(after)),
-        true,
-      );
-      const first = batch.changes.findIndex(({ change }) => {
-        return change.commitTs > after && !(change.commitTs === behind && change.startTs <= start);
-      });
+      const batch = await (isCurrent ? this.#next(after) : this.#persist(() => this.#feed.read(after), true));
+      const isNew = (change: Pick<LargeCommit, 'commitTs' | 'startTs'>): boolean =>
+        change.commitTs > after && !(change.commitTs === behind && change.startTs <= start);
+      const first = batch.changes.findIndex(({ change }) => isNew(change));
       for (let from = first; from >= 0 && from < batch.changes.length; ) {
         if (from > first) await nextTurn(this.#deps.runtime.timers);
         const end = endOfTurn(batch.changes, from);
-        yield this.#changesOf(batch.changes, from, end);
+        yield wording.changes(batch.changes, from, end, false);
         from = end;
       }
+      for (const commit of batch.large) if (isNew(commit)) yield* this.#largeCommit(commit);
       position = batch.upTo;
-      if (isCurrent || !batch.isWhole) continue;
+      const isProgress = this.#progress?.takeDue() === true && first < 0 && batch.large.length === 0;
+      if (!batch.isWhole || (isCurrent && !isProgress)) continue;
       isCurrent = true;
-      yield [{ type: 'current', version: versionBehind(position) }];
+      yield wording.current(position);
     }
   }
 
-  async *#entries(version: bigint): Pages<Value, Key> {
+  #next(after: bigint): Promise<ChangeBatch> {
+    const batch = this.#persist(() => this.#feed.next(after, this.#ending.signal), true);
+    return this.#progress?.during(batch) ?? batch;
+  }
+
+  async *#largeCommit(commit: LargeCommit): Pages<Item> {
+    const reader = new LargeCommitReader(this.#deps, this.#plan, commit, this.#ending.signal);
+    while (reader.hasMore) {
+      const changes = await this.#persist(() => reader.next(), true);
+      yield this.#wording.changes(changes, 0, changes.length, reader.hasMore);
+    }
+  }
+
+  async *#entries(version: bigint): Pages<Item> {
     const reader = new SnapshotReader(version, this.#deps);
     const noteUse = this.#deps.followUse(version);
-    for (let range = this.#range; ; ) {
-      const page = await this.#persist((time) => reader.scan(range, () => time.renewed(), 1_024).next());
-      if (page.done === true) return;
-      yield this.#putsOf(page.value, noteUse);
-      range = { ...range, start: successorOf((page.value.at(-1) as BytePair).key) };
-    }
-  }
-
-  *#putsOf(pairs: readonly BytePair[], noteUse: () => void): Generator<Reported<Value, Key>> {
-    for (const pair of pairs) {
-      const { key, value, version } = this.#shape.entryOf(pair);
-      noteUse();
-      yield { type: 'put', key, value, version };
-    }
-  }
-
-  *#changesOf(changes: readonly FetchedChange[], first: number, end: number): Generator<Reported<Value, Key>> {
-    for (let at = first; at < end; at += 1) yield this.#changeOf(changes[at] as FetchedChange);
-  }
-
-  #changeOf(fetched: FetchedChange): Reported<Value, Key> {
-    const shape = this.#shape;
-    const { change } = fetched;
-    const { floor } = this.#deps.nearby.session;
-    // Even the client's own change shows it the state before, which another client may have written.
-    if (this.#withPrevious) floor.noteRead(change.commitTs);
-    else floor.noteEntry(change.key, change.commitTs);
-    fetched.version ??= formatVersion(change.commitTs, change.startTs);
-    const { version } = fetched;
-    // A watch outlives its connections, and with them the cluster version that it has required.
-    if (this.#withPrevious && change.previous === undefined && change.wasAbsent !== true) {
-      const text = `previous: the node that has ${shape.describe(change.key)} is of a release before 0.5, and tells no previous values; upgrade all nodes`;
-      throw new TransactionError('unsupported', text);
-    }
-    try {
-      if (shape.hasTextKeys) fetched.textKey ??= shape.keyOf(change.key) as string;
-      const key = shape.hasTextKeys ? (fetched.textKey as Key) : shape.keyOf(change.key);
-      let plain: Change<Value, Key>;
-      if (change.kind === Kind.PUT) {
-        fetched.content ??= contentOf(change.value);
-        plain = { type: 'put', key, value: shape.decodeContent(change.key, fetched.content), version };
-      } else plain = { type: change.kind === Kind.EXPIRE ? 'expire' : 'delete', key, version };
-      const previous = change.previous && shape.decode(change.key, change.previous);
-      // The types of `watch` promise `previous` only to those who have asked for it.
-      return (change.previous === undefined ? plain : { ...plain, previous }) as Reported<Value, Key>;
-    } catch (error) {
-      // The change stays in the history, so a resumed watch meets it again even after the key has been rewritten.
-      throw invalid(`${(error as Error).message}, or skip this change's transaction with after: '${version}'`);
+    for (let range of this.#plan.ranges) {
+      while (true) {
+        const page = await this.#persist((time) => reader.scan(range, () => time.renewed(), 1_024).next());
+        if (page.done === true) break;
+        yield this.#wording.entries(page.value, noteUse);
+        range = { ...range, start: successorOf((page.value.at(-1) as BytePair).key) };
+      }
     }
   }
 
@@ -213,7 +199,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
   async #persist<Result>(work: (time: CallTime) => Promise<Result>, mayTakeLong = false): Promise<Result> {
     const { config, runtime } = this.#deps;
     const { signal } = this.#ending;
-    const limits = { signal, timeoutMs: this.#timeoutMs };
+    const limits = { signal, timeoutMs: this.#plan.timeoutMs };
     let time = new CallTime(this.#deps, limits);
     const mayRetry = (cause: unknown, failures: number): boolean => {
       const error = toTransactionError(cause);
@@ -228,6 +214,12 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Report
     const policy = { backoffInitialMs: 8 * config.retryInitialMs, backoffMaxMs: config.retryMaxMs };
     return retry(runtime, { policy, signal, mayRetry }, () => untilAborted(work(time), signal));
   }
+}
+
+/** An option that is false unless given. @throws {TransactionError} with code `invalidArgument`. */
+export function checkedFlag(name: string, flag: unknown = false): boolean {
+  if (typeof flag !== 'boolean') throw invalid(`${name}: must be true or false, got ${shown(flag)}`);
+  return flag;
 }
 
 /** Lets `listener` hear of the failures after which a collection's watch tries again. */

@@ -3,14 +3,14 @@ import { compareKeys } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
 import type { ClientDependencies } from '@flotilla/txn-client';
 import { CallTime, TransactionError } from '@flotilla/txn-client';
-import { clusterKeyOf, earlierOf, laterOf } from '@flotilla/txn-format';
+import { earlierOf, laterOf } from '@flotilla/txn-format';
 import { keyBehind } from '../entries/entry-ranges.ts';
-import { batchOf, boundsOf, type ChangeBatch, sizeOf, type WatchedRange } from './change-round.ts';
+import { boundsOf, type Span, spanOfRange } from './change-pages.ts';
+import { batchOf, type ChangeBatch, sizeOf, type WatchedRanges } from './change-round.ts';
 import type { FeedStreams, Subscriber, Subscription } from './feed-stream.ts';
 
-/** The keys of the range that lie in one region, as far as the client knows. */
-interface FollowedSpan {
-  readonly from: Uint8Array;
+/** The keys of one range that lie in one region, as far as the client knows. */
+interface FollowedSpan extends Span {
   to: Uint8Array;
   /** Earlier subscriptions have brought all changes up to here, and this watermark. */
   upTo: bigint;
@@ -48,12 +48,12 @@ const unknownRegion = 0;
 export const lostStreamText = 'watch: the stream of changes was lost';
 
 /**
- * Gathers the changes that the leaders of a range push, and cuts them into batches at the lowest of their watermarks. Whatever the leaders
+ * Gathers the changes that the leaders of some ranges push, and cuts them into batches at the lowest of their watermarks. Whatever the leaders
  * leave out, and whatever a lock holds back for long, the caller reads from the regions.
  */
 export class PushedRange implements Subscriber {
   readonly #deps: ClientDependencies;
-  readonly #range: WatchedRange;
+  readonly #watched: WatchedRanges;
   readonly #streams: FeedStreams;
   readonly #keep: (batch: ChangeBatch) => void;
   /** Empty while the range is not followed. */
@@ -62,6 +62,8 @@ export class PushedRange implements Subscriber {
   #batchStart = 0n;
   #pending: kvrpcpb.EntryChange[] = [];
   #bytes = 0;
+  /** A batch has to reach this timestamp, even if it is empty. */
+  #wanted = 0n;
   #isReadDue = false;
   /** Whether a request has failed since the last batch. An empty batch then tells the watchers that the range is back. */
   #hasFailed = false;
@@ -72,9 +74,14 @@ export class PushedRange implements Subscriber {
   readonly #waiting = new Map<AbortSignal, Waiter>();
 
   /** `keep` is given each batch that is cut. */
-  constructor(deps: ClientDependencies, range: WatchedRange, streams: FeedStreams, keep: (batch: ChangeBatch) => void) {
+  constructor(
+    deps: ClientDependencies,
+    watched: WatchedRanges,
+    streams: FeedStreams,
+    keep: (batch: ChangeBatch) => void,
+  ) {
     this.#deps = deps;
-    this.#range = range;
+    this.#watched = watched;
     this.#streams = streams;
     this.#keep = keep;
   }
@@ -87,13 +94,15 @@ export class PushedRange implements Subscriber {
     this.#follow(position);
     if (position < this.#batchStart) return 'read';
     const upTo = this.#upTo;
-    const hasChanges = this.#pending.some(({ commitTs }) => commitTs <= upTo);
-    if (!hasChanges && this.#pending.length > 0 && this.#spans.some(({ isPolled }) => isPolled)) this.#isReadDue = true;
+    const wanted = this.#wanted > this.#batchStart ? this.#wanted : 0n;
+    const hasNews = this.#pending.some(({ commitTs }) => commitTs <= upTo) || (wanted > 0n && wanted <= upTo);
+    const awaitsWatermarks = !hasNews && (this.#pending.length > 0 || wanted > 0n);
+    if (awaitsWatermarks && this.#spans.some(({ isPolled }) => isPolled)) this.#isReadDue = true;
     // A read begins where the watermarks have got to, since the history of a quiet range's last change may be gone.
-    const isCutDue = hasChanges || this.#isReadDue || (this.#hasFailed && this.#isOpen);
+    const isCutDue = hasNews || this.#isReadDue || (this.#hasFailed && this.#isOpen);
     if (upTo > this.#batchStart && isCutDue) return Promise.resolve(this.#cut());
     if (this.#isReadDue) return 'read';
-    const latest = this.#pending.reduce((most, { commitTs }) => laterOf(most, commitTs), 0n);
+    const latest = this.#pending.reduce((most, { commitTs }) => laterOf(most, commitTs), wanted);
     for (const span of this.#spans) if (this.#upToOf(span) < latest) span.subscription?.awaitWatermark();
     if (this.#isHeld) this.#limitHold(latest > 0n ? heldChangesMs : heldMs);
     return this.#wait(watcher);
@@ -103,6 +112,12 @@ export class PushedRange implements Subscriber {
   open(position: bigint, watcher: AbortSignal): Promise<void> | undefined {
     this.#follow(position);
     return this.#isOpen ? undefined : this.#wait(watcher);
+  }
+
+  /** Has a batch cut as soon as the watermarks reach a timestamp. */
+  want(upTo: bigint): void {
+    this.#wanted = laterOf(this.#wanted, upTo);
+    this.wake();
   }
 
   /** Takes in that the caller has read the changes up to a timestamp. */
@@ -184,7 +199,7 @@ export class PushedRange implements Subscriber {
     if (this.#spans.length > 0) return;
     this.#batchStart = position;
     this.#readAtMs = this.#askedAtMs;
-    this.#spans = [spanOf(clusterKeyOf(this.#range.start), clusterKeyOf(this.#range.end), position, undefined)];
+    this.#spans = this.#watched.ranges.map((range) => spanOf(spanOfRange(range), position, undefined));
   }
 
   #cut(): void {
@@ -252,10 +267,10 @@ export class PushedRange implements Subscriber {
       const { logIndex = 0, regionId = 0 } = span.watermark ?? {};
       return kvrpcpb.AwaitChangeRequest.create({
         context,
-        ...boundsOf(span, this.#range),
+        ...boundsOf(span),
         after: this.#upToOf(span),
         waitMs: span.isPolled ? maxWaitMs : 0,
-        subscription: { feed: stream.name, id, regionId, logIndex, withPrevious: this.#range.withPrevious },
+        subscription: { feed: stream.name, id, regionId, logIndex, withPrevious: this.#watched.withPrevious },
       });
     };
     this.miss(await time.waitFor("the scheduler's safe point", historyStart));
@@ -301,7 +316,7 @@ export class PushedRange implements Subscriber {
     const end = keyBehind(region);
     const isBeyond = (key: Uint8Array): boolean => end !== undefined && compareKeys(key, end) > 0;
     const next = this.#spans.indexOf(span) + 1;
-    for (let other = this.#spans[next]; other !== undefined && !isBeyond(other.to); other = this.#spans[next]) {
+    for (let other = this.#spans[next]; other?.range === span.range && !isBeyond(other.to); other = this.#spans[next]) {
       this.#leave(other);
       this.#spans.splice(next, 1);
       span.to = other.to;
@@ -309,19 +324,14 @@ export class PushedRange implements Subscriber {
       span.watermark = undefined;
     }
     if (end === undefined || !isBeyond(span.to)) return;
-    this.#spans.splice(next, 0, spanOf(end, span.to, span.upTo, span.watermark));
+    this.#spans.splice(next, 0, spanOf({ ...span, from: end }, span.upTo, span.watermark));
     span.to = end;
     this.wake();
   }
 }
 
-function spanOf(
-  from: Uint8Array,
-  to: Uint8Array,
-  upTo: bigint,
-  watermark: kvrpcpb.Watermark | undefined,
-): FollowedSpan {
-  return { from, to, upTo, watermark, subscription: undefined, isAsking: false, isPolled: false };
+function spanOf({ from, range, to }: Span, upTo: bigint, watermark: kvrpcpb.Watermark | undefined): FollowedSpan {
+  return { range, from, to, upTo, watermark, subscription: undefined, isAsking: false, isPolled: false };
 }
 
 function newWaiter(): Waiter {

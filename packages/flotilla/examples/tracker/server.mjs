@@ -25,7 +25,7 @@ async function answer(request, response) {
     case 'GET /':
       return response.setHeader('content-type', 'text/html; charset=utf-8').end(html);
     case 'GET /changes':
-      return pushChanges(queryOf(searchParams), response);
+      return pushChanges(queryOf(searchParams), request.headers['last-event-id'], response);
     case 'GET /issues':
       return send(response, 200, await tracker.page(queryOf(searchParams)));
     case 'POST /issues':
@@ -55,12 +55,13 @@ function bodyOf(request) {
   return json(request).catch(() => Promise.reject(refusal('The body is no JSON.')));
 }
 
-async function pushChanges(query, response) {
+async function pushChanges(query, after, response) {
   const gone = new AbortController();
   response.on('close', () => gone.abort()).setHeader('content-type', 'text/event-stream');
-  for await (const _ of tracker.changes(query, gone.signal)) {
-    // A page that has events left to read will read its list anyway.
-    if (!response.writableNeedDrain) response.write('data: changed\n\n');
+  for await (const { cursor, isStale } of tracker.changes(query, after, gone.signal)) {
+    // A browser that loses its connection comes back with the last id. An event without data only moves that id.
+    const event = `id: ${cursor}\n${isStale ? 'data: changed\n' : ''}\n`;
+    if (!response.write(event)) await once(response, 'drain', { signal: gone.signal });
   }
   response.end();
 }

@@ -38,10 +38,14 @@ export async function startTracker(db, sendMail) {
       return issues.by(index).page({ ...range, filter, limit: pageSize, cursor: query.cursor });
     },
 
-    /** Yields when the list should be read: once the watch has begun, and whenever an issue enters, changes or leaves. */
-    async *changes(query, signal) {
-      for await (const { type, value, previous } of issues.watch({}, { previous: true, signal })) {
-        if (type === 'current' || [value, previous].some((issue) => issue && matches(issue, query))) yield;
+    /** Yields cursors, and whether the list should be read: at the beginning, after a reset, and when an issue enters, changes or leaves. */
+    async *changes(query, after, signal) {
+      const isListed = (issue) => issue !== undefined && matches(issue, query);
+      let isNew = !after;
+      for await (const item of db.changes([{ collection: issues }], { after, previous: true, signal })) {
+        const isChanged = item.changes.some(({ value, previous }) => isListed(value) || isListed(previous));
+        yield { cursor: item.cursor, isStale: isNew || item.reset || isChanged };
+        isNew = false;
       }
     },
   };

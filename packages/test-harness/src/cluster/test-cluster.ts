@@ -29,7 +29,7 @@ import {
   type TransactionClientOptions,
   type TransactionConfig,
 } from '@flotilla/transaction';
-import type { QueueCalls } from '@flotilla/transaction/internal';
+import type { ChangeCalls, QueueCalls } from '@flotilla/transaction/internal';
 import { openTransactionStore, type TransactionLimits, type TransactionStore } from '@flotilla/transaction/store';
 import { CallLedger } from './call-ledger.ts';
 import { getCommand, headerOf, putCommand } from './command.ts';
@@ -347,7 +347,10 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** A client of transactions, with keys and values as bytes; its calls settle while the world is run. */
-  createTransactionClient(name: string, plan: TransactionClientPlan = {}): IndexingClient<Uint8Array> & QueueCalls {
+  createTransactionClient(
+    name: string,
+    plan: TransactionClientPlan = {},
+  ): IndexingClient<Uint8Array> & QueueCalls & ChangeCalls {
     return createTransactionClient(this.transactionClientOptions(name, plan));
   }
 

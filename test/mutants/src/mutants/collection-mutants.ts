@@ -98,6 +98,30 @@ export const collectionMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'feed-fills-gap',
+    description: 'a feed takes two of its ranges in one region for one, with the keys between them',
+    profile: 'everything',
+    edits: [{ module: 'collection/watch/pushed-range', find: 'other?.range === span.range', replace: 'other' }],
+  },
+  {
+    id: 'quiet-cursor-passes-change',
+    description: 'a quiet feed gives a cursor of the present without waiting for the watermarks of its regions',
+    profile: 'everything',
+    edits: [
+      {
+        module: 'collection/watch/pushed-range',
+        find: 'this.#wanted = laterOf(this.#wanted, upTo);',
+        replace: 'this.#wanted = upTo; for (const span of this.#spans) span.upTo = laterOf(span.upTo, upTo);',
+      },
+    ],
+  },
+  {
+    id: 'commit-given-by-halves',
+    description: 'a feed ends an item in the middle of a commit, with the cursor of the whole',
+    profile: 'everything',
+    edits: [{ module: 'collection/watch/commit-feed', find: 'next.startTs === change.startTs', replace: 'false' }],
+  },
+  {
     id: 'increment-counted-twice',
     description: 'a write whose answer was lost is applied again',
     profile,

@@ -1,6 +1,6 @@
 import type { Random, Timers } from '@flotilla/runtime';
 import type { IndexingClient, QueryableCollection } from '@flotilla/transaction';
-import type { QueueCalls } from '@flotilla/transaction/internal';
+import type { ChangeCalls, QueueCalls } from '@flotilla/transaction/internal';
 import { oneOf } from '../draws.ts';
 import { type IndexModel, indexModelsOf, userOf } from '../index-models.ts';
 import { type ConditionModel, drawCondition } from './conditions.ts';
@@ -10,8 +10,8 @@ import type { Item, Place } from './query.ts';
 
 /** The calls that a `Database` and a simulated client have in common. */
 export type Database = Pick<
-  IndexingClient<unknown> & QueueCalls,
-  'collection' | 'queue' | 'transaction' | 'begin' | 'snapshot'
+  IndexingClient<unknown> & QueueCalls & ChangeCalls,
+  'changes' | 'collection' | 'queue' | 'transaction' | 'begin' | 'snapshot'
 >;
 
 /** A client, with the name under which the history knows it. */

@@ -1,9 +1,9 @@
 import { ViolationError } from '../violation-error.ts';
 import type { CommitLog } from './commit-log.ts';
 import type { Report, Watch } from './history.ts';
-import { answerOf, describeAnswer, isSameValue, type Place } from './query.ts';
+import { answerOf, collectionOf, describeAnswer, isSameValue, type Place } from './query.ts';
 
-/** A watch gives the entries of one state, and then each change in its range once and in order. @throws {ViolationError} otherwise. */
+/** A watch gives the entries of one state, and then each change in its ranges once and in order. @throws {ViolationError} otherwise. */
 export function checkWatch(watch: Watch, log: CommitLog, mayBeReset: boolean): void {
   const refuse = (text: string): never => {
     throw new ViolationError(`watch: the watch of ${watch.client} from ${watch.began.ms.toFixed(1)} ms ${text}`);
@@ -16,7 +16,7 @@ export function checkWatch(watch: Watch, log: CommitLog, mayBeReset: boolean): v
   const advance = (upTo: number): void => {
     while (due.length === 0 && position < upTo) {
       position += 1;
-      due = answerOf(watch.range, log.commitAt(position).changes);
+      due = watch.ranges.flatMap((range) => answerOf(range, log.commitAt(position).changes));
     }
   };
   for (const report of watch.reports) {
@@ -35,7 +35,7 @@ export function checkWatch(watch: Watch, log: CommitLog, mayBeReset: boolean): v
       advance(log.positionOf(version));
       const change = due.find((one) => one.place === place && one.version === version);
       if (change === undefined && due.length > 0) refuse(`has left out ${log.describe(position)}`);
-      if (type === 'current') continue;
+      if (type === 'current' || type === 'cursor') continue;
       if (change?.type !== type || !isSameValue(change.value, value))
         refuse(`has given a ${type} of ${place} at ${version} again, or wrongly`);
       if (watch.hasPrevious && !isSameValue(previous, log.entryAt(position - 1, place as Place)?.value))
@@ -46,15 +46,19 @@ export function checkWatch(watch: Watch, log: CommitLog, mayBeReset: boolean): v
 }
 
 function flawOfEntries(
-  entries: readonly Report[],
-  { range }: Watch,
+  given: readonly Report[],
+  { ranges }: Watch,
   log: CommitLog,
   position: number,
 ): string | undefined {
-  const isGiven = (place: Place) => entries.some((entry) => entry.place === place);
-  const wanted = answerOf(range, log.stateAt(position)).filter(
-    ({ expiry, place }) => expiry === undefined || isGiven(place),
+  // Collections come in the order of their stored names.
+  const entries = given.toSorted((one, other) =>
+    collectionOf(one.place as Place).localeCompare(collectionOf(other.place as Place)),
   );
+  const isGiven = (place: Place) => entries.some((entry) => entry.place === place);
+  const wanted = ranges
+    .flatMap((range) => answerOf(range, log.stateAt(position)))
+    .filter(({ expiry, place }) => expiry === undefined || isGiven(place));
   const isRight =
     wanted.length === entries.length &&
     wanted.every(

@@ -43,9 +43,10 @@ const featureShares = {
   tenants: 0.15,
   conditions: 0.5,
   patches: 0.4,
+  feed: 0.3,
 };
 
-/** With `indexes` the items have indexes from the start, and with `builds` indexes come and go. An `onlooker` is a client that only reads. With `conditions`, calls on ranges have `where`, and some add up. With `patches`, half of the puts and increments are patches, and transactions patch counters too. */
+/** With `indexes` the items have indexes from the start, and with `builds` indexes come and go. An `onlooker` is a client that only reads. With `conditions`, calls on ranges have `where`, and some add up. With `patches`, half of the puts and increments are patches, and transactions patch counters too. A `feed` follows several ranges with `changes`. */
 export type Feature = keyof typeof featureShares;
 
 /** What wall clocks do. */

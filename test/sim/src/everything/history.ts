@@ -103,20 +103,21 @@ export interface Call {
   error?: { readonly code: string; readonly message: string };
 }
 
-/** What a watch has given. */
+/** What a watch has given. `cursor` marks the end of an item of `changes`. */
 export interface Report {
   readonly at: Moment;
-  readonly type: 'put' | 'delete' | 'expire' | 'current' | 'reset';
+  readonly type: 'put' | 'delete' | 'expire' | 'current' | 'reset' | 'cursor';
   readonly place: Place | undefined;
   readonly value: Shown['value'];
   readonly previous: Shown['value'];
   readonly version: string;
 }
 
-/** One call of `watch`. */
+/** One call of `watch` or `changes`. */
 export interface Watch {
   readonly client: string;
-  readonly range: Query & { readonly type: 'range' };
+  /** In the order of their places. */
+  readonly ranges: readonly (Query & { readonly type: 'range' })[];
   /** Without a version to go on from, the watch begins with the present entries. */
   readonly after: string | undefined;
   readonly hasPrevious: boolean;

@@ -30,7 +30,7 @@ export class Watcher {
     const [after, previous] = [this.version, random.fraction() < 0.5 && hasPreviousValues];
     const watch: Watch = {
       client: client.name,
-      range: allItems,
+      ranges: [allItems],
       after,
       hasPrevious: previous,
       began: history.now(),
@@ -90,7 +90,8 @@ export class Auditor {
   }
 }
 
-function reportOf(
+/** A change or a mark, as the history keeps it. */
+export function reportOf(
   name: CollectionName,
   change: Partial<Pick<ChangeWithPrevious<Item>, 'key' | 'value' | 'previous'>> & Pick<Report, 'type' | 'version'>,
   history: History,

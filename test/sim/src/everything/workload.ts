@@ -6,6 +6,7 @@ import { ViolationError } from '../violation-error.ts';
 import { type Blocker, playBlockade } from './blockades.ts';
 import { Caller, type Client, type Database, Scene } from './caller.ts';
 import { actsPerRush, type CallKind, type EverythingPlan } from './everything-plan.ts';
+import { Follower } from './follower.ts';
 import { playHearsay } from './hearsay.ts';
 import { History } from './history.ts';
 import { type Circumstances, judge } from './judge.ts';
@@ -41,7 +42,7 @@ export class Workload {
   #callers: Caller[] = [];
   #onlooker: Caller | undefined;
   #tenants: Tenants | undefined;
-  #watchers: Watcher[] = [];
+  readonly #watchers: (Watcher | Follower)[] = [];
   #workers: QueueWorker[] = [];
 
   constructor(plan: EverythingPlan, stage: Stage) {
@@ -65,7 +66,8 @@ export class Workload {
       for (const { name, options } of indexes) await usersOf(this.#first).createIndex(name, options);
     if (plan.features.has('onlooker') || plan.features.has('builds'))
       this.#onlooker = this.callerOf(await this.#stage.connect('the onlooker'), 'onlooker');
-    if (plan.features.has('watch')) this.#watchers = [new Watcher(callersOf('watcher', plan.clients))];
+    if (plan.features.has('watch')) this.#watchers.push(new Watcher(callersOf('watcher', plan.clients)));
+    if (plan.features.has('feed')) this.#watchers.push(new Follower(callersOf('follower', plan.clients)));
     if (plan.features.has('queue')) this.#workers = callersOf('worker', plan.clients).map(startWorker);
     if (plan.features.has('tenants')) {
       this.#tenants = new Tenants(await this.#callerAlone('the tenants'), await this.#callerAlone('the eraser'));

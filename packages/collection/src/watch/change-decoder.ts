@@ -1,0 +1,57 @@
+import { kvrpcpb } from '@flotilla/protocol';
+import { type ClientDependencies, TransactionError } from '@flotilla/txn-client';
+import { contentOf } from '@flotilla/txn-format';
+import { invalid } from '../call-options.ts';
+import type { CollectionShape } from '../entries/collection-shape.ts';
+import { formatVersion } from '../entries/version.ts';
+import type { FetchedChange } from './change-round.ts';
+import type { Change, ChangeWithPrevious as Reported } from './watch-calls.ts';
+
+const { EntryChangeKind: Kind } = kvrpcpb;
+
+/** Turns stored changes into those of programs. */
+export class ChangeDecoder {
+  readonly #deps: ClientDependencies;
+  readonly #withPrevious: boolean;
+  readonly #behind: (change: kvrpcpb.EntryChange) => string;
+
+  /** `behind` gives the `after` that skips a change's transaction. */
+  constructor(deps: ClientDependencies, withPrevious: boolean, behind: (change: kvrpcpb.EntryChange) => string) {
+    this.#deps = deps;
+    this.#withPrevious = withPrevious;
+    this.#behind = behind;
+  }
+
+  /** @throws {TransactionError} with code `invalidArgument` for a change that the collection cannot read, or `unsupported`. */
+  decode<Value, Key>(shape: CollectionShape<Value, Key>, fetched: FetchedChange): Reported<Value, Key> {
+    const { change } = fetched;
+    const { floor } = this.#deps.nearby.session;
+    // Even the client's own change shows it the state before, which another client may have written.
+    if (this.#withPrevious) floor.noteRead(change.commitTs);
+    else floor.noteEntry(change.key, change.commitTs);
+    fetched.version ??= formatVersion(change.commitTs, change.startTs);
+    const { version } = fetched;
+    // A watch outlives its connections, and with them the cluster version that it has required.
+    if (this.#withPrevious && change.previous === undefined && change.wasAbsent !== true) {
+      const text = `previous: the node that has ${shape.describe(change.key)} is of a release before 0.5, and tells no previous values; upgrade all nodes`;
+      throw new TransactionError('unsupported', text);
+    }
+    try {
+      if (shape.hasTextKeys) fetched.textKey ??= shape.keyOf(change.key) as string;
+      const key = shape.hasTextKeys ? (fetched.textKey as Key) : shape.keyOf(change.key);
+      let plain: Change<Value, Key>;
+      if (change.kind === Kind.PUT) {
+        fetched.content ??= contentOf(change.value);
+        plain = { type: 'put', key, value: shape.decodeContent(change.key, fetched.content), version };
+      } else plain = { type: change.kind === Kind.EXPIRE ? 'expire' : 'delete', key, version };
+      const previous = change.previous && shape.decode(change.key, change.previous);
+      // The types of `watch` promise `previous` only to those who have asked for it.
+      return (change.previous === undefined ? plain : { ...plain, previous }) as Reported<Value, Key>;
+    } catch (error) {
+      // The change stays in the history, so a resumed watch meets it again even after the key has been rewritten.
+      throw invalid(
+        `${(error as Error).message}, or skip this change's transaction with after: '${this.#behind(change)}'`,
+      );
+    }
+  }
+}
