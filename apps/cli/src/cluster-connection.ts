@@ -12,6 +12,7 @@ import type {
   QueueCalls,
   TransactionClient,
 } from '@flotilla/transaction/internal';
+import type { EntryQueries } from './entry-queries.ts';
 import type { RecordLimits } from './load/record-line.ts';
 
 /** A range of keys; an empty `end` is the end of all keys. */
@@ -50,6 +51,8 @@ export type ClusterOperators = Pick<
 export interface KeyAccess {
   readonly clusterId: number;
   readonly limits: RecordLimits;
+  /** Only a collection has these. */
+  readonly queries?: EntryQueries;
   get(key: Uint8Array, signal?: AbortSignal): Promise<Uint8Array | undefined>;
   /** Only the keys of a collection take `ttlMs`. */
   put(key: Uint8Array, value: Uint8Array, signal?: AbortSignal, ttlMs?: number): Promise<void>;
@@ -63,10 +66,10 @@ export interface KeyAccess {
 }
 
 /** The calls of a command that only reads. */
-export type KeyReads = Pick<KeyAccess, 'get' | 'scanPages'>;
+export type KeyReads = Pick<KeyAccess, 'get' | 'queries' | 'scanPages'>;
 
-/** The keys that a command reads: the raw keys, all collections, or one. */
-export type ReadKeys = 'raw' | 'collections' | { readonly collection: string };
+/** The keys that a command reads: the raw keys, all collections, or one, maybe with its indexes. */
+export type ReadKeys = 'raw' | 'collections' | { readonly collection: string; readonly isByIndex?: boolean };
 
 /** The data of a cluster or of a data directory: the raw keys, and the way to the others. */
 export interface DataAccess extends KeyAccess {

@@ -5,7 +5,9 @@ import { addArchiveCommands, keyFileOption } from './archive/archive-program.ts'
 import { addCertificateCommands } from './certificate/certificate-program.ts';
 import { collectionName, inOption } from './collection/collection-option.ts';
 import { addCollectionCommands } from './collection/collection-program.ts';
+import { forceOption, keysOption, typedOption, valuesOption } from './collection/entry-options.ts';
 import { addIndexCommands } from './collection/index-program.ts';
+import { addQueryCommands, withSelection } from './collection/query/query-program.ts';
 import type { CompletionArguments } from './command/completion.ts';
 import { type Run, runs } from './command-action.ts';
 import type { CommandContext, GlobalOptions } from './command-context.ts';
@@ -20,6 +22,7 @@ import { atOption } from './option-time.ts';
 import { addQueueCommands } from './queue/queue-program.ts';
 import { addRegionCommands, addStoreCommands } from './region/region-program.ts';
 import { addSchedulingCommands } from './scheduling/scheduling-program.ts';
+import { addShell } from './shell/shell-program.ts';
 import type { Terminal } from './terminal.ts';
 import { addTransactionCommands } from './transaction/transaction-program.ts';
 
@@ -46,6 +49,7 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
   const program = baseProgram(world);
   program.commandsGroup('Commands for keys:');
   addDataCommands(program, run);
+  addQueryCommands(program, run);
   addTransaction(program, run);
   addLoad(program, run);
   addExport(program, run);
@@ -53,6 +57,7 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
   addIndexCommands(program, run);
   addQueueCommands(program, run);
   addTransactionCommands(program, run);
+  addShell(program, run);
   program
     .command('purge')
     .description('remove erased data that are past their lifetime from the files of all replicas')
@@ -165,40 +170,44 @@ Exit codes: 0 done · 1 key not found · 64 wrong usage ·
 75 outcome of a write unknown · 76 lock lost ·
 77 not permitted · 130 interrupted; lock: otherwise those of its command`;
 
-function pastOption(): Option {
-  return atOption('read the collection as it was at this time', Date.now);
+/** Adds the options of a command that writes raw keys or a collection. */
+function writing(command: Command): Command {
+  return withEncoding(command)
+    .addOption(inOption())
+    .addOption(keysOption())
+    .addOption(valuesOption())
+    .addOption(forceOption());
 }
 
 function addDataCommands(program: Command, run: Run): void {
-  withEncoding(program.command('put'))
-    .addOption(inOption())
+  writing(program.command('put'))
     .description('write a value')
-    .argument('<key>', 'key, at least one byte')
+    .argument('<key>', 'key, at least one byte; in a collection of tuples like ["acme", 7]')
     .argument('<value>', 'value; - reads it from standard input')
     .option('--ttl-ms <ms>', 'with --in: let the key expire after this time', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .action(runs(run, async () => (await import('./command/put.ts')).put, 'key', 'value'));
   withEncoding(program.command('get'))
     .addOption(inOption())
-    .addOption(pastOption())
+    .addOption(keysOption())
+    .addOption(typedOption())
+    .addOption(atOption('read the collection as it was at this time', Date.now))
     .addOption(directoryOption())
     .description('print a value as it is stored; exits with 1 when there is none')
     .argument('<key>')
     .action(runs(run, async () => (await import('./command/get.ts')).get, 'key'));
   withEncoding(program.command('delete'))
     .addOption(inOption())
+    .addOption(keysOption())
     .description('remove a key, or all keys with a prefix')
     .argument('[key]')
-    .option('--prefix <text>', 'remove every key that begins with this text')
+    .option('--prefix <text>', 'remove every key that begins with this text, or with these parts of a tuple')
     .option('--all', 'remove every raw key, or with --in every key of the collection')
     .action(runs(run, async () => (await import('./command/delete.ts')).deleteKeys, 'key'));
-  withEncoding(program.command('scan'))
-    .addOption(inOption())
-    .addOption(pastOption())
-    .addOption(directoryOption())
+  withSelection(withEncoding(program.command('scan')).addOption(inOption()))
+    .addOption(typedOption())
     .description('print pairs in key order, as tab-separated values or with --json as NDJSON')
     .argument('[start]', 'first key (included)')
     .argument('[end]', 'last key (excluded)')
-    .option('--prefix <text>', 'only keys with this prefix')
     .option('--limit <pairs>', 'maximum number of pairs', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option('--reverse', 'in descending key order; START stays the low bound')
     .option('--keys-only', 'print no values')
@@ -208,8 +217,7 @@ function addDataCommands(program: Command, run: Run): void {
 const charsetHelp = 'encoding of the file, such as windows-1252; default: UTF-8, or as its byte order mark says';
 
 function addTransaction(program: Command, run: Run): void {
-  withEncoding(program.command('txn'))
-    .addOption(inOption())
+  writing(program.command('txn'))
     .description('apply operations, one a line, all at once or none; transactional keys are separate from raw keys')
     .argument('[file]', 'put KEY VALUE, delete KEY, get KEY, expect KEY [VALUE]; standard input unless given', '-')
     .option('--charset <name>', charsetHelp)
@@ -219,8 +227,7 @@ function addTransaction(program: Command, run: Run): void {
 const loadFormats = ['csv', 'tsv', 'json', 'ndjson'] as const;
 
 function addLoad(program: Command, run: Run): void {
-  withEncoding(program.command('load'))
-    .addOption(inOption())
+  writing(program.command('load'))
     .description('write the records of a file; run again after a stop, it goes on where it stopped')
     .addArgument(new Argument('<file>', 'CSV, TSV, JSON or NDJSON, as people save them; - reads standard input'))
     .addOption(
@@ -249,17 +256,13 @@ function addLoad(program: Command, run: Run): void {
 }
 
 function addExport(program: Command, run: Run): void {
-  program
-    .command('export')
-    .addOption(inOption())
-    .addOption(pastOption())
-    .addOption(directoryOption())
+  withSelection(program.command('export').addOption(inOption()))
+    .addOption(typedOption().conflicts('key'))
     .description(
       'write pairs or documents to a file that load reads back, and that spreadsheets open without running anything in it',
     )
     .argument('<file>', 'CSV, TSV, JSON or NDJSON by its name; - writes to standard output')
     .addOption(new Option('--format <format>', 'default: detected from the file name, else csv').choices(loadFormats))
-    .option('--prefix <text>', 'only keys with this prefix')
     .option('--key <name>', 'with --in: write documents, with their keys in this column or field')
     .action(runs(run, async () => (await import('./command/export.ts')).exportPairs, 'file'));
 }

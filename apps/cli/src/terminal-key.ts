@@ -6,6 +6,10 @@ export type TerminalKey = (key: Uint8Array) => string;
 
 /** Shows a collection's tuple as a tuple, and bytes that are no text as `0x` and hexadecimal digits. Only collections need the formats of keys. */
 export async function terminalKeys(isInCollection: boolean): Promise<TerminalKey> {
-  const tupleTextOf = isInCollection ? (await import('@flotilla/transaction')).tupleTextOf : undefined;
-  return (key) => tupleTextOf?.(key) ?? utf8TextOf(escapeTsvField(key)) ?? `0x${Buffer.from(key).toString('hex')}`;
+  const hexOf = (key: Uint8Array): string => `0x${Buffer.from(key).toString('hex')}`;
+  const plain: TerminalKey = (key) => utf8TextOf(escapeTsvField(key)) ?? hexOf(key);
+  if (!isInCollection) return plain;
+  const { tupleTextOf } = await import('@flotilla/transaction');
+  const { keyKindOf } = await import('@flotilla/transaction/internal');
+  return (key) => tupleTextOf(key) ?? (keyKindOf(key) === 'bytes' ? hexOf(key) : plain(key));
 }

@@ -41,11 +41,15 @@ export async function withKeysToRead<T>(
       hint: 'name one with --in',
     });
   }
-  return withDataToRead(context, name === undefined ? 'raw' : { collection: name }, async (data) => {
-    if (at === undefined || name === undefined) return work(await keysOf(context, place, data), data);
-    const { withPastKeys } = await import('./collection/past-access.ts');
-    return withPastKeys(context, data, { name, at }, (keys) => work(keys, data));
-  });
+  return withDataToRead(
+    context,
+    name === undefined ? 'raw' : { collection: name, isByIndex: place.by !== undefined },
+    async (data) => {
+      if (at === undefined || name === undefined) return work(await keysOf(context, place, data), data);
+      const { withPastKeys } = await import('./collection/past-access.ts');
+      return withPastKeys(context, data, { name, at }, (keys) => work(keys, data));
+    },
+  );
 }
 
 async function keysOf(

@@ -30,6 +30,8 @@ export async function writeCode(exported) {
     ...servers.map((bundle) => [shippedPath(bundle), moduleOf(bundle)]),
     [join(dist, 'ctl', 'dist', 'flotilla-lease-thread.js'), modulesByName.get('@flotilla/coordination/lease-thread')],
     [consolePlace, builtPath(consolePlace)],
+    // The database of `flotilla shell`.
+    [join(dist, 'ctl', 'dist', 'shell-scope.js'), join(compiled, 'shell-scope.js')],
   ]);
   await writeBundles({
     ...into(folder),

@@ -1,5 +1,5 @@
 import { resolveRawClientConfig } from '@flotilla/client';
-import { createSystemRuntime, optionCheck, silentLogger } from '@flotilla/runtime';
+import { createSystemRuntime, optionCheck, type Runtime, silentLogger } from '@flotilla/runtime';
 import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles, findUser } from '@flotilla/security';
 import { checkName, type NameOption } from './client-name.ts';
@@ -42,7 +42,7 @@ export async function connect(
 ): Promise<Database> {
   checkOptions(options);
   checkName(options);
-  const { certs, maxWaitMs, timeoutMs = 10_000, signal, user } = options;
+  const { certs, maxWaitMs, user } = options;
   checkObserveOptions(options);
   resolveRawClientConfig({ maxWaitMs });
   const endpoints = typeof address === 'string' ? address.split(',').map((each) => each.trim()) : [...address];
@@ -51,7 +51,17 @@ export async function connect(
     certs === undefined
       ? undefined
       : await CertificateFiles.open({ directory: certs, name: user ?? (await findUser(certs)) }, world);
-  const runtime = { ...world, certificates };
+  return connectOver(endpoints, { ...world, certificates }, options, () => certificates?.close());
+}
+
+/** Connects with checked options. `release` frees what the runtime holds, after a failure or when the database closes. */
+export async function connectOver(
+  endpoints: readonly string[],
+  runtime: Runtime,
+  options: ConnectOptions,
+  release: () => void,
+): Promise<Database> {
+  const { maxWaitMs, timeoutMs = 10_000, signal } = options;
   const schedulerClient = await GrpcSchedulerClient.connect({
     endpoints,
     runtime,
@@ -62,11 +72,11 @@ export async function connect(
     },
     ...(signal === undefined ? {} : { signal }),
   }).catch((error: unknown) => {
-    certificates?.close();
+    release();
     throw retryableIfUnreached(error);
   });
   const close = async (): Promise<void> => {
-    certificates?.close();
+    release();
     await schedulerClient.close();
   };
   return databaseOver(

@@ -130,3 +130,32 @@ test.each(['txn', 'put key -', 'config set key -', 'load -'])(
     expect(await once(child, 'exit')).toEqual([130, null]);
   },
 );
+
+test('the shell runs the statements of a pipe in turn, however they were saved', async () => {
+  const script = [
+    "const days = db.collection('days', { values: 'structured' });",
+    'for (const n of [1, 2]) {',
+    "  await days.put('d' + n, { at: new Date(n) });",
+    '}',
+    'days.get(7)',
+    'days.count({ where: { at: gt(new Date(1)) } })',
+  ].join('\r\n');
+  await writeFile(join(directory, 'script.js'), Buffer.from(`\ufeff${script}`, 'utf16le'));
+  const ended = await shell('$F shell < $D/script.js');
+  expect(ended).toMatchObject({ code: 73, output: expect.stringMatching(/(^|\n)1\n$/) });
+  expect(ended.errors).toMatch(/^Uncaught\s.*key: must be a string/);
+  expect(await shell(`echo 'if (true) {' | $F shell`)).toMatchObject({ code: 65 });
+});
+
+test.skipIf(process.platform === 'win32')('the shell on a terminal outlives an error, and ends at Ctrl-D', async () => {
+  const line = [programs.flotilla, '--scheduler', cluster.schedulerAddress, 'shell'];
+  const terminal = new TerminalProcess(line, { directory, environment: { NODE_REPL_HISTORY: '' } });
+  onTestFinished(() => terminal.kill());
+  await terminal.shown(/flotilla>/);
+  terminal.type('db.collection(7)\r');
+  await terminal.shown(/Uncaught/);
+  terminal.type("setInterval(() => {}, 1000); db.collection('hits').increment('a', 41 + 1)\r");
+  await terminal.shown(/^42$/m);
+  terminal.type('\x04');
+  expect(await terminal.ended).toBe(0);
+});

@@ -1,6 +1,7 @@
 import type { Pair } from '@flotilla/client';
 import type { DataAccess, KeyAccess, KeyRange } from '../cluster-connection.ts';
 import { collectionLimits } from '../collection-limits.ts';
+import type { EntryQueries } from '../entry-queries.ts';
 import { byteCollection } from './byte-collection.ts';
 import { pairPages } from './pair-pages.ts';
 
@@ -12,12 +13,20 @@ export async function collectionAccess(
   name: string,
   { interrupt, timeoutMs }: { readonly interrupt: AbortSignal; readonly timeoutMs: number },
 ): Promise<KeyAccess> {
-  const collection = byteCollection(await connection.transactions(), name);
+  const client = await connection.transactions();
+  const collection = byteCollection(client, name);
+  const limits = { signal: interrupt, timeoutMs };
   // A cluster with older nodes refuses even this read of no keys, which spares `load` a minute of retries.
-  await collection.getMany([], { signal: interrupt, timeoutMs });
+  await collection.getMany([], limits);
   return {
     clusterId: connection.clusterId,
     limits: collectionLimits,
+    queries: {
+      entries: (keys) =>
+        client.collection(name, { keys: keys as 'bytes', values: 'bytes' }) as ReturnType<EntryQueries['entries']>,
+      limits,
+      indexes: () => collection.indexes(limits),
+    },
     get: (key, signal) => collection.get(key, { signal, timeoutMs }),
     put: async (key, value, signal, ttlMs) => {
       await collection.put(key, value, { signal, timeoutMs, ttlMs });

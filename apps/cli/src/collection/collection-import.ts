@@ -7,6 +7,7 @@ import { counted } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
 import { withKeys } from '../with-keys.ts';
+import { CollectionTexts } from './collection-texts.ts';
 import { pairPages } from './pair-pages.ts';
 
 /** Arguments of `collection import`. */
@@ -14,6 +15,7 @@ export interface ImportArguments extends EncodingOptions {
   readonly name: string;
   readonly from: 'raw' | 'transactions';
   readonly prefix?: string | undefined;
+  readonly force?: boolean | undefined;
 }
 
 /** `collection import NAME --from KEYS`: copies keys into a collection, page after page. It can be repeated after a stop. */
@@ -22,9 +24,12 @@ export const importKeys: Command<ImportArguments> = async (context, args) => {
   const prefix = bytesFromArgument('--prefix', args.prefix ?? '', encodingOf(args));
   let copied = 0;
   await withKeys(context, { in: args.name }, async (collection, connection) => {
+    // The pairs are stored bytes, as with --hex.
+    const texts = new CollectionTexts(context, { hex: true, force: args.force }, collection);
     using display = new ProgressDisplay(context, () => ({ records: copied }));
     try {
       for await (const page of pairPages(pairsOf(connection, args.from, prefix, interrupt))) {
+        for (const { key, value } of page) await texts.value(key, value);
         await collection.putMany(page, interrupt);
         copied += page.length;
       }

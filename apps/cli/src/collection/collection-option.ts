@@ -11,6 +11,8 @@ export interface InCollection {
 /** The options of the commands that can read the past of a collection. */
 export interface ReadPlace extends InCollection {
   readonly at?: Date | undefined;
+  /** The name of an index by which the collection is read. */
+  readonly by?: string | undefined;
 }
 
 /** Reads the name of a collection from the command line. @throws {InvalidArgumentError} */

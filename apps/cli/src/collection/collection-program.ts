@@ -4,6 +4,7 @@ import { directoryOption } from '../directory-option.ts';
 import { withEncoding } from '../encoding-options.ts';
 import { wholeNumber } from '../option-number.ts';
 import { collectionName, inOption } from './collection-option.ts';
+import { forceOption, keysOption, typedOption } from './entry-options.ts';
 
 const watchHelp = `
 Each line has a type and a version, and then the key and the value if there are
@@ -17,6 +18,8 @@ export function addCollectionCommands(program: Command, run: Run): void {
     .argument('[key]', 'only this key')
     .addOption(inOption('the collection to watch').makeOptionMandatory())
     .option('--prefix <text>', 'only keys with this prefix')
+    .addOption(keysOption())
+    .addOption(typedOption())
     .option('--after <version>', 'resume behind a version that a watch has printed')
     .addOption(new Option('--initial', 'first print the present keys, as puts').conflicts('after'))
     .addHelpText('after', watchHelp)
@@ -33,6 +36,7 @@ export function addCollectionCommands(program: Command, run: Run): void {
     .argument('<name>', 'the collection; keys that it has already are overwritten', collectionName)
     .addOption(new Option('--from <keys>', 'which keys to copy').choices(['raw', 'transactions']).makeOptionMandatory())
     .option('--prefix <text>', 'only keys with this prefix; they keep the prefix')
+    .addOption(forceOption())
     .action(runs(run, async () => (await import('./collection-import.ts')).importKeys, 'name'));
   program
     .command('migration')

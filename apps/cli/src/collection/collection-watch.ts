@@ -1,15 +1,20 @@
 import { type Change, structuredText } from '@flotilla/transaction';
-import { jsonPair } from '../command/json-pair.ts';
-import { type Command, CommandError, withConnection } from '../command-context.ts';
+import { type JsonLine, jsonLines } from '../command/json-lines.ts';
+import { type Command, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { type TerminalKey, terminalKeys } from '../terminal-key.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
 import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
 import { escapeTsvField } from '../tsv-field.ts';
+import { withKeys } from '../with-keys.ts';
 import { byteCollection } from './byte-collection.ts';
+import { boundsOf } from './collection-access.ts';
+import type { KindOptions, TypedOption } from './entry-options.ts';
+import { entryTexts } from './entry-texts.ts';
+import { withStructured } from './structured-display.ts';
 
 /** Arguments of `watch`. */
-export interface WatchArguments extends EncodingOptions {
+export interface WatchArguments extends EncodingOptions, KindOptions, TypedOption {
   /** The name of the collection. */
   readonly in: string;
   readonly key?: string | undefined;
@@ -30,25 +35,29 @@ export const watchCollection: Command<WatchArguments> = async (context, args) =>
     throw new CommandError('KEY and --prefix exclude each other', exitCode.usage);
   }
   const encoding = encodingOf(args);
-  const range =
-    key === undefined
-      ? { prefix: bytesFromArgument('--prefix', prefix ?? '', encoding) }
-      : { key: keyFromArgument(key, encoding) };
+  const given =
+    key === undefined ? bytesFromArgument('--prefix', prefix ?? '', encoding) : keyFromArgument(key, encoding);
+  const entryLine = options.json || args.typed === true ? await jsonLines(args) : undefined;
   const forPeople = terminal.isOutputTty && encoding === 'utf8' ? await terminalKeys(true) : undefined;
-  return withConnection(context, async (connection) => {
+  return withKeys(context, args, async (keys, connection) => {
+    const texts = await entryTexts(context, args, keys);
+    const range =
+      key === undefined ? boundsOf(await texts.prefix(given, 'read')) : { key: await texts.key(given, 'read') };
     const collection = byteCollection(await connection.transactions(), args.in);
     for await (const change of collection.watch(range, { after, initial, signal: interrupt })) {
-      await terminal.write(options.json ? jsonLine(change, encoding) : tsvLine(change, encoding, forPeople));
+      await terminal.write(entryLine ? jsonLine(change, entryLine, args) : tsvLine(change, encoding, forPeople));
     }
     return exitCode.interrupted;
   });
 };
 
-function jsonLine(change: ByteChange, encoding: TextEncoding): string {
+function jsonLine(change: ByteChange, entryLine: JsonLine, { typed }: TypedOption): string {
   const { type, version } = change;
   const [key, value] = fieldsOf(change);
-  const pair = key === undefined ? {} : (JSON.parse(jsonPair(key, value, encoding)) as object);
-  return `${JSON.stringify({ type, version, ...pair, structured: value && structuredText(value) })}\n`;
+  const head = JSON.stringify({ type, version });
+  if (key === undefined) return `${head}\n`;
+  const line = withStructured(entryLine(key, value), typed === true ? undefined : value && structuredText(value));
+  return `${head.slice(0, -1)},${line.slice(1)}\n`;
 }
 
 function tsvLine(change: ByteChange, encoding: TextEncoding, forPeople: TerminalKey | undefined): Uint8Array {

@@ -25,8 +25,10 @@ import type { EncodingOptions } from '../text-argument.ts';
 import { TextTable } from '../text-table.ts';
 import { byteCollection } from './byte-collection.ts';
 import type { InCollection } from './collection-option.ts';
+import type { TypedOption } from './entry-options.ts';
 import { type IndexFlags, indexOptionsOf } from './index-options.ts';
 import { pairPages } from './pair-pages.ts';
+import { whereOf } from './query/query.ts';
 
 interface OneIndex {
   /** The name of the collection. */
@@ -34,7 +36,8 @@ interface OneIndex {
   readonly name: string;
 }
 
-interface LookupArguments extends OneIndex, EncodingOptions {
+interface LookupArguments extends OneIndex, EncodingOptions, TypedOption {
+  readonly where?: readonly string[] | undefined;
   readonly fields: readonly string[];
   readonly start?: readonly string[] | undefined;
   readonly end?: readonly string[] | undefined;
@@ -158,7 +161,7 @@ function printEntries(context: CommandContext, args: LookupArguments): Promise<n
     const prefix = await fieldsOfTexts(args.fields, index);
     const start = args.start && (await fieldsOfTexts(args.start, index));
     const end = args.end && (await fieldsOfTexts(args.end, index));
-    const entries = collection.by(args.name).scan({ prefix, start, end, limit, reverse }, limits);
+    const entries = collection.by(args.name).scan({ prefix, start, end, limit, reverse, ...whereOf(args) }, limits);
     return printPages(context, args, pairPages(entries));
   });
 }

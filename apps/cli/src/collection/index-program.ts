@@ -3,6 +3,8 @@ import { type Run, runs } from '../command-action.ts';
 import { withEncoding } from '../encoding-options.ts';
 import { wholeNumber } from '../option-number.ts';
 import { inOption } from './collection-option.ts';
+import { typedOption } from './entry-options.ts';
+import { withWhere } from './query/query-program.ts';
 
 const fieldsHelp = `
 A field is 7, true, 12n, 0x00ff, Date(2024-05-01T12:00Z), or any other text.
@@ -48,7 +50,8 @@ export function addIndexCommands(program: Command, run: Run): void {
     .argument('<name>', 'the index')
     .addOption(inOne())
     .action(runs(run, async () => (await commands()).dropIndex, 'name'));
-  withEncoding(index.command('get'))
+  withWhere(withEncoding(index.command('get')))
+    .addOption(typedOption())
     .description('print the entries that have these fields; exits with 1 if there is none')
     .argument('<name>', 'the index')
     .argument('<fields...>', 'the first fields of the index, or all')
@@ -56,7 +59,8 @@ export function addIndexCommands(program: Command, run: Run): void {
     .option('--keys-only', 'print no values')
     .addHelpText('after', fieldsHelp)
     .action(runs(run, async () => (await commands()).getByIndex, 'name', 'fields'));
-  withEncoding(index.command('scan'))
+  withWhere(withEncoding(index.command('scan')))
+    .addOption(typedOption())
     .description('print entries in the order of an index')
     .argument('<name>', 'the index')
     .argument('[fields...]', 'only entries with these first fields')

@@ -1,6 +1,7 @@
 import { hasCode } from '@flotilla/runtime';
 import type { DataAccess, KeyReads } from '../cluster-connection.ts';
 import { type CommandContext, CommandError } from '../command-context.ts';
+import type { EntryQueries } from '../entry-queries.ts';
 import { exitCode } from '../exit-code.ts';
 import { byteCollection } from './byte-collection.ts';
 import { boundsOf } from './collection-access.ts';
@@ -21,6 +22,14 @@ export async function withPastKeys<T>(
     });
     const view = snapshot.in(byteCollection(client, name));
     return await work({
+      queries: {
+        entries: (keys) =>
+          snapshot.in(client.collection(name, { keys: keys as 'bytes', values: 'bytes' })) as ReturnType<
+            EntryQueries['entries']
+          >,
+        limits: undefined,
+        indexes: () => byteCollection(client, name).indexes({ signal, timeoutMs: options.timeoutMs }),
+      },
       get: (key) => view.get(key),
       scanPages: (range, limit) => pairPages(view.scan({ ...boundsOf(range), limit, reverse: range.reverse })),
     });

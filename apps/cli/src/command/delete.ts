@@ -1,15 +1,15 @@
-import { prefixEnd } from '@flotilla/region';
-import type { InCollection } from '../collection/collection-option.ts';
+import type { TextOptions } from '../collection/entry-meaning.ts';
+import { entryTexts } from '../collection/entry-texts.ts';
 import { type Command, type CommandContext, CommandError, printOk, printResult } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
 import { counted } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
-import { bytesFromArgument, type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
+import { bytesFromArgument, encodingOf, keyFromArgument } from '../text-argument.ts';
 import { withKeys } from '../with-keys.ts';
 
 /** Arguments of `delete`: one of a key, a prefix and `all`. */
-export interface DeleteArguments extends EncodingOptions, InCollection {
+export interface DeleteArguments extends TextOptions {
   readonly key?: string | undefined;
   readonly prefix?: string | undefined;
   readonly all?: boolean | undefined;
@@ -35,21 +35,25 @@ export const deleteKeys: Command<DeleteArguments> = async (context, args) => {
   return deletePrefix(context, args, start);
 };
 
-async function deleteKey(context: CommandContext, args: InCollection, key: Uint8Array): Promise<number> {
-  await withKeys(context, args, (keys) => keys.delete(key, context.interrupt));
+async function deleteKey(context: CommandContext, args: TextOptions, given: Uint8Array): Promise<number> {
+  await withKeys(context, args, async (keys) => {
+    const key = await (await entryTexts(context, args, keys)).key(given, 'delete');
+    await keys.delete(key, context.interrupt);
+  });
   return printOk(context);
 }
 
-async function deletePrefix(context: CommandContext, args: InCollection, prefix: Uint8Array): Promise<number> {
+async function deletePrefix(context: CommandContext, args: TextOptions, prefix: Uint8Array): Promise<number> {
   const { interrupt } = context;
   let deleted = 0;
   const onProgress = (count: number): void => {
     deleted = count;
   };
   await withKeys(context, args, async (keys) => {
+    const range = await (await entryTexts(context, args, keys)).prefix(prefix, 'delete');
     using display = new ProgressDisplay(context, () => ({ records: deleted }));
     try {
-      await keys.deleteRange({ start: prefix, end: prefixEnd(prefix) }, onProgress, interrupt);
+      await keys.deleteRange(range, onProgress, interrupt);
     } catch (cause) {
       const hint = 'run the same command again to delete the rest';
       if (interrupt.aborted) display.note(`interrupted after deleting ${counted(deleted, 'key')}; ${hint}`);

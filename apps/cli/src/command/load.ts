@@ -1,4 +1,8 @@
 import type { KeyAccess } from '../cluster-connection.ts';
+import type { KindOptions } from '../collection/entry-options.ts';
+import { refuseWithoutCollection } from '../collection/entry-texts.ts';
+import { fittedRecords } from '../collection/fitted-records.ts';
+import { recordOfLine } from '../collection/typed-entry.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { classifyPutFailure, describeFailure } from '../failure.ts';
@@ -17,7 +21,7 @@ import { type EncodingOptions, encodingOf } from '../text-argument.ts';
 import { withKeys } from '../with-keys.ts';
 
 /** Arguments of `load`. */
-export interface LoadArguments extends EncodingOptions, TextArguments, Omit<ReadingOptions, 'encoding'> {
+export interface LoadArguments extends EncodingOptions, KindOptions, TextArguments, Omit<ReadingOptions, 'encoding'> {
   /** Begins at the first line even if an earlier load of the file can be resumed. */
   readonly restart?: boolean | undefined;
   /** Records written at once. */
@@ -37,7 +41,9 @@ const namedSkips = 20;
 export const load: Command<LoadArguments> = (context, args) =>
   withText(context, args, async (text) => {
     const note = (line: string): void => context.terminal.writeError(`${line}\n`);
-    const reading = await inputReading(text, { ...args, encoding: encodingOf(args) }, note, context.interrupt);
+    refuseWithoutCollection(args, ['keys', 'values']);
+    const options = { ...args, encoding: encodingOf(args), typedRecord: recordOfLine };
+    const reading = await inputReading(text, options, note, context.interrupt);
     return withKeys(context, args, (keys) => run(context, keys, text, reading, args));
   });
 
@@ -71,8 +77,9 @@ async function run(
     interrupt,
   });
   const skips = new SkipReport(note);
+  const records = source(start, keys.limits);
   const loader = new Loader({
-    records: source(start, keys.limits)[Symbol.asyncIterator](),
+    records: (args.in === undefined ? records : fittedRecords(context, args, keys, records))[Symbol.asyncIterator](),
     start,
     write: (key, value) => writer.write(key, value),
     concurrency: args.concurrency,
@@ -112,8 +119,8 @@ async function run(
 }
 
 function readingOf(args: LoadArguments, decided: string | undefined): string {
-  const { charset, format, header, jsonValues, key, quotes, separator, value } = args;
-  const valued = Object.entries({ format, key, value, separator, quotes, charset });
+  const { charset, format, header, jsonValues, key, keys, quotes, separator, value, values } = args;
+  const valued = Object.entries({ format, key, value, separator, quotes, charset, keys, values });
   const encoding = encodingOf(args);
   const options = [
     ...valued.flatMap(([name, given]) => (given === undefined ? [] : [`--${name} ${JSON.stringify(given)}`])),

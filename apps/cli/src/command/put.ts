@@ -1,33 +1,37 @@
 import { untilAborted } from '@flotilla/runtime';
-import type { InCollection } from '../collection/collection-option.ts';
+import type { TextOptions } from '../collection/entry-meaning.ts';
+import { entryTexts } from '../collection/entry-texts.ts';
 import { type Command, CommandError, printOk } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { tooLarge } from '../load/record-line.ts';
-import { bytesFromArgument, type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
+import { bytesFromArgument, encodingOf, keyFromArgument } from '../text-argument.ts';
 import { withKeys } from '../with-keys.ts';
 
-interface PutArguments extends EncodingOptions, InCollection {
+interface PutArguments extends TextOptions {
   readonly key: string;
   readonly value: string;
   readonly ttlMs?: number | undefined;
 }
 
-/** `put KEY VALUE`: writes one pair; the value `-` is read from standard input, byte for byte unless encoded. */
+/** `put KEY VALUE`: writes one pair; the value `-` is read from standard input. */
 export const put: Command<PutArguments> = async (context, args) => {
   const { terminal } = context;
   if (args.ttlMs !== undefined && args.in === undefined) {
     throw new CommandError('--ttl-ms needs --in, because only the keys of collections expire', exitCode.usage);
   }
   const encoding = encodingOf(args);
-  const key = keyFromArgument(args.key, encoding);
+  const givenKey = keyFromArgument(args.key, encoding);
   return withKeys(context, args, async (keys) => {
+    const texts = await entryTexts(context, args, keys);
+    const key = await texts.key(givenKey, 'write');
     const { maxKeyBytes, maxValueBytes } = keys.limits;
     if (key.length > maxKeyBytes) throw new CommandError(tooLarge('key', key.length, maxKeyBytes), exitCode.badData);
     const decode = (text: string) => bytesFromArgument('VALUE', text, encoding);
-    const value =
+    const given =
       args.value === '-'
         ? await untilAborted(readInput(terminal.input, maxValueBytes, decode, encoding !== 'utf8'), context.interrupt)
         : decode(args.value);
+    const value = await texts.value(key, given);
     if (value.length > maxValueBytes) {
       throw new CommandError(tooLarge('value', value.length, maxValueBytes), exitCode.badData);
     }

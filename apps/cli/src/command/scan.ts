@@ -1,27 +1,20 @@
 import type { Pair } from '@flotilla/client';
 import { asBuffer } from '@flotilla/protocol';
-import { prefixEnd } from '@flotilla/region';
-import type { KeyRange } from '../cluster-connection.ts';
-import type { ReadPlace } from '../collection/collection-option.ts';
+import type { TypedOption } from '../collection/entry-options.ts';
+import { checkSelection, type ScanOrder, type Selection, selectedPages } from '../collection/query/selection.ts';
 import { type StructuredDisplay, structuredDisplay, withStructured } from '../collection/structured-display.ts';
-import { type Command, type CommandContext, CommandError } from '../command-context.ts';
+import type { Command, CommandContext } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { counted } from '../load/progress.ts';
 import { type TerminalKey, terminalKeys } from '../terminal-key.ts';
-import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
+import { type EncodingOptions, encodingOf } from '../text-argument.ts';
 import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
 import { escapeTsvField } from '../tsv-field.ts';
 import { withKeysToRead } from '../with-keys.ts';
-import { jsonPair } from './json-pair.ts';
+import { type JsonLine, jsonLines } from './json-lines.ts';
 
 /** Arguments of `scan`. */
-export interface ScanArguments extends EncodingOptions, ReadPlace {
-  readonly start?: string | undefined;
-  readonly end?: string | undefined;
-  readonly prefix?: string | undefined;
-  /** The most pairs; no limit when absent. */
-  readonly limit?: number | undefined;
-  readonly reverse?: boolean | undefined;
+export interface ScanArguments extends Selection, ScanOrder, TypedOption {
   readonly keysOnly?: boolean | undefined;
 }
 
@@ -30,10 +23,9 @@ export interface ScanArguments extends EncodingOptions, ReadPlace {
  * `--json` as NDJSON; `load` reads both. Each page is consistent in itself; only the scan of a collection is one snapshot.
  */
 export const scan: Command<ScanArguments> = async (context, args) => {
-  const encoding = encodingOf(args);
-  const range = { ...rangeOf(args, encoding), reverse: args.reverse };
+  checkSelection(args);
   return withKeysToRead(context, args, async (keys) => {
-    await printPages(context, args, keys.scanPages(range, args.limit, context.interrupt));
+    await printPages(context, args, await selectedPages(context, args, keys));
     return exitCode.ok;
   });
 };
@@ -41,22 +33,23 @@ export const scan: Command<ScanArguments> = async (context, args) => {
 /** Prints pairs as `scan` does, and resolves with their number. */
 export async function printPages(
   context: CommandContext,
-  args: Pick<ScanArguments, 'in' | 'keysOnly'> & EncodingOptions,
+  args: Pick<ScanArguments, 'in' | 'keysOnly' | 'typed'> & EncodingOptions,
   pages: AsyncIterable<readonly Pair[]>,
 ): Promise<number> {
   const encoding = encodingOf(args);
   const display = await structuredDisplay(args);
+  const jsonLine = context.options.json || args.typed === true ? await jsonLines(args) : undefined;
   const forPeople =
     context.terminal.isOutputTty && encoding === 'utf8' ? await terminalKeys(args.in !== undefined) : undefined;
   let hasShownStructured = false;
   const show: StructuredDisplay = (value) => {
-    const text = args.keysOnly === true || encoding !== 'utf8' ? undefined : display(value);
+    const text = args.keysOnly === true || args.typed === true || encoding !== 'utf8' ? undefined : display(value);
     hasShownStructured ||= text !== undefined;
     return text;
   };
   let printed = 0;
   for await (const page of pages) {
-    await context.terminal.write(render(page, context, args, encoding, show, forPeople));
+    await context.terminal.write(render(page, context, args, encoding, { show, forPeople, jsonLine }));
     printed += page.length;
   }
   if (hasShownStructured && !context.options.json && !context.terminal.isOutputTty) {
@@ -68,37 +61,27 @@ export async function printPages(
   return printed;
 }
 
-function rangeOf(args: ScanArguments, encoding: TextEncoding): KeyRange {
-  if (args.prefix !== undefined) {
-    if (args.start !== undefined) throw new CommandError('--prefix and START exclude each other', exitCode.usage);
-    const prefix = bytesFromArgument('--prefix', args.prefix, encoding);
-    return { start: prefix, end: prefixEnd(prefix) };
-  }
-  const start = bytesFromArgument('START', args.start ?? '', encoding);
-  const end = bytesFromArgument('END', args.end ?? '', encoding);
-  if (end.length > 0 && Buffer.compare(start, end) > 0) {
-    throw new CommandError('START comes after END; nothing can lie between them', exitCode.usage);
-  }
-  return { start, end };
+/** How the parts of an entry are printed. */
+interface Forms {
+  readonly show: StructuredDisplay;
+  readonly forPeople: TerminalKey | undefined;
+  readonly jsonLine: JsonLine | undefined;
 }
 
 function render(
   page: readonly Pair[],
-  { terminal, options }: CommandContext,
+  { terminal }: CommandContext,
   { keysOnly }: ScanArguments,
   encoding: TextEncoding,
-  show: StructuredDisplay,
-  forPeople: TerminalKey | undefined,
+  { forPeople, jsonLine, show }: Forms,
 ): Uint8Array {
   const pieces: Uint8Array[] = [];
   const field = (bytes: Uint8Array): Uint8Array =>
     encoding === 'utf8' ? escapeTsvField(bytes) : Buffer.from(textFromBytes(bytes, encoding));
   for (const { key, value } of page) {
     const structured = show(value);
-    if (options.json) {
-      pieces.push(
-        Buffer.from(withStructured(jsonPair(key, keysOnly === true ? undefined : value, encoding), structured)),
-      );
+    if (jsonLine !== undefined) {
+      pieces.push(Buffer.from(withStructured(jsonLine(key, keysOnly === true ? undefined : value), structured)));
     } else {
       const keyField = field(key);
       const isForPeople = terminal.isOutputTty;

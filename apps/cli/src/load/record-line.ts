@@ -19,12 +19,16 @@ export interface RecordShape {
   readonly jsonValues?: boolean | undefined;
   /** Whether quotes around a field of TSV belong to it; unless given, an ambiguous field is refused. */
   readonly quotes?: 'keep' | 'remove' | undefined;
+  /** Reads the objects that have tuples or documents, and gives `undefined` for others. `put` shares this file, and must not load their formats. */
+  readonly typedRecord?: (fields: Readonly<Record<string, unknown>>, source: string) => RecordLine | undefined;
 }
 
 /** The largest key and value that a cluster takes, in bytes. */
 export interface RecordLimits {
   readonly maxKeyBytes: number;
   readonly maxValueBytes: number;
+  /** The most characters that a file spends on one byte of a record. Unless given six, as in JSON's `\u0000`. */
+  readonly maxCharactersPerByte?: number;
 }
 
 /** A parsed line: a record, nothing (a blank line), or why it is no record. */
@@ -110,6 +114,8 @@ export function documentRecord(members: Members, keyName: string): RecordLine {
 function fromFields(fields: Readonly<Record<string, unknown>>, shape: RecordShape, source: string): RecordLine {
   const { key: keyName = 'key', value: valueName = 'value' } = shape;
   const isChosen = shape.key !== undefined || shape.value !== undefined;
+  const typed = isChosen ? undefined : shape.typedRecord?.(fields, source);
+  if (typed !== undefined) return typed;
   const names = Object.keys(fields);
   const unknown = isChosen ? undefined : names.find((name) => !jsonFields.has(name));
   if (unknown !== undefined) {

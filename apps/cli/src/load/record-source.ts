@@ -61,6 +61,8 @@ export function detectFormat(path: string, firstBytes: Uint8Array): LoadFormat {
   if (/\.(ndjson|jsonl)$/i.test(path)) return /^\[\s*\{/.test(text) ? 'json' : 'ndjson';
   if (/\.csv$/i.test(path)) return 'csv';
   if (/\.(tsv|tab)$/i.test(path)) return 'tsv';
+  // A line of `scan` on a terminal begins with a tuple.
+  if (/^\[[^\t\r\n{]*\]\t[^\r\n]*\S/.test(text)) return 'tsv';
   if (text.startsWith('[')) return 'json';
   if (text.startsWith('{')) return isDocument(text) ? 'json' : 'ndjson';
   if (/\.json$/i.test(path)) return 'ndjson';
@@ -141,9 +143,9 @@ function hasTableQuotes(lines: readonly string[]): boolean {
   return filled.some((line) => /(^|\t)"([^"]|"")*$/.test(line) || /(^|\t)"([^"\t]|"")*\t([^"]|"")*"(\t|$)/.test(line));
 }
 
-/** A record takes its limits at most, however its text writes a byte: in JSON that takes up to six characters (\u0000). */
-function maxRecordBytes({ maxKeyBytes, maxValueBytes }: RecordLimits): number {
-  return 6 * (maxKeyBytes + maxValueBytes) + 1_024;
+/** A record takes its limits at most, however its text writes a byte. */
+function maxRecordBytes({ maxCharactersPerByte = 6, maxKeyBytes, maxValueBytes }: RecordLimits): number {
+  return maxCharactersPerByte * (maxKeyBytes + maxValueBytes) + 1_024;
 }
 
 async function* readRecordLines(

@@ -10,8 +10,10 @@ import { keyOf, type Members, membersOf } from './json-members.ts';
  * @throws {CommandError} when `load` could not make the entry of any document.
  */
 export function storedDocument(pair: Pair, keyName: string): Members {
-  const refusal = (message: string, hint = 'without --key, export writes any keys and values') =>
-    new CommandError(message, exitCode.badData, { hint });
+  const refusal = (
+    message: string,
+    hint = 'without --key, export writes any keys and values, and with --typed also tuples and dates as JSON',
+  ) => new CommandError(message, exitCode.badData, { hint });
   const key = utf8TextOf(pair.key);
   if (key === undefined) throw refusal(`the key 0x${Buffer.from(pair.key).toString('hex')} is no text`);
   const keyJson = JSON.stringify(key);

@@ -2,7 +2,7 @@
 // becomes a cluster of one for that.
 import { createRawClient } from '@flotilla/client';
 import { embeddedMarkerFields, nodeFormats, writeDirectoryMarker } from '@flotilla/engine';
-import { collectionPrefix, entriesPrefix, type KeyRange, overlap, prefixEnd } from '@flotilla/region';
+import { collectionPrefix, entriesPrefix, indexRowsPrefix, type KeyRange, overlap, prefixEnd } from '@flotilla/region';
 import { silentLogger } from '@flotilla/runtime';
 import { timestampAfterLoss } from '@flotilla/scheduler';
 import { clusterKeyOf, createTransactionClient } from '@flotilla/transaction';
@@ -27,19 +27,20 @@ export async function withDirectoryData<T>(
 ): Promise<T> {
   const directories = await Promise.all(paths.map(identifyDirectory));
   return withRemains(context, directories, false, async (remains) => {
-    const ranges = remains.ranges.filter((range) => overlap(range, rangeOf(read)));
+    const ranges = remains.ranges.filter((range) => rangesOf(read).some((needed) => overlap(range, needed)));
     refuseIncomplete(context, { ranges, stores: remains.stores }, 'nothing was read');
     return withCopyOpen(context, await makeClusterOfCopy(context, remains), work);
   });
 }
 
-function rangeOf(read: ReadKeys): KeyRange {
+function rangesOf(read: ReadKeys): readonly KeyRange[] {
   if (read === 'raw') {
     const startKey = userKeys.inner(new Uint8Array(0));
-    return { startKey, endKey: prefixEnd(startKey) };
+    return [{ startKey, endKey: prefixEnd(startKey) }];
   }
-  const prefix = read === 'collections' ? entriesPrefix : collectionPrefix(read.collection);
-  return { startKey: clusterKeyOf(prefix), endKey: clusterKeyOf(prefixEnd(prefix)) };
+  const prefixes = read === 'collections' ? [entriesPrefix] : [collectionPrefix(read.collection)];
+  if (read !== 'collections' && read.isByIndex === true) prefixes.push(indexRowsPrefix(read.collection));
+  return prefixes.map((prefix) => ({ startKey: clusterKeyOf(prefix), endKey: clusterKeyOf(prefixEnd(prefix)) }));
 }
 
 /** Resolves with the path of a directory that has all data. Its timestamps have leapt, so that no lock of a former transaction is waited for. */

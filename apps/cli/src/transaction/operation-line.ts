@@ -42,10 +42,11 @@ export function parseOperation(line: string, encoding: TextEncoding): ParsedLine
   };
 }
 
-/** A key, and what follows it; `undefined` for a quote that is not closed. */
+/** A key, which may be a tuple with spaces behind its commas, and what follows it; `undefined` for a quote that is not closed. */
 function splitWords(text: string): readonly [(string | undefined)?, (string | undefined)?] | undefined {
   if (text === '') return [];
-  const [, first = '', rest = ''] = /^("(?:[^"\\]|\\.)*"|[^"\s]\S*)(?:\s+(.*))?$/s.exec(text) ?? [];
+  const [, first = '', rest = ''] =
+    /^("(?:[^"\\]|\\.)*"|\[(?:"(?:[^"\\]|\\.)*"|, +|[^"\]\s])*\]|[^"\s]\S*)(?:\s+(.*))?$/s.exec(text) ?? [];
   if (first === '') return undefined;
   const key = unquote(first);
   const value = rest === '' ? undefined : unquote(rest);

@@ -1,19 +1,21 @@
 import { untilAborted } from '@flotilla/runtime';
 import type { CollectionCalls, TransactionBody } from '@flotilla/transaction';
 import { byteCollection } from '../collection/byte-collection.ts';
-import type { InCollection } from '../collection/collection-option.ts';
+import type { EntryTexts, TextOptions } from '../collection/entry-meaning.ts';
+import { entryTexts } from '../collection/entry-texts.ts';
 import { jsonPair } from '../command/json-pair.ts';
-import { type Command, CommandError, withConnection } from '../command-context.ts';
+import { type Command, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { type TextArguments, withText } from '../load/with-text.ts';
-import { type EncodingOptions, encodingOf } from '../text-argument.ts';
+import { encodingOf } from '../text-argument.ts';
 import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
 import { escapeTsvField } from '../tsv-field.ts';
+import { withKeys } from '../with-keys.ts';
 import type { TransactionOperation } from './operation-line.ts';
 import { readOperations } from './read-operations.ts';
 
 /** Where the operations come from, and whose keys they name. */
-export type TxnArguments = EncodingOptions & TextArguments & InCollection;
+export type TxnArguments = TextArguments & TextOptions;
 
 /** The calls that the operations make, on transactional keys or on a collection. */
 interface TransactionKeys {
@@ -38,8 +40,11 @@ export const txn: Command<TxnArguments> = async (context, args) => {
       'put KEY VALUE, delete KEY, get KEY, expect KEY [VALUE]\nCtrl-D applies all of them, Ctrl-C none\n',
     );
   }
-  const operations = await withText(context, args, (text) => untilAborted(readOperations(text, encoding), interrupt));
-  return withConnection(context, async (connection) => {
+  const given = await withText(context, args, (text) => untilAborted(readOperations(text, encoding), interrupt));
+  return withKeys(context, args, async (stored, connection) => {
+    const texts = await entryTexts(context, args, stored);
+    const operations: TransactionOperation[] = [];
+    for (const operation of given) operations.push(await meant(texts, operation));
     const transactions = await connection.transactions();
     const apply = async (tx: TransactionBody<Uint8Array> & CollectionCalls): Promise<readonly Found[]> => {
       const keys = args.in === undefined ? tx : tx.in(byteCollection(transactions, args.in));
@@ -55,6 +60,15 @@ export const txn: Command<TxnArguments> = async (context, args) => {
     return exitCode.ok;
   });
 };
+
+/** The operation with the key and the value that its words stand for. */
+async function meant(texts: EntryTexts, operation: TransactionOperation): Promise<TransactionOperation> {
+  const { type } = operation;
+  const key = await texts.key(operation.key, type === 'put' ? 'write' : type === 'delete' ? type : 'read');
+  if (type === 'put') return { type, key, value: await texts.value(key, operation.value) };
+  if (type === 'expect') return { type, key, value: operation.value && (await texts.expected(operation.value)) };
+  return { type, key };
+}
 
 async function applyOne(
   tx: TransactionKeys,

@@ -33,6 +33,17 @@ export const dataCases: CommandCases<{ readonly directory: string }> = {
     await command.other('put crew/worsley captain');
     await command.run('--prefix crew/', /^crew\/worsley\tcaptain\n1 record\n$/);
   },
+  async count(command) {
+    await command.other(['put', '["a", 1]', '{"kg":3}', '--in', 'crates', '--keys', 'tuple']);
+    await command.run('--in crates --where kg>1', /^1\n$/);
+  },
+  async aggregate(command) {
+    await command.other(['put', '["a", 1]', '{"kg":3}', '--in', 'sacks', '--keys', 'tuple']);
+    await command.run('--in sacks --sum kg --group-by key:0', /sum\(kg\)[\s\S]*a\W+1\W+3\W/);
+  },
+  async shell(command) {
+    await command.run('--data-dir nowhere', /^error: nowhere does not exist\n$/, 64);
+  },
   async txn(command) {
     const typed = command.start('');
     typed.type(`put alice 70\rget alice\r${ctrlD}`);

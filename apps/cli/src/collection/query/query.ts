@@ -1,0 +1,59 @@
+// From the options that choose entries by their values to the ranges of the library.
+import type { Pair } from '@flotilla/client';
+import { assert } from '@flotilla/runtime';
+import { fieldsOfTexts } from '@flotilla/transaction';
+import { whereOfTexts } from '@flotilla/transaction/internal';
+import type { KeyRange, KeyReads } from '../../cluster-connection.ts';
+import { CommandError } from '../../command-context.ts';
+import type { CallLimits, Queries } from '../../entry-queries.ts';
+import { exitCode } from '../../exit-code.ts';
+import { boundsOf } from '../collection-access.ts';
+import { pairPages } from '../pair-pages.ts';
+import { type QueryOptions, queryLimits } from './query-options.ts';
+
+/** What to call, and with which arguments. */
+export interface Query {
+  readonly source: Queries;
+  readonly range: object;
+  readonly limits: CallLimits | undefined;
+}
+
+/** The query of the collection within bounds of this kind of keys, or with `--by` that of an index. */
+export async function queryOf(
+  { queries }: KeyReads,
+  args: QueryOptions,
+  bounds: object,
+  keys: 'bytes' | 'tuple' = 'bytes',
+): Promise<Query> {
+  assert(queries !== undefined, 'only a collection is queried');
+  const { by, equals = [] } = args;
+  const [entries, { limits }] = [queries.entries(keys), queries];
+  if (by === undefined) return { source: entries, range: { ...bounds, ...whereOf(args) }, limits };
+  const index = async () => (await queries.indexes()).find(({ name }) => name === by);
+  const range: Record<string, unknown> = whereOf(args);
+  if (equals.length > 0) range['equals'] = await fieldsOfTexts(equals, index);
+  for (const name of queryLimits) {
+    const text = args[name];
+    if (text !== undefined) range[name] = (await fieldsOfTexts([...equals, text], index)).at(-1);
+  }
+  return { source: entries.by(by), range, limits };
+}
+
+/** The entries of a query, page after page. */
+export async function queriedPages(
+  keys: KeyReads,
+  args: QueryOptions & { readonly limit?: number | undefined },
+  keyRange: KeyRange,
+): Promise<AsyncIterable<readonly Pair[]>> {
+  const { limits, range, source } = await queryOf(keys, args, boundsOf(keyRange));
+  return pairPages(source.scan({ ...range, limit: args.limit, reverse: keyRange.reverse }, limits));
+}
+
+/** The option `where` of a call, or nothing. @throws {CommandError} */
+export function whereOf({ where }: Pick<QueryOptions, 'where'>): { where?: object } {
+  try {
+    return where === undefined ? {} : { where: whereOfTexts(where) };
+  } catch (cause) {
+    throw new CommandError((cause as Error).message, exitCode.usage, { cause });
+  }
+}
