@@ -1,4 +1,5 @@
 import { resolveRawClientConfig } from '@flotilla/client';
+import { namingCaller } from '@flotilla/client/internal';
 import { createSystemRuntime, optionCheck, silentLogger } from '@flotilla/runtime';
 import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles, findUser } from '@flotilla/security';
@@ -52,7 +53,7 @@ export async function connect(
       ? undefined
       : await CertificateFiles.open({ directory: certs, name: user ?? (await findUser(certs)) }, world);
   const runtime = { ...world, certificates };
-  const schedulerClient = await GrpcSchedulerClient.connect({
+  const connecting = GrpcSchedulerClient.connect({
     endpoints,
     runtime,
     config: {
@@ -65,6 +66,7 @@ export async function connect(
     certificates?.close();
     throw retryableIfUnreached(error);
   });
+  const schedulerClient = await namingCaller(connecting);
   const close = async (): Promise<void> => {
     certificates?.close();
     await schedulerClient.close();

@@ -1,5 +1,5 @@
 import type { BackupSize } from '@flotilla/client';
-import { observeMethods, type RawClient } from '@flotilla/client/internal';
+import { namingCaller, observeMethods, type RawClient } from '@flotilla/client/internal';
 import type {
   ConfigCenter,
   CallOptions as CoordinationCall,
@@ -324,7 +324,7 @@ export class Database implements AsyncDisposable {
     const { readMetrics } = await import('./metrics.ts');
     const { cluster, storeMetrics, timeoutMs } = this.#parts;
     const closed = this.#closing.signal;
-    return readMetrics(
+    const reading = readMetrics(
       {
         queues: this.#transact(),
         calls: this.#observer.tallies,
@@ -336,6 +336,7 @@ export class Database implements AsyncDisposable {
       },
       options,
     );
+    return namingCaller(reading);
   }
 
   /**

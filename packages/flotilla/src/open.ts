@@ -1,4 +1,5 @@
 import { CancelledError, resolveRawClientConfig } from '@flotilla/client';
+import { namingCaller } from '@flotilla/client/internal';
 import { optionCheck } from '@flotilla/runtime';
 import type { ArchiveOptions } from './archive-options.ts';
 import { checkName, type NameOption } from './client-name.ts';
@@ -71,7 +72,7 @@ export async function open(directory?: string | URL, options: OpenOptions = {}):
   const path = directoryOf(directory);
   checkOptions(options);
   const { signal, timeoutMs = 10_000 } = options;
-  const database = signal?.aborted ? undefined : await openDatabase(path, options, timeoutMs);
+  const database = signal?.aborted ? undefined : await namingCaller(openDatabase(path, options, timeoutMs));
   if (database !== undefined && !signal?.aborted) return database;
   await database?.close();
   throw new CancelledError('the caller gave up', { cause: signal?.reason });

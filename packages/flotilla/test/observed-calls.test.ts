@@ -128,6 +128,8 @@ describe.each([databases[0], databases[2], shared] as typeof databases)('%s', (_
       job: () => jobs.add(1, { id: 'one', ifExists: 'reject' }),
       raw: () => db.get('a', { signal: AbortSignal.abort() }),
       lock: () => db.locks.acquire('held', { timeoutMs: 20 }),
+      metrics: () => db.metrics(soonAborted()),
+      connect: () => connect('127.0.0.1:1', soonAborted()),
       config: () => db.config.set('a', 'b', soonAborted()),
     };
     for (const [name, call] of Object.entries(calls)) {

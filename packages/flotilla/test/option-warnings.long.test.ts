@@ -95,7 +95,7 @@ test('the usual mistakes of plain JavaScript are accepted, and each is named onc
   expect((await db.locks.acquire('job', () => {})).isHeld).toBe(true);
   await db.transaction(async (tx: typeof db) => tx.put('k', 'v', { ttlMs: 5 }));
   expect(warnings).toEqual([
-    "open() ignores the unknown option 'peers'. Known options: advertise, archive, certs, hold, http, insecure, join, listen, maxWaitMs, name, shared, signal, timeoutMs, versionLifetimeMs.",
+    "open() ignores the unknown option 'peers'. Known options: advertise, archive, certs, hold, http, insecure, join, listen, maxWaitMs, name, onSlowCall, recordData, shared, signal, slowCallMs, timeoutMs, tracing, versionLifetimeMs.",
     expect.stringMatching(/^put\(\) ignores the unknown option 'ttlMs'/),
     expect.stringMatching(/^scan\(\) ignores a string .* end, limit, prefix, reverse, start\.$/),
     expect.stringMatching(/^locks\.acquire\(\) ignores a function .* locks\.withLock\(name, fn\)/),

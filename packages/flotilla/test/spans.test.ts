@@ -190,6 +190,16 @@ test.for([
   for (const part of hidden) expect(text).not.toContain(part);
 });
 
+test('the frames of the SDK do not push the caller out of the stack of a refused write', async () => {
+  const db = await inMemory();
+  recordTraces();
+  await using tx = await db.begin();
+  for (const write of [() => tx.in(db.collection('items')).put('a', 1n), () => tx.in(db.queue('jobs')).add(1n)]) {
+    const handleRequest = () => write();
+    expect(handleRequest).toThrow(expect.objectContaining({ stack: expect.stringContaining('handleRequest') }));
+  }
+});
+
 test('tracing can be turned off', async () => {
   const traces = recordTraces();
   const db = await inMemory({ tracing: false });

@@ -9,7 +9,7 @@ const callersOf = new WeakMap<Error, number>();
 /** A function that is running, and from whose caller on the frames are wanted. */
 export type Handler = (...args: never[]) => unknown;
 
-/** The frames of the functions that await the promise of a handler. */
+/** The frames of the functions that have called a handler, or await its promise. */
 export function awaitingFrames(handler: Handler): string[] {
   const holder = { stack: '' };
   Error.captureStackTrace(holder, handler);

@@ -3,6 +3,7 @@
 import type { CallObserver } from './call-observer.ts';
 import type { CallPlace, CallPlan, Operation } from './call-plan.ts';
 import type { JobFacts } from './call-spans.ts';
+import { nameCaller } from './caller-stack.ts';
 
 /** A subject keeps those of so many indexes. */
 const maxIndexes = 64;
@@ -88,11 +89,11 @@ export type CallPlans<Target, Others extends PropertyKey = never> = {
 /** The object whose observed method is running at this moment. A method that calls another of its object makes one call. */
 let entered: unknown;
 
-/** Replaces methods by ones that are observed wherever their object is. A method that returns a promise must reject, and not throw. */
+/** Replaces methods by ones that are observed wherever their object is. Each keeps its name, for the sake of stacks. */
 export function observeMethods(prototype: object, plans: Readonly<Record<string, CallPlan>>): void {
   for (const [name, plan] of Object.entries(plans)) {
     const method = Reflect.get(prototype, name) as Method;
-    const { [name]: value } = {
+    const value = {
       [name](this: unknown, ...args: unknown[]): unknown {
         const subject = this === entered ? undefined : subjectOf(this);
         if (subject === undefined) return Reflect.apply(method, this, args);
@@ -100,11 +101,14 @@ export function observeMethods(prototype: object, plans: Readonly<Record<string,
         entered = this;
         try {
           return subject.call(name, plan, method, this, args);
+        } catch (error) {
+          nameCaller(error, value);
+          throw error;
         } finally {
           entered = outer;
         }
       },
-    };
+    }[name] as Method;
     Object.defineProperty(prototype, name, { value, configurable: true, writable: true });
   }
 }
@@ -118,7 +122,13 @@ export function observeAs<Result>(
   work: () => Result,
 ): Result {
   const subject = subjectOf(target);
-  return subject === undefined ? work() : (subject.call(name, plan, work, undefined, args) as Result);
+  if (subject === undefined) return work();
+  try {
+    return subject.call(name, plan, work, undefined, args) as Result;
+  } catch (error) {
+    nameCaller(error, observeAs);
+    throw error;
+  }
 }
 
 /** The `rows` of a call that gives one row or `undefined`. */

@@ -24,7 +24,7 @@ export const orderMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'txn-client/lock-wait',
-        find: 'await wait.finally(() => time.heldUpBy(',
+        find: "await during('lock', wait).finally(() => time.heldUpBy(",
         replace:
           "const { workload } = deps.requests.admission; const place = workload.begin(Object.assign(workload.destinationOf(workload, 'locks'), { patientUntilTick: Infinity })); await wait.finally(() => workload.end(place, false)).finally(() => time.heldUpBy(",
       },
