@@ -8,7 +8,7 @@ import { CallTime } from './call-time.ts';
 import { liesIn } from './checked-reads.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { commitWayOf, type ReadChecker } from './commit-way.ts';
-import { PatchesLeftError } from './patches/patches-left.ts';
+import { PatchesLeftError } from './patches-left.ts';
 import { PresumptionError } from './presumptions.ts';
 import {
   type CommitPlan,

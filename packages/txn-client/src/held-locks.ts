@@ -6,7 +6,7 @@ import type { CallTime } from './call-time.ts';
 import type { ClientDependencies, KeptSchemaVersions } from './client-dependencies.ts';
 import { abortedByOperator } from './contention-errors.ts';
 import { HeartBeat } from './heart-beat.ts';
-import type { PatchBuffer } from './patches/patch-buffer.ts';
+import type { PatchBuffer } from './patch-buffer.ts';
 import { PresumptionError, type Presumptions } from './presumptions.ts';
 import type { CommitPlan, RoutableMutation } from './prewriter.ts';
 import type { TransactionError } from './transaction-error.ts';

@@ -17,6 +17,6 @@ export { isUnimplemented } from '@flotilla/scheduler-client';
 export { admissionErrors } from './admit.ts';
 export { claimIn, yieldToClaim } from './claim-wait.ts';
 export { byTransaction } from './lock-resolver.ts';
-export type { KeyPatch } from './patches/patch-buffer.ts';
+export type { KeyPatch } from './patch-buffer.ts';
 export { withinRowLimits } from './store-passes.ts';
 export { prepareCollection } from './version-collector.ts';

@@ -21,7 +21,7 @@ export interface LockingTransaction {
   /** Whether the newest values are wanted, whatever the snapshot has. */
   readonly takesNewest?: true;
   /** How long a transaction that may run again waits for another's claim; not at all unless given. */
-  readonly claimPatienceMs?: number;
+  readonly claimPatienceMs?: number | undefined;
   hasRead(): boolean;
   mayRunAgain(): boolean;
   /** @throws {TransactionError} once the transaction has ended, or has tried to commit. */

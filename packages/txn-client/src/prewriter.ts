@@ -13,7 +13,7 @@ import type { ClientDependencies } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import { byTransaction, type Locks } from './lock-resolver.ts';
 import { yieldTo } from './lock-wait.ts';
-import { PatchesLeftError } from './patches/patches-left.ts';
+import { PatchesLeftError } from './patches-left.ts';
 import { PresumptionError } from './presumptions.ts';
 import { type GroupAnswer, type Routable, without } from './region-requests.ts';
 import type { ClaimedKey } from './shared-lock-waits.ts';
@@ -252,7 +252,8 @@ export class Prewriter {
   /** A transaction that can run again does not wait for a long claim, since others would wait as long for its locks. */
   #blockedBy(claimed: ClaimedKey, open: readonly RoutableMutation[]): Blocked {
     const mayHaveLocks = this.#mayHaveLocksBeside(open);
-    const waits = this.#plan.patches?.waitsAt(claimed.key) === true;
+    // The other claim's transaction may be waiting for this one's claim.
+    const waits = this.#plan.claim === undefined && this.#plan.patches?.waitsAt(claimed.key) === true;
     if (this.#givesWay && !waits && this.#plan.hasTimeToGiveWay())
       throw this.#giveUp(lostTo(claimed.key), mayHaveLocks);
     return { open, locks: [], claimed, mayHaveLocks };

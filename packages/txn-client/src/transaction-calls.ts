@@ -1,7 +1,7 @@
 import type { CloseOptions } from '@flotilla/runtime';
 import type { LockOptions } from './begin-options.ts';
 import type { DataInput } from './data-codec.ts';
-import type { KeyPatch } from './patches/patch-buffer.ts';
+import type { KeyPatch } from './patch-buffer.ts';
 import type { ReadView, ViewReader } from './read-view.ts';
 
 /** The calls of a transaction between its begin and its end. */

@@ -6,7 +6,7 @@ import { reserveMs } from './claim-wait.ts';
 import type { ClientDependencies, Reader } from './client-dependencies.ts';
 import { HeldLocks } from './held-locks.ts';
 import { OpenCalls } from './open-calls.ts';
-import { PatchBuffer } from './patches/patch-buffer.ts';
+import { PatchBuffer } from './patch-buffer.ts';
 import type { Reservation } from './released.ts';
 import { TransactionError } from './transaction-error.ts';
 import { assertTransition, hasEnded, type TransactionState } from './transaction-state.ts';

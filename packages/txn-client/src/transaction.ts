@@ -9,7 +9,7 @@ import type { ClientDependencies } from './client-dependencies.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
 import { LockingReads } from './locking-reads.ts';
-import type { KeyPatch } from './patches/patch-buffer.ts';
+import type { KeyPatch } from './patch-buffer.ts';
 import { ownScanOptions, type Pair, type ScanOptions } from './read-view.ts';
 import type { EntryAccess, PairReader, Transaction } from './transaction-calls.ts';
 import { TransactionEnd } from './transaction-end.ts';
@@ -201,8 +201,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   get usedKeys(): UsedKeys {
     const { checked } = this.#reads;
     const expired = checked?.expiredKey;
+    // A claim on a key that is only patched would hold up all its patchers. But two runs that have claimed it as read would keep each other out.
+    const claimsPatches = (checked?.size ?? 0) > 0 || this.#run.begin.claim !== undefined;
     const written = [
       ...this.ownKeys,
+      ...(claimsPatches ? Array.from(this.#run.patches.byKey.values(), ({ key }) => key) : []),
       ...(this.#locking?.wantedKeys ?? []),
       ...(expired === undefined ? [] : [expired]),
     ];

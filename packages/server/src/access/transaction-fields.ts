@@ -139,7 +139,7 @@ const mutationFields = message<kvrpcpb.Mutation, unknown>({
   value,
   op: valid(
     (op: number) => op === Op.Put || op === Op.Del || op === Op.Lock || op === Op.Patch,
-    (op) => `${op} is no mutation, 0 (put), 1 (delete) or 3 (lock) is meant`,
+    (op) => `${op} is no mutation, 0 (put), 1 (delete), 3 (lock) or 30 (patch) is meant`,
   ),
   pessimistic: flag,
   indexGeneration: compared,

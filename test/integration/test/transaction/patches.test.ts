@@ -256,6 +256,31 @@ describe.each(['one region', 'two regions'] as const)('in %s', (layout) => {
     expect(await total()).toBe(112);
   });
 
+  test('patches, updates, locks and serializable reads of the same keys all get through soon', async () => {
+    await using cluster = await TestCluster.start(1);
+    const { db } = await start(cluster);
+    const clients = [db, cluster.createTransactionClient('other')];
+    const add = (id: number) => {
+      const client = clients[id % 2]!;
+      const kind = ['patch', 'update', 'lock', 'read', 'scan'][id % 5];
+      return client.transaction(
+        async (tx) => {
+          const [totals, receipts] = [tx.in(totalsOf(client)), tx.in(receiptsOf(client))];
+          if (kind === 'lock') await totals.getForUpdate('all');
+          if (kind === 'read') await totals.get('all');
+          if (kind === 'scan') await totals.count();
+          if (kind === 'update') await totals.update('all', (old) => ({ cents: old!.cents + 1 }));
+          else totals.patch('all', { increment: { cents: 1 } });
+          if (id % 3 === 0) await receipts.increment('count');
+          else receipts.patch('count', { increment: 1 });
+        },
+        kind === 'read' || kind === 'scan' ? serializable : {},
+      );
+    };
+    await cluster.run(Promise.all(Array.from({ length: 30 }, (_, id) => add(id))), 5_000);
+    expect(await cluster.run(Promise.all([totalsOf(db).get('all'), receiptsOf(db).get('count')]))).toEqual([{ cents: 40 }, 30]);
+  });
+
   test('a bound holds for the newest value, and not for the snapshot', async () => {
     await using cluster = await TestCluster.start(1);
     const { begin, raise, total } = await start(cluster);

@@ -66,8 +66,8 @@ export const claimMutants: readonly Mutant[] = [
     'one-lock-for-each-run',
     'a closure that locks busy keys in turn loses a run for each',
     'txn-client/key-locker',
-    'takesNewest || undefined',
-    'undefined',
+    'catchesUp || this.#tx.takesNewest',
+    'this.#tx.takesNewest',
   ),
   mutant(
     'snapshot-behind-lock',

@@ -107,7 +107,10 @@ export const collectionMutants: readonly Mutant[] = [
     id: 'bounds-checked-before-sum',
     description: 'a leader holds the present number against the bounds of an increment, and not the sum',
     profile: 'everything',
-    edits: [{ module: 'txn-format/entry-rules', find: 'isWithinBounds(number,', replace: 'isWithinBounds(before,' }],
+    edits: [
+      { module: 'txn-format/patches/patch', find: 'min <= sum', replace: 'min <= before' },
+      { module: 'txn-format/patches/patch', find: 'sum <= max', replace: 'before <= max' },
+    ],
   },
   {
     id: 'expired-key-returned',

@@ -2,7 +2,7 @@ import type { Mutant } from '../mutant.ts';
 
 const step = 'mvcc/patches/patch-step';
 const writer = 'mvcc/patches/patch-writer';
-const commit = 'txn-client/patches/patch-commit';
+const commit = 'txn-client/patch-commit';
 
 /** Bugs of patches, at the leader and under locks. */
 export const patchMutants: readonly Mutant[] = [

@@ -8,7 +8,7 @@ export const roundTripMutants: readonly Mutant[] = [
     profile: 'collections',
     edits: [
       { module: 'mvcc/entries/entry-writer', find: 'laterOf(fresh, nameTs)', replace: 'nameTs' },
-      { module: 'mvcc/entries/entry-writer', find: 'maxReadTs <= from + maxComputedLead', replace: 'true' },
+      { module: 'mvcc/entries/step-timestamps', find: 'readUpTo <= from + maxComputedLead', replace: 'true' },
     ],
   },
   {

@@ -28,8 +28,10 @@ export const racingPatches: Scene = {
     const ratesOf = (client = db) => client.collection<number>('rates');
     const pause = () => cluster.clock.timers.sleep(random.fraction() * 10);
     await cluster.run(accountsOf().createIndex('cents', { on: 'cents' }));
-    const book = (client: typeof db, key: string, cents: number, readsRate = false) =>
-      client.transaction(
+    const book = (client: typeof db, key: string, cents: number, mayRead = false) => {
+      // A copy that the client does not know of could commit after another was left to locks, as those with reads may be.
+      const readsRate = mayRead && client !== repeater;
+      return client.transaction(
         async (tx) => {
           const rate = readsRate ? ((await tx.in(ratesOf(client)).get('today')) ?? 0) : undefined;
           await pause();
@@ -39,6 +41,7 @@ export const racingPatches: Scene = {
         },
         { isolation: readsRate ? 'serializable' : 'snapshot' },
       );
+    };
     const audit = async (): Promise<void> => {
       await pause();
       const snapshot = await db.snapshot();

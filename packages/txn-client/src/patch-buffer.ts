@@ -1,9 +1,9 @@
 import type { kvrpcpb } from '@flotilla/protocol';
 import { hasPrefix, keyText } from '@flotilla/region';
 import { packPatches } from '@flotilla/txn-format/internal';
-import type { TransactionConfig } from '../config.ts';
-import type { TransactionError } from '../transaction-error.ts';
-import { tooManyWrites, type WriteBuffer } from '../write-buffer.ts';
+import type { TransactionConfig } from './config.ts';
+import type { TransactionError } from './transaction-error.ts';
+import { tooManyWrites, type WriteBuffer } from './write-buffer.ts';
 
 /** A change of a key that does not depend on what the transaction has read. */
 export interface KeyPatch {

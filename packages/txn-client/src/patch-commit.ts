@@ -1,19 +1,19 @@
 import type { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { batchLimitOf } from '../batching.ts';
-import type { BytePair } from '../byte-pair.ts';
-import type { CallTime } from '../call-time.ts';
-import { checkedReadsOf, liesIn } from '../checked-reads.ts';
-import type { CommitBasis } from '../client-dependencies.ts';
-import { lostTo } from '../contention-errors.ts';
-import { KeyLocker, type LockingTransaction } from '../key-locker.ts';
-import { ReadSet } from '../read-set.ts';
-import { type PlacedKey, routable } from '../region-requests.ts';
-import { SnapshotReader } from '../snapshot-reader.ts';
-import { TransactionError } from '../transaction-error.ts';
-import type { TransactionReads } from '../transaction-reads.ts';
-import type { TransactionRun } from '../transaction-run.ts';
+import { batchLimitOf } from './batching.ts';
+import type { BytePair } from './byte-pair.ts';
+import type { CallTime } from './call-time.ts';
+import { checkedReadsOf, liesIn } from './checked-reads.ts';
+import type { CommitBasis } from './client-dependencies.ts';
+import { lostTo } from './contention-errors.ts';
+import { KeyLocker, type LockingTransaction } from './key-locker.ts';
 import { type PatchBuffer, type PatchedKey, patchedValue } from './patch-buffer.ts';
+import { ReadSet } from './read-set.ts';
+import { type PlacedKey, routable } from './region-requests.ts';
+import { SnapshotReader } from './snapshot-reader.ts';
+import { TransactionError } from './transaction-error.ts';
+import type { TransactionReads } from './transaction-reads.ts';
+import type { TransactionRun } from './transaction-run.ts';
 
 /** A claim that keeps a patched key for longer may be one whose transaction waits for a lock of this one. */
 const claimPatienceMs = 1_000;
@@ -159,7 +159,8 @@ export class PatchCommit {
       locks,
       claim: begin.claim,
       takesNewest: true,
-      claimPatienceMs,
+      // The other claim's transaction may be waiting for this one's claim.
+      claimPatienceMs: begin.claim === undefined ? claimPatienceMs : undefined,
       hasRead: () => true,
       mayRunAgain: () => begin.isRepeatable && run.hasTimeToGiveWay,
       checkOpen: () => {},
