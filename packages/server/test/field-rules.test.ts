@@ -1,5 +1,5 @@
 // The compiler demands a rule for each field. These tests demand that the rules of keys and values bound them.
-import { type Codec, type CodedMethod, flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { type Codec, type CodedMethod, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { expect, it } from 'vitest';
 import { guardedCalls } from '../src/access/call-access.ts';
 import { defaultServerConfig } from '../src/config.ts';
@@ -61,6 +61,28 @@ it('demands a permission for an empty request of every call whose fields name th
         path,
       ).not.toEqual([]);
   }
+});
+
+it('demands the permission to read for a patch, and the whole collection for its rows', () => {
+  const demandsOf = (path: string, request: unknown) =>
+    guardedCalls
+      .get(path)
+      ?.fields.demandsOf(request, request, () => false)
+      .flatMap((one) =>
+        one.type === 'keys' ? `${one.access} ${one.start.length < entryKey.length ? 'all' : 'key'}` : [],
+      );
+  const inCommit = (fields: Partial<kvrpcpb.Mutation>) => {
+    const mutations = [kvrpcpb.Mutation.create({ key: entryKey, ...fields })];
+    const request = kvrpcpb.PrewriteRequest.create({ mutations, primaryLock: entryKey });
+    return new Set(demandsOf(tinykvpb.TinyKv.kvPrewrite.path, request));
+  };
+  expect(inCommit({})).toEqual(new Set(['write key']));
+  expect(inCommit({ op: kvrpcpb.Op.Patch })).toEqual(new Set(['write key', 'read key']));
+  expect(inCommit({ op: kvrpcpb.Op.Patch, indexGeneration: 1n })).toEqual(
+    new Set(['write key', 'read key', 'write all', 'read all']),
+  );
+  const single = kvrpcpb.WriteEntryRequest.create({ key: entryKey, op: kvrpcpb.EntryOp.PatchEntry });
+  expect(demandsOf(flotillapb.Transactions.kvWriteEntry.path, single)).toEqual(['write key', 'read key']);
 });
 
 it('lets only an administrator steer an archive, purge, remove rows, or read the commits of all keys', () => {

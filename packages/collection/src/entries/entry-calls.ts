@@ -5,7 +5,7 @@ import { weightOf } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { textOfRepetitionFailure } from '@flotilla/runtime/internal';
 import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
-import { TransactionError, yieldTo } from '@flotilla/txn-client';
+import { SnapshotReader, TransactionError, yieldTo } from '@flotilla/txn-client';
 import { claimIn, yieldToClaim } from '@flotilla/txn-client/internal';
 import { clusterKeyOf, leaderTimestamp, maxTimestamp, snapshotTooOld } from '@flotilla/txn-format';
 import { invalid } from '../call-options.ts';
@@ -19,6 +19,28 @@ export type EntryWrite = Partial<kvrpcpb.WriteEntryRequest> & { readonly key: Ui
 export interface WrittenEntry {
   readonly answer: kvrpcpb.WriteEntryResponse;
   readonly startTs: bigint;
+}
+
+const { kvWriteEntry } = flotillapb.Transactions;
+const { PatchEntry, PutEntry } = kvrpcpb.EntryOp;
+
+/**
+ * Takes the place of a repeated patch at a node that has gone back to release 0.7. No entry meets the condition, so the leader only tells of
+ * the commit of an earlier copy, or makes sure that there will be none.
+ */
+const askingForOutcome = { op: PutEntry, hasCondition: true, ifCommitTs: 0n, ifStartTs: 1n };
+
+/** The answer to a patch, from that to `askingForOutcome`. */
+async function outcomeOfPatch(
+  deps: ClientDependencies,
+  key: Uint8Array,
+  { commitTs }: kvrpcpb.WriteEntryResponse,
+  time: CallTime,
+): Promise<kvrpcpb.WriteEntryResponse> {
+  if (commitTs === 0n) return kvrpcpb.WriteEntryResponse.create({ needsTransaction: true });
+  const patched = await new SnapshotReader(commitTs, deps).get(key, time);
+  if (patched === undefined) throw new Error('the entry has expired since');
+  return kvrpcpb.WriteEntryResponse.create({ commitTs, patched });
 }
 
 /** Reads the latest state of a key, which needs no timestamp. An unconfirmed read may be stale, and is good only for a presumption. */
@@ -74,12 +96,13 @@ export async function writeEntry(
   const onUnknownOutcome = (): void => {
     isRepeated = true;
   };
-  const { bounds, hasCondition, ifCommitTs, ifStartTs, increment, key, op, value } =
-    kvrpcpb.WriteEntryRequest.create(write);
+  let sent = kvrpcpb.WriteEntryRequest.create(write);
+  const { key, value } = sent;
   // Spelled out, because spreading `write` would take a fifth of the client's time.
   const build = (context: kvrpcpb.Context): kvrpcpb.WriteEntryRequest => {
     // A store of any release fetches a timestamp for a repetition.
     const hasWriteId = writeId !== undefined && !isRepeated;
+    const { bounds, hasCondition, ifCommitTs, ifStartTs, increment, op } = sent;
     return {
       context,
       key,
@@ -103,7 +126,6 @@ export async function writeEntry(
       if (!isRepeated && writeId === undefined) startTs = await deps.leaderTimestamps.fetchFor(key, time);
       if (needsWriteId) writeId = startTs;
       needsWriteId = false;
-      const { kvWriteEntry } = flotillapb.Transactions;
       const asked = deps.requests.byClusterKey(
         'write',
         clusterKey,
@@ -121,12 +143,15 @@ export async function writeEntry(
         const claimed = claimIn(cause);
         if (claimed !== undefined) overrules = await yieldToClaim(claimed, deps, time);
         else if (hadWriteId && deps.leaderTimestamps.noteRefusal(cause)) writeId = undefined;
+        else if (isRepeated && sent.op === PatchEntry && deps.leaderTimestamps.noteRefusal(cause))
+          sent = { ...sent, ...askingForOutcome };
         else throw cause;
         continue;
       }
       writeId = undefined;
       const { error } = answer;
-      if (error === undefined) return { answer, startTs };
+      const hasAsked = write.op === PatchEntry && sent.op !== PatchEntry;
+      if (!error) return { answer: hasAsked ? await outcomeOfPatch(deps, key, answer, time) : answer, startTs };
       if (error.locked !== undefined) {
         await yieldTo([error.locked], { start: startTs, primary: undefined }, deps, time);
         continue;

@@ -22,12 +22,19 @@ export function patchItemIn(items: TransactionCollection<Item>, key: string, val
   run.writes.push({ type: 'put', place: itemAt(key), value, isPatch: true });
 }
 
-/** Adds to a counter, by a call of its own. */
+/** Adds to a counter, by a single write or by a transaction that does nothing else. */
 export function patchCounter(caller: Caller, key: string): Promise<unknown> {
   const place: Place = `counters/${key}`;
+  const { database } = caller.client;
+  const counters = database.collection<number>('counters') as QueryableCollection<number>;
+  const intent = { kind: 'patch of a counter', footprint: [place], takesLocks: true };
+  if (caller.patchesRandom.fraction() < 0.7) {
+    return caller.call(intent, (beginRun) =>
+      database.transaction(async (tx) => patchCounterIn(caller, tx.in(counters), key, beginRun())),
+    );
+  }
   const by = caller.scene.nextId();
-  const counters = caller.client.database.collection<number>('counters') as QueryableCollection<number>;
-  return caller.call({ kind: 'patch of a counter', footprint: [place], takesLocks: true }, async (beginRun) => {
+  return caller.call(intent, async (beginRun) => {
     const { writes } = beginRun();
     writes.push({ type: 'increment', place, by });
     writes[0] = { type: 'increment', place, by, sum: await counters.patch(key, { increment: by }) };

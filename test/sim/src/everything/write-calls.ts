@@ -26,8 +26,10 @@ export const writeCalls: Record<(typeof writeKinds)[number], (caller: Caller, ke
         .then(() => {}),
     ),
   increment(caller, key) {
-    if (caller.boundsRandom.fraction() < 0.5) return incrementWithinBounds(caller, key);
-    return caller.usesPatch() ? patchCounter(caller, key) : increment(caller, `counters/${key}`, { kind: 'increment' });
+    if (caller.usesPatch()) return patchCounter(caller, key);
+    return caller.boundsRandom.fraction() < 0.5
+      ? incrementWithinBounds(caller, key)
+      : increment(caller, `counters/${key}`, { kind: 'increment' });
   },
   touch: (caller, key) =>
     caller.call({ ...caller.writing('touch', [key], false), view: { type: 'key' } }, async (beginRun) => {

@@ -208,6 +208,29 @@ describe('a patch counts once', () => {
     expect(await cluster.run(totalsOf(db).get('all'))).toEqual({ cents: 0 });
   });
 
+  test.each([true, false])(
+    'as a single write whose node goes back to 0.7, if its first copy arrives: %s',
+    async (arrives) => {
+      await using cluster = await TestCluster.start(1);
+      const other = cluster.createTransactionClient('other');
+      const through = intercepting('KvWriteEntry', async (send, count, request) => {
+        if (count === 1) {
+          if (arrives) await send();
+          await totalsOf(other).patch('all', { increment: { cents: 10 } });
+          return lostAnswer;
+        }
+        if ((request as kvrpcpb.WriteEntryRequest).op === kvrpcpb.EntryOp.PatchEntry)
+          Object.assign(request as object, { op: 29 });
+        return send();
+      });
+      const db = cluster.createTransactionClient('client', { through });
+      expect(await cluster.run(totalsOf(db).patch('all', { increment: { cents: 1 } }))).toEqual({
+        cents: arrives ? 1 : 11,
+      });
+      expect(await cluster.run(totalsOf(db).get('all'))).toEqual({ cents: 11 });
+    },
+  );
+
   test('as a single write, whose repetition gives the value that it has made', async () => {
     await using cluster = await TestCluster.start(1);
     const other = cluster.createTransactionClient('other');
@@ -278,7 +301,10 @@ describe.each(['one region', 'two regions'] as const)('in %s', (layout) => {
       );
     };
     await cluster.run(Promise.all(Array.from({ length: 30 }, (_, id) => add(id))), 5_000);
-    expect(await cluster.run(Promise.all([totalsOf(db).get('all'), receiptsOf(db).get('count')]))).toEqual([{ cents: 40 }, 30]);
+    expect(await cluster.run(Promise.all([totalsOf(db).get('all'), receiptsOf(db).get('count')]))).toEqual([
+      { cents: 40 },
+      30,
+    ]);
   });
 
   test('a bound holds for the newest value, and not for the snapshot', async () => {
