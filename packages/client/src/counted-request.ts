@@ -15,6 +15,7 @@ const waits = new Set([kvAwaitChange.path, kvAwaitUnlock.path, kvClaimKeys.path]
 interface Obstacles extends RegionResponse {
   readonly error?: unknown;
   readonly errors?: readonly unknown[];
+  readonly lockWaitMs?: number | undefined;
 }
 
 /** Keeps a request in its client's workload from its first attempt to its end, at the destination that it is waiting for. */
@@ -49,7 +50,8 @@ export class CountedRequest {
   /** Tells the client's pace of the store's answer to an attempt that was sent at `sentMs`. */
   noteAnswer(response: Obstacles, sentMs: number, waitedMs = 0): void {
     const { regionError } = response;
-    if (waitedMs > 0) this.#call?.noteStoreWait(waitedMs);
+    if (waitedMs > 0) this.#call?.noteStoreWait('admission', waitedMs);
+    if (this.#call !== undefined && response.lockWaitMs) this.#call.noteStoreWait('lock', response.lockWaitMs);
     const isRefused = regionError?.serverIsBusy?.retryAfterMs !== undefined;
     if (isRefused) this.#admission.noteStoreRefusal(sentMs);
     if (this.#open !== undefined && (isRefused || (waitedMs > 0 && regionError === undefined)))

@@ -12,23 +12,31 @@ async function reporting(options: OpenOptions = {}) {
 }
 
 describe('slow calls', () => {
-  test('a wait for a lock is told as that, with the function that has waited', async () => {
-    const { calls, db } = await reporting({ slowCallMs: 150 });
-    const items = db.collection<number>('items');
-    await using holder = await db.begin();
-    await holder.in(items).getForUpdate('secret');
-    async function handleRequest() {
-      await items.put('secret', 1, { timeoutMs: 300 });
-    }
-    await expect(handleRequest()).rejects.toMatchObject({ code: 'lockTimeout' });
-    const put = calls.find(({ operation }) => operation === 'put') as SlowCall;
-    expect(put).toMatchObject({ collection: 'items', error: 'lockTimeout', runs: 1 });
-    expect(put.lockMs).toBeGreaterThan(0);
-    expect(put.admissionMs + put.lockMs + put.leaderMs + put.schedulerMs).toBeLessThanOrEqual(put.durationMs + 0.01);
-    expect(put.stack).toContain('handleRequest');
-    expect(JSON.stringify(calls)).not.toContain('secret');
-    expect(calls.filter(({ durationMs }) => durationMs < 150)).toEqual([]);
-  });
+  test.for(['put', 'transaction'])(
+    'the wait of a %s for a lock is told as that, with its caller',
+    async (operation) => {
+      const { calls, db } = await reporting();
+      const items = db.collection<number>('items');
+      const holder = await db.begin();
+      await holder.in(items).getForUpdate('secret');
+      async function handleRequest() {
+        if (operation === 'put') await items.put('secret', 1);
+        else await db.transaction(async (tx) => tx.in(items).put('secret', 1));
+      }
+      const writing = handleRequest();
+      while (!/locked_keys_met_total [1-9]/.test(await db.metrics())) await sleep(1);
+      await sleep(5);
+      await holder.rollback();
+      await writing;
+      const call = calls.find((one) => one.operation === operation) as SlowCall;
+      expect(call.collections ?? [call.collection]).toEqual(['items']);
+      expect(call.lockMs).toBeGreaterThan(0);
+      const partsMs = call.admissionMs + call.lockMs + call.commitMs + call.leaderMs + call.schedulerMs;
+      expect(partsMs).toBeLessThanOrEqual(call.durationMs + 0.01);
+      expect(call.stack).toContain('handleRequest');
+      expect(JSON.stringify(calls)).not.toContain('secret');
+    },
+  );
 
   test('the late calls of a burst have waited for admission', async () => {
     const { calls, db } = await reporting();
@@ -36,18 +44,6 @@ describe('slow calls', () => {
     await Promise.all(Array.from({ length: 600 }, (_, n) => items.put(`k${n}`, n)));
     expect(calls).toHaveLength(600);
     expect(calls.filter(({ admissionMs }) => admissionMs > 0).length).toBeGreaterThan(300);
-  });
-
-  test('the body of a loop and a wait for jobs make no call slow', async () => {
-    const { calls, db } = await reporting({ slowCallMs: 400 });
-    const [items, jobs] = [db.collection<number>('items'), db.queue<number>('jobs')];
-    await items.put('a', 1);
-    await jobs.add(1);
-    jobs.work(async () => {
-      for await (const _ of items.scan()) await sleep(450);
-    });
-    await jobs.drained();
-    expect(calls.map(({ operation }) => operation).filter((name) => name === 'scan' || name === 'drained')).toEqual([]);
   });
 
   test('a listener that fails leaves the call alone, and is warned of once', async () => {

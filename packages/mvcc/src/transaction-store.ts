@@ -319,11 +319,13 @@ export class TransactionStore {
   ): Promise<kvrpcpb.WholePrewriteResponse> {
     const { clock } = this.#steps.runtime;
     const waitMs = Math.min(request.waitMs, maxPrewriteWaitMs);
-    const endMs = clock.monotonicMs() + waitMs;
+    const beganMs = clock.monotonicMs();
     noteWait(request.context);
     await this.awaitUnlock({ context: request.context, key, lockVersion, waitMs });
-    const leftMs = this.#isClosed ? 0 : Math.floor(endMs - clock.monotonicMs());
-    return this.prewrite({ ...request, waitMs: Math.max(0, leftMs) });
+    const waitedMs = clock.monotonicMs() - beganMs;
+    const leftMs = this.#isClosed ? 0 : Math.floor(waitMs - waitedMs);
+    const response = await this.prewrite({ ...request, waitMs: Math.max(0, leftMs) });
+    return { ...response, lockWaitMs: Math.round(waitedMs) + (response.lockWaitMs ?? 0) };
   }
 
   async commit(request: kvrpcpb.CommitRequest): Promise<kvrpcpb.CommitResponse> {

@@ -1,8 +1,15 @@
 import type { Clock } from '@flotilla/runtime';
 import type { Span, Tracer } from '@opentelemetry/api';
 import { type CallFacts, dataOf, type RecordedData, type SlowCall } from './call-facts.ts';
-import { type CallMeter, type CallPlace, type CallPlan, errorTypeOf, type Operation } from './call-plan.ts';
-import { CallRecord, withinCall } from './call-record.ts';
+import {
+  type CallMeter,
+  type CallPlace,
+  type CallPlan,
+  collectionOf,
+  errorTypeOf,
+  type Operation,
+} from './call-plan.ts';
+import { CallRecord, currentCall, withinCall } from './call-record.ts';
 import { endSpan, type JobFacts, jobSpan, type SpanStyle, TracerLookup, traceParentOf } from './call-spans.ts';
 import { awaitingFrames, type Handler, nameCaller } from './caller-stack.ts';
 
@@ -56,9 +63,12 @@ export class CallObserver {
     const tracer = this.#tracers?.tracer;
     if (plan.kind === 'items' || plan.kind === 'feed')
       return this.#items(operation, plan, args, Reflect.apply(method, target, args));
-    if (tracer !== undefined || (this.#options.slow !== undefined && plan.kind !== 'buffered'))
+    if (tracer === undefined && plan.kind === 'buffered') {
+      currentCall()?.noteCollection(collectionOf(operation.place));
+      return Reflect.apply(method, target, args);
+    }
+    if (tracer !== undefined || this.#options.slow !== undefined)
       return this.#inDetail(tracer, operation, plan, method, target, args);
-    if (plan.kind === 'buffered') return Reflect.apply(method, target, args);
     const startMs = this.#clock.monotonicMs();
     return this.#counted(operation.meter, startMs, Reflect.apply(method, target, args));
   }
@@ -192,10 +202,9 @@ export class CallObserver {
 
   #end(detail: Detail, handler: Handler, failure: Failure, rows?: number, busyMs?: number): void {
     const { operation, plan, record, span } = detail;
-    const { collection, queue } = operation.place;
     const { slow, spans } = this.#options;
     const returnedRows = rows ?? record?.innerRows ?? 0;
-    record?.end(queue === undefined ? collection : `queue:${queue}`, returnedRows);
+    record?.end(collectionOf(operation.place), returnedRows);
     const durationMs = this.#clock.monotonicMs() - detail.startMs;
     const mayBeSlow = plan.kind !== 'buffered' && !plan.waits;
     const isSlow = slow !== undefined && mayBeSlow && (busyMs ?? durationMs) >= slow.thresholdMs;

@@ -5,6 +5,11 @@ export interface CallPlace {
   readonly queue?: string | undefined;
 }
 
+/** The collection in which a call works. */
+export function collectionOf({ collection, queue }: CallPlace): string | undefined {
+  return queue === undefined ? collection : `queue:${queue}`;
+}
+
 /** What an observer has to know of a method. */
 export interface CallPlan {
   /**

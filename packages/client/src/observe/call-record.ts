@@ -55,16 +55,16 @@ export class CallRecord {
     this.#outer?.noteWaits(phase, waits);
   }
 
-  /** Takes in that a request, which has just been answered, had waited for admission at its store. */
-  noteStoreWait(waitedMs: number): void {
+  /** Takes in that a request, which has just been answered, had waited at its store. */
+  noteStoreWait(cause: 'admission' | 'lock', waitedMs: number): void {
     if (this.#hasEnded) return;
     const phase = this.#settle();
     if (phase === 'commit' || phase === 'leader') {
       const movedMs = Math.min(waitedMs, this.spentMs[phase]);
       this.spentMs[phase] -= movedMs;
-      this.spentMs.admission += movedMs;
+      this.spentMs[cause] += movedMs;
     }
-    this.#outer?.noteStoreWait(waitedMs);
+    this.#outer?.noteStoreWait(cause, waitedMs);
   }
 
   noteRun(): void {
@@ -77,6 +77,12 @@ export class CallRecord {
     this.#outer?.noteExamined(rows);
   }
 
+  noteCollection(collection: string | undefined): void {
+    if (collection === undefined || this.#hasEnded) return;
+    this.collections ??= new Set();
+    if (this.collections.size < maxCollections) this.collections.add(collection);
+  }
+
   end(collection: string | undefined, returnedRows: number): void {
     this.#settle();
     this.#hasEnded = true;
@@ -85,8 +91,7 @@ export class CallRecord {
     if (outer === undefined || outer.#hasEnded) return;
     for (const phase of phases) if (this.#waits[phase] > 0) outer.noteWaits(phase, -this.#waits[phase]);
     outer.innerRows += returnedRows;
-    outer.collections ??= new Set();
-    if (collection !== undefined && outer.collections.size < maxCollections) outer.collections.add(collection);
+    outer.noteCollection(collection);
   }
 
   /** Gives the time since the last change to the phase that the call is in, and returns that phase. */

@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/runtime';
-import type { CallMeter, CallPlace } from './call-plan.ts';
+import { type CallMeter, type CallPlace, collectionOf } from './call-plan.ts';
 
 /** The upper bounds of the durations that are told apart. */
 export const durationBoundsMs: readonly number[] = [0.25, 1, 2.5, 5, 10, 25, 50, 100, 250, 1_000, 2_500, 10_000];
@@ -43,8 +43,9 @@ export class CallTallies {
     return [...this.#tallies.values()].filter(({ calls }) => calls > 0);
   }
 
-  of(operation: string, { collection = '', index = '', queue }: CallPlace): CallTally {
-    const name = queue === undefined ? collection : `queue:${queue}`;
+  of(operation: string, place: CallPlace): CallTally {
+    const { index = '' } = place;
+    const name = collectionOf(place) ?? '';
     const key = `${operation} ${index.length} ${index}${name}`;
     const known = this.#tallies.get(key);
     if (known !== undefined) return known;
