@@ -120,7 +120,11 @@ const raftRows: readonly Row[] = [
   ['hibernateAfterMs', '<ms>', 'how long a region is idle before it hibernates; 0 keeps all awake'],
   ['idleRegionHeartbeatIntervalMs', '<ms>', 'how often leaders report regions that hibernate'],
   ['storeHeartbeatIntervalMs', '<ms>', 'how often the store reports itself to the scheduler'],
-  ['diskStallMs', '<ms>', 'how long the disk may hang before the node hands over what it leads; 0 turns that off'],
+  [
+    'diskStallMs',
+    '<ms>',
+    'how long the disk may hang before the node hands over what it leads; 0 turns that off, also for a node that is starved of CPU time',
+  ],
   ['consistencyCheckIntervalMs', '<ms>', 'how often the replicas of each region are compared; 0 turns that off'],
   ['consistencyCheckBytesPerSecond', '<bytes>', 'bytes that the store hashes in a second for these comparisons'],
   ['consistencyChecksPerSecond', '<regions>', 'the most comparisons that the store begins in a second'],

@@ -1,4 +1,4 @@
-import { dataRange, type Engine, type KeyRange as StoredRange, userKey } from '@flotilla/engine';
+import { dataRange, type Engine, userKey } from '@flotilla/engine';
 import { kvrpcpb } from '@flotilla/protocol';
 import {
   collectionPrefix,
@@ -21,6 +21,8 @@ import type { KeyRights } from './verified-resolution.ts';
 
 /** Locks come and go. */
 const families = ['default', 'write', 'history'] as const;
+/** A seek reads about a block, in which it finds several small collections at once. */
+const seekLimits = { limit: 32, maxBytes: 4_096 };
 const sizesPerAnswer = 256;
 /** The sizes of the whole store are used again for so many times as long as they took. */
 const reuseRatio = 50;
@@ -28,8 +30,16 @@ const longestReuseMs = 300_000;
 /** All entries and rows, as keys of the cluster. */
 const everything: KeyRange = { startKey: clusterKeyOf(entriesPrefix), endKey: clusterKeyOf(indexJobsPrefix) };
 
+/** The entries of a collection or the rows of an index, from one key of the cluster up to another. */
+interface PlacedPart {
+  readonly collection: string;
+  readonly indexId: string;
+  readonly start: Uint8Array;
+  readonly behind: Uint8Array;
+}
+
 /**
- * What collections and indexes take in a store's database, with their old versions. Each costs one seek, which finds its name, and LevelDB's
+ * What collections and indexes take in a store's database, with their old versions. Each costs at most one seek, which finds its name, and LevelDB's
  * estimates for its range. Nothing is scanned.
  */
 export class StoredSizes {
@@ -85,27 +95,31 @@ export class StoredSizes {
   async *#walk({ endKey, startKey }: KeyRange, isShown: (collection: string) => boolean) {
     const engine = this.#engine;
     assert(engine !== undefined, 'a store that is asked for sizes has its database');
-    let buffered: ((range: StoredRange) => number) | undefined;
-    for (let from = startKey; compareKeys(from, endKey) < 0; ) {
-      const [first] = await engine.scan({ ...dataRange('write', from, endKey), limit: 1 });
-      if (first === undefined) return;
-      const found = userKey('write', first.key);
-      const key = userKeyOf(found);
-      const part = key && partOf(key);
-      if (part === undefined) {
-        from = laterOf(successorOf(found), key === undefined ? found : keyAfterVersions(clusterKeyOf(key)));
-        continue;
-      }
-      const { collection, indexId, prefix } = part;
-      const start = laterOf(from, clusterKeyOf(prefix));
-      const behind = earlierOf(endKey, clusterKeyOf(prefixEnd(prefix)));
-      from = behind;
-      if (!isShown(collection)) continue;
-      buffered ??= await engine.space?.bufferedBytes?.();
+    const buffered = await engine.space?.bufferedBytes?.();
+    const estimate = async ({ behind, collection, indexId, start }: PlacedPart) => {
       const ranges = families.map((family) => dataRange(family, start, behind));
       const inTables = await Promise.all(ranges.map((range) => engine.approximateSize(range)));
       const bytes = ranges.reduce((sum, range, at) => sum + (inTables[at] ?? 0) + (buffered?.(range) ?? 0), 0);
-      yield { size: { collection, indexId, bytes }, behind };
+      return { size: { collection, indexId, bytes }, behind };
+    };
+    for (let from = startKey; compareKeys(from, endKey) < 0; ) {
+      const heads = await engine.scan({ ...dataRange('write', from, endKey), ...seekLimits });
+      if (heads.length === 0) return;
+      const parts: PlacedPart[] = [];
+      for (const head of heads) {
+        const found = userKey('write', head.key);
+        if (compareKeys(found, from) < 0) continue;
+        const key = userKeyOf(found);
+        const part = key && partOf(key);
+        if (part === undefined) {
+          from = laterOf(successorOf(found), key === undefined ? found : keyAfterVersions(clusterKeyOf(key)));
+          continue;
+        }
+        const start = laterOf(from, clusterKeyOf(part.prefix));
+        from = earlierOf(endKey, clusterKeyOf(prefixEnd(part.prefix)));
+        if (isShown(part.collection)) parts.push({ ...part, start, behind: from });
+      }
+      yield* await Promise.all(parts.map(estimate));
     }
   }
 }

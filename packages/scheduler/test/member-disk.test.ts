@@ -8,10 +8,12 @@ async function startMembers() {
   const world = new SimulatedWorld(3);
   const { timers } = world.createRuntime('world');
   const sick = new Set<number>();
+  const starved = new Set<number>();
   const { disks, engines, members } = await openThreeMembers(world, {
     travel: () => timers.sleep(1),
     afterEach: () => world.advance(500),
     isDiskSick: (at) => sick.has(at),
+    isStarved: (at) => starved.has(at),
   });
   await world.runUntil(() => members[0]?.describeMembers().every(({ isVoter }) => isVoter) === true, 10_000);
   const leader = (): number => members.findIndex(({ core }) => core !== undefined);
@@ -20,7 +22,7 @@ async function startMembers() {
     disks[at]!.faults = { sync: () => timers.sleep(ms).then(() => undefined) };
   };
   expect(leader()).toBe(0);
-  return { engines, leader, members, sick, slow, timers, world };
+  return { engines, leader, members, sick, slow, starved, timers, world };
 }
 
 const forEver = 1e9;
@@ -86,4 +88,11 @@ test('an heir serves after one read of its database, however long a busy process
   expect(leader()).toBeGreaterThan(0);
   await answer(world, members[leader()]!.core!.timestamps.allocate());
   expect(world.nowMs - beganMs).toBeLessThan(1.5 * readMs);
+});
+
+test('a member whose node is starved of CPU time hands over', async () => {
+  const { leader, starved, world } = await startMembers();
+  starved.add(0);
+  await world.advance(500);
+  expect(leader()).toBeGreaterThan(0);
 });

@@ -9,10 +9,14 @@ interface MembersPlan {
   /** Runs after each member is opened. The first member has to lead by its end. */
   readonly afterEach: (first: SchedulerMember) => Promise<unknown>;
   readonly isDiskSick?: (at: number) => boolean;
+  readonly isStarved?: (at: number) => boolean;
 }
 
 /** Opens three members without nodes, of which the first invites the others. */
-export async function openThreeMembers(world: SimulatedWorld, { afterEach, isDiskSick, travel }: MembersPlan) {
+export async function openThreeMembers(
+  world: SimulatedWorld,
+  { afterEach, isDiskSick, isStarved, travel }: MembersPlan,
+) {
   const members: SchedulerMember[] = [];
   const disks = [new MemoryDisk(), new MemoryDisk(), new MemoryDisk()];
   const engines = disks.map((disk) => new MemoryEngine(disk));
@@ -28,7 +32,13 @@ export async function openThreeMembers(world: SimulatedWorld, { afterEach, isDis
     const invitation = members[0] && (await answer(world, members[0].addMember('m', address, false)));
     const own = { name: 'm', address, engine, runtime: world.createRuntime(address) };
     members.push(
-      await SchedulerMember.open({ ...own, network, invitation, isDiskSick: () => isDiskSick?.(at) === true }),
+      await SchedulerMember.open({
+        ...own,
+        network,
+        invitation,
+        isDiskSick: () => isDiskSick?.(at) === true,
+        isStarved: () => isStarved?.(at) === true,
+      }),
     );
     await afterEach(members[0]!);
   }

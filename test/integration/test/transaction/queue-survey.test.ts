@@ -36,7 +36,10 @@ test('queues that are read by pages have the figures that each tells by itself',
   const release = new AbortController();
   const hold = () => new Promise((resolve) => release.signal.addEventListener('abort', resolve));
   const fail = () => Promise.reject(new PermanentError('no'));
-  const workers = [client.queue(names[40] as string).work(hold), client.queue(names[41] as string).work(fail, { onError: () => {} })];
+  const workers = [
+    client.queue(names[40] as string).work(hold),
+    client.queue(names[41] as string).work(fail, { onError: () => {} }),
+  ];
   await cluster.run(client.collection('queue:tenant-9x').put('count/sum', { failed: 'x' }));
   await cluster.sleep(2_000);
   const surveyed = await cluster.run(surveyQueues(client));
