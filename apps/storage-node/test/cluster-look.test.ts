@@ -30,6 +30,8 @@ test('one look at the cluster gives a scrape the figures of nodes, hosts and zon
   const registry = new Registry();
   look.register(registry);
   expect((await registry.metrics()).match(/^flotilla_.*/gm)).toEqual([
+    'flotilla_collector_success{collector="cluster"} 1',
+    'flotilla_collector_age_seconds{collector="cluster"} 0',
     'flotilla_cluster_tolerated_losses 2',
     'flotilla_cluster_tolerated_host_losses 1',
     'flotilla_cluster_tolerated_zone_losses 0',

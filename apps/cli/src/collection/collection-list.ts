@@ -3,7 +3,7 @@ import type { CollectionSize } from '@flotilla/transaction/internal';
 import type { DataAccess } from '../cluster-connection.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { sizeText } from '../region/region-table.ts';
+import { sizeText } from '../size-text.ts';
 import type { Terminal } from '../terminal.ts';
 import { TextTable } from '../text-table.ts';
 import { escapeTsvField } from '../tsv-field.ts';

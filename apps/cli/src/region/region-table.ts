@@ -1,6 +1,7 @@
 import { type flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
 import { keyRangeText, withUserKeys } from '../key-range-text.ts';
 import { counted, grouped } from '../load/progress.ts';
+import { sizeText } from '../size-text.ts';
 import type { Terminal } from '../terminal.ts';
 import { type Cell, TextTable } from '../text-table.ts';
 
@@ -144,15 +145,6 @@ function flowText(flow: schedulerpb.RegionFlow): string {
   const rate = (bytes: number, keys: number): string =>
     `${sizeText(perSecond(bytes))}/s, ${grouped(Math.round(perSecond(keys)))} keys/s`;
   return `written ${rate(flow.bytesWritten, flow.keysWritten)}; read ${rate(flow.bytesRead, flow.keysRead)}`;
-}
-
-/** Bytes with a unit; a dash for what is not known. */
-export function sizeText(bytes: number): string {
-  if (bytes === 0) return '-';
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
-  const amount = bytes / 1024 ** power;
-  return `${amount >= 100 || power === 0 ? Math.round(amount) : amount.toFixed(1)} ${units[power]}`;
 }
 
 /** A region's keys are counted now and then, with their old versions, and those of a large one are only extrapolated. */

@@ -3,9 +3,9 @@ import { labelsOfStore } from '@flotilla/scheduler-client';
 import { type Command, CommandError, withOperators } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { grouped } from '../load/progress.ts';
+import { sizeText } from '../size-text.ts';
 import type { Terminal } from '../terminal.ts';
 import { TextTable } from '../text-table.ts';
-import { sizeText } from './region-table.ts';
 import { writeOnceOrWatch } from './watch.ts';
 
 /** Which stores to list. */

@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, repeat } from '@flotilla/runtime';
 
 /** The shares of a core that this store and its neighbours get when they ask for a whole one. */
 export interface CpuShares {
@@ -78,14 +78,17 @@ export class CpuVerdict {
   async #awaitRecovery(first: CpuShares): Promise<void> {
     const { compare, onVerdict, probe, runtime, signal } = this.#options;
     let [latest, lastBad] = [first, first];
-    for (let round = 1, calmRounds = 0; calmRounds < this.#calmRounds; round += 1) {
-      onVerdict(lastBad);
-      await runtime.timers.sleep(starvedRoundMs, signal);
-      const isCompared = round % roundsPerComparison === 0;
-      latest = isCompared ? await compare() : { ...latest, own: await probe(false) };
+    let [round, calmRounds] = [0, 0];
+    onVerdict(first);
+    await repeat(runtime, { firstPauseMs: starvedRoundMs, pauseMs: starvedRoundMs, signal }, async () => {
+      round += 1;
+      latest = round % roundsPerComparison === 0 ? await compare() : { ...latest, own: await probe(false) };
       calmRounds = isWell(latest) ? calmRounds + 1 : 0;
+      if (calmRounds >= this.#calmRounds) return 'done';
       if (calmRounds === 0) lastBad = latest;
-    }
+      return onVerdict(lastBad);
+    });
+    signal.throwIfAborted();
   }
 }
 
