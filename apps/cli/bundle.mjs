@@ -39,7 +39,7 @@ const bundling = {
   // Few of rxjs's modules are needed, and to Node it offers one file with all.
   // What has native code or files of its own stays as it is; the others load parts that no command asks for.
   external: [
-    ...['@grpc/proto-loader', '@node-rs/crc32', '@opentelemetry/api', 'classic-level', 'pino', 'pino-pretty'],
+    ...['@grpc/proto-loader', '@node-rs/crc32', 'classic-level', 'pino', 'pino-pretty'],
     ...['prom-client', 'sorted-btree'],
   ],
 };

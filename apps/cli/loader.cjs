@@ -5,7 +5,6 @@ const { compile } = require('./code-cache.cjs');
 
 const late = new Set([
   './grpc.cjs',
-  '@opentelemetry/api',
   'node:child_process',
   'node:crypto',
   'node:fs/promises',

@@ -14,7 +14,7 @@ const libraryGroups = {
   node: ['child_process', 'crypto', 'dns/promises', 'http', 'http2', 'https', 'net', 'os', 'tls', 'util', 'zlib'].map(
     (name) => `node:${name}`,
   ),
-  telemetry: ['@opentelemetry/api', 'pino', 'prom-client'],
+  telemetry: ['pino', 'prom-client'],
   yaml: ['yaml'],
 };
 
