@@ -118,12 +118,14 @@ function Row({ transaction, onAbort }: RowProps) {
           </button>
         )}
       </th>
-      <td class="number">{span(ageMs)}</td>
-      <td>
+      <td class="number" data-label="Age">
+        {span(ageMs)}
+      </td>
+      <td data-label="Client">
         {client?.text ?? 'Not known'}
         {isAbandoned && <div class="soft">It is silent, so the next writer removes the locks.</div>}
       </td>
-      <td>
+      <td data-label="Holds">
         {counts.filter(Boolean).join(' and ')}
         {collections.length > 0 && ` in ${collections.join(', ')}`}
         {keys.slice(0, mostKeys).map(({ kind, text }) => (
@@ -133,7 +135,7 @@ function Row({ transaction, onAbort }: RowProps) {
         ))}
         {keys.length > mostKeys && <div class="soft">and more</div>}
       </td>
-      <td>
+      <td data-label="Waiting">
         {waiters.length === 0 && <span class="soft">Nobody</span>}
         {waiters.slice(0, mostKeys).map(({ client: waiter, idleMs, text, waitedMs }, place) => (
           <div key={place}>

@@ -198,6 +198,8 @@ export class Committer {
     const isDiskFull = cause instanceof RegionRefusalError && isBusyBy(cause.regionError, 'diskFull');
     if (error.code === 'cancelled' || error.code === 'outOfBounds' || error.reason !== undefined || isDiskFull)
       throw error;
+    if (cause instanceof LockLostError)
+      throw new TransactionError('conflict', 'others have undone this transaction', { cause });
     const text = `the commit did not arrive in time, and the transaction was undone${reason}`;
     // No other transaction was in the way of one whose time is over. One that has time left may run again at once.
     throw new TransactionError(error.code === 'unavailable' && time.isTooLateToAsk ? 'unavailable' : 'conflict', text, {

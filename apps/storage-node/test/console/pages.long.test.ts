@@ -390,6 +390,24 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
   );
 
   test(
+    'shows who holds a lock and who waits, and aborts the holder',
+    async () => {
+      const [orders, key] = [sample.db.collection('orders'), '<b>stuck</b>'];
+      const tx = await sample.db.begin();
+      await tx.in(orders).getForUpdate(key);
+      const put = orders.put(key, 1, { timeoutMs: limitMs });
+      const page = await open('transactions');
+      const row = page.getByRole('row').filter({ hasText: `at orders/${key} for` });
+      await row.getByRole('button', { name: /^Abort transaction/ }).click();
+      await page.getByRole('button', { name: 'Abort it' }).click();
+      await page.getByText('was aborted').waitFor();
+      await put;
+      await expect(tx.commit()).rejects.toMatchObject({ code: 'aborted' });
+    },
+    limitMs,
+  );
+
+  test(
     'each of three stores has a copy of the history of the other two',
     async () => {
       const ids = (await glance(cluster.urls[0])).stores.map(({ id }) => id);
