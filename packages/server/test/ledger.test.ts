@@ -1,5 +1,5 @@
 import { coordinationpb, etcdserverpb, flotillapb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
-import { collectionPrefix, indexRowsPrefix, prefixEnd } from '@flotilla/region';
+import { collectionPrefix, indexRowsPrefix, prefixEnd, snapshotHoldPrefix } from '@flotilla/region';
 import { SimulatedWorld, silentLogger } from '@flotilla/runtime';
 import { type ClientInfo, unknownClient } from '@flotilla/runtime/internal';
 import { AccessList, Audit, type Grant, Rights } from '@flotilla/security';
@@ -79,6 +79,13 @@ test('a commit counts once in each space that it writes and once for its client,
   ]);
   expect(spaces.find(({ space }) => space?.kind === 'transactional')?.tally).toMatchObject({ bytesIn: 105, timeMs: 5 });
   expect(clients).toMatchObject([{ client: billing, tally: { reads: 2, writes: 1, timeMs: 5, bytesOut: 7 } }]);
+});
+
+test("the records that hold snapshots are upkeep, and no user's keys", () => {
+  const { ledger } = open();
+  const hold = { key: Buffer.from(`${snapshotHoldPrefix}client`), value: Buffer.alloc(16) };
+  for (let at = 0; at < 3; at += 1) ledger.book(billing, kindOf(TinyKv.rawPut), hold, {}, 0);
+  expect(ledger.report(1)).toMatchObject({ spaces: [{ space: { kind: 'upkeep' } }], keys: [] });
 });
 
 test('a report covers the seconds that are asked for, and slow calls outlast them', () => {

@@ -46,7 +46,7 @@ export class Booking implements Touches {
 
   key(key: Uint8Array, bytesIn: number, bytesOut: number): void {
     const account = this.#touch(key, bytesIn, bytesOut);
-    if (key.length > 0 && this.#work !== 'refused')
+    if (key.length > 0 && this.#work !== 'refused' && account.space.kind !== 'upkeep')
       this.#sketch.note(account, key, this.#work === 'write', this.#calls);
   }
 

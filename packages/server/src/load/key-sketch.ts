@@ -14,6 +14,7 @@ const mostKeyBytes = 768;
 
 /** A copy of a key for a report. The request that it comes from may be large, and is not kept. */
 export function keptKey({ space }: SpaceAccount, key: Uint8Array): flotillapb.LoadKey {
+  if (space.kind === 'upkeep') return { space, key: new Uint8Array(0), isCut: false };
   return { space, key: Uint8Array.prototype.slice.call(key, 0, mostKeyBytes), isCut: key.length > mostKeyBytes };
 }
 

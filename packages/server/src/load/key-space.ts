@@ -1,6 +1,6 @@
 // To which collection, index or other space of keys a call's key belongs.
 import type { flotillapb } from '@flotilla/protocol';
-import { collectionNameIn } from '@flotilla/region';
+import { collectionNameIn, snapshotHoldPrefix } from '@flotilla/region';
 import { indexOfRow, ownerPrefixLength } from '@flotilla/region/internal';
 import { Tally } from './tally.ts';
 
@@ -33,6 +33,9 @@ export function plainSpace(kind: Area | 'other'): flotillapb.LoadSpace {
 /** The most collections and indexes of one second. A busy one is among the first that are met, and the rest count as `other`. */
 export const mostSpaces = 1_024;
 
+/** Clients keep old versions for their snapshots by raw keys that no user has chosen. */
+const holdPrefix = Buffer.from(snapshotHoldPrefix);
+
 /** The accounts of one second. Finding one makes no object. */
 export class SpaceAccounts {
   readonly all: SpaceAccount[] = [];
@@ -41,7 +44,7 @@ export class SpaceAccounts {
   #latest: SpaceAccount | undefined;
 
   of(area: Area, key: Uint8Array): SpaceAccount {
-    if (area !== 'transactional') return this.#plainOf(area);
+    if (area !== 'transactional') return this.#plainOf(area === 'raw' && beginsWith(key, holdPrefix) ? 'upkeep' : area);
     if (this.#latest !== undefined && beginsWith(key, this.#latest.prefix)) return this.#latest;
     const length = ownerPrefixLength(key);
     if (length === 0) return this.#plainOf(area);
