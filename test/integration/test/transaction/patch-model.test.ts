@@ -70,14 +70,14 @@ test.each([
 ])('patches do what the model does, with $way', async ({ isCut, options, seed }) => {
   await using cluster = await TestCluster.start(1);
   if (isCut) await cluster.orders.split(clusterKeyOf(Buffer.concat([collectionPrefix('values'), Buffer.from('b')])));
-  const random = createSeededRandom(seed + 10 * Number(process.env.FLOTILLA_PROPERTY_SEED ?? 0));
+  const random = createSeededRandom(seed + 10 * Number(process.env['FLOTILLA_PROPERTY_SEED'] ?? 0));
   const db = cluster.createTransactionClient('client');
   const values = db.collection<unknown>('values', options as object);
   await cluster.run(values.createIndex('n', { on: 'n' }));
   const drawKey = () => keys[random.integer(0, keys.length)] as string;
   const asPatch = (change: Change) => ({ ...change, initial: change.initial && nested(change.initial) });
   const indexed = (state: State) =>
-    keys.filter((key) => state[key]?.n !== undefined).sort((x, y) => state[x]!.n! - state[y]!.n!);
+    keys.filter((key) => state[key]?.['n'] !== undefined).sort((x, y) => state[x]!['n']! - state[y]!['n']!);
   let stored: State = {};
   const play = async (): Promise<void> => {
     let own: State = {};
@@ -106,7 +106,7 @@ test.each([
           else if (lot === 10)
             expect((await view.by('n').page({ limit: 9 })).entries.map((one) => one.key)).toEqual(indexed(own));
           else {
-            const sum = keys.reduce((total, one) => total + (own[one]?.m ?? 0), 0);
+            const sum = keys.reduce((total, one) => total + (own[one]?.['m'] ?? 0), 0);
             expect(await view.aggregate({ sum: 'm' })).toEqual({ count: keys.filter((one) => own[one]).length, sum });
           }
         }

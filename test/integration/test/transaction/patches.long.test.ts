@@ -128,7 +128,7 @@ test.each(['snapshot', 'serializable', 'indexed', 'single'] as const)(
     await using cluster = await TestCluster.start(3);
     const db = cluster.createTransactionClient('client');
     if (kind === 'indexed') await cluster.run(totalsOf(db).createIndex('cents', { on: 'cents' }));
-    const charge = () =>
+    const charge = (): Promise<unknown> =>
       kind === 'single'
         ? totalsOf(db).patch('all', { increment: { cents: 1 } })
         : db.transaction(
