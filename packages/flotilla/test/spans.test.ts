@@ -117,7 +117,7 @@ test('each call makes one span', async () => {
       for await (const _ of items.watch({ initial: true })) break;
     },
     'aggregate items': () => items.aggregate(),
-    'createIndex items': () => items.createIndex('x', { on: 'x' }),
+    'createIndex items': () => db.collection('items').createIndex('x', { on: 'x' }),
     'clear items': () => items.by('x').clear(),
     'add jobs': () => jobs.add(1, { id: 'one' }),
     'list jobs': async () => await jobs.list(),
