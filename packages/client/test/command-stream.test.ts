@@ -150,12 +150,14 @@ it('tells the store what its callers have given up and refused, and hears how lo
   const [first, second] = batches[0]!;
   stream.noteRefusedCalls(5);
   caller.abort();
-  await until(() => notes.length > 1);
-  expect(notes[1]).toEqual({ givenUp: { ids: [first!.id] }, refusedCalls: 5 });
+  await until(() => notes.length > 2);
+  expect(notes[2]).toEqual({ givenUp: { ids: [first!.id] }, refusedCalls: 5 });
   calls[0]?.write({ answers: [{ ...answer(second!, 'B'), waitedMs: 30 }], isDraining: false });
   expect(await Promise.all(outcomes)).toMatchObject([{ type: 'broken' }, { type: 'answered', waitedMs: 30 }]);
   stream.noteRefusedCalls(0);
   void get(stream, 'c');
-  await until(() => notes.length > 2);
-  expect(notes[2]).toEqual({ refusedCalls: 0 });
+  await until(() => notes.length > 3);
+  expect(notes[3]).toEqual({ refusedCalls: 0 });
+  // Only the first batch says who the client is.
+  expect(notes[0]).toMatchObject({ client: { pid: process.pid } });
 });
