@@ -1,6 +1,7 @@
 import { keyText } from '@flotilla/region';
 import { hasEnd } from './byte-order.ts';
 import type { KeyRange } from './engine.ts';
+import { OrderedKeys } from './ordered-keys.ts';
 import type { OperationBatch, PendingOperation } from './write-batch.ts';
 
 export type { PendingOperation };
@@ -10,16 +11,12 @@ interface NumberedOperation extends PendingOperation {
   readonly batch?: number;
 }
 
-/** A range by the `keyText` of its bounds. */
-interface TextRange {
-  readonly start: string;
-  readonly end: string | undefined;
-}
-
 /** The last operation on each key of some batches in a row. */
 interface Table {
   readonly last: Map<string, NumberedOperation>;
   lastBatch: number;
+  /** Made by the first scan. */
+  ordered: OrderedKeys | undefined;
 }
 
 /**
@@ -46,7 +43,7 @@ export class PendingWrites {
     else {
       this.#enter();
       this.#open = undefined;
-      this.#tables.unshift({ last, lastBatch: this.#added + 1 });
+      this.#tables.unshift({ last, lastBatch: this.#added + 1, ordered: undefined });
     }
     this.#added += 1;
   }
@@ -79,10 +76,10 @@ export class PendingWrites {
       end: hasEnd(end) ? keyText(end) : undefined,
     }));
     const found = new Map<string, PendingOperation>();
-    for (const { last, lastBatch } of this.#tables.toReversed()) {
-      // Every scan passes all pending keys here, so the loop makes no object for a key.
-      for (const text of last.keys()) {
-        if (!isWithin(text, bounds)) continue;
+    for (const table of this.#tables.toReversed()) {
+      const { last, lastBatch } = table;
+      table.ordered ??= new OrderedKeys(last);
+      for (const text of table.ordered.within(bounds)) {
         const operation = last.get(text) as NumberedOperation;
         if ((operation.batch ?? lastBatch) > this.#written) found.set(text, operation);
       }
@@ -94,7 +91,7 @@ export class PendingWrites {
   #enter(): void {
     if (this.#unread.length === 0) return;
     if (this.#open === undefined) {
-      this.#open = { last: new Map(), lastBatch: 0 };
+      this.#open = { last: new Map(), lastBatch: 0, ordered: undefined };
       this.#tables.unshift(this.#open);
     }
     const { last } = this.#open;
@@ -109,12 +106,4 @@ export class PendingWrites {
     this.#open.lastBatch = batch;
     this.#unread.length = 0;
   }
-}
-
-function isWithin(text: string, bounds: readonly TextRange[]): boolean {
-  for (let at = 0; at < bounds.length; at += 1) {
-    const { end, start } = bounds[at] as TextRange;
-    if (text >= start && (end === undefined || text < end)) return true;
-  }
-  return false;
 }
