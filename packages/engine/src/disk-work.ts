@@ -4,6 +4,12 @@ import type { Timers } from '@flotilla/runtime';
 export class DiskWork {
   readonly #underWay = new Set<number>();
   #latest = 0;
+  #reads = 0;
+
+  /** Whether one of the operations is a read. */
+  get isReading(): boolean {
+    return this.#reads > 0;
+  }
 
   /** The number of the operation that began last. */
   get latest(): number {
@@ -24,6 +30,17 @@ export class DiskWork {
 
   end(operation: number): void {
     this.#underWay.delete(operation);
+  }
+
+  /** As `begin`, for a read, which {@link endRead} ends. */
+  beginRead(): number {
+    this.#reads += 1;
+    return this.begin();
+  }
+
+  endRead(operation: number): void {
+    this.#reads -= 1;
+    this.end(operation);
   }
 }
 

@@ -46,13 +46,13 @@ export class LevelReader implements CurrentReader {
   }
 
   async getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    const operation = this.#diskWork.begin();
+    const operation = this.#diskWork.beginRead();
     try {
       return await this.#epochs.during(() => this.#level.getMany(keys));
     } catch (error) {
       throw toEngineError(error, 'reading keys', this.path);
     } finally {
-      this.#diskWork.end(operation);
+      this.#diskWork.endRead(operation);
     }
   }
 
@@ -83,7 +83,7 @@ export class LevelReader implements CurrentReader {
   }
 
   async #iterate(options: SliceOptions, limit: SliceLimit): Promise<Slice> {
-    const operation = this.#diskWork.begin();
+    const operation = this.#diskWork.beginRead();
     const epoch = this.#epochs.enter();
     try {
       const iterator = this.#level.iterator(iteratorOptionsOf(options, limit));
@@ -97,7 +97,7 @@ export class LevelReader implements CurrentReader {
       throw toEngineError(error, 'reading a range', this.path);
     } finally {
       this.#epochs.leave(epoch);
-      this.#diskWork.end(operation);
+      this.#diskWork.endRead(operation);
     }
   }
 }

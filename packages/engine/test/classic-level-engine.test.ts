@@ -53,6 +53,18 @@ test('finds again what was written, and says where it lives', async () => {
   expect(String(second.getSync(bytes('a')))).toBe('1');
 });
 
+test('tells that a read waits for LevelDB, and takes no write for one', async () => {
+  const engine = await opened({ path: await directory() });
+  const writing = put(engine, 'a', '1', true);
+  await Promise.resolve();
+  expect(engine.diskWork?.isReading).toBe(false);
+  await writing;
+  const reading = engine.get(bytes('a'));
+  expect(engine.diskWork?.isReading).toBe(true);
+  await reading;
+  expect(engine.diskWork?.isReading).toBe(false);
+});
+
 test('close waits for writes that were handed in before it', async () => {
   const path = await directory();
   const first = await openClassicLevelEngine({ path });

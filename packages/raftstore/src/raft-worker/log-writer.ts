@@ -18,6 +18,8 @@ export interface LogWriterOptions {
   readonly slowWrites: SlowWriteWatch;
   /** Bytes that may gather behind the write under way. */
   readonly maxPendingBytes: number;
+  /** Whether the store has work for its thread that does not wait for the log. */
+  readonly hasOtherWork: () => boolean;
   /** Called with the parts that are durable, in the order they were added. */
   readonly onPersisted: (effects: readonly LogEffect[]) => void;
   readonly onFailure: (cause: unknown) => void;
@@ -25,6 +27,8 @@ export interface LogWriterOptions {
 
 /** With this many clients waiting for their writes, the store has other work while the disk writes. */
 const busyWriters = 8;
+/** The store sees only a part of what its callers have to do. So one sign of other work counts for this many writes. */
+const writesPerSign = 8;
 /** Answers to a leader's empty appends have no bytes, and yet gather without end behind a write that hangs. */
 const maxPendingEffects = 65_536;
 
@@ -42,6 +46,7 @@ export class LogWriter {
   #mustSync = false;
   #isBusy = false;
   #keepsThreadFree = false;
+  #writesSinceOtherWork = writesPerSign;
   #gatheringSinceMs = 0;
   #isWriting = false;
   #hasFailed = false;
@@ -112,7 +117,7 @@ export class LogWriter {
     slowWrites.begin();
     if (sync) metrics.append.record(clock.monotonicMs() - this.#gatheringSinceMs);
     try {
-      if (batch.count > 0) await engine.write(batch, { sync, isBusy: this.#isBusy || this.#keepsThreadFree });
+      if (batch.count > 0) await engine.write(batch, { sync, isBusy: this.#needsThread() });
     } catch (cause) {
       slowWrites.end();
       this.#hasFailed = true;
@@ -125,6 +130,12 @@ export class LogWriter {
     onPersisted(effects);
     this.#settle();
     this.flush();
+  }
+
+  /** Whether the thread has better to do than to wait for the next write. A change of threads would only delay a lone caller. */
+  #needsThread(): boolean {
+    this.#writesSinceOtherWork = this.#options.hasOtherWork() ? 0 : this.#writesSinceOtherWork + 1;
+    return this.#isBusy || this.#keepsThreadFree || this.#writesSinceOtherWork < writesPerSign;
   }
 
   #settle(): void {
