@@ -2,6 +2,7 @@ import type { Mutant } from './mutant.ts';
 import { applicationMutants } from './mutants/application-mutants.ts';
 import { applyMutants } from './mutants/apply-mutants.ts';
 import { archiveMutants } from './mutants/archive-mutants.ts';
+import { checkedCommitMutants } from './mutants/checked-commit-mutants.ts';
 import { claimMutants } from './mutants/claim-mutants.ts';
 import { clientMutants } from './mutants/client-mutants.ts';
 import { collectionMutants } from './mutants/collection-mutants.ts';
@@ -49,6 +50,7 @@ export const mutants: readonly Mutant[] = [
   ...hostileMutants,
   ...indexMutants,
   ...roundTripMutants,
+  ...checkedCommitMutants,
   ...nearbyMutants,
   ...orderMutants,
   ...patchMutants,

@@ -4,6 +4,7 @@ import { TestCluster } from '@flotilla/test-harness';
 import { EventTrace } from '../event-trace.ts';
 import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure, ViolationError } from '../violation-error.ts';
+import { racingCheckedCommits } from './checked-commit-scene.ts';
 import {
   abandonedBuild,
   formerWriterBehindSplit,
@@ -41,6 +42,7 @@ export const scenes: readonly Scene[] = [
   indexFromBuildToRemoval,
   racingPatches,
   totalsOfLongPasses,
+  racingCheckedCommits,
 ];
 
 /** The scene that a seed of the profile `scenes` plays. */

@@ -1,0 +1,67 @@
+import type { Mutant } from '../mutant.ts';
+
+const module = 'mvcc/read-check';
+
+/** Bugs of the step in which a leader checks a serializable transaction's reads and commits it. */
+export const checkedCommitMutants: readonly Mutant[] = [
+  {
+    id: 'read-keys-unchecked',
+    description: 'a leader commits without a look at the keys that were read',
+    profile: 'scenes',
+    edits: [{ module, find: '[...this.#reads.keys, ...this.#noted.values()]', replace: '[...this.#noted.values()]' }],
+  },
+  {
+    id: 'read-ranges-unchecked',
+    description: 'a leader commits whatever its pass has found in the ranges that were read',
+    profile: 'scenes',
+    edits: [{ module, find: 'this.#found ??= await', replace: 'await' }],
+  },
+  {
+    id: 'phantom-behind-the-pass',
+    description: 'a leader overlooks what is written into a range between its pass and its decision',
+    profile: 'scenes',
+    edits: [{ module, find: 'this.#noted.set(name, key);', replace: ';' }],
+  },
+  {
+    id: 'pass-before-earlier-writes',
+    description: 'a leader passes a range while a write that it has not noted is on its way there',
+    profile: 'scenes',
+    edits: [{ module, find: '.map((held) => held.released())', replace: '' }],
+  },
+  {
+    id: 'check-before-earlier-writes',
+    description: 'a leader checks the reads while an earlier commit to them is on its way',
+    profile: 'scenes',
+    edits: [{ module, find: 'await released;', replace: ';' }],
+  },
+  {
+    id: 'write-slips-before-checked-commit',
+    description: 'a write that is decided after a checked commit may get an earlier timestamp',
+    profile: 'scenes',
+    edits: [{ module, find: 'maxReadTs.raise(commit);', replace: '' }],
+  },
+  {
+    id: 'locked-read-taken-for-unchanged',
+    description: 'a leader commits although a key that was read is locked',
+    profile: 'scenes',
+    edits: [{ module, find: 'if (error !== undefined)', replace: 'if (error?.conflict !== undefined)' }],
+  },
+  {
+    id: 'range-checked-in-one-region-only',
+    description: 'client and leader take a range for checked that goes on in the next region',
+    profile: 'scenes',
+    edits: [
+      { module, find: 'holdsRange(entered.value, range)', replace: 'true' },
+      { module: 'txn-client/checked-reads', find: 'holdsRange(region, range)', replace: 'true' },
+    ],
+  },
+  {
+    id: 'reads-sent-to-be-ignored',
+    description: 'a client lets a store commit at once that knows nothing of the reads',
+    profile: 'scenes',
+    edits: [
+      { module: 'txn-client/prewriter', find: 'isWhole && reads === undefined', replace: 'isWhole' },
+      { module: 'server/access/transaction-fields', find: 'tryOnePc || useAsyncCommit', replace: 'false' },
+    ],
+  },
+];
