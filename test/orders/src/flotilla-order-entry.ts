@@ -22,7 +22,10 @@ const rowsPerBatch = 500;
 /** Loading and checking may share the machine with other work. */
 const patience = { timeoutMs: 120_000 };
 
-/** The application on collections, as a user writes it from the manual: with snapshot isolation, and with independent reads sent together. */
+/**
+ * The application on collections, as a user writes it from the manual: with snapshot isolation, and with independent reads sent together. It
+ * patches the rows that SQL changes only by `x = x + …`. A stock's new quantity depends on the old one, so a stock is read and put.
+ */
 export class FlotillaOrderEntry implements OrderEntry {
   runs = 0;
   readonly tables: { readonly [Name in Table]: IndexedCollection<Values[Name], Keys[Name]> };
@@ -70,9 +73,9 @@ export class FlotillaOrderEntry implements OrderEntry {
         tx.in(warehouse).get([w]),
         tx.in(customer).get([w, d, c]),
       ]);
-      const counter = present(found, 'a district');
-      const o = counter.next;
-      tx.in(district).put([w, d], { ...counter, next: o + 1 });
+      const o = present(found, 'a district').next;
+      // Two transactions that have read the same number conflict at the order's key.
+      tx.in(district).patch([w, d], { increment: { next: 1 } });
       tx.in(orders).put([w, d, o], { w, d, c, lines: lines.length, carrier: 0 });
       tx.in(undelivered).put([w, d, o], {});
       lines.forEach(({ i, quantity, w: supplier }, at) => {
@@ -86,16 +89,17 @@ export class FlotillaOrderEntry implements OrderEntry {
 
   payment({ amount, customer: choice, cw, d, w }: Inputs['payment']): Promise<void> {
     const { customer, district, warehouse } = this.tables;
-    const credited = <Account extends { ytd: number }>(account: Account) => ({ ...account, ytd: account.ytd + amount });
     return this.#transact(async (tx) => {
-      const [ofWarehouse, ofDistrict, { key, value }] = await Promise.all([
+      const [ofWarehouse, ofDistrict, { key }] = await Promise.all([
         tx.in(warehouse).get([w]),
         tx.in(district).get([w, d]),
         this.#findCustomer(tx, cw, d, choice),
       ]);
-      tx.in(warehouse).put([w], credited(present(ofWarehouse, 'a warehouse')));
-      tx.in(district).put([w, d], credited(present(ofDistrict, 'a district')));
-      tx.in(customer).put(key, { ...value, balance: value.balance - amount, payments: value.payments + 1 });
+      present(ofWarehouse, 'a warehouse');
+      present(ofDistrict, 'a district');
+      tx.in(warehouse).patch([w], { increment: { ytd: amount } });
+      tx.in(district).patch([w, d], { increment: { ytd: amount } });
+      tx.in(customer).patch(key, { increment: { balance: -amount, payments: 1 } });
       tx.in(this.history).add({ w, d, cw, c: key[2], amount });
     });
   }
@@ -176,12 +180,11 @@ export class FlotillaOrderEntry implements OrderEntry {
     const { key } = oldest;
     const [found, lines] = await Promise.all([tx.in(orders).get(key), listOf(tx.in(line).scan({ prefix: key }))]);
     const order = present(found, 'an undelivered order');
-    const buyer = present(await tx.in(customer).get([w, d, order.c]), 'a customer');
     const total = lines.reduce((sum, { value }) => sum + value.amount, 0);
     tx.in(undelivered).delete(key);
     tx.in(orders).put(key, { ...order, carrier });
     for (const one of lines) tx.in(line).put(one.key, { ...one.value, delivered: true });
-    tx.in(customer).put([w, d, order.c], { ...buyer, balance: buyer.balance + total });
+    tx.in(customer).patch([w, d, order.c], { increment: { balance: total } });
   }
 }
 

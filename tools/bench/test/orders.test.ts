@@ -1,5 +1,7 @@
+import { createSeededRandom } from '@flotilla/runtime';
 import { expect, it } from 'vitest';
 import { type OrdersSystemName, parseOrdersOptions } from '../src/orders/options.ts';
+import { receiptsJob } from '../src/orders/receipts.ts';
 import { reportRounds } from '../src/orders/report.ts';
 import type { Round } from '../src/orders/systems.ts';
 
@@ -32,9 +34,32 @@ it('sustains sixteen terminals for twenty minutes unless told otherwise', () => 
 
 it.each([
   ['--systems', 'open,oracle'],
+  ['--job', 'refunds'],
   ['--terminals', '1,,4'],
   ['--items', '14'],
   ['--region-mb', '0'],
 ])('refuses %s %s, and names the option', (option, value) => {
   expect(() => parseOrdersOptions([option, value])).toThrow(option);
 });
+
+it.each([
+  { total: 1, sum: 1, faults: 0 },
+  { total: 2, sum: 1, faults: 1 },
+  { total: 0, sum: 0, faults: 1 },
+  { total: 2, sum: 2, faults: 1 },
+])(
+  'finds $faults faults where a charge is $total times in the total and $sum times a receipt',
+  async ({ faults, sum, total }) => {
+    let charged = 0;
+    const charge = async (cents: number): Promise<void> => {
+      charged += cents;
+    };
+    const job = receiptsJob({
+      load: async () => {},
+      charge,
+      read: async () => ({ total: total * charged, sum: sum * charged }),
+    });
+    await job.transact(createSeededRandom(1), 0);
+    expect(await job.check()).toHaveLength(faults);
+  },
+);

@@ -15,8 +15,14 @@ export const systemTitles = {
 /** A system of the orders suite. */
 export type OrdersSystemName = keyof typeof systemTitles;
 
+const jobNames = ['orders', 'receipts'] as const;
+
+/** What the terminals do: order entry, or receipts that all raise one total. */
+export type JobName = (typeof jobNames)[number];
+
 /** The options of the orders suite. */
 export interface OrdersOptions {
+  readonly job: JobName;
   readonly systems: readonly OrdersSystemName[];
   readonly terminals: readonly number[];
   readonly rounds: number;
@@ -40,6 +46,7 @@ const systemNames = Object.keys(systemTitles) as OrdersSystemName[];
 
 /** The options of the orders suite, for `--help`. */
 export const ordersUsage = `options of the orders suite:
+  --job NAME         orders, or receipts: each transaction adds a receipt and raises one total (default: orders)
   --systems LIST     some of ${systemNames.join(',')} (default: all)
   --terminals LIST   how many terminals work at once (default: 1,16,64)
   --rounds N         rounds for each number of terminals (default: 3)
@@ -58,7 +65,7 @@ export const ordersUsage = `options of the orders suite:
 export function parseOrdersOptions(args: readonly string[]): OrdersOptions {
   try {
     const text = { type: 'string' } as const;
-    const ofLoad = { terminals: text, rounds: text, seconds: text, 'warm-up': text, age: text };
+    const ofLoad = { job: text, terminals: text, rounds: text, seconds: text, 'warm-up': text, age: text };
     const ofData = { warehouses: text, customers: text, items: text, 'region-mb': text };
     const ofSystems = { systems: text, peers: text, postgres: text };
     const options = { ...ofLoad, ...ofData, ...ofSystems, sustained: { type: 'boolean' } } as const;
@@ -70,6 +77,7 @@ export function parseOrdersOptions(args: readonly string[]): OrdersOptions {
     const counts = (values.terminals ?? (sustained ? '16' : '1,16,64')).split(',');
     return {
       ...wholeNumbers({ rounds, seconds }),
+      job: jobOf(values.job),
       systems: systemsOf(values.systems),
       terminals: [...new Set(counts.map((count) => wholeNumber('terminals', count)))],
       warmUpSeconds: wholeNumber('warm-up', values['warm-up'] ?? 15),
@@ -87,6 +95,12 @@ export function parseOrdersOptions(args: readonly string[]): OrdersOptions {
 
 function wholeNumber(name: string, given: string | number): number {
   return wholeNumbers({ [name]: given })[name] as number;
+}
+
+function jobOf(given = 'orders'): JobName {
+  const name = jobNames.find((one) => one === given);
+  if (name === undefined) throw new Error(`--job takes ${jobNames.join(' or ')}, and not "${given}"`);
+  return name;
 }
 
 function systemsOf(list: string | undefined): OrdersSystemName[] {

@@ -11,7 +11,7 @@ type Print = (line: string) => void;
 const warmUpTerminals = 8;
 
 /**
- * Measures an order-entry application under `open` and on three nodes, beside SQLite and PostgreSQL, and prints the table of the README.
+ * Measures an order-entry application, or receipts with one total, under `open` and on three nodes, beside SQLite and PostgreSQL, and prints the table of the README.
  *
  * @throws {UsageError} for arguments that it does not know, and an `Error` if a system has broken a consistency condition.
  */

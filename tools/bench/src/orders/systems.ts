@@ -99,10 +99,10 @@ async function startNodes(workshop: Workshop, regionBytes: number | undefined): 
 async function load(
   name: OrdersSystemName,
   { metrics, servers, target }: Site,
-  { size }: OrdersOptions,
+  { job, size }: OrdersOptions,
   workshop: Workshop,
 ): Promise<OrdersSystem> {
-  const args = [driverProgram, JSON.stringify(target), JSON.stringify(size)];
+  const args = [driverProgram, ...[target, job, size].map((one) => JSON.stringify(one))];
   const driver = workshop.start({
     name,
     command: process.execPath,

@@ -1,5 +1,8 @@
-import { FlotillaOrderEntry, type OrderEntry, type OrdersDatabase, type OrdersSize } from '@flotilla/orders';
+import { FlotillaOrderEntry, type OrdersDatabase, type OrdersSize } from '@flotilla/orders';
 import { connect, type Database, open } from 'flotilla';
+import { type Job, ordersJob } from './job.ts';
+import type { JobName } from './options.ts';
+import { flotillaReceipts, receiptsJob, sqlReceipts } from './receipts.ts';
 import { connectPostgres, openSqlite, type PostgresLogin } from './sql-connections.ts';
 import { SqlOrderEntry } from './sql-order-entry.ts';
 
@@ -12,14 +15,23 @@ export type OrdersTarget =
 
 const patience = { timeoutMs: 120_000 };
 
-/** The application on a target. */
-export async function reachTarget(target: OrdersTarget, size: OrdersSize): Promise<OrderEntry> {
+/** A job on a target. */
+export async function reachTarget(target: OrdersTarget, job: JobName, size: OrdersSize): Promise<Job> {
+  if (target.type === 'sqlite' || target.type === 'postgres') {
+    const sql =
+      target.type === 'sqlite'
+        ? openSqlite(target.project, target.path)
+        : connectPostgres(target.project, target.login);
+    return job === 'receipts' ? receiptsJob(sqlReceipts(sql)) : ordersJob(new SqlOrderEntry(sql, size), size);
+  }
+  const database = await (target.type === 'open' ? open(target.directory) : reachNodes(target.addresses));
+  if (job === 'receipts') return receiptsJob(flotillaReceipts(database));
   // The package ships copies of its types, whose private members the compiler takes for different ones.
-  const onFlotilla = (database: Database) => new FlotillaOrderEntry(database as unknown as OrdersDatabase, size);
-  if (target.type === 'sqlite') return new SqlOrderEntry(openSqlite(target.project, target.path), size);
-  if (target.type === 'postgres') return new SqlOrderEntry(connectPostgres(target.project, target.login), size);
-  if (target.type === 'open') return onFlotilla(await open(target.directory));
-  const database = await connect(target.addresses);
-  await database.ready({ replicas: target.addresses.length, ...patience });
-  return onFlotilla(database);
+  return ordersJob(new FlotillaOrderEntry(database as unknown as OrdersDatabase, size), size);
+}
+
+async function reachNodes(addresses: readonly string[]): Promise<Database> {
+  const database = await connect(addresses);
+  await database.ready({ replicas: addresses.length, ...patience });
+  return database;
 }
