@@ -133,6 +133,10 @@ export class ClassicLevelEngine implements Engine {
     return this.#readOnly ? undefined : this.#database.engine.space;
   }
 
+  get isReading(): boolean | undefined {
+    return this.#database.engine.isReading;
+  }
+
   get valueCacheHits(): number | undefined {
     return this.#database.engine.valueCacheHits;
   }

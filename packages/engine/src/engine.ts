@@ -103,6 +103,8 @@ export interface Engine extends EngineReader {
   readonly space?: Space | undefined;
   /** The writes and the asynchronous reads that wait for the disk. Absent in a thread that has joined another thread's database. */
   readonly diskWork?: DiskWork | undefined;
+  /** Whether a read is under way on another thread. */
+  readonly isReading?: boolean | undefined;
   /** Reads that the value cache has answered. Absent where there is no such cache. */
   readonly valueCacheHits?: number | undefined;
   batch(): WriteBatch;

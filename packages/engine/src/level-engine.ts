@@ -75,6 +75,10 @@ export class LevelEngine extends ViewEngine {
     return this.#reader;
   }
 
+  get isReading(): boolean {
+    return this.diskWork.isReading;
+  }
+
   get valueCacheHits(): number {
     return this.#cache?.hits ?? 0;
   }

@@ -57,12 +57,12 @@ test('tells that a read waits for LevelDB, and takes no write for one', async ()
   const engine = await opened({ path: await directory() });
   const writing = put(engine, 'a', '1', true);
   await Promise.resolve();
-  expect(engine.diskWork?.isReading).toBe(false);
+  expect(engine.isReading).toBe(false);
   await writing;
   const reading = engine.get(bytes('a'));
-  expect(engine.diskWork?.isReading).toBe(true);
+  expect(engine.isReading).toBe(true);
   await reading;
-  expect(engine.diskWork?.isReading).toBe(false);
+  expect(engine.isReading).toBe(false);
 });
 
 test('close waits for writes that were handed in before it', async () => {

@@ -127,7 +127,7 @@ export class StoreWiring {
       slowWrites: this.slowWrites.raft,
       maxPendingBytes: config.maxPendingLogBytes,
       // Callers wait to be answered, or for what the database is reading. A lone caller that waits for the log causes neither.
-      hasOtherWork: () => this.applyMailbox.length > 0 || options.kvEngine.diskWork?.isReading === true,
+      hasOtherWork: () => this.applyMailbox.length > 0 || options.kvEngine.isReading === true,
       onPersisted: (effects) => this.raftWorker.complete(effects),
       onFailure: (cause) => options.onFailure('the raft database refused a write', cause),
     });
