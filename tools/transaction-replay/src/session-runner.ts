@@ -149,8 +149,13 @@ class Session {
   }
 
   #createParticipant(name: string): Participant {
-    const { protocol = 'onePhase', steps } = this.#case;
+    const { steps } = this.#case;
     const own = steps.filter((step) => step.startsWith(`${name} `));
+    // Only a check in two phases has the stages at which a case can stop it.
+    const hasStages = [/ begin .*serializable/, / commit \w+=/].every((wanted) =>
+      own.some((step) => wanted.test(step)),
+    );
+    const { protocol = hasStages ? 'async' : 'onePhase' } = this.#case;
     const isStopped = own.some((step) => /(pause|silent)=/.test(step));
     // How long a call waits for locks, or a closure takes, is for the case to say.
     // A commit whose answers are all lost ends only with its time.
