@@ -5,7 +5,7 @@ import { createStoreChannels } from '@flotilla/client/routing';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { ProcessCluster, ProcessUnderTest } from '@flotilla/test-harness';
-import { createTransactionClient, takeBackStep } from '@flotilla/transaction';
+import { type CollectionCalls, createTransactionClient, takeBackStep } from '@flotilla/transaction';
 import { expect, onTestFinished, type TestContext, test } from 'vitest';
 import { buildRelease, type ReleaseNumber, testedReleasesSince } from '../../../test/compat/src/released-build.ts';
 import { connect, type Database, open, restore } from '../src/index.ts';
@@ -68,50 +68,53 @@ async function earlierRoot(number: ReleaseNumber, context: TestContext): Promise
     .root;
 }
 
+type Caller = Pick<Database, 'collection'> & {
+  transaction(body: (tx: CollectionCalls) => Promise<void>): Promise<void>;
+};
+
 /** The calls that take a shortcut of a release since 0.5 where they can. `name` keeps their keys apart. */
-const shortcuts: Record<string, (db: Pick<Database, 'collection' | 'transaction'>, name: string) => Promise<unknown>> =
-  {
-    increment: async (db, name) => expect(await db.collection('counters').increment(name)).toBe(1),
-    async boundedIncrement(db, name) {
-      const seats = db.collection('seats');
-      await expect(seats.increment(name, 1, { min: 0, max: 0 })).rejects.toMatchObject({
-        code: 'outOfBounds',
-        value: 0,
-      });
-      expect(await seats.increment(name, 2, { max: 3 })).toBe(2);
-      await expect(seats.increment(name, -3, { min: 0 })).rejects.toMatchObject({ code: 'outOfBounds', value: 2 });
-    },
-    patch: async (db, name) =>
-      expect(await db.collection('totals').patch(name, { increment: { n: 1 } })).toEqual({ n: 1 }),
-    async patchInTransaction(db, name) {
-      const totals = db.collection('totals');
-      await db.transaction(async (tx) => tx.in(totals).patch(name, { increment: { n: 1 } }));
-      expect(await totals.get(name)).toEqual({ n: 1 });
-    },
-    indexedPut: (db, name) => db.collection('users').put(name, { email: name }),
-    batch: (db, name) => db.collection('users').batch([{ type: 'put', key: name, value: { email: name } }]),
-    lookup: async (db) => expect(await db.collection('users').by('email').count('ada')).toBe(1),
-    page: async (db) => expect((await db.collection('users').page({ prefix: 'ada' })).entries).toHaveLength(1),
-    nearby: async (db) => expect(await db.collection('users').has('ada', { maxStaleMs: 5_000 })).toBe(true),
-    async gatheredReads(db) {
-      expect(await db.collection('users').getMany(['ada', 'nobody'])).toMatchObject([{ email: 'ada' }, undefined]);
-    },
-    async claims(db, name) {
-      const counters = db.collection<number>('contended');
-      let runs = 0;
-      // A write beside the function makes its first runs lose.
-      const count = await counters.update(name, async (old = 0) => {
-        if (runs++ < 3) await counters.increment(name);
-        return old + 10;
-      });
-      expect(count).toBe(13);
-    },
-    async wideCommit(db, name) {
-      const keys = Array.from({ length: 4_000 }, (_, at) => `${name}/${at}`);
-      await db.collection('wide').batch(keys.map((key) => ({ type: 'put', key, value: 1 })));
-      expect(await db.collection('wide').count({ prefix: `${name}/` })).toBe(keys.length);
-    },
-  };
+const shortcuts: Record<string, (db: Caller, name: string) => Promise<unknown>> = {
+  increment: async (db, name) => expect(await db.collection('counters').increment(name)).toBe(1),
+  async boundedIncrement(db, name) {
+    const seats = db.collection('seats');
+    await expect(seats.increment(name, 1, { min: 0, max: 0 })).rejects.toMatchObject({
+      code: 'outOfBounds',
+      value: 0,
+    });
+    expect(await seats.increment(name, 2, { max: 3 })).toBe(2);
+    await expect(seats.increment(name, -3, { min: 0 })).rejects.toMatchObject({ code: 'outOfBounds', value: 2 });
+  },
+  patch: async (db, name) =>
+    expect(await db.collection('totals').patch(name, { increment: { n: 1 } })).toEqual({ n: 1 }),
+  async patchInTransaction(db, name) {
+    const totals = db.collection('totals');
+    await db.transaction(async (tx) => tx.in(totals).patch(name, { increment: { n: 1 } }));
+    expect(await totals.get(name)).toEqual({ n: 1 });
+  },
+  indexedPut: (db, name) => db.collection('users').put(name, { email: name }),
+  batch: (db, name) => db.collection('users').batch([{ type: 'put', key: name, value: { email: name } }]),
+  lookup: async (db) => expect(await db.collection('users').by('email').count('ada')).toBe(1),
+  page: async (db) => expect((await db.collection('users').page({ prefix: 'ada' })).entries).toHaveLength(1),
+  nearby: async (db) => expect(await db.collection('users').has('ada', { maxStaleMs: 5_000 })).toBe(true),
+  async gatheredReads(db) {
+    expect(await db.collection('users').getMany(['ada', 'nobody'])).toMatchObject([{ email: 'ada' }, undefined]);
+  },
+  async claims(db, name) {
+    const counters = db.collection<number>('contended');
+    let runs = 0;
+    // A write beside the function makes its first runs lose.
+    const count = await counters.update(name, async (old = 0) => {
+      if (runs++ < 3) await counters.increment(name);
+      return old + 10;
+    });
+    expect(count).toBe(13);
+  },
+  async wideCommit(db, name) {
+    const keys = Array.from({ length: 4_000 }, (_, at) => `${name}/${at}`);
+    await db.collection('wide').batch(keys.map((key) => ({ type: 'put', key, value: 1 })));
+    expect(await db.collection('wide').count({ prefix: `${name}/` })).toBe(keys.length);
+  },
+};
 
 const setups = Object.entries({ 'a sole node': soleNode, 'the holder of a directory': sharedDirectory });
 
