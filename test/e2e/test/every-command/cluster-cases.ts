@@ -1,7 +1,7 @@
 import { waitUntil } from '@flotilla/test-harness';
 import { expect, onTestFinished } from 'vitest';
 import type { ListedRegion, RegionCluster } from '../../src/region-cluster.ts';
-import { type CommandCases, type CommandUnderTest, row } from './command-case.ts';
+import { type CommandCases, type CommandUnderTest, row, tooWide } from './command-case.ts';
 
 /** A cluster of four nodes whose scheduler moves nothing by itself. */
 export interface StillCluster {
@@ -23,6 +23,14 @@ export const clusterCases: CommandCases<StillCluster> = {
     for (const cells of [[1, node, 'up'], ['\\(coordination\\)'], ['leader'], ['writes']]) {
       expect(text).toMatch(row(...cells));
     }
+  },
+  async top(command) {
+    await command.other('put 1 a --in busiest');
+    const text = await command.run('--once --seconds 30 --limit 100', /^\S+ +the last 30 s on \d stores: /);
+    expect(text).toMatch(/^busiest +\d+% /m);
+    expect(text).toMatch(/^flotilla \(pid /m);
+    expect(tooWide(text)).toEqual([]);
+    await command.interrupt('--seconds 30', /^COLLECTION .*^CLIENT /ms);
   },
   async 'store safe-to-stop'(command, { spare }) {
     await command.run(`${spare} --wait`, new RegExp(`^store ${spare} can be stopped now; `, 'm'));
