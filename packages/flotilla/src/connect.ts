@@ -1,4 +1,5 @@
 import { resolveRawClientConfig } from '@flotilla/client';
+import { namingCaller } from '@flotilla/client/internal';
 import { createSystemRuntime, optionCheck, type Runtime, silentLogger } from '@flotilla/runtime';
 import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles, findUser } from '@flotilla/security';
@@ -62,7 +63,7 @@ export async function connectOver(
   release: () => void,
 ): Promise<Database> {
   const { maxWaitMs, timeoutMs = 10_000, signal } = options;
-  const schedulerClient = await GrpcSchedulerClient.connect({
+  const connecting = GrpcSchedulerClient.connect({
     endpoints,
     runtime,
     config: {
@@ -75,6 +76,7 @@ export async function connectOver(
     release();
     throw retryableIfUnreached(error);
   });
+  const schedulerClient = await namingCaller(connecting);
   const close = async (): Promise<void> => {
     release();
     await schedulerClient.close();

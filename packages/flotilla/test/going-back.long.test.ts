@@ -5,7 +5,7 @@ import { createStoreChannels } from '@flotilla/client/routing';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { ProcessCluster, ProcessUnderTest } from '@flotilla/test-harness';
-import { createTransactionClient, takeBackStep } from '@flotilla/transaction';
+import { type CollectionCalls, createTransactionClient, takeBackStep } from '@flotilla/transaction';
 import { expect, onTestFinished, type TestContext, test } from 'vitest';
 import { buildRelease, type ReleaseNumber, testedReleasesSince } from '../../../test/compat/src/released-build.ts';
 import { connect, type Database, open, restore } from '../src/index.ts';
@@ -68,14 +68,28 @@ async function earlierRoot(number: ReleaseNumber, context: TestContext): Promise
     .root;
 }
 
+type Caller = Pick<Database, 'collection'> & {
+  transaction(body: (tx: CollectionCalls) => Promise<void>): Promise<void>;
+};
+
 /** The calls that take a shortcut of a release since 0.5 where they can. `name` keeps their keys apart. */
-const shortcuts: Record<string, (db: Pick<Database, 'collection'>, name: string) => Promise<unknown>> = {
+const shortcuts: Record<string, (db: Caller, name: string) => Promise<unknown>> = {
   increment: async (db, name) => expect(await db.collection('counters').increment(name)).toBe(1),
   async boundedIncrement(db, name) {
     const seats = db.collection('seats');
-    await expect(seats.increment(name, 1, { min: 0, max: 0 })).rejects.toMatchObject({ code: 'outOfBounds', value: 0 });
+    await expect(seats.increment(name, 1, { min: 0, max: 0 })).rejects.toMatchObject({
+      code: 'outOfBounds',
+      value: 0,
+    });
     expect(await seats.increment(name, 2, { max: 3 })).toBe(2);
     await expect(seats.increment(name, -3, { min: 0 })).rejects.toMatchObject({ code: 'outOfBounds', value: 2 });
+  },
+  patch: async (db, name) =>
+    expect(await db.collection('totals').patch(name, { increment: { n: 1 } })).toEqual({ n: 1 }),
+  async patchInTransaction(db, name) {
+    const totals = db.collection('totals');
+    await db.transaction(async (tx) => tx.in(totals).patch(name, { increment: { n: 1 } }));
+    expect(await totals.get(name)).toEqual({ n: 1 });
   },
   indexedPut: (db, name) => db.collection('users').put(name, { email: name }),
   batch: (db, name) => db.collection('users').batch([{ type: 'put', key: name, value: { email: name } }]),

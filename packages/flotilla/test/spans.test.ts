@@ -117,7 +117,7 @@ test('each call makes one span', async () => {
       for await (const _ of items.watch({ initial: true })) break;
     },
     'aggregate items': () => items.aggregate(),
-    'createIndex items': () => items.createIndex('x', { on: 'x' }),
+    'createIndex items': () => db.collection('items').createIndex('x', { on: 'x' }),
     'clear items': () => items.by('x').clear(),
     'add jobs': () => jobs.add(1, { id: 'one' }),
     'list jobs': async () => await jobs.list(),
@@ -188,6 +188,16 @@ test.for([
   const text = JSON.stringify(spans.map(({ attributes, events, name, status }) => [name, attributes, events, status]));
   for (const part of shown) expect(text).toContain(part);
   for (const part of hidden) expect(text).not.toContain(part);
+});
+
+test('the frames of the SDK do not push the caller out of the stack of a refused write', async () => {
+  const db = await inMemory();
+  recordTraces();
+  await using tx = await db.begin();
+  for (const write of [() => tx.in(db.collection('items')).put('a', 1n), () => tx.in(db.queue('jobs')).add(1n)]) {
+    const handleRequest = () => write();
+    expect(handleRequest).toThrow(expect.objectContaining({ stack: expect.stringContaining('handleRequest') }));
+  }
 });
 
 test('tracing can be turned off', async () => {

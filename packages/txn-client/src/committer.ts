@@ -8,7 +8,7 @@ import { CallTime } from './call-time.ts';
 import { liesIn } from './checked-reads.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { commitWayOf, type ReadChecker } from './commit-way.ts';
-import { PatchesLeftError } from './patches/patches-left.ts';
+import { PatchesLeftError } from './patches-left.ts';
 import { PresumptionError } from './presumptions.ts';
 import {
   type CommitPlan,
@@ -198,6 +198,8 @@ export class Committer {
     const isDiskFull = cause instanceof RegionRefusalError && isBusyBy(cause.regionError, 'diskFull');
     if (error.code === 'cancelled' || error.code === 'outOfBounds' || error.reason !== undefined || isDiskFull)
       throw error;
+    if (cause instanceof LockLostError)
+      throw new TransactionError('conflict', 'others have undone this transaction', { cause });
     const text = `the commit did not arrive in time, and the transaction was undone${reason}`;
     // No other transaction was in the way of one whose time is over. One that has time left may run again at once.
     throw new TransactionError(error.code === 'unavailable' && time.isTooLateToAsk ? 'unavailable' : 'conflict', text, {

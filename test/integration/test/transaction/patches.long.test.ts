@@ -128,7 +128,7 @@ test.each(['snapshot', 'serializable', 'indexed', 'single'] as const)(
     await using cluster = await TestCluster.start(3);
     const db = cluster.createTransactionClient('client');
     if (kind === 'indexed') await cluster.run(totalsOf(db).createIndex('cents', { on: 'cents' }));
-    const charge = () =>
+    const charge = (): Promise<unknown> =>
       kind === 'single'
         ? totalsOf(db).patch('all', { increment: { cents: 1 } })
         : db.transaction(
@@ -208,6 +208,29 @@ describe('a patch counts once', () => {
     expect(await cluster.run(totalsOf(db).get('all'))).toEqual({ cents: 0 });
   });
 
+  test.each([true, false])(
+    'as a single write whose node goes back to 0.7, if its first copy arrives: %s',
+    async (arrives) => {
+      await using cluster = await TestCluster.start(1);
+      const other = cluster.createTransactionClient('other');
+      const through = intercepting('KvWriteEntry', async (send, count, request) => {
+        if (count === 1) {
+          if (arrives) await send();
+          await totalsOf(other).patch('all', { increment: { cents: 10 } });
+          return lostAnswer;
+        }
+        if ((request as kvrpcpb.WriteEntryRequest).op === kvrpcpb.EntryOp.PatchEntry)
+          Object.assign(request as object, { op: 29 });
+        return send();
+      });
+      const db = cluster.createTransactionClient('client', { through });
+      expect(await cluster.run(totalsOf(db).patch('all', { increment: { cents: 1 } }))).toEqual({
+        cents: arrives ? 1 : 11,
+      });
+      expect(await cluster.run(totalsOf(db).get('all'))).toEqual({ cents: 11 });
+    },
+  );
+
   test('as a single write, whose repetition gives the value that it has made', async () => {
     await using cluster = await TestCluster.start(1);
     const other = cluster.createTransactionClient('other');
@@ -254,6 +277,34 @@ describe.each(['one region', 'two regions'] as const)('in %s', (layout) => {
     for (const one of [reader, blind, checked, checkedLater, writer]) outcomes.push(await one!.commit());
     expect(outcomes).toEqual(['committed', 'committed', 'conflict', 'conflict', 'conflict']);
     expect(await total()).toBe(112);
+  });
+
+  test('patches, updates, locks and serializable reads of the same keys all get through soon', async () => {
+    await using cluster = await TestCluster.start(1);
+    const { db } = await start(cluster);
+    const clients = [db, cluster.createTransactionClient('other')];
+    const add = (id: number) => {
+      const client = clients[id % 2]!;
+      const kind = ['patch', 'update', 'lock', 'read', 'scan'][id % 5];
+      return client.transaction(
+        async (tx) => {
+          const [totals, receipts] = [tx.in(totalsOf(client)), tx.in(receiptsOf(client))];
+          if (kind === 'lock') await totals.getForUpdate('all');
+          if (kind === 'read') await totals.get('all');
+          if (kind === 'scan') await totals.count();
+          if (kind === 'update') await totals.update('all', (old) => ({ cents: old!.cents + 1 }));
+          else totals.patch('all', { increment: { cents: 1 } });
+          if (id % 3 === 0) await receipts.increment('count');
+          else receipts.patch('count', { increment: 1 });
+        },
+        kind === 'read' || kind === 'scan' ? serializable : {},
+      );
+    };
+    await cluster.run(Promise.all(Array.from({ length: 30 }, (_, id) => add(id))), 5_000);
+    expect(await cluster.run(Promise.all([totalsOf(db).get('all'), receiptsOf(db).get('count')]))).toEqual([
+      { cents: 40 },
+      30,
+    ]);
   });
 
   test('a bound holds for the newest value, and not for the snapshot', async () => {
