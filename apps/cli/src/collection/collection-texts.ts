@@ -69,6 +69,7 @@ export class CollectionTexts implements EntryTexts {
   }
 
   async prefix(given: Uint8Array, use: KeyUse): Promise<KeyRange> {
+    if (await this.#beginsStrayKey(given)) return { start: given, end: prefixEnd(given) };
     const parts = await this.#tupleOfBound(given, use);
     if (parts?.length === 0) {
       throw new CommandError('--prefix is an empty tuple, and would match every key', exitCode.usage);
@@ -168,6 +169,16 @@ export class CollectionTexts implements EntryTexts {
     const bytes = Buffer.from(text.slice(2), 'hex');
     if (keyKindOf(bytes) !== 'bytes' || (await this.#get(given)) !== undefined) return given;
     return (await this.#usualKinds()).keys === 'bytes' || (await this.#get(bytes)) !== undefined ? bytes : given;
+  }
+
+  /** A collection of tuples may have some text keys on purpose, which a prefix without brackets still finds. */
+  async #beginsStrayKey(start: Uint8Array): Promise<boolean> {
+    const text = this.#args.keys === undefined ? this.#textOf(start) : undefined;
+    if (text === undefined || text.startsWith('[') || !(await this.#usualKinds()).hasStrayKeys) return false;
+    for await (const page of this.#keys.scanPages({ start, end: prefixEnd(start) }, 1, this.#context.interrupt)) {
+      if (page.length > 0) return true;
+    }
+    return false;
   }
 
   /** The first parts that a bound names among tuples. A reader may leave out the brackets around one part. */

@@ -3,10 +3,12 @@ import type { CollectionCalls, TransactionBody } from '@flotilla/transaction';
 import { byteCollection } from '../collection/byte-collection.ts';
 import type { EntryTexts, TextOptions } from '../collection/entry-meaning.ts';
 import { entryTexts } from '../collection/entry-texts.ts';
-import { jsonPair } from '../command/json-pair.ts';
-import { type Command, CommandError } from '../command-context.ts';
+import { structuredDisplay } from '../collection/structured-display.ts';
+import { jsonLines } from '../command/json-lines.ts';
+import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { type TextArguments, withText } from '../load/with-text.ts';
+import { terminalKeys } from '../terminal-key.ts';
 import { encodingOf } from '../text-argument.ts';
 import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
 import { escapeTsvField } from '../tsv-field.ts';
@@ -33,7 +35,7 @@ interface Found {
 
 /** `txn [FILE]`: reads operations, one a line, and applies all of them at once or none. */
 export const txn: Command<TxnArguments> = async (context, args) => {
-  const { interrupt, options, terminal } = context;
+  const { interrupt, terminal } = context;
   const encoding = encodingOf(args);
   if (args.file === '-' && terminal.isErrorTty && terminal.isInputTty) {
     terminal.writeError(
@@ -53,7 +55,8 @@ export const txn: Command<TxnArguments> = async (context, args) => {
       return found;
     };
     const found = await transactions.transaction(apply, { signal: interrupt });
-    for (const { key, value } of found) await terminal.write(`${resultLine(key, value, options.json, encoding)}\n`);
+    const lineOf = await resultLines(context, args);
+    for (const result of found) await terminal.write(`${lineOf(result)}\n`);
     const changes = operations.filter(({ type }) => type === 'put' || type === 'delete').length;
     const count = `${changes} change${changes === 1 ? '' : 's'}`;
     if (terminal.isErrorTty) terminal.writeError(`${terminal.style('error', 'green', 'ok')}: ${count}\n`);
@@ -109,14 +112,25 @@ function checkExpectation(
   );
 }
 
-/** As `scan` prints pairs; a key without a value has none. */
-function resultLine(key: Uint8Array, value: Uint8Array | undefined, isJson: boolean, encoding: TextEncoding): string {
-  if (isJson)
-    return value === undefined
-      ? jsonPair(key, undefined, encoding).replace(/\}$/, ',"found":false}')
-      : jsonPair(key, value, encoding);
+/** Makes the lines of results, as `scan` prints pairs; a key without a value has none. */
+async function resultLines(
+  { options, terminal }: CommandContext,
+  args: TxnArguments,
+): Promise<(found: Found) => string> {
+  if (options.json) {
+    const jsonLine = await jsonLines(args);
+    return ({ key, value }) =>
+      value === undefined ? jsonLine(key, undefined).replace(/\}$/, ',"found":false}') : jsonLine(key, value);
+  }
+  const encoding = encodingOf(args);
   const field = (bytes: Uint8Array): string => {
     return encoding === 'utf8' ? Buffer.from(escapeTsvField(bytes)).toString() : textFromBytes(bytes, encoding);
   };
-  return value === undefined ? field(key) : `${field(key)}\t${field(value)}`;
+  const keyText = terminal.isOutputTty && encoding === 'utf8' ? await terminalKeys(args.in !== undefined) : field;
+  const display = await structuredDisplay(args);
+  return ({ key, value }) => {
+    if (value === undefined) return keyText(key);
+    const structured = encoding === 'utf8' ? display(value) : undefined;
+    return `${keyText(key)}\t${field(structured === undefined ? value : Buffer.from(structured))}`;
+  };
 }

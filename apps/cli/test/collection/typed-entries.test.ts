@@ -88,6 +88,8 @@ test('a write that programs could not read is refused by every command, unless i
   expect(await entriesOf(notes)).toEqual([[['a', 1], { n: 1 }]]);
   await run('notes', ['put', '["a", 1]', '{', '--keys', 'text', '--force']);
   await run('notes', ['put', 'plain', '{}'], refused);
+  await run('notes', ['put', 'plain', '{}', '--force']);
+  expect(await run('notes', ['delete', '--prefix', 'pl'])).toBe('deleted 1 key\n');
   await run('notes', ['delete', '["a", 1]'], { code: 64 });
   await run('notes', ['delete', '["a", 1]', '--keys', 'text']);
   expect(await entriesOf(notes)).toEqual([[['a', 1], { n: 1 }]]);
@@ -129,6 +131,9 @@ test('JSON has tuples and dates for jq, and an edit is loaded or refused, never 
   expect(typed).toEqual({ key: ['acme', 7], document, structured: true });
   const plain = JSON.parse(await run('events', ['scan', '--json']));
   expect(plain).toMatchObject({ encoding: 'base64', tuple: ['acme', 7], document });
+  expect(await run('events', ['txn'], { input: 'get ["acme", 7]', isTty: true })).toMatch(
+    /^\["acme", 7\]\t\{ .*at: 1970-/,
+  );
   const edited = (line: object) => ({ input: JSON.stringify({ ...line, document: { ...document, n: 2 } }) });
   await run('events', ['load', '-'], { ...refused, ...edited(plain) });
   await run('events', ['load', '-'], { ...refused, ...edited({ key: typed.key }) });

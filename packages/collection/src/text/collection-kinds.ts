@@ -39,6 +39,8 @@ export interface CollectionKinds {
 type ContentKind = 'structured' | 'json' | 'scalar' | 'broken' | 'other';
 
 const entriesAtEachEnd = 8;
+/** Of large values fewer are read, so that a write does not wait for many megabytes. */
+const bytesAtEachEnd = 1024 * 1024;
 
 /** Reads the first and the last entries. A user who may only write gets an empty sample. */
 export async function sampleOf(
@@ -47,8 +49,11 @@ export async function sampleOf(
 ): Promise<CollectionSample> {
   const entries = new Map<string, ByteEntry>();
   const read = async (reverse: boolean): Promise<void> => {
+    let bytes = 0;
     for await (const entry of collection.scan({ limit: entriesAtEachEnd, reverse }, options)) {
       entries.set(Buffer.from(entry.key).toString('latin1'), entry);
+      bytes += entry.value.length;
+      if (bytes > bytesAtEachEnd) return;
     }
   };
   try {
