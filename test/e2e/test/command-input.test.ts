@@ -143,7 +143,7 @@ test('the shell runs the statements of a pipe in turn, however they were saved',
   await writeFile(join(directory, 'script.js'), Buffer.from(`\ufeff${script}`, 'utf16le'));
   const ended = await shell('$F shell < $D/script.js');
   expect(ended).toMatchObject({ code: 73, output: expect.stringMatching(/(^|\n)1\n$/) });
-  expect(ended.errors).toMatch(/^Uncaught\s.*key: must be a string/);
+  expect(ended.errors).toMatch(/^Uncaught:?\s.*key: must be a string/);
   expect(await shell(`echo 'if (true) {' | $F shell`)).toMatchObject({ code: 65 });
 });
 
