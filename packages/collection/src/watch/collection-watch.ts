@@ -11,14 +11,20 @@ import {
 } from '@flotilla/txn-client';
 import { maxTimestamp } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
-import type { CollectionDependencies } from '../collection-dependencies.ts';
+import type { Home } from '../entries/collection-home.ts';
 import type { Timestamps } from '../entries/version.ts';
-import type { ChangeFeed } from './change-feed.ts';
+import type { ChangeFeed, ChangeFeeds } from './change-feed.ts';
 import type { ChangeBatch, FetchedChange, LargeCommit, WatchedRanges } from './change-round.ts';
 import { FlattenedPages } from './flattened-pages.ts';
 import { LargeCommitReader } from './large-commit.ts';
 import { ProgressTimer } from './progress-timer.ts';
 import { lostStreamText } from './pushed-range.ts';
+
+/** What the watches of one client share. */
+export interface WatchDependencies extends ClientDependencies {
+  readonly home: Home;
+  readonly feeds: ChangeFeeds;
+}
 
 /** What a watch follows, and how. */
 export interface WatchPlan extends WatchedRanges {
@@ -63,7 +69,7 @@ export class CollectionWatch<Item> implements AsyncIterableIterator<Item> {
   readonly #changes: FlattenedPages<Item>;
 
   /** @throws {TransactionError} with code `closed`. */
-  constructor(deps: CollectionDependencies, plan: WatchPlan, wording: Wording<Item>) {
+  constructor(deps: WatchDependencies, plan: WatchPlan, wording: Wording<Item>) {
     if (deps.isClosed()) throw new TransactionError('closed', 'the client is closed');
     const { progressMs, signal } = plan;
     this.#deps = deps;

@@ -2,12 +2,11 @@ import type { kvrpcpb } from '@flotilla/protocol';
 import type { BytePair } from '@flotilla/txn-client';
 import { maxTimestamp } from '@flotilla/txn-format';
 import { callOptions, checkOptions, invalid, shown } from '../call-options.ts';
-import type { CollectionDependencies } from '../collection-dependencies.ts';
 import { failingWith } from '../entries/prepared-items.ts';
 import type { Timestamps } from '../entries/version.ts';
 import { ChangeDecoder } from './change-decoder.ts';
 import { type FetchedChange, sizeOf } from './change-round.ts';
-import { CollectionWatch, checkedFlag, type Wording } from './collection-watch.ts';
+import { CollectionWatch, checkedFlag, type WatchDependencies, type Wording } from './collection-watch.ts';
 import type { ChangesOptions, Commit, CommitChange } from './commit-calls.ts';
 import { CommitCursors, nowhere, type Place } from './commit-cursor.ts';
 import { disjointRanges, indexOfRange, type NamedRange, namedRangesOf } from './watched-ranges.ts';
@@ -20,7 +19,7 @@ const known = { ...callOptions, after: true, initial: true, previous: true, prog
 
 /** `db.changes`. A wrong argument fails the first step, as other errors do. */
 export function commitsOf(
-  deps: CollectionDependencies,
+  deps: WatchDependencies,
   clusterId: () => number,
   given: unknown,
   options: ChangesOptions = {},

@@ -1,16 +1,15 @@
 import type { BytePair } from '@flotilla/txn-client';
 import { invalid } from '../call-options.ts';
-import type { CollectionDependencies } from '../collection-dependencies.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import { formatVersion, parseVersion, type Timestamps, versionBehind } from '../entries/version.ts';
 import { ChangeDecoder } from './change-decoder.ts';
 import type { FetchedChange } from './change-round.ts';
-import { CollectionWatch, checkedFlag, type Wording } from './collection-watch.ts';
+import { CollectionWatch, checkedFlag, type WatchDependencies, type Wording } from './collection-watch.ts';
 import type { ChangeWithPrevious as Reported, WatchOptions } from './watch-calls.ts';
 
 /** A collection's `watch`. @throws {TransactionError} with code `invalidArgument` or `closed`. */
 export function watchOf<Value, Key>(
-  deps: CollectionDependencies,
+  deps: WatchDependencies,
   shape: CollectionShape<Value, Key>,
   range: StoredRange,
   options: WatchOptions,
