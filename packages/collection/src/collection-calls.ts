@@ -6,6 +6,7 @@ import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import type { AddOptions } from './entries/new-key.ts';
 import type { Page, PageOptions } from './entries/pager.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
+import type { DeclaredBy, EnsureCall, IfNamed, IndexDeclarations } from './indexes/declared-indexes.ts';
 import type { ClearableIndexes, IndexCalls, QueryableIndexes } from './indexes/index-calls.ts';
 import type { PatchCall } from './patches/patch-calls.ts';
 import type { RewriteOptions, RewriteResult } from './rewrite.ts';
@@ -20,7 +21,8 @@ type Reading<More = object> = More & ReadOptions;
 
 /**
  * A named set of keys. Calls reject with a `TransactionError`; only after the code `outcomeUnknown` may a failed write have been applied.
- * `Input` is what a write takes, which differs from `Value` where a schema has defaults or transforms.
+ * `Input` is what a write takes, which differs from `Value` where a schema has defaults or transforms. These are the calls that programs may
+ * implement; `Database.Collection` has all.
  */
 export interface Collection<Value = unknown, Key = string, Input = Value> {
   readonly name: string;
@@ -125,8 +127,8 @@ export interface KeylessWrites<Value, Key, Input> {
 }
 
 /**
- * A collection with the calls of indexes, which programs may implement. The order of the parts matters: `tx.in` infers the type of the keys
- * from the last `scan`.
+ * A collection with the calls of indexes, which programs may implement; `Database.Collection` has all calls. The order of the parts matters:
+ * `tx.in` infers the type of the keys from the last `scan`.
  */
 export type IndexedCollection<Value = unknown, Key = string, Input = Value> = PreviousWatch<Value, Key> &
   PartialTupleCalls<Value, Key> &
@@ -136,7 +138,7 @@ export type IndexedCollection<Value = unknown, Key = string, Input = Value> = Pr
   KeylessWrites<Value, Key, Input> &
   IndexCalls<Value, Key>;
 
-/** An `IndexedCollection` whose indexes have `clear`. */
+/** An `IndexedCollection` whose indexes have `clear`. `Database.Collection` has all calls. */
 export type ClearableCollection<Value = unknown, Key = string, Input = Value> = ClearableIndexes<Value, Key> &
   IndexedCollection<Value, Key, Input>;
 
@@ -161,12 +163,20 @@ export interface WhereCalls<Value, Key> {
   clear<Same = Value>(range?: Options<KeyRange<Bound<Key>> & WhereOption<Same>>, options?: Options): Promise<number>;
 }
 
-/** A collection as `db.collection` gives it: a `ClearableCollection` with `patch`, and with `where` and `aggregate`, which its indexes have too. */
+/** A collection with all calls, which programs know as `Database.Collection`. A new call belongs here, and gets no new name of a type. */
 export type QueryableCollection<Value = unknown, Key = string, Input = Value> = QueryableIndexes<Value, Key> &
   WhereCalls<Value, Key> &
   PatchCall<Value, Key> &
+  EnsureCall &
   AggregateCall<Value, Key, KeyRange<Bound<Key>>, ReadOptions> &
   ClearableCollection<Value, Key, Input>;
+
+/** A collection whose `by` takes only the declared indexes, if the compiler knows their names. */
+export type DeclaredCollection<Value, Key, Input, Indexes> = IfNamed<
+  Indexes,
+  Omit<QueryableCollection<Value, Key, Input>, 'by'> & DeclaredBy<Value, Key, Indexes>,
+  QueryableCollection<Value, Key, Input>
+>;
 
 /** What a factory makes. The collections of a factory that a program supplies need neither `aggregate` nor `clear` in their indexes. */
 type Made<HasClear, Value, Key = string, Input = Value> = HasClear extends true
@@ -224,7 +234,49 @@ type SchemaOptions<Value, Keys, Input> = PatchOption &
       }
   );
 
-/** The overloads that the compiler tries first. */
+interface DeclaringOptions<Value, Input, Indexes> extends PatchOption {
+  readonly values?: Values<Value> | ValueSchema<Value> | TypedSchema<Value, Input>;
+  readonly schema?: ValueSchema<Value> | TypedSchema<Value, Input>;
+  readonly updateSchema?: ValueSchema<NoInfer<Value>>;
+  /**
+   * The indexes by their names, which `ensureIndexes` creates. A call with type arguments infers no others, so `by` then knows the indexes
+   * only if their type is the third: `collection<Value, Key, typeof indexes>`.
+   */
+  readonly indexes: Indexes;
+}
+
+/** The overloads with `indexes`. They come first, because options in a variable would also fit the others. */
+interface DeclaringOverloads {
+  <
+    Value = unknown,
+    Key extends string = string,
+    const Indexes extends IndexDeclarations<Value> = IndexDeclarations<Value>,
+    Input = Value,
+  >(
+    name: string,
+    options: DeclaringOptions<Value, Input, Indexes> & { readonly keys?: 'text' },
+  ): DeclaredCollection<Value, Key, Input, Indexes>;
+  <
+    Value = unknown,
+    Key extends TupleKey = TupleKey,
+    const Indexes extends IndexDeclarations<Value> = IndexDeclarations<Value>,
+    Input = Value,
+  >(
+    name: string,
+    options: DeclaringOptions<Value, Input, Indexes> & { readonly keys: 'tuple' },
+  ): DeclaredCollection<Value, Key, Input, Indexes>;
+  <
+    Value = unknown,
+    Key extends Uint8Array = Uint8Array,
+    const Indexes extends IndexDeclarations<Value> = IndexDeclarations<Value>,
+    Input = Value,
+  >(
+    name: string,
+    options: DeclaringOptions<Value, Input, Indexes> & { readonly keys: 'bytes' },
+  ): DeclaredCollection<Value, Key, Input, Indexes>;
+}
+
+/** The overloads without `indexes` that the compiler tries first. */
 export interface FirstOverloads<HasClear = true> {
   <Value = unknown>(name: string, options?: PlainOptions<Value> & { readonly keys?: 'text' }): Made<HasClear, Value>;
   <Value = unknown, Key extends TupleKey = TupleKey>(
@@ -271,4 +323,8 @@ export interface LastOverload<HasClear = true> {
 }
 
 /** Makes a collection, with the types that its options say. */
-export interface TypedCollectionFactory extends FirstOverloads, TupleSchemaOverloads, LastOverload {}
+export interface TypedCollectionFactory
+  extends DeclaringOverloads,
+    FirstOverloads,
+    TupleSchemaOverloads,
+    LastOverload {}

@@ -7,18 +7,38 @@ import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotill
 import type { Collection } from './collection-calls.ts';
 import { CollectionView, TransactionCollection } from './collection-view.ts';
 import { type Home, shapeOf } from './entries/collection-home.ts';
+import type { Entry } from './entries/entry.ts';
 import { writeFencesOf } from './entries/write-fence.ts';
+import type { DeclaredView, Declaring } from './indexes/declared-indexes.ts';
 import { keyCalls, keyReads } from './observed-calls.ts';
 import { PendingUpdates } from './pending-updates.ts';
 
+/**
+ * A collection with declared indexes, as `in` takes it. It has all names of `Collection`, so that a program's own `in` for collections fits.
+ * With all their types, the values of `tx.in(db.collection(name))` would get the type `undefined`.
+ */
+// biome-ignore lint/suspicious/noExplicitAny: nothing may be inferred from these members
+interface DeclaringSource<Value, Key, Input, Indexes> extends Declaring<Indexes>, Record<keyof Collection, any> {
+  getEntry(key: never): Promise<Entry<Value, Key> | undefined>;
+  add(value: Input): unknown;
+}
+
 /** A snapshot of the transactional keys and of all collections. */
 export interface Snapshot<Data> extends ReadView<Data> {
+  /** Reads a collection in this snapshot, with its declared indexes. */
+  in<Value, Key, Input, Indexes>(
+    collection: DeclaringSource<Value, Key, Input, Indexes>,
+  ): DeclaredView<CollectionView<Value, Key>, Value, Key, Indexes>;
   /** Reads a collection in this snapshot. */
   in<Value, Key, Input = Value>(collection: Collection<Value, Key, Input>): CollectionView<Value, Key>;
 }
 
 /** What a transaction does with collections and locks. */
 export interface CollectionCalls {
+  /** Reads and writes a collection in this transaction, with its declared indexes. */
+  in<Value, Key, Input, Indexes>(
+    collection: DeclaringSource<Value, Key, Input, Indexes>,
+  ): DeclaredView<TransactionCollection<Value, Key, Input>, Value, Key, Indexes>;
   /** Reads and writes a collection in this transaction. */
   in<Value, Key, Input = Value>(collection: Collection<Value, Key, Input>): TransactionCollection<Value, Key, Input>;
   /** Makes the commit fail with the code `fenced` once a later holder of the lock, or a later leader, has committed a fenced transaction. */

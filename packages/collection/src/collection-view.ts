@@ -2,6 +2,7 @@ import { type CallPlans, observeAs, observed, observeMethods, subjectOf } from '
 import type { Runtime } from '@flotilla/runtime';
 import type { BytePair, ByteRange, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
 import { checkOptions, checkRange, invalid, refuseStaleness, shown } from './call-options.ts';
+import { checkedItems, checkOfKeys } from './entries/bound-kinds.ts';
 import { writeKeepingExpiry } from './entries/collection-batch.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
 import type { Entry } from './entries/entry.ts';
@@ -96,7 +97,7 @@ export class CollectionView<Value, Key = string> {
     const pager = new Pager(range);
     const rest = pager.rest(shape.prefix, shape.storedRange(range, range.reverse));
     const pairs = itemsOf(this.#reader, rest, selectorOf(shape, range), pager.scanLimit, (pair) => pair);
-    return pager.read(pairs, (pair) => shape.entryOf(pair));
+    return pager.read(checkedItems(pairs, checkOfKeys(shape, range)), (pair) => shape.entryOf(pair));
   }
 
   /** Counts the entries of a range, with a transaction's own writes. */
@@ -134,8 +135,10 @@ export class CollectionView<Value, Key = string> {
     checkRange(call, range, { ...boundOptions, ...known });
     const stored = this.#shape.storedRange(range);
     const aggregation = new Aggregation(this.#shape, range);
+    const check = checkOfKeys(this.#shape, range);
     const coming = this.#reader();
     await aggregateRange(coming instanceof Promise ? await coming : coming, stored, aggregation);
+    if (check !== undefined) await check(aggregation.totals.count > 0);
     return aggregation;
   }
 
@@ -160,7 +163,8 @@ export class CollectionView<Value, Key = string> {
       checkRange(call, range, scanOptions);
       const limit = checkedLimit(range);
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
-      return itemsOf(reader, stored, selectorOf(this.#shape, range), limit, itemOf);
+      const items = itemsOf(reader, stored, selectorOf(this.#shape, range), limit, itemOf);
+      return checkedItems(items, checkOfKeys(this.#shape, range));
     });
   }
 }

@@ -1,8 +1,9 @@
-export type { QueryableCollection } from './collection-calls.ts';
+export type { DeclaredCollection, QueryableCollection } from './collection-calls.ts';
 export { DatabaseSnapshot, DatabaseTransaction } from './collection-readers.ts';
 export { type CollectionSize, estimateSizes } from './collection-sizes.ts';
 export type { CollectionOptions } from './entries/collection-shape.ts';
 export { type KeyPage, readKeyPage } from './entries/key-page.ts';
+export type { DeclaredIndex, DeclaredView, FieldsOf, IndexDeclarations } from './indexes/declared-indexes.ts';
 export type { IndexOptions, QueryableIndex } from './indexes/index-calls.ts';
 export { indexNamesIn } from './indexes/index-copy.ts';
 export { removeRetiredRows } from './indexes/retired-rows.ts';

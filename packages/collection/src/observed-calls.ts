@@ -53,6 +53,7 @@ export const collectionCalls = {
   watch: { kind: 'feed', key: 0, waits: true },
   rewrite: { rows: noRows },
   createIndex: {},
+  ensureIndexes: {},
   dropIndex: {},
   checkIndex: {},
   indexes: { rows: listedRows },

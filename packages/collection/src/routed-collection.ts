@@ -22,6 +22,7 @@ import type { CollectionDependencies } from './collection-dependencies.ts';
 import { itemsOf, scanOptions } from './collection-view.ts';
 import { admittedItems } from './entries/admitted-items.ts';
 import type { BatchWrite, Condition } from './entries/batch-write.ts';
+import { checkedItems, checkKindsWith, checkOfKeys } from './entries/bound-kinds.ts';
 import { emptyBoundOf, warnOfClear } from './entries/clear-warning.ts';
 import { applyBatch, checkCondition, storedWrites } from './entries/collection-batch.ts';
 import { registerCollection } from './entries/collection-home.ts';
@@ -43,10 +44,11 @@ import { formatVersion, looksLikeVersion, parseVersion } from './entries/version
 import type { ExpiryOptions } from './entries/write-expiry.ts';
 import { expiryOfWrite, expiryOptions, withExpiry } from './entries/write-expiry.ts';
 import { Clearing, clearSelectorOf } from './indexes/clearing.ts';
+import type { EnsureIndexesOptions, IndexDeclarations } from './indexes/declared-indexes.ts';
 import type { IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions, QueryableIndex } from './indexes/index-calls.ts';
 import { checkIndex } from './indexes/index-check.ts';
 import { ClearableIndexView } from './indexes/index-clear.ts';
-import { createIndex, dropIndex, listIndexes } from './indexes/index-management.ts';
+import { checkedDeclarations, createIndex, dropIndex, ensureIndexes, listIndexes } from './indexes/index-management.ts';
 import { changeInTransaction, writeAnyEntry } from './indexes/indexed-writes.ts';
 import { lookUpLatest } from './indexes/unique-lookup.ts';
 import { collectionCalls } from './observed-calls.ts';
@@ -84,6 +86,7 @@ const known = {
 /** A collection whose calls go to the regions of their keys. */
 export class RoutedCollection<Value, Key> implements QueryableCollection<Value, Key> {
   readonly name: string;
+  readonly #declared: IndexDeclarations | undefined;
   readonly #shape: CollectionShape<Value, Key>;
   readonly #deps: CollectionDependencies;
   readonly #lacksWriteId = (): boolean => !this.#deps.leaderTimestamps.hasWriteId;
@@ -96,11 +99,17 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     );
   }
 
-  constructor(shape: CollectionShape<Value, Key>, deps: CollectionDependencies) {
+  constructor(shape: CollectionShape<Value, Key>, deps: CollectionDependencies, indexes?: unknown) {
     this.name = shape.name;
     this.#shape = shape;
     this.#deps = deps;
+    this.#declared = indexes === undefined ? undefined : checkedDeclarations(shape, indexes);
     registerCollection(this, shape, deps.home);
+    checkKindsWith(shape, deps);
+  }
+
+  get declaredIndexes(): IndexDeclarations | undefined {
+    return this.#declared;
   }
 
   async get(key: Key, options?: ReadOptions): Promise<Value | undefined> {
@@ -282,9 +291,12 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     const limits = { signal, timeoutMs };
     const stored = this.#shape.storedRange(range);
     const where = clearSelectorOf(this.#shape, range);
+    const check = checkOfKeys(this.#shape, range, limits);
     const empty = args.length === 0 ? undefined : emptyBoundOf(args[0]);
     return admit(this.#deps, limits, weightOfRange(undefined), async () => {
       if (empty !== undefined) await warnOfClear(this.#deps, this.name, empty, limits);
+      // Afterwards the entries that tell of a wrong limit are gone.
+      if (check !== undefined) await check(false);
       const clearing = await Clearing.begin(this.#deps, where, limits);
       await clearing.clearRange(stored);
       return clearing.count;
@@ -323,6 +335,10 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
 
   createIndex(name: string, options: IndexOptions<Value>): Promise<IndexInfo> {
     return createIndex(this.#deps, this.#shape, name, options as IndexOptions);
+  }
+
+  ensureIndexes(options?: EnsureIndexesOptions): Promise<IndexInfo[]> {
+    return ensureIndexes(this.#deps, this.#shape, this.#declared, options);
   }
 
   dropIndex(name: string, options?: Options): Promise<boolean> {
@@ -369,6 +385,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     const limits = { maxStaleMs: range.maxStaleMs, signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const stored = this.#shape.storedRange(range);
     const aggregation = new Aggregation(this.#shape, range);
+    const check = checkOfKeys(this.#shape, range, limits);
     const deps = this.#deps;
     // Nearby replicas and the stores of release 0.7 have no passes, but can count.
     const hasPasses = async () => !goesNearby(deps, limits.maxStaleMs) && deps.clusterVersion.allows('passes');
@@ -379,6 +396,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
           await visitEntries(deps, stored, false, limits, nearbyReaderOf(deps, this.#shape.prefix, limits)),
         );
       else await aggregateRange(await this.#snapshot(limits), stored, aggregation);
+      if (check !== undefined) await check(totals.count > 0);
       return aggregation;
     };
     return admit(deps, limits, weightOfRange(undefined), read, kindOfRead(limits));
@@ -531,7 +549,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
         selector === undefined
           ? scanEntries(deps, nearbyReaderOf(deps, this.#shape.prefix, limits), rest, { ...limits, limit }, itemOf)
           : itemsOf(() => this.#snapshot({ maxStaleMs, signal, timeoutMs }), rest, selector, limit, unlessCancelled);
-      return admittedItems(items, (first) =>
+      return admittedItems(checkedItems(items, checkOfKeys(this.#shape, range, limits)), (first) =>
         admit(deps, limits, weightOfRange(range.limit), () => first(), kindOfRead(limits)),
       );
     });

@@ -42,6 +42,7 @@ import { byteCalls, changesCall, DatabaseObserver, databaseCalls } from './datab
 import { NotTextError } from './not-text-error.ts';
 import type { ObserveOptions } from './observe-options.ts';
 import { type ReadyOptions, untilReady } from './ready.ts';
+import type * as received from './received-types.ts';
 
 /** A key or a value: a text, which is stored as UTF-8, or any bytes. */
 export type TextOrBytes = string | Uint8Array;
@@ -402,6 +403,46 @@ export class Database implements AsyncDisposable {
       await this.#parts.client.close();
     }
   }
+}
+
+/** The types of what a database gives. Programs name them, and do not implement them: each release adds its new calls to them. */
+export declare namespace Database {
+  /** What `db.collection` gives. With the type of its option `indexes`, `by` knows these. */
+  type Collection<Value = unknown, Key = string, Input = Value, Declared = Indexes> = received.Collection<
+    Value,
+    Key,
+    Input,
+    Declared
+  >;
+  /** What `collection.by` gives. With the type of a declaration, such as `typeof indexes.email`, it knows the fields. */
+  type Index<Value = unknown, Key = string, Declaration = undefined> = received.Index<Value, Key, Declaration>;
+  /** The option `indexes` of a collection, for `as const satisfies Database.Indexes<Value>`. */
+  type Indexes<Value = unknown> = received.Indexes<Value>;
+  /** What `db.queue` gives. */
+  type Queue<Value = unknown, Input = Value> = received.Queue<Value, Input>;
+  /** What `queue.work` gives. */
+  type Worker = received.Worker;
+  /** What the function of `db.transaction` gets. A transaction from `db.begin` is one too. */
+  type Transaction<Data = string> = received.Transaction<Data>;
+  /** What `db.begin` gives: a transaction with `commit` and `rollback`. */
+  type ManualTransaction<Data = string> = received.ManualTransaction<Data>;
+  /** What `db.snapshot` gives. */
+  type Snapshot<Data = string> = received.Snapshot<Data> & AsyncDisposable;
+  /** What `tx.in` gives for a collection. */
+  type TransactionCollection<
+    Value = unknown,
+    Key = string,
+    Input = Value,
+    Declared = Indexes,
+  > = received.TransactionCollection<Value, Key, Input, Declared>;
+  /** What `tx.in` gives for a queue. */
+  type TransactionQueue<Input = unknown> = received.TransactionQueue<Input>;
+  /** What `snapshot.in` gives. */
+  type CollectionView<Value = unknown, Key = string, Declared = Indexes> = received.CollectionView<
+    Value,
+    Key,
+    Declared
+  >;
 }
 
 function byteRangeOf(range: ScanRange<TextOrBytes>): Omit<ScanRange<Uint8Array>, 'prefix'> {

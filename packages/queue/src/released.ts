@@ -12,7 +12,7 @@ import type {
 
 export type { WholeFailedJob };
 
-/** All calls of a queue but `clear`. */
+/** All calls of a queue but `clear`. `Database.Queue` has all. */
 export interface WholeQueue<Value = unknown, Input = Value> extends Omit<ClearableQueue<Value, Input>, 'clear'> {}
 
 /** Makes a `WholeQueue`, with the types that its options say. */
@@ -40,7 +40,7 @@ export interface WholeQueueCalls extends Pick<PresentQueueCalls, 'queues' | 'clo
 export interface FailedJob<Value>
   extends Pick<WholeFailedJob<Value>, 'id' | 'value' | 'attempts' | 'error' | 'failedAt'> {}
 
-/** The calls of a queue that programs may implement themselves. A database gives a `ClearableQueue`. */
+/** The calls of a queue that programs may implement themselves. A database gives a `Database.Queue`. */
 export interface Queue<Value = unknown, Input = Value>
   extends Pick<WholeQueue<Value, Input>, 'name' | 'add' | 'addMany' | 'counts' | 'retry' | 'remove'> {
   /** Starts a worker. A job is done when `handler` resolves. */

@@ -6,6 +6,11 @@ export type {
   CollectionSize,
   Commit,
   CommitChange,
+  DeclaredCollection,
+  DeclaredIndex,
+  DeclaredView,
+  FieldsOf,
+  IndexDeclarations,
   IndexOptions,
   MigrationSteps,
 } from '@flotilla/collection/internal';

@@ -111,8 +111,8 @@ const checkCloseOptions = closeOptionCheck('close');
 const ofProgram: RunPlan = { weight: transactionWeight, isOfProgram: true };
 
 class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCalls, ChangeCalls {
-  readonly collection = ((name: string, options?: CollectionOptions) => {
-    return new RoutedCollection(new CollectionShape(name, options), this.#entries);
+  readonly collection = ((name: string, options?: CollectionOptions & { readonly indexes?: unknown }) => {
+    return new RoutedCollection(new CollectionShape(name, options), this.#entries, options?.indexes);
   }) as TypedCollectionFactory;
   readonly queue = ((name: string, options?: QueueOptions) =>
     new StoredQueue(name, options, this.#queues)) as QueueFactory;

@@ -102,6 +102,7 @@ export class CollectionShape<Value, Key> {
       updateSchema: true,
       uncheckedPatches: true,
       keys: true,
+      indexes: true,
     });
     const { keys = 'text', uncheckedPatches = false, updateSchema, values = 'json' } = options;
     if (typeof uncheckedPatches !== 'boolean')

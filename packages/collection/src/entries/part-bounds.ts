@@ -90,6 +90,11 @@ export function kindOf(part: unknown): string {
   return types.isDate(part) ? 'a Date' : 'bytes';
 }
 
+/** Whether a field is of a kind that JSON cannot hold. */
+export function isBeyondJson(field: unknown): boolean {
+  return field !== null && (typeof field === 'object' || typeof field === 'bigint');
+}
+
 /** Warns of `start`, `after` or `end` at a key that lacks the first parts of the range. `place` names the collection or index. */
 export function warnIfOutside(
   parts: Span,

@@ -129,7 +129,7 @@ export interface IndexRange<Key = string> extends WholeIndexRange<Key> {
 /** A `WholeIndexScan` whose bounds have no null. */
 export interface IndexScan<Key = string> extends IndexRange<Key>, Pick<WholeIndexScan<Key>, 'limit' | 'reverse'> {}
 
-/** Looks entries up by an index. Each call reads one snapshot. `Options` are those of a collection's calls, and none in a transaction. */
+/** Looks entries up by an index. Each call reads one snapshot. `Options` are those of a collection's calls, and none in a transaction. `Database.Index` has all calls. */
 export interface Index<Value = unknown, Key = string, Options = ReadOptions> {
   /** The value of the entry with these fields. Among several, that of the lowest key. */
   get(fields: WholeIndexValue, options?: Options): Promise<Value | undefined>;
@@ -169,7 +169,7 @@ export interface IndexQueries<Value, Key, Options> extends AggregateCall<Value, 
   ): Promise<Page<Value, Key>>;
 }
 
-/** An index outside transactions and snapshots, which can also delete. */
+/** An index outside transactions and snapshots, which can also delete. `Database.Index` has all calls. */
 export interface CollectionIndex<Value = unknown, Key = string> extends Index<Value, Key> {
   /**
    * Deletes the entries that have these first fields, or lie in a range, piece by piece, and resolves with their number. An entry that
@@ -219,7 +219,7 @@ export interface IndexClearWhere<Value, Key> {
   ): Promise<number>;
 }
 
-/** An index as `by` gives it outside transactions and snapshots. */
+/** An index as `by` gives it outside transactions and snapshots, which programs know as `Database.Index`. */
 export type QueryableIndex<Value = unknown, Key = string> = IndexQueries<Value, Key, ReadOptions> &
   IndexClearWhere<Value, Key> &
   CollectionIndex<Value, Key>;

@@ -16,6 +16,7 @@ import {
   type ReadOptions,
   shown,
 } from '../call-options.ts';
+import { checkOfRows, misfitOfLimits } from '../entries/bound-kinds.ts';
 import { emptyBoundOf } from '../entries/clear-warning.ts';
 import { boundOptions, type CollectionShape } from '../entries/collection-shape.ts';
 import { indexWrites } from '../observed-calls.ts';
@@ -70,6 +71,9 @@ export class ClearableIndexView<Value, Key>
       const rows = await readyIndex(reader, this.#shape.name, this.#name);
       const prefixField = asked === bounds ? 'prefix' : 'equals';
       const range = await rowRange(reader, rows, this.#shape, asked, false, prefixField, refuseBound);
+      const misfit = await misfitOfLimits(reader, rows, asked);
+      if (misfit !== undefined) refuseBound(misfit);
+      await checkOfRows(this.#shape, rows, bounds, prefixField, limits)?.(false);
       const target = { rows, range, fields: wholeFieldsOf(asked) };
       const clearing = await Clearing.begin(this.#deps, where, limits);
       for await (const page of pagesOf(reader, range, rowsPerPage, rowsPerPage))

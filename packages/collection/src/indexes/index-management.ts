@@ -8,7 +8,9 @@ import { visitEntries } from '../entries/entry-ranges.ts';
 import { learnOfPageWrites, withinTime } from '../entries/timed-call.ts';
 import { leasePollMs } from '../lease-watch.ts';
 import { bytesOfText } from '../values/value-codec.ts';
+import { isPlainObject } from '../values/value-flaw.ts';
 import { ConfinedCollection, type SchemaState } from './confined-collection.ts';
+import type { EnsureIndexesOptions, IndexDeclarations } from './declared-indexes.ts';
 import { DuplicateError } from './duplicate-error.ts';
 import type { IndexInfo, IndexOptions, IndexProgress, IndexWorkOptions } from './index-calls.ts';
 import { arrayWarnings, definitionIn, infoOfDefinition, isSameDefinition, optionsText } from './index-definition.ts';
@@ -63,6 +65,68 @@ export async function createIndex(
   const { onWarning = warnOfArrays } = options;
   for (const text of info.warnings ?? []) onWarning(text);
   return info;
+}
+
+/**
+ * A copy of the option `indexes` of a collection.
+ *
+ * @throws {TransactionError} with code `invalidArgument` that names the index.
+ */
+export function checkedDeclarations(shape: Shape, indexes: unknown): IndexDeclarations {
+  if (!isPlainObject(indexes) || Object.keys(indexes).length > catalogLimits.indexes) {
+    const wanted = `an object of up to ${catalogLimits.indexes} indexes by their names, such as { email: { on: 'email' } }`;
+    throw invalid(`indexes: expected ${wanted}; got ${shown(indexes)}`);
+  }
+  for (const [name, declaration] of Object.entries(indexes)) {
+    try {
+      if (!isPlainObject(declaration)) throw invalid(`expected { on, unique, where }, got ${shown(declaration)}`);
+      checkOptions('index', declaration, { on: true, unique: true, where: true });
+      definitionOf(shape, name, declaration as unknown as IndexOptions);
+    } catch (error) {
+      throw error instanceof TransactionError ? invalid(`indexes: ${shown(name)}: ${error.message}`) : error;
+    }
+  }
+  return structuredClone(indexes) as IndexDeclarations;
+}
+
+/** See `EnsureCall.ensureIndexes`. */
+export async function ensureIndexes(
+  deps: IndexDependencies,
+  shape: Shape,
+  declared: IndexDeclarations | undefined,
+  options: EnsureIndexesOptions = {},
+): Promise<IndexInfo[]> {
+  checkOptions('ensureIndexes', options, { ...workOptions, onWarning: true });
+  const { onProgress, onWarning, signal, timeoutMs } = options;
+  for (const [name, given] of Object.entries({ onProgress, onWarning })) {
+    if (given !== undefined && typeof given !== 'function')
+      throw invalid(`${name}: must be a function, got ${shown(given)}`);
+  }
+  if (declared === undefined)
+    throw invalid(`ensureIndexes: collection ${shown(shape.name)} was opened without the option indexes`);
+  const { catalog } = await new CallersChange(deps, shape.name, { signal, timeoutMs }).read();
+  const plans = Object.entries(declared).map(([name, declaration]) => ({
+    name,
+    declaration,
+    wanted: definitionIn(declaration),
+    stored: catalog.indexes.find((one) => one.name === name),
+  }));
+  const differences = plans.flatMap(({ name, stored, wanted }) =>
+    stored === undefined || isSameDefinition(stored, wanted)
+      ? []
+      : `index ${shown(name)} is declared as ${optionsText(wanted)}, but exists as ${optionsText(stored)}`,
+  );
+  if (differences.length > 0) {
+    const advice = 'drop the stored index first, or declare the new one under another name';
+    throw invalid(`ensureIndexes: in collection ${shown(shape.name)}, ${differences.join('; ')}; ${advice}`);
+  }
+  const infos: IndexInfo[] = [];
+  for (const { declaration, name, stored } of plans) {
+    const report = onProgress && ((progress: IndexProgress) => onProgress({ index: name, ...progress }));
+    const work = { ...declaration, onProgress: report, onWarning, signal, timeoutMs };
+    infos.push(stored?.isReady ? infoOf(shape, stored, undefined) : await createIndex(deps, shape, name, work));
+  }
+  return infos;
 }
 
 /** See `IndexCalls.dropIndex`. */

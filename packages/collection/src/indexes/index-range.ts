@@ -3,11 +3,13 @@ import { compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import type { PairReader } from '@flotilla/txn-client';
 import type { IndexRows } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
+import type { KindCheck } from '../entries/bound-kinds.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import {
   compared,
   comparisons,
   equalParts,
+  isBeyondJson,
   kindOf,
   partsIn,
   type Span,
@@ -23,6 +25,8 @@ import { checkedFields } from './index-row.ts';
 export interface RowRange extends StoredRange {
   /** Takes each page of rows, where only they can tell whether a bound does what it seems to. */
   readonly inspect?: ((rows: readonly { readonly key: Uint8Array }[]) => void) | undefined;
+  /** Follows the pages of rows, if a check is due. */
+  readonly check?: KindCheck | undefined;
 }
 
 /** Whether an argument is an object of bounds, and not the fields to look for. */
@@ -128,10 +132,6 @@ export async function rowRange<Key>(
   // A range that stays within the value does not mean to skip it: `Infinity` is the top of a descending field.
   if (skippedEnd === undefined || compareKeys(stored.end, skippedEnd) <= 0) return stored;
   return { ...stored, inspect: (found) => warnIfUnskipped(found, skippedEnd, place, warn) };
-}
-
-function isBeyondJson(field: unknown): boolean {
-  return field !== null && (typeof field === 'object' || typeof field === 'bigint');
 }
 
 /** `Infinity` does skip numbers and strings in an ascending field, and programs that rely on that get no warning. */

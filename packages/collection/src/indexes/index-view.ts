@@ -15,6 +15,7 @@ import {
   throwIfCancelled,
 } from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
+import { checkOfRows } from '../entries/bound-kinds.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from '../entries/pager.ts';
@@ -220,11 +221,13 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
 
   async get(fields: WholeIndexValue, options?: Options): Promise<Value | undefined> {
     const pair = await this.#admitFind('get', fields, options);
+    if (pair === undefined) await this.#checkMiss('get', fields, options);
     return pair && this.#shape.valueIn(pair);
   }
 
   async getEntry(fields: WholeIndexValue, options?: Options): Promise<Entry<Value, Key> | undefined> {
     const pair = await this.#admitFind('getEntry', fields, options);
+    if (pair === undefined) await this.#checkMiss('getEntry', fields, options);
     return pair && this.#shape.entryOf(pair);
   }
 
@@ -262,6 +265,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
         !totals.isCount || !selection.trustsLastingRows || range.inspect || ownRowsOf(reader.ownWrites, rows);
       for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
         range.inspect?.(page);
+        if (range.check !== undefined) await range.check(page.length > 0);
         const certain = page.filter((row) => selection.isCertain(row));
         if (totals.isCount) totals.addCount(certain.length);
         else
@@ -360,6 +364,12 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   #admitFind(call: string, given: WholeIndexValue, options: Options | undefined): Promise<FoundEntry | undefined> {
     const find = () => this.#find(call, given, options);
     return this.#source.admit?.({ ...options }, 1, find) ?? find();
+  }
+
+  #checkMiss(call: string, fields: WholeIndexValue, options: Options | undefined): Promise<void> | undefined {
+    const rows = (this.#source.knownIndexes ?? knownThrough(this.#shape)).get(this.#knownAs)?.rows;
+    if (rows === undefined || !rows.canHold(partsIn(fields))) return undefined;
+    return checkOfRows(this.#shape, rows, { equals: fields }, call, { ...options })?.(false);
   }
 
   async *#scan<Item>(
@@ -482,7 +492,9 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     const shape = this.#shape as CollectionShape<unknown, Key>;
     const range =
       planned?.rows === rows ? planned.range : await rowRange(reader, rows, shape, asked, isReverse, prefixField);
-    return { fields: wholeFieldsOf(asked), limit, range, reader, rows, signal: limits.signal };
+    const check = checkOfRows(shape, rows, bounds, prefixField, limits);
+    const checked: RowRange = check === undefined ? range : { ...range, check };
+    return { fields: wholeFieldsOf(asked), limit, range: checked, reader, rows, signal: limits.signal };
   }
 
   /** The entries of a range, as far as their rows lie in `rest`. A run has to be read to its end before the next is asked for. */
@@ -501,6 +513,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     const reading = { reader, rows, selection: new RowSelection(rows, range, fields), selector, shape: this.#shape };
     for await (const page of this.#rowPages(reader, rows, first.range, first.pairs, maxPageRows)) {
       range.inspect?.(page);
+      if (range.check !== undefined) await range.check(page.length > 0);
       yield within(budget, await entriesOfRows(reading, page));
       if (budget.left === 0) return;
     }

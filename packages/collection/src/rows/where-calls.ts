@@ -56,6 +56,11 @@ type PartOf<Field> = unknown extends Field ? IndexPart : Extract<Field, IndexPar
 
 type PartAt<Value, Path> = PartOf<FieldAt<Shown<Value>, Path>>;
 
+/** What an index holds of the field at a path. */
+export type IndexedPart<Value, Path, IsEach> = IsEach extends true
+  ? PartOf<ElementOf<FieldAt<Shown<Value>, Path, true>>>
+  : PartAt<Value, Path>;
+
 type Operand<Part, More> = Part | null | Compared<Widened<Part>> | More | Operator<Operand<Part, More>>;
 
 type FieldTest<Part, Element> = Part | null | Operator<Operand<Part, OfElements<Operand<Element, never>>>>;

@@ -1,0 +1,290 @@
+// Parts of different kinds have an order, so `gt: '5'` selects every number, and `equals: '5'` none. Only the stored data tell that a bound
+// has the wrong kind. A client looks at them until a form of call has proved right or wrong, and then never again.
+import { compareKeys, prefixEnd } from '@flotilla/region';
+import type { PairReader } from '@flotilla/txn-client';
+import { TransactionError } from '@flotilla/txn-client';
+import { decodedContent, type IndexRows, isIndexPart, type RowField, valueAt } from '@flotilla/txn-format';
+import { type Condition, contentStartOf } from '@flotilla/txn-format/internal';
+import { type ReadOptions, shown } from '../call-options.ts';
+import type { IndexDependencies } from '../indexes/index-dependencies.ts';
+import { conditionIn } from '../rows/where.ts';
+import { admittedItems } from './admitted-items.ts';
+import type { CollectionShape } from './collection-shape.ts';
+import type { Comparisons } from './key-range.ts';
+import { comparisons, hasEquals, isBeyondJson, kindOf, partsIn, warnOfBound } from './part-bounds.ts';
+
+/** Follows the first read of a call, and warns of bounds of the wrong kind. It never fails the call. */
+export type KindCheck = (hasFound: boolean) => Promise<void>;
+
+type Shape = CollectionShape<unknown, unknown>;
+type Range = Comparisons<unknown> & { readonly [Name in 'equals' | 'prefix' | (typeof places)[number]]?: unknown };
+
+/** The text of a warning, `true` if the kinds fit, and `undefined` if the data do not tell yet. */
+type Verdict = string | true | undefined;
+
+/** A question to the stored data. `form` is the same for calls that differ only in their values. */
+interface Doubt {
+  readonly form: string;
+  /** Whether an entry that the call has found settles the question. */
+  readonly isEquality?: boolean;
+  /** Copies what it needs of the caller's arguments. */
+  readonly prepare: () => (reader: PairReader) => Promise<Verdict>;
+}
+
+/** Keys that consist of parts: tuple keys, or the rows of an index. */
+interface PartedKeys {
+  readonly id: string;
+  readonly maxParts: number;
+  /** Then a part that JSON cannot hold has had its warning. */
+  readonly isJson?: boolean;
+  readonly keyOf: (parts: readonly unknown[]) => Uint8Array;
+  readonly place: () => string;
+  readonly partName: (at: number) => string;
+}
+
+/** What a client knows: for each form the number of its calls, or `settled`. */
+interface Client {
+  readonly deps: IndexDependencies;
+  readonly forms: Map<string, number>;
+}
+
+const places = ['start', 'after', 'end'] as const;
+const settled = -1;
+/** The limit is for programs that make up the names of their collections. */
+const maxForms = 1_000;
+const maxLookMs = 2_000;
+const sampledEntries = 8;
+/** By the byte with which a part begins. A descending field has 254 less that, and null has 0. */
+const kindsByType = [
+  undefined,
+  'bytes',
+  'a string',
+  'a number',
+  'a bigint',
+  'a bigint',
+  'a boolean',
+  'a boolean',
+  'a Date',
+];
+
+const clients = new WeakMap<object, Client>();
+
+/** Lets the calls on a collection look at its data. They take a snapshot of their own, which adds nothing to what a transaction has read. */
+export function checkKindsWith(shape: object, deps: IndexDependencies): void {
+  const client = clients.get(deps) ?? { deps, forms: new Map() };
+  clients.set(deps, client).set(shape, client);
+}
+
+/** The check that is due for a range of keys, whose bounds are valid. */
+export function checkOfKeys(shape: Shape, range: Range, limits?: ReadOptions): KindCheck | undefined {
+  if (shape.keyKind !== 'tuple')
+    return 'where' in range ? checkOf(shape, whereDoubts(shape, range), limits) : undefined;
+  const keys: PartedKeys = {
+    id: shape.name,
+    maxParts: Number.POSITIVE_INFINITY,
+    keyOf: (parts) => shape.storedKey(parts),
+    place: () => `collection ${shown(shape.name)}`,
+    partName: (at) => `part ${at} of the keys`,
+  };
+  return checkOf(shape, [...boundDoubts(keys, range), ...whereDoubts(shape, range)], limits);
+}
+
+/** The check that is due for a range of an index, whose bounds are valid. `equalsName` is what the caller has called the first fields. */
+export function checkOfRows(
+  shape: Shape,
+  rows: IndexRows,
+  range: Range,
+  equalsName: string,
+  limits?: ReadOptions,
+): KindCheck | undefined {
+  return checkOf(
+    shape,
+    [...boundDoubts(keysOfRows(rows, shape.hasJsonValues), range, equalsName), ...whereDoubts(shape, range)],
+    limits,
+  );
+}
+
+/** Why `gt`, `gte`, `lt` or `lte` has the wrong kind for an index, if one has. The range is a result of `withoutEquals`. This looks each time. */
+export async function misfitOfLimits(reader: PairReader, rows: IndexRows, range: Range): Promise<string | undefined> {
+  const { gt, gte, lt, lte, prefix } = range;
+  const limit = boundDoubts(keysOfRows(rows), { gt, gte, lt, lte, prefix }).find((one) => !one.isEquality);
+  const verdict = await limit?.prepare()(reader);
+  return verdict === true ? undefined : verdict;
+}
+
+/** Makes a check follow the first step of a scan. */
+export function checkedItems<Item>(items: AsyncGenerator<Item>, check: KindCheck | undefined): AsyncGenerator<Item> {
+  if (check === undefined) return items;
+  return admittedItems(items, async (first) => {
+    const step = await first();
+    await check((step as IteratorResult<Item>).done !== true);
+    return step;
+  });
+}
+
+function checkOf(shape: Shape, doubts: readonly Doubt[], limits: ReadOptions = {}): KindCheck | undefined {
+  const client = clients.get(shape);
+  // A nearby read must not wait for a leader.
+  if (client === undefined || limits.maxStaleMs !== undefined) return undefined;
+  const { deps, forms } = client;
+  const due = doubts.filter(({ form }) => isDue(forms, form)).map((doubt) => ({ ...doubt, ask: doubt.prepare() }));
+  if (due.length === 0) return undefined;
+  const options = { signal: limits.signal, timeoutMs: Math.min(limits.timeoutMs ?? maxLookMs, maxLookMs) };
+  return async (hasFound) => {
+    let reader: PairReader | undefined;
+    try {
+      for (const { ask, form, isEquality } of due.splice(0)) {
+        let verdict: Verdict = true;
+        if (!(isEquality && hasFound)) {
+          reader ??= await deps.snapshotReader(options);
+          verdict = await ask(reader);
+        }
+        if (verdict !== undefined) forms.set(form, settled);
+        if (typeof verdict === 'string') warnOfBound(verdict);
+      }
+    } catch (error) {
+      // The call has its answer, also if the data beside its range cannot be read.
+      if (!(error instanceof TransactionError)) throw error;
+    }
+  };
+}
+
+/** While the data do not tell, the first, second, fourth, eighth call and so on look again. */
+function isDue(forms: Map<string, number>, form: string): boolean {
+  const before = forms.get(form) ?? (forms.size < maxForms ? 0 : settled);
+  if (before === settled) return false;
+  forms.set(form, before + 1);
+  return (before & (before + 1)) === 0;
+}
+
+function keysOfRows(rows: IndexRows, isJson = false): PartedKeys {
+  const { id, name, on } = rows.index;
+  return {
+    id: `${id} ${rows.collection}`,
+    maxParts: on.length,
+    isJson,
+    keyOf: (parts) => rows.keyOf(parts as readonly RowField[]),
+    place: () => `index ${shown(name)} of collection ${shown(rows.collection)}`,
+    partName: (at) => `the field ${shown(on[at])}`,
+  };
+}
+
+function boundDoubts(keys: PartedKeys, range: Range, equalsName?: string): Doubt[] {
+  const hasEqual = range.equals !== undefined && hasEquals(range);
+  const first = hasEqual ? range.equals : range.prefix;
+  const equal = first === undefined ? [] : partsIn(first);
+  // A string by itself is only the beginning of a field.
+  const whole = typeof range.prefix === 'string' ? [] : equal;
+  const doubts: Doubt[] = [];
+  const add = (name: string, parts: readonly unknown[], isEquality = false): void => {
+    if (parts.length === 0 || (keys.isJson && parts.some(isBeyondJson))) return;
+    let form = `${keys.id}\0${name}`;
+    for (const part of parts) form += part === null ? ' null' : kindOf(part);
+    doubts.push({ form, isEquality, prepare: () => questionOf(keys, name, parts, isEquality ? [] : whole) });
+  };
+  add(equalsName ?? (hasEqual ? 'equals' : 'prefix'), equal, true);
+  // All limits have one kind.
+  const limit = comparisons.find((name) => range[name] !== undefined && range[name] !== null);
+  if (limit !== undefined && !isInfinite(range[limit])) add(limit, [...whole, range[limit]]);
+  for (const name of places) {
+    if (range[name] === undefined) continue;
+    const parts = partsIn(range[name]).slice(0, keys.maxParts);
+    // Beside the beginning of a text, a bound of another kind has had its warning.
+    if (whole !== equal && typeof parts[0] !== 'string') continue;
+    add(name, isExtreme(parts.at(-1)) ? parts.slice(0, -1) : parts);
+  }
+  return doubts;
+}
+
+/** Programs end a bound with these to reach the lowest or highest value, of whatever kind. */
+function isExtreme(part: unknown): boolean {
+  return part === '' || typeof part === 'boolean' || isInfinite(part);
+}
+
+function isInfinite(part: unknown): boolean {
+  return typeof part === 'number' && !Number.isFinite(part);
+}
+
+/**
+ * Among the keys with the same first parts, those whose next part has one kind lie together. So if any has the bound's kind, one of the
+ * bound's two neighbours has. The look stays among the keys that begin with `equal`, whose own kinds are another question.
+ */
+function questionOf(keys: PartedKeys, name: string, parts: readonly unknown[], equal: readonly unknown[]) {
+  const key = keys.keyOf(parts);
+  const steps = parts.map((part, at) => ({
+    before: keys.keyOf(parts.slice(0, at)),
+    kind: part === null ? undefined : kindOf(part),
+  }));
+  const start = keys.keyOf(equal);
+  return async (reader: PairReader): Promise<Verdict> => {
+    // A bound outside these keys has had its warning.
+    if (!beginsWith(key, start)) return undefined;
+    const sides = await Promise.all([
+      reader.readPage({ start: key, end: prefixEnd(start), isReverse: false }, 1),
+      compareKeys(start, key) < 0 ? reader.readPage({ start, end: key, isReverse: true }, 1) : [],
+    ]);
+    let verdict: Verdict = true;
+    for (const [at, { before, kind }] of steps.entries()) {
+      if (at < equal.length) continue;
+      const stored = sides.flat().flatMap((pair) => kindBehind(before, pair.key) ?? []);
+      if (kind === undefined || stored.includes(kind)) continue;
+      if (stored.length > 0) return misfitText(keys.place(), name, kind, keys.partName(at), stored[0] as string);
+      verdict = undefined;
+    }
+    return verdict;
+  };
+}
+
+/** The kind of the part that follows `before` in a key that begins so. */
+function kindBehind(before: Uint8Array, key: Uint8Array): string | undefined {
+  const type = key[before.length];
+  if (type === undefined || !beginsWith(key, before)) return undefined;
+  return kindsByType[Math.min(type, 254 - type)];
+}
+
+function beginsWith(key: Uint8Array, beginning: Uint8Array): boolean {
+  return compareKeys(key.subarray(0, beginning.length), beginning) === 0;
+}
+
+/** No order leads to the fields of a condition, so the first entries of the collection stand for all. */
+function whereDoubts(shape: Shape, range: object): Doubt[] {
+  const condition = shape.hasOwnCodec ? undefined : conditionIn(shape, range);
+  if (condition === undefined) return [];
+  return limitsIn(condition).map(({ field, op, path }) => {
+    const kind = kindOf(field);
+    const ask = async (reader: PairReader): Promise<Verdict> => {
+      const names = path === '' ? [] : path.split('.');
+      const stored = (await reader.readPage(shape.storedRange({}), sampledEntries))
+        .map(({ value }) => valueAt(decodedContent(value, contentStartOf(value)), names))
+        .filter(isIndexPart)
+        .map(kindOf);
+      if (stored.length === 0 || stored.includes(kind)) return stored.length > 0 || undefined;
+      const what = path === '' ? 'the value' : `the field ${shown(path)}`;
+      return misfitText(`collection ${shown(shape.name)}`, `${op} in where`, kind, what, stored[0] as string);
+    };
+    return { form: `${shape.name}\0where ${path} ${kind}`, prepare: () => ask };
+  });
+}
+
+function limitsIn(condition: Condition): Extract<Condition, { op: (typeof comparisons)[number] }>[] {
+  switch (condition.op) {
+    case 'all':
+    case 'any':
+      return condition.of.flatMap(limitsIn);
+    case 'not':
+      return limitsIn(condition.of);
+    case 'has':
+    case 'oneOf':
+    case 'startsWith':
+      return [];
+    default:
+      return [condition];
+  }
+}
+
+function misfitText(place: string, name: string, given: string, part: string, stored: string): string {
+  return (
+    `In a range of ${place}, ${name} has ${given} where ${part} is stored as ${stored}, and so excludes all such entries or none. ` +
+    'Give each value in its place, and as it is stored.'
+  );
+}
