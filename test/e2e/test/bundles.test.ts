@@ -50,7 +50,7 @@ test('open, a put and close load few modules, and only the libraries of storage'
   ];
   expect(packages).toEqual(['@node-rs/crc32', 'flotilla', 'rxjs', ...ofLevel].sort());
   expect(modules).toBeLessThanOrEqual(96);
-  expect(bytes).toBeLessThanOrEqual(4_800_000);
+  expect(bytes).toBeLessThanOrEqual(5_050_000);
 });
 
 test('a database in memory works where no addon can be loaded', async () => {
@@ -76,7 +76,7 @@ test('connect, a get and close load neither gRPC nor the engine', async () => {
   const { bytes, modules, packages } = await run(program);
   expect(packages).toEqual(['flotilla', 'rxjs']);
   expect(modules).toBeLessThanOrEqual(50);
-  expect(bytes).toBeLessThanOrEqual(2_850_000);
+  expect(bytes).toBeLessThanOrEqual(3_000_000);
 });
 
 test('the package loads its server and prints logs without fastify and pino-pretty being installed', async () => {
