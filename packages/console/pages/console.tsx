@@ -1,4 +1,5 @@
 import './console.css';
+import './entry-table.css';
 import { render } from 'preact';
 import { Shell } from './shell.tsx';
 

@@ -1,16 +1,16 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { DataValue, PairView } from '../src/api/data.ts';
+import type { DataKinds, DataValue, PairView } from '../src/api/data.ts';
 import { useAnswer } from './answer.ts';
-import { fromBase64, labelOf, labelOfBeginning } from './byte-text.ts';
-import { Column } from './column.tsx';
 import { type DataPlace, linkTo, placeOf } from './data-place.ts';
+import { EntryTable, PairTable } from './entry-table.tsx';
+import { FieldEditor } from './field-editor.tsx';
+import { EntryCount, FilterBar } from './filter-bar.tsx';
 import { IndexBar } from './index-bar.tsx';
-import { type KeyFormat, KeyFormatSelect, keyExamples, nameOfKey } from './key-format.tsx';
-import { type Lookup, useKeyList } from './key-list.ts';
+import { formatOfKeys, type KeyFormat, KeyFormatSelect, keyExamples } from './key-format.tsx';
+import { type KeyList, type KeySearch, useKeyList } from './key-list.ts';
 import { ElsewhereHint, KeySpaceBar } from './key-space-bar.tsx';
 import { Notice } from './notice.tsx';
 import type { PageProps } from './page.ts';
-import { bytes, moment, span } from './quantity.ts';
 import { Sizes } from './size-table.tsx';
 import { type EditOutcome, ValueEditor } from './value-editor.tsx';
 
@@ -19,17 +19,16 @@ export function DataBrowser({ rest }: PageProps) {
   const place = placeOf(rest);
   const [round, setRound] = useState(0);
   const [isEmpty, setEmpty] = useState(false);
+  const browsing = { place, round, onChange: () => setRound(round + 1), onRawKeys: setEmpty };
   return (
     <>
       <KeySpaceBar collection={place.collection} isEmptyEntrance={rest === '' && isEmpty} round={round} />
       <Sizes />
-      <KeyBrowser
-        key={place.collection ?? ''}
-        place={place}
-        round={round}
-        onChange={() => setRound(round + 1)}
-        onRawKeys={setEmpty}
-      />
+      {place.collection === undefined ? (
+        <KeyBrowser {...browsing} kinds={{}} />
+      ) : (
+        <CollectionBrowser key={place.collection} {...browsing} />
+      )}
     </>
   );
 }
@@ -43,12 +42,23 @@ interface KeyBrowserProps {
   readonly onRawKeys: (isEmpty: boolean) => void;
 }
 
-function KeyBrowser({ place, round, onChange, onRawKeys }: KeyBrowserProps) {
+function CollectionBrowser(props: KeyBrowserProps) {
+  const kinds = useAnswer<DataKinds>('api/data/kinds', { in: props.place.collection }, props.round);
+  if (kinds === undefined) return <p class="soft">Asking the cluster …</p>;
+  // The list says why a collection cannot be read, and asks again.
+  return <KeyBrowser {...props} kinds={kinds instanceof Error ? {} : kinds} />;
+}
+
+const allKeys = { typed: '', lookup: undefined, where: [], isReversed: false };
+
+function KeyBrowser({ kinds, place, round, onChange, onRawKeys }: KeyBrowserProps & { readonly kinds: DataKinds }) {
   const { collection, key: chosen } = place;
-  const [typed, setTyped] = useState('');
-  const [format, setFormat] = useState<KeyFormat>('text');
-  const [lookup, setLookup] = useState<Lookup | undefined>(undefined);
-  const { page, failure, showMore } = useKeyList(collection, typed, format, round, lookup);
+  const [choices, setChoices] = useState<Partial<KeySearch>>({});
+  const search: KeySearch = { ...allKeys, collection, format: formatOfKeys(kinds), ...choices };
+  const choose = (more: Partial<KeySearch>): void => setChoices((before) => ({ ...before, ...more }));
+  const { format, lookup } = search;
+  const list = useKeyList(search, round);
+  const { page, failure } = list;
   const isEditable = page?.isEditable ?? false;
   const hasNoRawKeys = collection === undefined && page?.prefix === '' && page.pairs.length === 0;
   useEffect(() => onRawKeys(hasNoRawKeys), [hasNoRawKeys]);
@@ -64,91 +74,107 @@ function KeyBrowser({ place, round, onChange, onRawKeys }: KeyBrowserProps) {
   const isRawKeyMissing = collection === undefined && page?.prefix && page.pairs[0]?.key !== page.prefix;
   return (
     <>
-      {collection !== undefined && <IndexBar collection={collection} lookup={lookup} onChange={setLookup} />}
+      {collection !== undefined && (
+        <IndexBar collection={collection} lookup={lookup} onChange={(next) => choose({ lookup: next })} />
+      )}
       <div class="controls">
-        <label>
-          Keys that begin with
-          <input
-            type="search"
-            disabled={lookup !== undefined}
-            placeholder={keyExamples[format]}
-            value={typed}
-            onInput={(event) => setTyped(event.currentTarget.value)}
-          />
-        </label>
-        <KeyFormatSelect format={format} hasTuples={collection !== undefined} onChange={setFormat} />
+        <RangeFields search={search} onChange={choose} />
         {isEditable && (
           <button type="button" onClick={() => setNew(true)}>
             New key
           </button>
         )}
       </div>
+      {collection !== undefined && <FilterBar onChange={(where) => choose({ where })} />}
       <Notice role="status" text={failure || news} />
       {isRawKeyMissing && <ElsewhereHint name={page.prefix} />}
-      {isNew && <ValueEditor {...editing} pair={undefined} keyFormat={page?.pairs[0]?.tuple ? 'tuple' : format} />}
+      {isNew && <ValueEditor {...editing} pair={undefined} keyFormat={format} values={kinds.values} />}
       {chosen !== undefined && !isNew && <ChosenKey key={`${chosen} ${round}`} {...editing} name={chosen} />}
       {page === undefined && failure === '' && <p class="soft">Asking the cluster …</p>}
-      {page !== undefined && <PairTable pairs={page.pairs} place={place} />}
-      {page?.hasMore && (
-        <button type="button" onClick={showMore}>
-          Show more
-        </button>
+      <Listing format={format} list={list} place={place} round={round} />
+    </>
+  );
+}
+
+interface RangeFieldsProps {
+  readonly search: KeySearch;
+  readonly onChange: (choice: Partial<KeySearch>) => void;
+}
+
+function RangeFields({ search: { collection, format, isReversed, lookup, typed }, onChange }: RangeFieldsProps) {
+  return (
+    <>
+      <label>
+        Keys that begin with
+        <input
+          type="search"
+          disabled={lookup !== undefined}
+          placeholder={keyExamples[format]}
+          value={typed}
+          onInput={(event) => onChange({ typed: event.currentTarget.value })}
+        />
+      </label>
+      <KeyFormatSelect
+        format={format}
+        hasTuples={collection !== undefined}
+        onChange={(next: KeyFormat) => onChange({ format: next })}
+      />
+      {collection !== undefined && (
+        <label>
+          Order
+          <select
+            value={isReversed ? 'descending' : 'ascending'}
+            onChange={(event) => onChange({ isReversed: event.currentTarget.value === 'descending' })}
+          >
+            <option value="ascending">ascending</option>
+            <option value="descending">descending</option>
+          </select>
+        </label>
       )}
     </>
   );
 }
 
-function PairTable({ pairs, place }: { readonly pairs: readonly PairView[]; readonly place: DataPlace }) {
-  if (pairs.length === 0) return <p class="soft">There are no such keys.</p>;
-  const { collection } = place;
-  return (
-    <div class="scroll">
-      <table class={collection === undefined ? 'pairs' : 'pairs entries'}>
-        <thead>
-          <tr>
-            <Column title="Key" />
-            <Column title="Value" />
-            {collection !== undefined && (
-              <>
-                <Column title="Version" kind="version" />
-                <Column title="Expires" kind="expiry" />
-              </>
-            )}
-            <Column title="Size" kind="number" />
-          </tr>
-        </thead>
-        <tbody>
-          {pairs.map((pair) => (
-            <tr key={pair.key} class={pair.key === place.key ? 'chosen' : undefined}>
-              <th scope="row">
-                <a href={linkTo({ collection, key: pair.key })}>{nameOfKey(pair)}</a>
-              </th>
-              <td>{pair.structured ?? previewOf(fromBase64(pair.value), pair.valueBytes)}</td>
-              {collection !== undefined && <EntryCells pair={pair} />}
-              <td class="number">{bytes(pair.valueBytes)}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
-  );
+interface ListingProps extends Pick<KeyBrowserProps, 'place' | 'round'> {
+  readonly format: KeyFormat;
+  readonly list: KeyList;
 }
 
-function EntryCells({ pair: { expiresAtMs, version } }: { readonly pair: PairView }) {
+function Listing({ format, list: { page, replace, showMore }, place, round }: ListingProps) {
+  const [cell, setCell] = useState<{ readonly pair: PairView; readonly name: string } | undefined>(undefined);
+  if (page === undefined) return null;
+  const { hasMore, isEditable, pairs } = page;
+  const { collection } = place;
+  if (pairs.length === 0 && !hasMore) return <p class="soft">There are no such keys.</p>;
+  const table = { format, pairs, place };
+  const usualTypeOf = (name: string) =>
+    pairs.flatMap(({ fields = [] }) => fields).find((field) => field.name === name && field.type !== 'null')?.type;
   return (
     <>
-      <td class="version">
-        <code>{version}</code>
-      </td>
-      <td title={expiresAtMs === undefined ? undefined : moment(expiresAtMs)}>
-        {expiresAtMs === undefined ? 'never' : `in ${span(expiresAtMs - Date.now())}`}
-      </td>
+      {collection === undefined ? (
+        <PairTable {...table} />
+      ) : (
+        <>
+          <EntryCount page={page} round={round} />
+          <EntryTable {...table} onField={(pair, name) => setCell({ pair, name })} />
+        </>
+      )}
+      {hasMore && (
+        <button type="button" onClick={showMore}>
+          Show more
+        </button>
+      )}
+      {collection !== undefined && cell !== undefined && (
+        <FieldEditor
+          key={`${cell.pair.key} ${cell.name}`}
+          {...{ ...cell, collection, isEditable }}
+          usualType={usualTypeOf(cell.name) ?? 'string'}
+          onChange={(pair) => replace(cell.pair.key, pair)}
+          onClose={() => setCell((open) => (open === cell ? undefined : open))}
+        />
+      )}
     </>
   );
-}
-
-function previewOf(beginning: Uint8Array, valueBytes: number): string {
-  return beginning.length < valueBytes ? labelOfBeginning(beginning) : labelOf(beginning);
 }
 
 interface ChosenKeyProps {

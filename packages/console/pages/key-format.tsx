@@ -1,5 +1,5 @@
-import type { DataTuple, EntryFacts } from '../src/api/data.ts';
-import { fromBase64, labelOf, read, toBase64 } from './byte-text.ts';
+import type { DataKinds, DataTuple, EntryFacts } from '../src/api/data.ts';
+import { fromBase64, hexOf, labelOf, read, toBase64 } from './byte-text.ts';
 import { get } from './request.ts';
 
 /** A format in which keys are typed. */
@@ -8,14 +8,20 @@ export type KeyFormat = 'text' | 'hex' | 'tuple';
 /** An example of each format that needs one. */
 export const keyExamples: Readonly<Record<KeyFormat, string>> = { text: '', hex: '00ff', tuple: '["user", 7]' };
 
+/** The format in which the keys of a collection are typed at first. */
+export function formatOfKeys({ keys = 'text' }: DataKinds): KeyFormat {
+  return keys === 'bytes' ? 'hex' : keys;
+}
+
 /** A typed key as base64. The node encodes tuples, as it does for programs. Rejects with what is wrong with the input. */
 export async function keyOfTyped(typed: string, format: KeyFormat): Promise<string> {
   if (format !== 'tuple') return toBase64(read(typed, format));
   return (await get<DataTuple>('api/data/tuple', { text: typed })).key;
 }
 
-/** A key, given as base64, as people read it. */
-export function nameOfKey({ key, tuple }: EntryFacts & { readonly key: string }): string {
+/** A key, given as base64, as people read it. Where keys are typed as hex, it is shown so. */
+export function nameOfKey({ key, tuple }: EntryFacts & { readonly key: string }, format?: KeyFormat): string {
+  if (format === 'hex') return `0x${hexOf(fromBase64(key))}`;
   return tuple ?? (labelOf(fromBase64(key)) || '(empty key)');
 }
 

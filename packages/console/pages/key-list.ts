@@ -1,14 +1,29 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { DataPage } from '../src/api/data.ts';
+import type { DataPage, PairView } from '../src/api/data.ts';
 import { type KeyFormat, keyOfTyped } from './key-format.tsx';
 import { get, RequestError } from './request.ts';
 
 /** The keys with a prefix, as far as they have been read. */
 export interface KeyList {
-  /** Undefined until the first answer. */
-  readonly page: (DataPage & { readonly prefix: string }) | undefined;
+  /** Undefined until the first answer. `query` is what selects the keys. */
+  readonly page: (DataPage & { readonly prefix: string; readonly query: Query }) | undefined;
   readonly failure: string;
   showMore(): void;
+  /** Shows a changed entry in its place, or takes it out for `null`. */
+  replace(key: string, pair: PairView | null): void;
+}
+
+type Query = Readonly<Record<string, string | undefined>>;
+
+/** Which keys are listed. Raw keys have only a prefix. */
+export interface KeySearch {
+  readonly collection: string | undefined;
+  /** The prefix, which a lookup overrides. */
+  readonly typed: string;
+  readonly format: KeyFormat;
+  readonly lookup: Lookup | undefined;
+  readonly where: readonly string[];
+  readonly isReversed: boolean;
 }
 
 /** A search in an index of a collection. */
@@ -23,30 +38,37 @@ const typingMs = 150;
 /** The delay before a failed read is retried: a region elects a new leader within seconds. */
 const retryMs = 3_000;
 
-/** Lists the keys that begin with `typed`, or those of a lookup, anew for each `round`. A late answer to an earlier search is dropped. */
+/** Lists the keys of a search, anew for each `round`. A late answer to an earlier search is dropped. */
 export function useKeyList(
-  collection: string | undefined,
-  typed: string,
-  format: KeyFormat,
+  { collection, format, isReversed, lookup, typed, where }: KeySearch,
   round: number,
-  lookup?: Lookup,
 ): KeyList {
-  const [list, setList] = useState<KeyList>({ page: undefined, failure: '', showMore: () => {} });
+  const [list, setList] = useState<Omit<KeyList, 'replace'>>({ page: undefined, failure: '', showMore: () => {} });
   useEffect(() => {
     let isCurrent = true;
     let timer: ReturnType<typeof setTimeout> | undefined;
     const fail = (failure: string): void => {
       if (isCurrent) setList((before) => ({ ...before, failure }));
     };
-    const load = async (prefix: string, known: DataPage['pairs'], last?: DataPage['last']): Promise<void> => {
+    const load = async (prefix: string, after?: string, last?: DataPage['last']): Promise<void> => {
       try {
-        const where = lookup
-          ? { index: lookup.index, fields: JSON.stringify(lookup.fields), last: JSON.stringify(last) }
-          : { prefix };
-        const found = await get<DataPage>('api/data', { in: collection, after: known.at(-1)?.key, ...where });
-        const pairs = [...known, ...found.pairs];
-        const showMore = (): void => void load(prefix, pairs, found.last);
-        if (isCurrent) setList({ page: { ...found, pairs, prefix }, failure: '', showMore });
+        const query = {
+          in: collection,
+          ...(lookup ? { index: lookup.index, fields: JSON.stringify(lookup.fields) } : { prefix }),
+          where: where.length === 0 ? undefined : JSON.stringify(where),
+        };
+        const position = { after, last: JSON.stringify(last), reverse: isReversed ? 'true' : undefined };
+        const found = await get<DataPage>('api/data', { ...query, ...position });
+        if (!isCurrent) return;
+        let isAsked = false;
+        const showMore = (): void => {
+          if (isCurrent && !isAsked) void load(prefix, found.pairs.at(-1)?.key, found.last);
+          isAsked = true;
+        };
+        setList(({ page }) => {
+          const pairs = [...(after === undefined ? [] : (page?.pairs ?? [])), ...found.pairs];
+          return { page: { ...found, pairs, prefix, query }, failure: '', showMore };
+        });
       } catch (error) {
         if (!isCurrent) return;
         if (error instanceof RequestError && error.isFinal) {
@@ -55,12 +77,12 @@ export function useKeyList(
         }
         fail(`These keys cannot be read now, and are asked for again: ${(error as Error).message}`);
         clearTimeout(timer);
-        timer = setTimeout(load, retryMs, prefix, known, last);
+        timer = setTimeout(load, retryMs, prefix, after, last);
       }
     };
     timer = setTimeout(() => {
       keyOfTyped(lookup ? '' : typed, format).then(
-        (prefix) => load(prefix, []),
+        (prefix) => load(prefix),
         (error: Error) => fail(error.message),
       );
     }, typingMs);
@@ -68,6 +90,11 @@ export function useKeyList(
       isCurrent = false;
       clearTimeout(timer);
     };
-  }, [collection, typed, format, round, lookup]);
-  return list;
+  }, [collection, typed, format, round, lookup, where, isReversed]);
+  const replace = (key: string, pair: PairView | null): void =>
+    setList(({ page, ...rest }) => ({
+      ...rest,
+      page: page && { ...page, pairs: page.pairs.flatMap((each) => (each.key === key ? (pair ?? []) : each)) },
+    }));
+  return { ...list, replace };
 }

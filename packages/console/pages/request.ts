@@ -4,10 +4,13 @@
 export class RequestError extends Error {
   /** Whether the request itself is at fault, so that sending it again would not help. */
   readonly isFinal: boolean;
+  /** Whether a write was refused that `force` would let through. */
+  readonly needsForce: boolean;
 
   constructor(message: string, status: number) {
     super(message);
     this.isFinal = status < 500;
+    this.needsForce = status === 422;
   }
 }
 

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { EntryFacts } from '../src/api/data.ts';
+import type { DataKinds, EntryFacts, EntryPut } from '../src/api/data.ts';
 import { type ByteFormat, formatOf, fromBase64, holdsJson, read, textOf, toBase64, write } from './byte-text.ts';
 import { useCardFocus } from './card-focus.ts';
 import { EntryFactList, type ExpiryChoice, ExpiryField, ttlOf } from './entry-fields.tsx';
@@ -7,7 +7,7 @@ import { KeyField, type KeyFormat, keyOfTyped, nameOfKey } from './key-format.ts
 import { Notice } from './notice.tsx';
 import { bytes } from './quantity.ts';
 import { Question } from './question.tsx';
-import { post } from './request.ts';
+import { post, RequestError } from './request.ts';
 
 /** The outcome of editing a key. */
 export type EditOutcome = 'written' | 'deleted' | 'left';
@@ -18,6 +18,8 @@ export interface ValueEditorProps {
   readonly collection: string | undefined;
   /** The format in which a new key is typed at first. */
   readonly keyFormat?: KeyFormat;
+  /** The kind of the collection's values, which a new one has at first. */
+  readonly values?: DataKinds['values'] | undefined;
   /** Key and value as base64; `undefined` for a new key. */
   readonly pair: (EntryFacts & { readonly key: string; readonly value: string }) | undefined;
   readonly isEditable: boolean;
@@ -34,15 +36,13 @@ const formats: readonly (readonly [ByteFormat, string])[] = [
 ];
 
 /** Shows a value, and changes it after a confirmation. */
-export function ValueEditor({ collection, keyFormat = 'text', pair, isEditable, onDone }: ValueEditorProps) {
-  const [stored] = useState(() => fromBase64(pair?.value ?? ''));
+export function ValueEditor({ collection, keyFormat = 'text', pair, values, isEditable, onDone }: ValueEditorProps) {
+  const draft = useDraft({ collection, pair, values });
   const [newKey, setNewKey] = useState({ typed: '', format: keyFormat });
   const hasExpiry = pair?.expiresAtMs !== undefined;
   const [expiry, setExpiry] = useState<ExpiryChoice>({ kind: hasExpiry ? 'kept' : 'never', seconds: '3600' });
-  // Programs read a collection's values as JSON unless they say otherwise, also plain strings and numbers.
-  const [expectsJson] = useState(() => collection !== undefined && (pair === undefined || holdsJson(stored)));
-  const { current, format, isBinary, showAs, type, typed } = useTypedValue(stored, expectsJson);
   const [failure, setFailure] = useState('');
+  const [misfit, setMisfit] = useState('');
   const [question, setQuestion] = useState<'put' | 'delete' | undefined>(undefined);
   const name = pair === undefined ? newKey.typed : nameOfKey(pair);
 
@@ -56,23 +56,24 @@ export function ValueEditor({ collection, keyFormat = 'text', pair, isEditable, 
   };
   const askToSave = (): void => {
     // Both throw for bad input.
-    current();
+    draft.content();
     ttlOf(expiry);
     setQuestion('put');
   };
-  const change = async (): Promise<void> => {
+  const change = async (action: 'put' | 'delete', force?: true): Promise<void> => {
     try {
       const key = pair?.key ?? (await keyOfTyped(newKey.typed, newKey.format));
       const shown =
         collection === undefined
           ? { before: pair?.value ?? null }
-          : { in: collection, ifVersion: pair?.version ?? null, ...(question === 'put' ? ttlOf(expiry) : {}) };
-      const value = question === 'put' ? { value: toBase64(current()) } : {};
-      await post(`api/data/${question}`, { key, ...shown, ...value });
-      onDone(question === 'put' ? 'written' : 'deleted');
+          : { in: collection, ifVersion: pair?.version ?? null, ...(action === 'put' ? ttlOf(expiry) : {}) };
+      await post(`api/data/${action}`, { key, force, ...shown, ...(action === 'put' ? draft.content() : {}) });
+      onDone(action === 'put' ? 'written' : 'deleted');
     } catch (error) {
+      const needsForce = error instanceof RequestError && error.needsForce;
       setQuestion(undefined);
-      setFailure((error as Error).message);
+      setMisfit(needsForce ? error.message : '');
+      setFailure(needsForce ? '' : (error as Error).message);
     }
   };
   const card = useCardFocus();
@@ -91,26 +92,7 @@ export function ValueEditor({ collection, keyFormat = 'text', pair, isEditable, 
       </header>
       {pair === undefined && <KeyField value={newKey} hasTuples={collection !== undefined} onChange={setNewKey} />}
       {pair?.version !== undefined && <EntryFactList facts={pair} />}
-      {pair?.structured !== undefined && (
-        <textarea
-          aria-label="Structured value"
-          rows={Math.min(20, pair.structured.split('\n').length + 1)}
-          readOnly
-          value={pair.structured}
-        />
-      )}
-      <div class="controls">
-        <FormatSwitch format={format} isBinary={isBinary} onChange={(next) => attempt(() => showAs(next))} />
-        <span class="soft">{bytes(stored.length)}</span>
-      </div>
-      <textarea
-        aria-label="Value"
-        spellcheck={false}
-        rows={Math.min(20, Math.max(4, typed.split('\n').length))}
-        readOnly={!isEditable}
-        value={typed}
-        onInput={(event) => type(event.currentTarget.value)}
-      />
+      <ValueField draft={draft} isEditable={isEditable} attempt={attempt} />
       {isEditable && collection !== undefined && (
         <ExpiryField choice={expiry} hasExpiry={hasExpiry} onChange={setExpiry} />
       )}
@@ -131,18 +113,85 @@ export function ValueEditor({ collection, keyFormat = 'text', pair, isEditable, 
         <Question
           title={question === 'put' ? 'Write this value?' : 'Delete this key?'}
           answer={question === 'put' ? 'Write it' : 'Delete it'}
-          onAnswer={() => void change()}
+          onAnswer={() => void change(question)}
           onCancel={() => setQuestion(undefined)}
         >
           <p>
             <strong>{name || '(empty key)'}</strong>
             {collection !== undefined && ` in the collection ${collection}`}
           </p>
-          {question === 'put' && <ValueWarnings stored={stored} value={current()} expectsJson={expectsJson} />}
+          {question === 'put' && draft.notation === undefined && (
+            <ValueWarnings stored={draft.stored} value={draft.current()} expectsJson={draft.expectsJson} />
+          )}
           <p>Applications see the change at once, and there is no way back.</p>
         </Question>
       )}
+      {misfit !== '' && (
+        <Question
+          title="Nothing was written"
+          answer="Write it anyway"
+          onAnswer={() => void change('put', true)}
+          onCancel={() => setMisfit('')}
+        >
+          <p>{misfit.replace(/^./, (letter) => letter.toUpperCase())}.</p>
+        </Question>
+      )}
     </section>
+  );
+}
+
+/** A value while it is edited: as bytes in some format, or as Node prints a structured one. `content` throws for bad input. */
+function useDraft({ collection, pair, values }: Pick<ValueEditorProps, 'collection' | 'pair' | 'values'>) {
+  const [stored] = useState(() => fromBase64(pair?.value ?? ''));
+  // Programs read a collection's values as JSON unless they say otherwise, also plain strings and numbers.
+  const [expectsJson] = useState(() => collection !== undefined && (pair ? holdsJson(stored) : values !== 'other'));
+  const typedValue = useTypedValue(stored, expectsJson);
+  const [shownNotation] = useState(pair === undefined && values === 'structured' ? '' : pair?.structured);
+  // `undefined` while the bytes are edited.
+  const [notation, setNotation] = useState(shownNotation);
+  const content = (): Pick<EntryPut, 'structured' | 'value'> => {
+    if (notation === undefined) return { value: toBase64(typedValue.current()) };
+    return notation === pair?.structured ? { value: pair.value } : { structured: notation };
+  };
+  return { ...typedValue, content, expectsJson, notation, setNotation, shownNotation, stored };
+}
+
+interface ValueFieldProps {
+  readonly draft: ReturnType<typeof useDraft>;
+  readonly isEditable: boolean;
+  /** Runs an action, and shows what it throws. */
+  readonly attempt: (action: () => void) => void;
+}
+
+function ValueField({ attempt, draft, isEditable }: ValueFieldProps) {
+  const { format, isBinary, notation, setNotation, showAs, shownNotation, stored, type, typed } = draft;
+  return (
+    <>
+      <div class="controls">
+        {shownNotation !== undefined && (
+          <label>
+            <input
+              type="checkbox"
+              checked={notation !== undefined}
+              onChange={(event) => setNotation(event.currentTarget.checked ? shownNotation : undefined)}
+            />
+            Structured, as Node prints it
+          </label>
+        )}
+        {notation === undefined && (
+          <FormatSwitch format={format} isBinary={isBinary} onChange={(next) => attempt(() => showAs(next))} />
+        )}
+        <span class="soft">{bytes(stored.length)}</span>
+      </div>
+      <textarea
+        aria-label="Value"
+        spellcheck={false}
+        rows={Math.min(20, Math.max(4, (notation ?? typed).split('\n').length))}
+        readOnly={!isEditable}
+        value={notation ?? typed}
+        onInput={(event) => (notation === undefined ? type : setNotation)(event.currentTarget.value)}
+      />
+    </>
   );
 }
 

@@ -39,7 +39,7 @@ async function get(path: string, query: Record<string, string | string[]> = {}) 
   return { status: answer.statusCode, ...answer.json() };
 }
 
-async function post(change: 'put' | 'delete', payload: object) {
+async function post(change: 'put' | 'delete' | 'field', payload: object) {
   const answer = await app.inject({ method: 'POST', url: `/api/data/${change}`, payload, headers });
   return { status: answer.statusCode, ...answer.json() };
 }
@@ -148,8 +148,83 @@ test('shows and takes tuples', async () => {
   const { pairs } = await get('', { in: 'scores', prefix });
   expect(pairs).toMatchObject([{ tuple, key: (await get('/tuple', { text: tuple })).key }]);
   for (const text of ['[1, user]', '[1, null]', '[1, "a]', '[1, 2 3]']) {
-    expect(await get('/tuple', { text })).toMatchObject({ status: 400, error: expect.stringContaining('part 2') });
+    expect(await get('/tuple', { text })).toMatchObject({
+      status: 400,
+      error: expect.stringMatching(/expected|key\[1\]|part/),
+    });
   }
+  expect(await get('/tuple', { text: 'acme' })).toEqual(await get('/tuple', { text: '["acme"]' }));
+});
+
+test('filters, counts and pages in both orders, by key and by an index', async () => {
+  const posts = db.collection('posts', { keys: 'tuple' });
+  const entries = ['a', 'b', 'c'].flatMap((team) => Array.from({ length: 210 }, (_, seq) => ({ team, seq })));
+  await posts.batch(
+    entries.map(({ team, seq }) => ({ type: 'put', key: [team, seq], value: { team, seq, odd: seq % 2 === 1 } })),
+  );
+  await posts.createIndex('team', { on: ['team', 'seq'] });
+  expect(await get('/kinds', { in: 'posts' })).toEqual({ status: 200, keys: 'tuple', values: 'json' });
+  const prefix = (await get('/tuple', { text: '["b"]' })).key;
+  const rising = Array.from({ length: 103 }, (_, at) => `["b", ${5 + 2 * at}]`);
+  const where = JSON.stringify(['odd=true', 'seq>3']);
+  for (const range of [{ prefix }, { index: 'team', fields: '["b"]' }]) {
+    expect(await get('/count', { in: 'posts', where, ...range })).toEqual({ status: 200, count: 103 });
+    for (const reverse of ['false', 'true']) {
+      const query = { in: 'posts', where, reverse, ...range };
+      const first = await get('', query);
+      const second = await get('', { ...query, after: first.pairs.at(-1).key, last: JSON.stringify(first.last ?? []) });
+      const tuples = [...first.pairs, ...second.pairs].map(({ tuple }) => tuple);
+      expect([tuples, second.hasMore]).toEqual([reverse === 'true' ? rising.toReversed() : rising, false]);
+    }
+  }
+  expect(await get('/count', { in: 'posts', index: 'team' })).toMatchObject({ count: 630 });
+  expect(await get('', { in: 'posts', where: '["seq"]' })).toMatchObject({ status: 400 });
+  expect(await get('', { where })).toMatchObject({ status: 400 });
+
+  rights = new Rights([grant('read', 'posts', 'x')]);
+  expect(await get('/kinds', { in: 'posts' })).toEqual({ status: 200 });
+  expect(await get('/count', { in: 'posts', prefix: base64('x') })).toMatchObject({ count: 0 });
+  for (const range of [{}, { prefix: base64('x'), index: 'team' }]) {
+    expect(await get('/count', { in: 'posts', ...range })).toMatchObject({ status: 403 });
+  }
+  await posts.clear();
+});
+
+test('changes one field, keeps what others have changed, and refuses if that is the same field', async () => {
+  const users = db.collection<object>('users', { values: 'structured' });
+  await users.put('ada', { seen: new Date(0), visits: 1n }, { ttlMs: 3e6 });
+  const key = { in: 'users', key: base64('ada') };
+  const { expiresAtMs, fields } = await get('/value', key);
+  await users.update('ada', (user) => ({ ...user, visits: 2n }));
+  const change = { ...key, name: 'seen', before: fields[0], field: { type: 'date', text: '2024-05-01' } };
+  rights = new Rights([grant('read', 'users')]);
+  expect(await post('field', change)).toMatchObject({ status: 403 });
+  rights = new Rights([grant('read', 'users', 'a'), grant('write', 'users', 'a')]);
+  expect(await post('field', change)).toMatchObject({ status: 200, pair: { expiresAtMs } });
+  expect(await post('field', { ...change, field: null })).toMatchObject({ status: 409 });
+  expect(await users.get('ada')).toEqual({ seen: new Date('2024-05-01'), visits: 2n });
+  await users.delete('ada');
+  expect(await post('field', { ...change, before: null })).toMatchObject({ status: 409 });
+  expect(await users.get('ada')).toBeUndefined();
+});
+
+test('refuses a write that programs could not read, unless it is forced', async () => {
+  const seats = db.collection('seats', { keys: 'tuple' });
+  await seats.put(['a', 1], { row: 1 });
+  const fitting = { in: 'seats', key: (await get('/tuple', { text: '["a", 2]' })).key, ifVersion: null };
+  for (const [misfit, cause] of [
+    [{ key: base64('["a", 2]'), value: base64('{}') }, 'keys are tuples'],
+    [{ value: base64('{row:2}') }, 'no JSON'],
+    [{ structured: '{ row: 2n }' }, 'is structured'],
+  ] as const) {
+    const error = expect.stringMatching(`${cause}.*"force": true`);
+    expect(await post('put', { ...fitting, ...misfit })).toEqual({ status: 422, error });
+  }
+  expect(await post('put', { ...fitting, structured: '{ row: ', force: true })).toMatchObject({ status: 400 });
+  expect(await seats.count()).toBe(1);
+  expect(await post('put', { ...fitting, structured: '{ row: 2n }', force: true })).toEqual({ status: 200 });
+  expect(await db.collection('seats', { keys: 'tuple', values: 'structured' }).get(['a', 2])).toEqual({ row: 2n });
+  await seats.clear();
 });
 
 test('a user sees and changes only the collections that are granted', async () => {

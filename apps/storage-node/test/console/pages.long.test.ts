@@ -304,6 +304,63 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
   );
 
   test(
+    'shows documents in columns, filters, counts and turns them, and changes a field or a whole value',
+    async () => {
+      const hostile = '<img src=x>';
+      const posts = sample.db.collection('posts', { keys: 'tuple', values: 'structured' });
+      const post = (seq: number) => ({ seq, at: new Date(seq), likes: 1n, [hostile]: hostile });
+      await posts.batch(Array.from({ length: 120 }, (_, seq) => ({ type: 'put', key: ['eu', seq], value: post(seq) })));
+      await posts.put(['us', 1], post(1));
+      const page = await open('data/in:posts:');
+      const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
+      await page.getByText('100 of 121 entries').waitFor();
+      await page.getByRole('columnheader', { name: hostile }).waitFor();
+      await page.getByText('Columns').click();
+      await page.getByRole('checkbox', { name: 'seq' }).uncheck();
+      await page.getByRole('columnheader', { name: 'seq' }).waitFor({ state: 'detached' });
+      await page.getByRole('searchbox', { name: 'Keys that begin with' }).fill('["eu"]');
+      await page.getByRole('combobox', { name: 'Order' }).selectOption('descending');
+      await page.getByText('100 of 120 entries').waitFor();
+      await page.getByRole('searchbox', { name: 'Where' }).fill('at<1970-01-01T00:00:00.003Z');
+      await press('Filter');
+      await page.getByText('3 entries').waitFor();
+      expect(await page.locator('.entries tbody th').allTextContents()).toEqual([2, 1, 0].map((n) => `["eu", ${n}]`));
+
+      await press('1970-01-01T00:00:00.002Z');
+      await page.getByRole('textbox', { name: 'Field' }).fill('2024-02-30');
+      await posts.put(['eu', 2], { ...post(2), likes: 2n });
+      await press('Write the field');
+      await page.getByText('expected a day of the calendar').waitFor();
+      await page.getByLabel('UTC').fill('2024-05-01T12:30');
+      await press('Write the field');
+      await page.getByRole('cell', { name: '2024-05-01T12:30:00.000Z' }).waitFor();
+      expect(await posts.get(['eu', 2])).toEqual({ ...post(2), at: new Date('2024-05-01T12:30Z'), likes: 2n });
+
+      await page.getByRole('link', { name: '["eu", 1]' }).click();
+      const value = page.getByRole('textbox', { name: 'Value' });
+      await value.fill((await value.inputValue()).replace('1n', '7n'));
+      await press('Save …');
+      await press('Write it');
+      await page.getByRole('cell', { name: '7n' }).waitFor();
+      expect(await posts.get(['eu', 1])).toEqual({ ...post(1), likes: 7n });
+
+      await press('New key');
+      await page.locator('.editor').getByRole('combobox', { name: /^as/ }).selectOption('text');
+      await page.getByRole('textbox', { name: 'Key' }).fill('stray');
+      await value.fill('{ seq: 0 }');
+      await press('Save …');
+      await press('Write it');
+      await page.getByText("the collection's keys are tuples").waitFor();
+      expect(await posts.count()).toBe(121);
+      await press('Write it anyway');
+      await page.locator('.editor').waitFor({ state: 'detached' });
+      expect(await sample.db.collection('posts', { values: 'structured' }).get('stray')).toEqual({ seq: 0 });
+      expect(await page.locator('main img').count()).toBe(0);
+    },
+    limitMs,
+  );
+
+  test(
     'lists the indexes of a collection, and looks up by one',
     async () => {
       const crew = sample.db.collection('crew');

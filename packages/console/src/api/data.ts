@@ -1,6 +1,20 @@
 // What the page "Data" shows and sends, as JSON. Keys and values are base64, so that any bytes can be. With `in`, the name of a
 // collection, a request is about that collection; without it, about raw keys.
 
+/** `other` is any value: as JSON in a JSON document, and as Node prints it in a structured one. */
+export type FieldType = 'string' | 'number' | 'boolean' | 'date' | 'null' | 'other';
+
+/** A field as it is shown and typed. A string has no quotes, and a date is in ISO 8601. */
+export interface FieldText {
+  readonly type: FieldType;
+  readonly text: string;
+}
+
+/** A field of a document, which is a value that is an object. */
+export interface FieldView extends FieldText {
+  readonly name: string;
+}
+
 /** What a key of a collection has beside its value. Raw keys have none of these. */
 export interface EntryFacts {
   readonly version?: string;
@@ -10,6 +24,19 @@ export interface EntryFacts {
   readonly tuple?: string;
   /** A structured value as Node prints it; in a list only its beginning. */
   readonly structured?: string;
+  /** The fields of a document. A list has the first hundred, cuts their texts, and quotes a string that looks like something else. */
+  readonly fields?: readonly FieldView[];
+}
+
+/** The answer of `/api/data/kinds?in=…`: what the collection's entries are. It is empty for a sender who may read only a part of them. */
+export interface DataKinds {
+  readonly keys?: 'text' | 'tuple' | 'bytes' | undefined;
+  readonly values?: 'json' | 'structured' | 'indexed' | 'scalar' | 'other' | undefined;
+}
+
+/** The answer of `/api/data/count?in=…`, which takes `prefix`, `index`, `fields` and `where` as `/api/data` does. */
+export interface DataCount {
+  readonly count: number;
 }
 
 /** The answer of `/api/data/spaces`: where the sender may read. */
@@ -71,12 +98,13 @@ export interface DataIndexes {
 /**
  * The answer of `/api/data?prefix=…&after=…`: keys in order, at most a hundred. With `index=NAME&fields=…&last=…` they come in the order
  * of an index; `fields` is a JSON array of its first fields as they were typed, `last` is that of the previous page, and `after` is that page's last key.
+ * In a collection, `where` is a JSON array of conditions as `flotilla scan --where` takes them, and `reverse=true` turns the order round.
  */
 export interface DataPage {
   readonly pairs: readonly PairView[];
   /** Whether more keys follow. */
   readonly hasMore: boolean;
-  /** If more keys follow in an index: the fields of this page's last entry, or a cursor for an index with options or `where`. */
+  /** If more keys follow in an index: the fields of this page's last entry, or a cursor in reverse and for an index with options or `where`. */
   readonly last?: readonly string[];
   /** Whether this console may change keys. */
   readonly isEditable: boolean;
@@ -111,9 +139,29 @@ export interface EntryDelete {
 
 /** The body of `POST /api/data/put` in a collection. */
 export interface EntryPut extends EntryDelete {
-  readonly value: string;
+  readonly value?: string;
+  /** In the place of `value`: a structured value as Node prints it. */
+  readonly structured?: string;
+  /** Writes an entry that the collection's programs could not read, which is otherwise refused with 422. */
+  readonly force?: boolean;
   /** The time to live from now on; `null` for no expiry. Without it, the key's expiry stays. */
   readonly ttlMs?: number | null;
+}
+
+/** The body of `POST /api/data/field`. The other fields and the expiry stay as they are at the time of the write. */
+export interface FieldChange {
+  readonly in: string;
+  readonly key: string;
+  readonly name: string;
+  /** The field as `/api/data/value` gave it, `null` for a missing one. If it is another by now, nothing is changed. */
+  readonly before: FieldText | null;
+  /** `null` removes the field. */
+  readonly field: FieldText | null;
+}
+
+/** The answer of `POST /api/data/field`: the entry as a list shows it; `null` if it is gone by now. */
+export interface FieldChanged {
+  readonly pair: PairView | null;
 }
 
 /** The answer of `/api/data/region?key=…`; `null` while the scheduler knows no region for the key. */

@@ -11,7 +11,7 @@ import type {
   SchedulerClient,
   Tolerance,
 } from '@flotilla/scheduler-client';
-import { createTransactionClient, type IndexedCollection } from '@flotilla/transaction';
+import { createTransactionClient, type QueryableCollection } from '@flotilla/transaction';
 import {
   HolderClient,
   LoadReader,
@@ -48,7 +48,7 @@ export interface ConsoleCluster {
 }
 
 /** A collection whose keys and values are taken as they are stored. */
-export type ByteCollection = IndexedCollection<Uint8Array, Uint8Array>;
+export type ByteCollection = QueryableCollection<Uint8Array, Uint8Array>;
 
 /** The console's clients of the cluster, each opened when it is first needed. */
 export class ClusterAccess {

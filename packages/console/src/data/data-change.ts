@@ -1,7 +1,9 @@
 import type { RawClient } from '@flotilla/client/internal';
 import { ConditionError } from '@flotilla/transaction';
+import { contentOfText, kindsOf, misfitOf, sampleOf, valueOfText } from '@flotilla/transaction/internal';
 import * as z from 'zod';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
+import { fieldsOf, withField } from './document-fields.ts';
 
 /** The schema of bytes, which are sent as base64. */
 export const bytes = z.base64().transform((text) => Buffer.from(text, 'base64'));
@@ -13,15 +15,46 @@ export const dataDelete = z.object({ key: bytes, before: bytes.nullable() });
 /** The schema of a delete request in a collection. */
 export const entryDelete = z.object({ key: bytes, ifVersion: z.string().nullable() });
 /** The schema of a put request in a collection. */
-export const entryPut = entryDelete.extend({ value: bytes, ttlMs: z.number().nullish() });
+export const entryPut = entryDelete
+  .extend({
+    value: bytes.optional(),
+    structured: z.string().optional(),
+    ttlMs: z.number().nullish(),
+    force: z.boolean().default(false),
+  })
+  .refine((put) => (put.value === undefined) !== (put.structured === undefined), 'needs either value or structured');
+const fieldText = z.object({
+  type: z.enum(['string', 'number', 'boolean', 'date', 'null', 'other']),
+  text: z.string(),
+});
+/** The schema of a request that changes one field. */
+export const fieldChange = z.object({
+  in: z.string(),
+  key: bytes,
+  name: z.string(),
+  before: fieldText.nullable(),
+  field: fieldText.nullable(),
+});
+
+/** The programs of a collection could not read an entry. */
+class MisfitError extends Error {
+  override readonly name = 'MisfitError';
+  readonly code = 'misfit';
+
+  constructor(cause: string) {
+    super(
+      `programs could not read this entry: ${cause}. "Write it anyway" forces it, as does "force": true in a request`,
+    );
+  }
+}
 
 /** The value of a key has changed since it was shown. */
 export class ChangedMeanwhileError extends Error {
   override readonly name = 'ChangedMeanwhileError';
   readonly code = 'conflict';
 
-  constructor(wasAbsent: boolean) {
-    super(`the key ${wasAbsent ? 'exists already' : 'was changed meanwhile'}; look at it again`);
+  constructor(wasAbsent: boolean, what: 'key' | 'field' = 'key') {
+    super(`the ${what} ${wasAbsent ? 'exists already' : 'was changed meanwhile'}; look at it again`);
   }
 }
 
@@ -52,13 +85,56 @@ export async function changeData(
 }
 
 /**
+ * As `changeEntry`, for an entry that fits the others of its collection or is forced.
+ *
+ * @throws {MisfitError} when it does not; nothing is written then.
+ */
+export async function putEntry(collection: ByteCollection, put: z.infer<typeof entryPut>): Promise<void> {
+  const { force, key, structured = '' } = put;
+  // `contentOfText` would take a text that it cannot read for the content itself.
+  if (put.value === undefined) valueOfText(structured);
+  const value = put.value ?? contentOfText(structured, 'structured');
+  if (!force) {
+    const [sample, replaced] = await Promise.all([sampleOf(collection), collection.getEntry(key)]);
+    const misfit = misfitOf(kindsOf(sample, replaced), key, value);
+    if (misfit !== undefined) throw new MisfitError(misfit);
+  }
+  await changeEntry(collection, { ...put, value });
+}
+
+/**
+ * Sets or removes one field of a document, provided that field is as it was shown. Changes of other fields since then are kept.
+ *
+ * @throws {ChangedMeanwhileError} when the field has changed, or the document is gone; nothing is written then.
+ */
+export async function changeField(
+  collection: ByteCollection,
+  { before, field, key, name }: z.infer<typeof fieldChange>,
+): Promise<void> {
+  await collection.update(key, (content) => {
+    const fields = content && fieldsOf(content);
+    if (content === undefined || fields === undefined) throw new ChangedMeanwhileError(false);
+    const present = fields.find((each) => each.name === name);
+    if (present?.type !== before?.type || present?.text !== before?.text) {
+      throw new ChangedMeanwhileError(before === null, 'field');
+    }
+    return withField(content, name, field);
+  });
+}
+
+/**
  * Writes a key of a collection, or deletes it when no value is given, provided the key still has the version that was shown.
  *
  * @throws {ChangedMeanwhileError} when the version has changed; nothing is written then.
  */
 export async function changeEntry(
   collection: ByteCollection,
-  { ifVersion, key, ttlMs, value }: z.infer<typeof entryDelete> & { value?: Buffer; ttlMs?: number | null | undefined },
+  {
+    ifVersion,
+    key,
+    ttlMs,
+    value,
+  }: z.infer<typeof entryDelete> & { value?: Uint8Array; ttlMs?: number | null | undefined },
 ): Promise<void> {
   try {
     if (value === undefined) await collection.delete(key, { ifVersion });

@@ -6,7 +6,6 @@ import {
   clusterKeyOf,
   type Entry,
   fieldOfText,
-  fieldsOfTexts,
   indexFieldsOf,
   structuredText,
   textOfField,
@@ -14,6 +13,8 @@ import {
 } from '@flotilla/transaction';
 import type { DataPage, DataRegion, DataValue, EntryFacts, PairView } from '../api/data.ts';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
+import { fieldsOf, listedFieldsOf } from './document-fields.ts';
+import { type EntrySelection, lookupOf, whereOf } from './entry-selection.ts';
 
 const pairsOfPage = 100;
 /** The number of leading bytes of a value that a list shows. */
@@ -30,36 +31,31 @@ export async function readData(
   return pageOf(client.scan({ start, end: prefixEnd(prefix), limit: pairsOfPage + 1 }), () => ({}));
 }
 
-/** One page of a collection's keys that begin with `prefix`, behind `after` if that is given. */
+/** One page of the selected entries, behind the previous page's last key unless `after` is empty. */
 export function readEntries(
   collection: ByteCollection,
-  prefix: Uint8Array,
-  after: Uint8Array | undefined,
+  selection: EntrySelection,
 ): Promise<Omit<DataPage, 'isEditable'>> {
-  return pageOf(collection.scan({ prefix, after, limit: pairsOfPage + 1 }), listedFactsOf);
+  const { after, index, prefix, reverse } = selection;
+  if (index !== undefined) return readByIndex(collection, index, selection);
+  const rest = after.length === 0 ? {} : reverse ? { end: after } : { after };
+  const range = { prefix, reverse, limit: pairsOfPage + 1, ...rest, ...whereOf(selection) };
+  return pageOf(collection.scan(range), listedFactsOf);
 }
 
-/** A search in an index. Fields are texts, as people type them. */
-export interface IndexLookup {
-  readonly index: string;
-  readonly fields: readonly string[];
-  /** The `last` of the previous page, and the key of that page's last entry. Both are empty for the first page. */
-  readonly last: readonly string[];
-  readonly after: Uint8Array;
-}
-
-/** One page of the entries whose first fields in an index were typed. A single text is the field's beginning. */
-export async function readByIndex(
+async function readByIndex(
   collection: ByteCollection,
-  { after, fields, index, last }: IndexLookup,
+  index: string,
+  selection: EntrySelection,
 ): Promise<Omit<DataPage, 'isEditable'>> {
-  const info = (await collection.indexes()).find(({ name }) => name === index);
-  const parts = await fieldsOfTexts(fields, async () => info);
-  const prefix = parts.length === 1 ? parts[0] : parts;
+  const { after, fields, last, reverse } = selection;
+  const { info, prefix } = await lookupOf(collection, index, fields);
   // With an option such as `each`, an entry does not tell which of its rows the page has ended at.
-  const needsCursor = info?.fields !== undefined;
+  const needsCursor = reverse || info?.fields !== undefined;
   const { cursor, entries } = await collection.by(index).page({
     prefix,
+    reverse,
+    ...whereOf(selection),
     cursor: needsCursor ? last[0] : undefined,
     after: needsCursor || last.length === 0 ? undefined : [...last.map(fieldOfText), after],
     limit: pairsOfPage,
@@ -76,7 +72,13 @@ export async function readEntry(collection: ByteCollection, key: Uint8Array): Pr
   const entry = await collection.getEntry(key);
   return entry === undefined
     ? { value: null }
-    : { value: base64(entry.value), ...factsOf(entry, structuredText(entry.value, 80)) };
+    : { value: base64(entry.value), ...factsOf(entry, structuredText(entry.value, 80), fieldsOf(entry.value)) };
+}
+
+/** One entry as a list shows it. */
+export async function readListedEntry(collection: ByteCollection, key: Uint8Array): Promise<PairView | null> {
+  const entry = await collection.getEntry(key);
+  return (await pageOf(entry === undefined ? [] : [entry], listedFactsOf)).pairs[0] ?? null;
 }
 
 /** The whole value of a key. */
@@ -113,12 +115,14 @@ async function pageOf<Found extends Pair>(
 
 function listedFactsOf(entry: Entry<Uint8Array, Uint8Array>): EntryFacts {
   const text = structuredText(entry.value);
-  return factsOf(entry, text !== undefined && text.length > shownBytes ? `${text.slice(0, shownBytes)}…` : text);
+  const beginning = text !== undefined && text.length > shownBytes ? `${text.slice(0, shownBytes)}…` : text;
+  return factsOf(entry, beginning, listedFieldsOf(entry.value));
 }
 
 function factsOf(
   { expiresAt, key, version }: Entry<Uint8Array, Uint8Array>,
   structured: string | undefined,
+  fields: EntryFacts['fields'],
 ): EntryFacts {
   const tuple = tupleTextOf(key);
   return {
@@ -126,6 +130,7 @@ function factsOf(
     ...(expiresAt === undefined ? {} : { expiresAtMs: expiresAt.getTime() }),
     ...(tuple === undefined ? {} : { tuple }),
     ...(structured === undefined ? {} : { structured }),
+    ...(fields === undefined ? {} : { fields }),
   };
 }
 

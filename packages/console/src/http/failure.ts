@@ -15,6 +15,7 @@ const statusOfCode: Readonly<Record<string, number>> = {
   impossible: 409,
   conflict: 409,
   duplicate: 409,
+  misfit: 422,
   deadlineExceeded: 504,
   timeout: 504,
 };

@@ -23,6 +23,7 @@ const narrowedPaths: readonly string[] = [
   '/api/data/sizes',
   '/api/data/elsewhere',
   '/api/data/indexes',
+  '/api/data/kinds',
   '/api/data/tuple',
   '/api/transactions',
 ];
@@ -34,7 +35,7 @@ export function demandsOf({ body, method, path, query }: AskedRequest): readonly
   if (method !== 'GET' && method !== 'HEAD') return demandsOfChange(path, body);
   if (path.startsWith('/api/config/')) return [seesAll('coordination')];
   if (path.startsWith('/api/queues/')) return [usesQueue('read', queueOf(asked))];
-  if (path === '/api/data') {
+  if (path === '/api/data' || path === '/api/data/count') {
     // An index leads to any key of its collection.
     return [readsPrefix(collectionOf(asked), asked['index'] === undefined ? bytesOf(asked['prefix']) : noKey)];
   }
@@ -55,7 +56,7 @@ function demandsOfChange(path: string, body: unknown): readonly Demand[] {
   if (path === '/api/settings/preview') return [monitor];
   const asked = (body ?? {}) as Readonly<Record<string, unknown>>;
   if (path === '/api/queues/retry') return [usesQueue('read', queueOf(asked)), usesQueue('write', queueOf(asked))];
-  if (path !== '/api/data/put' && path !== '/api/data/delete') return [{ type: 'admin' }];
+  if (!['/api/data/put', '/api/data/delete', '/api/data/field'].includes(path)) return [{ type: 'admin' }];
   return (['read', 'write'] as const).map((access) => usesKey(access, collectionOf(asked), bytesOf(asked['key'])));
 }
 

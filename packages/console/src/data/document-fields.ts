@@ -1,0 +1,111 @@
+// A document is a value that is an object, as JSON or structured. Its fields are shown and typed as a type and a text.
+// Invariants: writing a field as it was shown gives the same field, and writing one field changes no other.
+import { isUtf8 } from 'node:buffer';
+import { types } from 'node:util';
+import { fieldOfText } from '@flotilla/transaction';
+import {
+  contentOfText,
+  decodedContent,
+  encodeStructured,
+  isStructured,
+  textOfValue,
+  valueOfText,
+  valueOfTypedJson,
+} from '@flotilla/transaction/internal';
+import type { FieldText, FieldView } from '../api/data.ts';
+import { jsonOfMembers, membersOf } from './json-members.ts';
+
+/** A field's text does not fit its type. */
+class FieldTextError extends Error {
+  override readonly name = 'FieldTextError';
+  readonly code = 'invalidArgument';
+}
+
+const listedFields = 100;
+const listedCharacters = 200;
+/** What a browser's text field would change or hide. A string with any of it is shown in quotes, with escapes. */
+const unprintable = /[^\P{Cc}\t\n]|\p{Cs}/u;
+
+/** The fields of a document in their order; `undefined` for any other content. */
+export function fieldsOf(content: Uint8Array): FieldView[] | undefined {
+  const document = decodedContent(content);
+  if (!isDocument(document)) return undefined;
+  if (isStructured(content)) {
+    return Object.entries(document).map(([name, field]) => viewOf(name, field, () => textOfValue(field)));
+  }
+  if (!isUtf8(content)) return undefined;
+  return [...membersOf(Buffer.from(content).toString())].map(([name, json]) =>
+    viewOf(name, document[name], () => json),
+  );
+}
+
+/** The first fields with the beginnings of their texts. A string has quotes where a condition needs them. */
+export function listedFieldsOf(content: Uint8Array): FieldView[] | undefined {
+  return fieldsOf(content)
+    ?.slice(0, listedFields)
+    .map(({ name, text, type }) => {
+      if (text.length > listedCharacters) {
+        return { name, type, text: `${text.slice(0, listedCharacters).replace(/\p{Cs}$/u, '')}…` };
+      }
+      return { name, type, text: type === 'string' && needsQuotes(text) ? JSON.stringify(text) : text };
+    });
+}
+
+/** A document with one field set, or removed for `null`. @throws {Error} with code `invalidArgument` for a text that does not fit its type. */
+export function withField(content: Uint8Array, name: string, field: FieldText | null): Uint8Array {
+  if (isStructured(content)) {
+    const fields = new Map(Object.entries(decodedContent(content) as object));
+    if (field === null) fields.delete(name);
+    else fields.set(name, structuredFieldOf(field));
+    return encodeStructured(Object.fromEntries(fields));
+  }
+  const members = membersOf(Buffer.from(content).toString());
+  if (field === null) members.delete(name);
+  else members.set(name, jsonFieldOf(field));
+  return contentOfText(jsonOfMembers(members), 'json');
+}
+
+function isDocument(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+}
+
+function viewOf(name: string, field: unknown, notation: () => string): FieldView {
+  if (typeof field === 'string' && !unprintable.test(field)) return { name, type: 'string', text: field };
+  if (types.isDate(field) && !Number.isNaN(field.getTime())) return { name, type: 'date', text: field.toISOString() };
+  if (typeof field === 'boolean') return { name, type: 'boolean', text: String(field) };
+  if (field === null) return { name, type: 'null', text: 'null' };
+  return { name, type: Number.isFinite(field) ? 'number' : 'other', text: notation() };
+}
+
+function needsQuotes(text: string): boolean {
+  return /^(?:$|null$|Date\(|[\s'"=<>~])|\s$/.test(text) || fieldOfText(text) !== text;
+}
+
+function structuredFieldOf({ text, type }: FieldText): unknown {
+  if (type === 'date') return dateOf(text.trim());
+  return type === 'other' ? valueOfText(text) : JSON.parse(jsonFieldOf({ text, type }));
+}
+
+function jsonFieldOf({ text, type }: FieldText): string {
+  if (type === 'string') return JSON.stringify(text);
+  if (type === 'null') return 'null';
+  if (type === 'date') throw new FieldTextError('this value is JSON, which has no dates; write a string or a number');
+  let field: unknown;
+  try {
+    field = JSON.parse(text);
+  } catch (error) {
+    if (type === 'other') throw new FieldTextError(`the field is no JSON: ${(error as Error).message}`);
+  }
+  if (type === 'number' && !Number.isFinite(field)) throw new FieldTextError('expected a number such as 7 or -1.5');
+  if (type === 'boolean' && typeof field !== 'boolean') throw new FieldTextError('expected true or false');
+  return text.trim();
+}
+
+function dateOf(text: string): unknown {
+  const [, day = ''] = /^(.+?-\d\d-\d\d)(?:T.+(?:Z|[+-]\d\d:\d\d))?$/.exec(text) ?? [];
+  // JavaScript takes the 31st of February for a day in March.
+  if (!new Date(day).toJSON()?.startsWith(day)) {
+    throw new FieldTextError('expected a day of the calendar, or a time with its zone such as 2024-05-01T12:00:00Z');
+  }
+  return valueOfTypedJson({ $date: text });
+}

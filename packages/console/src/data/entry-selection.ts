@@ -1,0 +1,56 @@
+// Which entries of a collection the Data page lists and counts.
+import { fieldsOfTexts } from '@flotilla/transaction';
+import { whereOfTexts } from '@flotilla/transaction/internal';
+import * as z from 'zod';
+import type { ByteCollection } from '../cluster/cluster-access.ts';
+import { bytes } from './data-change.ts';
+
+const texts = z.preprocess(parsedJson, z.array(z.string())).default([]);
+
+/** The schema of a query for entries. `DataPage` describes its parameters. */
+export const entrySelection = z.object({
+  in: z.string(),
+  prefix: bytes.prefault(''),
+  index: z.string().optional(),
+  fields: texts,
+  where: texts,
+  reverse: z.stringbool().default(false),
+  after: bytes.prefault(''),
+  last: texts,
+});
+
+/** The entries with a prefix, or with the first fields of an index, that meet some conditions. */
+export type EntrySelection = z.infer<typeof entrySelection>;
+
+/** The option `where` of a call, or nothing. @throws {TransactionError} with code `invalidArgument`. */
+export function whereOf({ where }: EntrySelection) {
+  return where.length === 0 ? {} : { where: whereOfTexts(where) };
+}
+
+/** An index, and the prefix that its typed fields make. A single text is the field's beginning. */
+export async function lookupOf(collection: ByteCollection, index: string, fields: readonly string[]) {
+  const info = (await collection.indexes()).find(({ name }) => name === index);
+  const parts = await fieldsOfTexts(fields, async () => info);
+  return { info, prefix: parts.length === 1 ? parts[0] : parts };
+}
+
+/** The number of all selected entries, on whichever page they are. */
+export async function countEntries(
+  collection: ByteCollection,
+  selection: EntrySelection,
+  signal: AbortSignal,
+): Promise<number> {
+  const { fields, index } = selection;
+  if (index === undefined) return collection.count({ prefix: selection.prefix, ...whereOf(selection) }, { signal });
+  const { prefix } = await lookupOf(collection, index, fields);
+  return collection.by(index).count({ prefix, ...whereOf(selection) }, { signal });
+}
+
+/** A text that is no JSON stays as it is, for the schema to refuse. */
+function parsedJson(text: unknown): unknown {
+  try {
+    return JSON.parse(String(text));
+  } catch {
+    return text;
+  }
+}

@@ -1,0 +1,13 @@
+import { encodeTuple, fieldOfText } from '@flotilla/transaction';
+import { tupleOfText } from '@flotilla/transaction/internal';
+
+/**
+ * The bytes of a tuple as the console shows it. The brackets may be left out, and so may the quotes of a single part.
+ *
+ * @throws {TransactionError} with code `invalidArgument` that says what was expected where.
+ */
+export function keyOfTupleText(typed: string): Uint8Array {
+  const text = typed.trim();
+  if (/^[^[\]"',]+$/.test(text)) return encodeTuple('key', [fieldOfText(text)]);
+  return encodeTuple('key', tupleOfText(`${text.startsWith('[') ? '' : '['}${text}${text.endsWith(']') ? '' : ']'}`));
+}
