@@ -50,6 +50,7 @@ const outputs: Readonly<Record<string, string>> = {
   'packages/raftstore/README.md 1': 'Endurance\n',
   'packages/flotilla/docs/transactions.md 1': '1 1\n',
   'packages/flotilla/docs/undo.md 1': 'Endurance\n',
+  'packages/flotilla/docs/web.md 1': 'The mast leaks.\nA leak in the hull | The mast leaks.\n',
 };
 
 test(

@@ -111,6 +111,14 @@ describe('libraries', () => {
     expect(check('libraries', [manifest, test, ...files])).toEqual([]);
   });
 
+  it('lets only an example import a development package of the root', () => {
+    const root = source('{ "devDependencies": { "keyv": "5" } }', 'package.json');
+    const files = ['examples/a.mjs', 'src/a.ts'].map((path) =>
+      source("import k from 'keyv';", `packages/raft/${path}`),
+    );
+    expect(check('libraries', [root, manifest, ...files])).toMatchObject([{ path: 'packages/raft/src/a.ts' }]);
+  });
+
   it('keeps node:http2 out of the product, but for its old forms', () => {
     const text = "import { connect } from 'node:http2';";
     const files = ['src/log.ts', 'src/released/log.ts'].map((path) => source(text, `packages/raft/${path}`));

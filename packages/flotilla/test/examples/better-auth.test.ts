@@ -1,0 +1,70 @@
+import { open, type SlowCall } from 'flotilla';
+import { expect, onTestFinished, test } from 'vitest';
+import { createAuthIndexes, flotillaAdapter } from '../../examples/web/better-auth.mjs';
+
+// What Better Auth's own suite does not ask: races, and how much a lookup reads.
+
+async function start() {
+  const calls: SlowCall[] = [];
+  const db = await open(':memory:', { slowCallMs: 0, onSlowCall: (call) => calls.push(call) });
+  onTestFinished(() => db.close());
+  const options = { user: { additionalFields: { credit: { type: 'number' as const } } } };
+  await createAuthIndexes(db, options);
+  const adapter = flotillaAdapter(db)(options);
+  const addUser = (name: string, id = name) =>
+    adapter.create({ model: 'user', data: { id, name, email: `${name}@example.org`, credit: 3 }, forceAllowId: true });
+  return { adapter, addUser, calls };
+}
+
+const times = <Result>(count: number, call: (position: number) => Promise<Result>): Promise<Result>[] =>
+  Array.from({ length: count }, (_, position) => call(position));
+const ada = { field: 'id', value: 'ada' };
+
+test('of concurrent users with one address or one id, one is stored', async () => {
+  const { adapter, addUser } = await start();
+  await Promise.allSettled([
+    ...times(4, (n) => addUser('ada', `id${n}`)),
+    ...times(4, (n) => addUser(`bob${n}`, 'bob')),
+  ]);
+  expect(await adapter.count({ model: 'user' })).toBe(2);
+});
+
+test('a row is consumed once', async () => {
+  const { adapter, addUser } = await start();
+  await addUser('ada');
+  const consumed = await Promise.all(times(8, () => adapter.consumeOne({ model: 'user', where: [ada] })));
+  expect(consumed.filter((row) => row !== null)).toHaveLength(1);
+});
+
+test.each(['apart', 'in one transaction'])('concurrent increments keep their guard, %s', async (way) => {
+  const { adapter, addUser } = await start();
+  await addUser('ada');
+  const where = [ada, { field: 'credit', operator: 'gt' as const, value: 0 }];
+  const spend = (through: Pick<typeof adapter, 'incrementOne'>) =>
+    Promise.all(times(8, () => through.incrementOne({ model: 'user', where, increment: { credit: -1 } })));
+  const spent = await (way === 'apart' ? spend(adapter) : adapter.transaction(spend));
+  expect(spent.filter((row) => row !== null)).toHaveLength(3);
+  expect(await adapter.findOne({ model: 'user', where: [ada] })).toMatchObject({ credit: 0 });
+});
+
+test('a lookup by an id or a unique field reads no other rows', async () => {
+  const { adapter, addUser, calls } = await start();
+  await Promise.all(times(30, (n) => addUser(`user${n}`)));
+  calls.length = 0;
+  const where = [
+    { field: 'id', value: 'user1', connector: 'OR' as const },
+    { field: 'email', value: 'user9@example.org', connector: 'OR' as const },
+  ];
+  expect(await adapter.findMany({ model: 'user', where })).toMatchObject([{ id: 'user1' }, { id: 'user9' }]);
+  expect(calls).toHaveLength(2);
+  for (const { examinedRows } of calls) expect(examinedRows).toBeLessThanOrEqual(3);
+});
+
+test('an empty id finds nobody, and a date may be text', async () => {
+  const { adapter, addUser } = await start();
+  await addUser('ada');
+  expect(await adapter.findOne({ model: 'user', where: [{ field: 'id', value: '' }] })).toBeNull();
+  const since = (value: string) =>
+    adapter.count({ model: 'user', where: [{ field: 'createdAt', operator: 'gt', value }] });
+  expect([await since('2000-01-01'), await since('2999-01-01')]).toEqual([1, 0]);
+});
