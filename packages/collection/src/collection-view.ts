@@ -2,7 +2,6 @@ import { type CallPlans, observeAs, observed, observeMethods, subjectOf } from '
 import type { Runtime } from '@flotilla/runtime';
 import type { BytePair, ByteRange, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
 import { checkOptions, checkRange, invalid, refuseStaleness, shown } from './call-options.ts';
-import { checkedItems, checkOfKeys } from './entries/bound-kinds.ts';
 import { writeKeepingExpiry } from './entries/collection-batch.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
 import type { Entry } from './entries/entry.ts';
@@ -20,6 +19,7 @@ import { entryPatch } from './patches/entry-patch.ts';
 import type { Patch } from './patches/patch-calls.ts';
 import type { PendingUpdates } from './pending-updates.ts';
 import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
+import { checkedItems, checkOfKeys } from './rows/bound-kinds.ts';
 import { aggregateRange, selectedRuns } from './rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from './rows/where.ts';
 import type { Aggregated, FieldPaths, Groupings, SumPaths, TotalsOptions, WhereOption } from './rows/where-calls.ts';

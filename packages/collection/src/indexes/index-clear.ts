@@ -16,10 +16,10 @@ import {
   type ReadOptions,
   shown,
 } from '../call-options.ts';
-import { checkOfRows, misfitOfLimits } from '../entries/bound-kinds.ts';
 import { emptyBoundOf } from '../entries/clear-warning.ts';
 import { boundOptions, type CollectionShape } from '../entries/collection-shape.ts';
 import { indexWrites } from '../observed-calls.ts';
+import { checkOfRows, misfitOfLimits } from '../rows/bound-kinds.ts';
 import { whereOption } from '../rows/where.ts';
 import { Clearing, clearSelectorOf } from './clearing.ts';
 import type { CollectionIndex, WholeIndexRange, WholeIndexValue } from './index-calls.ts';

@@ -3,7 +3,6 @@ import { compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import type { PairReader } from '@flotilla/txn-client';
 import type { IndexRows } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
-import type { KindCheck } from '../entries/bound-kinds.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import {
   compared,
@@ -18,6 +17,7 @@ import {
   warnIfOutside,
   warnOfBound,
 } from '../entries/part-bounds.ts';
+import type { KindCheck } from '../rows/bound-kinds.ts';
 import type { WholeIndexRange } from './index-calls.ts';
 import { checkedFields } from './index-row.ts';
 

@@ -15,7 +15,6 @@ import {
   throwIfCancelled,
 } from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
-import { checkOfRows } from '../entries/bound-kinds.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
 import { type Page, type PageOptions, Pager, pageOptions } from '../entries/pager.ts';
@@ -23,6 +22,7 @@ import { partsIn } from '../entries/part-bounds.ts';
 import { preparedNow } from '../entries/prepared-items.ts';
 import { indexCalls } from '../observed-calls.ts';
 import { Aggregation, aggregateOptions } from '../rows/aggregation.ts';
+import { checkOfRows } from '../rows/bound-kinds.ts';
 import { aggregateKeys, selectedPairs } from '../rows/selected-reads.ts';
 import { type Selector, selectorOf, whereOption } from '../rows/where.ts';
 import { type EntryDecoder, entryGivenBy, type FoundEntry } from './found-entry.ts';

@@ -6,12 +6,11 @@ import { TransactionError } from '@flotilla/txn-client';
 import { decodedContent, type IndexRows, isIndexPart, type RowField, valueAt } from '@flotilla/txn-format';
 import { type Condition, contentStartOf } from '@flotilla/txn-format/internal';
 import { type ReadOptions, shown } from '../call-options.ts';
-import type { IndexDependencies } from '../indexes/index-dependencies.ts';
-import { conditionIn } from '../rows/where.ts';
-import { admittedItems } from './admitted-items.ts';
-import type { CollectionShape } from './collection-shape.ts';
-import type { Comparisons } from './key-range.ts';
-import { comparisons, hasEquals, isBeyondJson, kindOf, partsIn, warnOfBound } from './part-bounds.ts';
+import { admittedItems } from '../entries/admitted-items.ts';
+import type { CollectionShape } from '../entries/collection-shape.ts';
+import type { Comparisons } from '../entries/key-range.ts';
+import { comparisons, hasEquals, isBeyondJson, kindOf, partsIn, warnOfBound } from '../entries/part-bounds.ts';
+import { conditionIn } from './where.ts';
 
 /** Follows the first read of a call, and warns of bounds of the wrong kind. It never fails the call. */
 export type KindCheck = (hasFound: boolean) => Promise<void>;
@@ -42,9 +41,14 @@ interface PartedKeys {
   readonly partName: (at: number) => string;
 }
 
+/** What a look at the data needs of a client. */
+interface Snapshots {
+  readonly snapshotReader: (options: ReadOptions) => Promise<PairReader>;
+}
+
 /** What a client knows: for each form the number of its calls, or `settled`. */
 interface Client {
-  readonly deps: IndexDependencies;
+  readonly deps: Snapshots;
   readonly forms: Map<string, number>;
 }
 
@@ -70,7 +74,7 @@ const kindsByType = [
 const clients = new WeakMap<object, Client>();
 
 /** Lets the calls on a collection look at its data. They take a snapshot of their own, which adds nothing to what a transaction has read. */
-export function checkKindsWith(shape: object, deps: IndexDependencies): void {
+export function checkKindsWith(shape: object, deps: Snapshots): void {
   const client = clients.get(deps) ?? { deps, forms: new Map() };
   clients.set(deps, client).set(shape, client);
 }
