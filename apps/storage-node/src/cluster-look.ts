@@ -16,7 +16,8 @@ import {
   type Tolerance,
   type ToleranceFacts,
 } from '@flotilla/scheduler-client';
-import { Collector, registerFindingMetrics } from '@flotilla/server/metrics';
+import { Collector } from '@flotilla/server/internal/collector';
+import { registerFindingMetrics } from '@flotilla/server/metrics';
 import { Gauge, type Registry } from 'prom-client';
 import { currentEndpoints, type SchedulerLink } from './scheduler-link.ts';
 

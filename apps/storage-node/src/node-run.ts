@@ -19,7 +19,8 @@ import {
   startHttpServer,
   storeStatus,
 } from '@flotilla/server';
-import { registerQueueMetrics, registerSizeMetrics } from '@flotilla/server/metrics';
+import { registerSizeMetrics } from '@flotilla/server/internal/size-metrics';
+import { registerQueueMetrics } from '@flotilla/server/metrics';
 import { createTransactionClient } from '@flotilla/transaction';
 import { Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';

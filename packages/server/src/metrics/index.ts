@@ -1,7 +1,5 @@
 export { registerArchiveMetrics } from './archive-metrics.ts';
-export { Collector, joinMetrics } from './collector.ts';
 export { registerFindingMetrics } from './finding-metrics.ts';
 export { registerQueueMetrics } from './queue-metrics.ts';
-export { registerSizeMetrics } from './size-metrics.ts';
 export { registerStoreMetrics } from './store-metrics.ts';
 export { registerTransactionMetrics } from './transaction-metrics.ts';

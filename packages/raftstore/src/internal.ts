@@ -1,0 +1,1 @@
+export type { CpuGauge } from './cpu/cpu-gauge.ts';
