@@ -3,6 +3,7 @@ import { keyText } from '@flotilla/region';
 import type { ClientDependencies } from '@flotilla/txn-client';
 import { SnapshotReader, TransactionError } from '@flotilla/txn-client';
 import { msBetween } from '@flotilla/txn-format';
+import type { StoredRange } from '../entries/collection-shape.ts';
 import { type ChangeBatch, ChangeRound, type WatchedRanges } from './change-round.ts';
 import { FeedStreams } from './feed-stream.ts';
 import { PushedRange } from './pushed-range.ts';
@@ -132,8 +133,13 @@ export class ChangeFeeds {
     this.closed = this.#closing.signal;
   }
 
-  /** The feed of some ranges, and the function by which the watcher leaves it. */
-  join({ ranges, withPrevious }: WatchedRanges): { readonly feed: ChangeFeed; readonly leave: () => void } {
+  /** The feed of a range and of those that follow it, and the function by which the watcher leaves it. */
+  join(
+    range: StoredRange & Pick<WatchedRanges, 'withPrevious'>,
+    further: readonly StoredRange[] = [],
+  ): { readonly feed: ChangeFeed; readonly leave: () => void } {
+    const { withPrevious } = range;
+    const ranges = [range, ...further];
     const bounds = ranges.map(({ end, start }) => `${start.length} ${end.length} ${keyText(start)}${keyText(end)}`);
     const name = `${withPrevious} ${bounds.join('')}`;
     const feed = this.#feeds.get(name) ?? new ChangeFeed(this.#deps, { ranges, withPrevious }, this.#streams);

@@ -12,6 +12,7 @@ import {
 import { maxTimestamp } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { Home } from '../entries/collection-home.ts';
+import type { StoredRange } from '../entries/collection-shape.ts';
 import type { Timestamps } from '../entries/version.ts';
 import type { ChangeFeed, ChangeFeeds } from './change-feed.ts';
 import type { ChangeBatch, FetchedChange, LargeCommit, WatchedRanges } from './change-round.ts';
@@ -71,11 +72,11 @@ export class CollectionWatch<Item> implements AsyncIterableIterator<Item> {
   /** @throws {TransactionError} with code `closed`. */
   constructor(deps: WatchDependencies, plan: WatchPlan, wording: Wording<Item>) {
     if (deps.isClosed()) throw new TransactionError('closed', 'the client is closed');
-    const { progressMs, signal } = plan;
+    const { progressMs, ranges, signal, withPrevious } = plan;
     this.#deps = deps;
     this.#plan = plan;
     this.#wording = wording;
-    const { feed, leave } = deps.feeds.join(plan);
+    const { feed, leave } = deps.feeds.join({ ...(ranges[0] as StoredRange), withPrevious }, ranges.slice(1));
     this.#feed = feed;
     if (progressMs !== undefined)
       this.#progress = new ProgressTimer(deps.runtime, progressMs, () => feed.askForProgress());
