@@ -43,13 +43,13 @@ export class TextTable {
     return this.#rows.length;
   }
 
-  /** Adds a row of as many cells as there are names. A line break in a cell is shown as a space. */
+  /** Adds a row of as many cells as there are names. A line break in a cell is shown as a space, and control characters as on a terminal, even in a pipe. */
   push(...cells: readonly Cell[]): void {
     const row = this.#heading.map((_name, position) => {
       const cell = cells[position] ?? '';
       const { text, style } = typeof cell === 'string' ? { text: cell, style: undefined } : cell;
       const line = text.replace(/[\t\r\n]+/g, ' ');
-      return { text: this.#terminal.isOutputTty ? shownText(line) : line, style };
+      return { text: shownText(line), style };
     });
     this.#rows.push(row);
   }

@@ -65,6 +65,19 @@ test('the holder of a lock is named everywhere, until an abort frees its key', a
   ]);
 });
 
+test('the list of a directory tells of keys outside collections, and lacks nothing once it is closed', async () => {
+  const directory = await temporaryDirectory();
+  const run = commandWith('--data-dir', directory);
+  const db = closedAfterTest(await open(directory, { shared: true }));
+  const tx = await db.begin();
+  await tx.in(db.collection('orders')).getManyForUpdate(['1', '2', '3', '4']);
+  await tx.getForUpdate('plain');
+  expect((await run('transaction', 'list')).text).toContain('5 locks in orders and outside collections: ');
+  await tx.rollback();
+  await db.close();
+  expect(await run('transaction', 'list')).toEqual({ code: 0, text: 'no transaction holds a lock or a claim\n' });
+});
+
 test('the processes of a shared directory are known by their names', async () => {
   const directory = await temporaryDirectory();
   const run = commandWith('--data-dir', directory);

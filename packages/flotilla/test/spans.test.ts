@@ -48,6 +48,22 @@ describe.each([databases[0], databases[2]] as typeof databases)('%s', (_name, ma
     expect(spans.map((span) => span.spanContext().traceId)).toEqual(new Array(5).fill(traceId));
   });
 
+  test('a read for update counts the entries that it finds as examined', async () => {
+    const db = await make();
+    const items = db.collection<number>('locked');
+    for (const key of ['a', 'b', 'c']) await items.put(key, 1);
+    const traces = recordTraces();
+    await traces.request(async () => {
+      const tx = await db.begin();
+      await tx.in(items).getForUpdate('a');
+      await tx.in(items).getManyForUpdate(['b', 'c', 'none']);
+      await tx.rollback();
+    });
+    const spans = traces.take();
+    expect(named(spans, 'getForUpdate locked').attributes['flotilla.examined_rows']).toBe(1);
+    expect(named(spans, 'getManyForUpdate locked').attributes['flotilla.examined_rows']).toBe(2);
+  });
+
   test('a job is linked to the request that added it, in each attempt', async () => {
     const db = await make();
     const [mails, sent] = [db.queue<string>('mails'), db.collection<string>('sent')];

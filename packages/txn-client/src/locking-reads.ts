@@ -1,3 +1,4 @@
+import { currentCall } from '@flotilla/client/internal';
 import { checkMs, type LockOptions } from './begin-options.ts';
 import type { CallTime } from './call-time.ts';
 import { KeyLocker, type LockingTransaction } from './key-locker.ts';
@@ -54,6 +55,7 @@ export class LockingReads {
     run.open.locking = locking;
     try {
       const values = await locking;
+      currentCall()?.noteExamined(values.filter((value) => value !== undefined).length);
       return keys.map((key, at) => (run.writes.get(key) ?? { value: values[at] }).value);
     } catch (error) {
       if (!(error instanceof TransactionError && error.code === 'lockTimeout')) throw error;

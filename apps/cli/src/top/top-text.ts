@@ -25,9 +25,9 @@ interface Table {
 /** An empty line and the heading. */
 const tableOverhead = 2;
 
-/** The whole text. `failure` tells why the view is not the newest. */
-export function topText(terminal: Terminal, view: LoadView, screen: Screen, failure?: string): string {
-  const notices = [...(failure === undefined ? [] : [failure]), ...view.missingStores.map(({ what }) => what)];
+/** The whole text. `notice` tells what the view lacks. */
+export function topText(terminal: Terminal, view: LoadView, screen: Screen, notice?: string): string {
+  const notices = [...(notice === undefined ? [] : [notice]), ...view.missingStores.map(({ what }) => what)];
   const paragraph = (text: string, style?: TextStyle): Line[] =>
     wrapped(shownText(text), screen.columns).map((line) => ({ text: line, style }));
   const lines = [...paragraph(summaryOf(view)), ...notices.flatMap((text) => paragraph(`${text}.`, 'yellow'))];

@@ -23,13 +23,30 @@ export const top: Command<TopArguments> = (context, { limit, once, seconds, sort
   withConnection(context, async (connection) => {
     const { interrupt: signal, options, terminal } = context;
     const isLive = once !== true && !options.json && terminal.isOutputTty;
-    const read = () => connection.load({ seconds, order, limit: limit ?? (isLive ? liveLimit : usualLimit), signal });
-    if (isLive) return showLive(context, read);
-    const view = await read();
+    const read = (rows: number) => connection.load({ seconds, order, limit: rows, signal });
+    if (isLive) return showLive(context, () => read(limit ?? liveLimit));
+    const rows = limit ?? usualLimit;
+    const { view, isCut } = cutTo(rows, await read(rows + 1));
     const columns = terminal.isOutputTty ? terminal.columns : Number.POSITIVE_INFINITY;
-    await printResult(context, view, topText(terminal, view, { columns, rows: Number.POSITIVE_INFINITY }));
+    const notice = isCut ? `Each table ends at row ${rows}; --limit shows more` : undefined;
+    await printResult(context, view, topText(terminal, view, { columns, rows: Number.POSITIVE_INFINITY }, notice));
     return view.stores === 0 ? exitCode.unavailable : exitCode.ok;
   });
+
+/** The first rows of each table, and whether any table had more. */
+function cutTo(rows: number, whole: LoadView): { view: LoadView; isCut: boolean } {
+  const { clients, collections, keys, slowCalls } = whole;
+  return {
+    view: {
+      ...whole,
+      collections: collections.slice(0, rows),
+      clients: clients.slice(0, rows),
+      keys: keys.slice(0, rows),
+      slowCalls: slowCalls.slice(0, rows),
+    },
+    isCut: [clients, collections, keys, slowCalls].some(({ length }) => length > rows),
+  };
+}
 
 /** Draws until Ctrl-C. It changes no mode of the terminal, so there is nothing to restore however the process ends. */
 async function showLive(context: CommandContext, read: () => Promise<LoadView>): Promise<number> {

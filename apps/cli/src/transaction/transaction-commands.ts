@@ -11,9 +11,13 @@ const maxKeyLength = 120;
 /** `transaction list`. It prints what it has found even if some regions could not be read, and then ends with 69. */
 export const transactionList: Command<unknown> = async (context) => {
   const { interrupt: signal, options, terminal } = context;
-  const list = await withConnection(context, async (connection) =>
-    (await connection.holders()).list({ signal, timeoutMs: options.timeoutMs }),
-  );
+  const list = await withConnection(context, async (connection) => {
+    const holders = await connection.holders();
+    const read = () => holders.list({ signal, timeoutMs: options.timeoutMs });
+    const first = await read();
+    // The regions of a directory that this command has just opened have no leaders yet. The first list has waited for them.
+    return options.dataDir?.length && first.isComplete && first.notes.length > 0 ? read() : first;
+  });
   const table = new TextTable(terminal, ['id', 'age', 'client', 'holds', 'waiting'], {
     freeText: ['client', 'holds', 'waiting'],
   });
@@ -56,7 +60,8 @@ function heldText({ claimCount, collections, keys, lockCount }: HoldingTransacti
     ...new Set(keys.map(({ text }) => (text.length > maxKeyLength ? `${text.slice(0, maxKeyLength)}…` : text))),
   ];
   const hasMore = texts.length > mostNamed;
-  const place = hasMore && collections.length > 0 ? ` in ${collections.join(', ')}` : '';
+  const outside = keys.some(({ collection }) => collection === null) ? ' and outside collections' : '';
+  const place = hasMore && collections.length > 0 ? ` in ${collections.join(', ')}${outside}` : '';
   return `${counts.filter(Boolean).join(' and ')}${place}: ${texts.slice(0, mostNamed).join(', ')}${hasMore ? ', …' : ''}`;
 }
 

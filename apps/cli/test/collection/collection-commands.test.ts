@@ -66,6 +66,22 @@ test('collection list shows sizes to people and in JSON, and a pipe gets the nam
   await photos.clear();
 });
 
+test('tables show no control character even in a pipe, which gets the bare names whole', async () => {
+  const name = 'a\u001b[2J\u202eb';
+  const odd = transactions.client.collection(name);
+  await odd.put('a', { by: 1 });
+  await odd.createIndex(name, { on: 'by' });
+  await transactions.client.queue(name).add(1);
+  for (const line of ['collection list --sizes', 'queue list']) {
+    const table = await run(line);
+    expect(table).toContain('a\ufffd[2J\ufffdb');
+    for (const obeyed of ['\u001b', '\u202e']) expect(table).not.toContain(obeyed);
+  }
+  expect(await run('collection list')).toContain(`${name}\n`);
+  await odd.dropIndex(name);
+  await odd.clear();
+});
+
 test('a structured value is shown as text, and copied byte for byte', async () => {
   const value = { at: new Date(0), tags: new Set([1n]) };
   const text = '{ at: 1970-01-01T00:00:00.000Z, tags: Set(1) { 1n } }';

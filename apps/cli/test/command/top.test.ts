@@ -71,6 +71,15 @@ test('names collections, indexes, queues, raw keys, the client and the busiest k
   expect(await bench.run('top', '--seconds', String(mostLoadSeconds + 1))).toBe(64);
 });
 
+test('says when its limit has left rows out', async () => {
+  const bench = openBench();
+  expect(await bench.run('top', '--limit', '1000')).toBe(0);
+  expect(bench.terminal.output).not.toContain('--limit');
+  bench.clear();
+  expect(await bench.run('top', '--limit', '2')).toBe(0);
+  expect(bench.terminal.output).toMatch(/ends at row 2; --limit shows more\.\n\nCOLLECTION.*\n.+\n.+\n\n/);
+});
+
 test('on a terminal it fits each size, outlasts an outage, and ends at Ctrl-C', async () => {
   const bench = openBench();
   const { cluster, terminal } = bench;
