@@ -16,6 +16,7 @@ export type { Admission } from '@flotilla/client/routing';
 export { isUnimplemented } from '@flotilla/scheduler-client';
 export { admissionErrors } from './admit.ts';
 export { claimIn, yieldToClaim } from './claim-wait.ts';
+export { KeyTurn } from './key-turn.ts';
 export { byTransaction } from './lock-resolver.ts';
 export type { KeyPatch } from './patch-buffer.ts';
 export { withinRowLimits } from './store-passes.ts';

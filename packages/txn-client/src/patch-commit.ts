@@ -60,6 +60,21 @@ export class PatchCommit {
     await this.#applyUnderLocks(time);
   }
 
+  /**
+   * A store of release 0.7 ignores `seenAt`, and would take the rows of an earlier patch for a conflict. So where there may be one, the
+   * rows that were worked out under the locks are locked too.
+   */
+  async lockRows(time: CallTime): Promise<void> {
+    const { deps, locks, writes } = this.#run;
+    const at = this.#applied?.at;
+    if (at === undefined || !locks.isOpen || (!this.needsLocks && deps.clusterVersion.allows('patches'))) return;
+    const names = [...writes.byKey.keys()].filter((name) => this.seenAt(name) !== undefined).sort();
+    const rows = names.flatMap((name) => writes.byKey.get(name) ?? []);
+    if (rows[0] === undefined) return;
+    const { newest } = await this.#lock(rows, time);
+    if (newest > at) throw lostTo(rows[0].key, newest);
+  }
+
   /** Whether the leader is to apply patches. */
   get areSent(): boolean {
     return this.buffer.byKey.size > 0;
@@ -151,7 +166,7 @@ export class PatchCommit {
   }
 
   /** The first key is waited for in line, which is fair. A line for all keys could close a circle with those who have some of the locks. */
-  async #lock(patched: readonly PatchedKey[], time: CallTime) {
+  async #lock(wanted: readonly { readonly key: Uint8Array }[], time: CallTime) {
     const run = this.#run;
     const { begin, deps, locks } = run;
     let newest = 0n;
@@ -169,12 +184,13 @@ export class PatchCommit {
       },
     };
     const locker = new KeyLocker(tx, false, time, deps);
-    const [first, ...others] = patched.map(({ key }) => key);
+    const [first, ...others] = wanted.map(({ key }) => key);
     try {
       const found = await locker.lock([first as Uint8Array]);
       return { found: others.length === 0 ? found : found.concat(await locker.lock(others)), newest };
     } catch (cause) {
-      throw locker.explain(cause, first);
+      // A closure's transaction is rolled back after any failure, so no prewrite can follow a lock whose answer was lost.
+      throw begin.call === undefined ? locker.explain(cause, first) : time.explain(cause);
     }
   }
 

@@ -11,6 +11,7 @@ import type { Claim } from './claim.ts';
 import { claimIn, yieldToClaim } from './claim-wait.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
+import { KeyTurn } from './key-turn.ts';
 import { byTransaction, type Locks } from './lock-resolver.ts';
 import { yieldTo } from './lock-wait.ts';
 import { PatchesLeftError } from './patches-left.ts';
@@ -120,6 +121,8 @@ export class Prewriter {
   #minCommitTs: bigint;
   /** The batches that stores have confirmed. */
   readonly #locked: (readonly RoutableMutation[])[] = [];
+  /** Only for patches that are sent by a transaction which holds neither a lock nor a claim. */
+  readonly #turn: KeyTurn | undefined;
   #givesWay: boolean;
   #overrules: true | undefined;
   #latest = 0n;
@@ -133,6 +136,8 @@ export class Prewriter {
     this.#mode = mode;
     this.#minCommitTs = mode.minCommitTs;
     this.#deps = deps;
+    const takesTurns = plan.patches?.areSent && plan.earlierLocks === 'none' && plan.claim === undefined;
+    this.#turn = takesTurns ? new KeyTurn(plan.start, deps) : undefined;
   }
 
   /** @throws {TransactionError} with code `conflict`, `deadlock`, `lockTimeout` or `snapshotExpired`; or what a request failed of. */
@@ -145,6 +150,8 @@ export class Prewriter {
       if (isOverloaded(error) && !this.hasLostAnswer && this.#plan.earlierLocks === 'none')
         this.leftByConflict = this.#locked.length > 0 ? 'locks' : 'nothing';
       throw error;
+    } finally {
+      this.#turn?.end();
     }
   }
 
@@ -159,8 +166,11 @@ export class Prewriter {
       if (open.length === 1) note(await this.#prewrite(open[0] as readonly RoutableMutation[]));
       else await eachBatch(open, (group) => this.#prewrite(group).then(note), { choose: mostCertain, sizeOf });
       const [first] = blocked;
-      for (const locks of first?.locks ?? [])
-        await yieldTo(locks, { start, primary: first?.mayHaveLocks ? primary : undefined }, this.#deps, this.time);
+      for (const locks of first?.locks ?? []) {
+        const waiter = { start, primary: first?.mayHaveLocks ? primary : undefined };
+        const turn = locks.length === 1 && waiter.primary === undefined ? this.#turn : undefined;
+        await (turn?.behind(locks[0], this.time) ?? yieldTo(locks, waiter, this.#deps, this.time));
+      }
       if (first?.claimed !== undefined)
         this.#overrules = await yieldToClaim(first.claimed, this.#deps, this.time, first);
       open = blocked.map((batch) => batch.open);
@@ -333,7 +343,7 @@ export class Prewriter {
         restsOn === 'freshSnapshot' || givesWay ? Math.floor(Math.min(this.#deps.maxWaitMs, time.waitLeftMs / 2)) : 0,
       hasNoSnapshot: hasSnapshot ? undefined : true,
       isRepeated: hasSnapshot ? undefined : this.hasLostAnswer,
-      claimId: claim?.id,
+      claimId: claim?.id ?? this.#turn?.claimId,
       endsClaim: this.#endsClaim || undefined,
       givesWay: this.#givesWay || undefined,
       overrules: this.#overrules,

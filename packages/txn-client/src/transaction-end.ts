@@ -141,6 +141,7 @@ export class TransactionEnd {
       const basis = () => (this.#patches ?? this.#reads).basis();
       const adding = (locks.isOpen || rows.areMissing) && deps.indexes.addRows(writes, basis, time);
       if (adding) rows.schemaVersions = await this.#withoutCalls(adding);
+      if (adding && this.#patches !== undefined) await this.#withoutCalls(this.#patches.lockRows(time));
       rows.areMissing = false;
     } catch (cause) {
       const error = time.explain(cause);

@@ -6,7 +6,7 @@ import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { textOfRepetitionFailure } from '@flotilla/runtime/internal';
 import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
 import { SnapshotReader, TransactionError, yieldTo } from '@flotilla/txn-client';
-import { claimIn, yieldToClaim } from '@flotilla/txn-client/internal';
+import { claimIn, KeyTurn, yieldToClaim } from '@flotilla/txn-client/internal';
 import { clusterKeyOf, leaderTimestamp, maxTimestamp, snapshotTooOld } from '@flotilla/txn-format';
 import { invalid } from '../call-options.ts';
 import { mismatchIn } from './index-mismatch.ts';
@@ -22,13 +22,17 @@ export interface WrittenEntry {
 }
 
 const { kvWriteEntry } = flotillapb.Transactions;
-const { PatchEntry, PutEntry } = kvrpcpb.EntryOp;
+const { IncrementEntry, PatchEntry, PutEntry } = kvrpcpb.EntryOp;
 
 /**
  * Takes the place of a repeated patch at a node that has gone back to release 0.7. No entry meets the condition, so the leader only tells of
  * the commit of an earlier copy, or makes sure that there will be none.
  */
 const askingForOutcome = { op: PutEntry, hasCondition: true, ifCommitTs: 0n, ifStartTs: 1n };
+
+function leftToTransaction(): kvrpcpb.WriteEntryResponse {
+  return kvrpcpb.WriteEntryResponse.create({ needsTransaction: true });
+}
 
 /** The answer to a patch, from that to `askingForOutcome`. */
 async function outcomeOfPatch(
@@ -37,7 +41,7 @@ async function outcomeOfPatch(
   { commitTs }: kvrpcpb.WriteEntryResponse,
   time: CallTime,
 ): Promise<kvrpcpb.WriteEntryResponse> {
-  if (commitTs === 0n) return kvrpcpb.WriteEntryResponse.create({ needsTransaction: true });
+  if (commitTs === 0n) return leftToTransaction();
   const patched = await new SnapshotReader(commitTs, deps).get(key, time);
   if (patched === undefined) throw new Error('the entry has expired since');
   return kvrpcpb.WriteEntryResponse.create({ commitTs, patched });
@@ -74,6 +78,28 @@ function awaitKnownObstacle(deps: ClientDependencies, key: Uint8Array, time: Cal
   return claimed && yieldToClaim(claimed, deps, time);
 }
 
+/** A write that has met a lock. Only a patch and an increment have a turn. */
+interface LockedOut {
+  readonly indexGeneration: bigint | undefined;
+  readonly isRepeated: boolean;
+  readonly startTs: bigint;
+  readonly turn: KeyTurn | undefined;
+}
+
+/** Resolves with whether the write is to be sent again. One with rows would overrule their claims too, so it takes its turn as a transaction. */
+async function awaitLock(deps: ClientDependencies, lock: kvrpcpb.LockInfo, write: LockedOut, time: CallTime) {
+  const { indexGeneration, isRepeated, startTs, turn } = write;
+  if (turn !== undefined && indexGeneration === undefined) await turn.behind(lock, time);
+  else if (!isRepeated && turn?.isDueAt(lock)) return false;
+  else await yieldTo([lock], { start: startTs, primary: undefined }, deps, time);
+  return true;
+}
+
+function unknownOutcome(cause: unknown): TransactionError {
+  const text = `the write was sent and no answer came; it may or may not have been applied (${textOfRepetitionFailure(cause as Error)})`;
+  return new TransactionError('outcomeUnknown', text, { cause });
+}
+
 /**
  * Has the key's leader decide a write, exactly once: a request whose answer was lost is repeated under the same start timestamp.
  * With `indexGeneration` the leader writes the rows of that schema version too, or answers with `needsTransaction`.
@@ -93,6 +119,7 @@ export async function writeEntry(
   // With a timestamp of its own, the write would overtake the writes with ids before it. So that timestamp serves as its id.
   let needsWriteId = writeId === undefined && deps.leaderTimestamps.areWriteIdsInUse;
   let isRepeated = false;
+  let turn: KeyTurn | undefined;
   const onUnknownOutcome = (): void => {
     isRepeated = true;
   };
@@ -116,25 +143,21 @@ export async function writeEntry(
       ifCommitTs,
       ifStartTs,
       indexGeneration,
-      overrules,
+      // A single write cannot name a claim. In its turn, the one that it overrules is its own.
+      overrules: turn?.claimId === undefined ? overrules : true,
       bounds,
     };
   };
   const clusterKey = clusterKeyOf(key);
+  const weight = weightOf(1, value.length);
+  const send = () =>
+    deps.requests.byClusterKey('write', clusterKey, kvWriteEntry, build, time.options, onUnknownOutcome, weight);
   try {
     while (true) {
       if (!isRepeated && writeId === undefined) startTs = await deps.leaderTimestamps.fetchFor(key, time);
       if (needsWriteId) writeId = startTs;
       needsWriteId = false;
-      const asked = deps.requests.byClusterKey(
-        'write',
-        clusterKey,
-        kvWriteEntry,
-        build,
-        time.options,
-        onUnknownOutcome,
-        weightOf(1, value.length),
-      );
+      const asked = send();
       const hadWriteId = writeId !== undefined;
       let answer: kvrpcpb.WriteEntryResponse;
       try {
@@ -153,8 +176,9 @@ export async function writeEntry(
       const hasAsked = write.op === PatchEntry && sent.op !== PatchEntry;
       if (!error) return { answer: hasAsked ? await outcomeOfPatch(deps, key, answer, time) : answer, startTs };
       if (error.locked !== undefined) {
-        await yieldTo([error.locked], { start: startTs, primary: undefined }, deps, time);
-        continue;
+        if (write.op === PatchEntry || write.op === IncrementEntry) turn ??= new KeyTurn(startTs, deps);
+        if (await awaitLock(deps, error.locked, { indexGeneration, isRepeated, startTs, turn }, time)) continue;
+        return { answer: leftToTransaction(), startTs };
       }
       if (error.abort.startsWith(snapshotTooOld)) {
         deps.leaderTimestamps.dropWriteIds();
@@ -166,8 +190,8 @@ export async function writeEntry(
     }
   } catch (cause) {
     // A store refuses a repetition for the sake of indexes only after it has made sure that no copy is applied.
-    if (!isRepeated || mismatchIn(cause) !== undefined) throw cause;
-    const text = `the write was sent and no answer came; it may or may not have been applied (${textOfRepetitionFailure(cause as Error)})`;
-    throw new TransactionError('outcomeUnknown', text, { cause });
+    throw !isRepeated || mismatchIn(cause) !== undefined ? cause : unknownOutcome(cause);
+  } finally {
+    turn?.end();
   }
 }

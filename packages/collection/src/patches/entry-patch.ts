@@ -1,6 +1,6 @@
 import type { KeyPatch } from '@flotilla/txn-client/internal';
 import { applyPatch, type Patch, type PatchRefusal, patchStored, type SentPatch } from '@flotilla/txn-format/internal';
-import { invalid } from '../call-options.ts';
+import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { refusalError } from '../entries/increment-bounds.ts';
 import { type ExpiryOptions, expiryOfWrite, type WriteExpiry, withExpiry } from '../entries/write-expiry.ts';
@@ -20,6 +20,7 @@ export function entryPatch<Value, Key>(
   const expiry = expiryOfWrite('increment', options);
   const errorOf = (refusal: PatchRefusal) => refusalError('patch', shape.describe(key), refusal);
   if (shape.patchedBy === 'client') return { encoded: undefined, apply: applying(shape, key, patch, expiry), errorOf };
+  checkBigints(shape, patch);
   const sent: SentPatch = expiry.keeps ? patch : { ...patch, replacesExpiry: true };
   const encoded = withExpiry(shape.uncheckedContent(sent), expiry);
   const apply: KeyPatch['apply'] = (present, checksBounds) => {
@@ -28,6 +29,21 @@ export function entryPatch<Value, Key>(
     return value;
   };
   return { encoded, apply, errorOf };
+}
+
+/** Refuses a bigint that the collection's format lacks, by the place that it has in the caller's patch. */
+function checkBigints<Value, Key>(shape: CollectionShape<Value, Key>, { sums }: Patch): void {
+  for (const { by, max, min, path } of sums) {
+    const part = typeof by === 'bigint' ? 'increment' : typeof min === 'bigint' ? 'min' : 'max';
+    if (part === 'max' && typeof max !== 'bigint') continue;
+    try {
+      shape.uncheckedContent(0n);
+      return;
+    } catch {
+      const place = path === '' ? part : `${part}: ${shown(path)}`;
+      throw invalid(`${place}: a bigint cannot be stored as JSON; open the collection with values: 'structured'`);
+    }
+  }
 }
 
 /** Applies a patch to the decoded value, and stores the result as `update` does. */

@@ -33,7 +33,7 @@ interface Batch {
   readonly writes: readonly EntryWrite[];
   /** For the removals of one call. */
   readonly isPage?: boolean;
-  readonly overrules?: boolean | undefined;
+  overrules?: boolean | undefined;
 }
 
 /** A batch of the writes of any callers. */
@@ -282,6 +282,8 @@ export class EntryWriter {
     };
     const decide = (scope: RequestScope, view: RegionView) => {
       responses = this.#decide(batch, timestamps, latched, scope, view);
+      // The end of an overruled claim has just given the key to the next one in line, which must not keep the decided step out.
+      batch.overrules ||= writes.some(({ overrules }) => overrules);
       return create();
     };
     const keys = writes.map(({ key }) => key);

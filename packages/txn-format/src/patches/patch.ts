@@ -58,7 +58,11 @@ export function applyPatch(present: unknown, patch: Patch, checksBounds = true):
   for (const path of remove ?? []) {
     const names = [...namesOf(path)];
     const last = names.pop() as string;
-    const holder = names.reduce<unknown>(fieldOf, value);
+    let holder: unknown = value;
+    for (const [at, name] of names.entries()) {
+      holder = fieldOf(holder, name);
+      if (holder !== undefined && !hasFields(holder)) return refused(`${fieldTextUpTo(names, at)} has no fields`, path);
+    }
     if (Array.isArray(holder)) return refused(`${fieldText(path)} lies in an array, which cannot have a hole`, path);
     if (hasFields(holder)) delete holder[last];
   }
@@ -91,7 +95,7 @@ function replace(value: Holder, path: string, next: (before: unknown) => Patched
   let holder = value;
   for (const [at, name] of names.entries()) {
     if (Array.isArray(holder) && !(position.test(name) && Number(name) < holder.length))
-      return refused(`${fieldText(names.slice(0, at + 1).join('.'))} is no position that its array has`, path);
+      return refused(`${fieldTextUpTo(names, at)} is no position that its array has`, path);
     const found = fieldOf(holder, name);
     if (at === names.length - 1) {
       const outcome = next(found);
@@ -99,8 +103,15 @@ function replace(value: Holder, path: string, next: (before: unknown) => Patched
       holder[name] = outcome.value;
       break;
     }
+    if (found === undefined && position.test(names[at + 1] as string)) {
+      const doubt = `${names[at + 1]} may be a position in an array or a name in an object`;
+      return refused(
+        `${fieldTextUpTo(names, at)} is missing, and ${doubt}; set the field first, or give initial`,
+        path,
+      );
+    }
     const inner = found === undefined ? {} : found;
-    if (!hasFields(inner)) return refused(`${fieldText(names.slice(0, at + 1).join('.'))} has no fields`, path);
+    if (!hasFields(inner)) return refused(`${fieldTextUpTo(names, at)} has no fields`, path);
     holder[name] = inner;
     holder = inner;
   }
@@ -117,6 +128,10 @@ function hasFields(value: unknown): value is Holder {
   if (Object.getPrototypeOf(value) === Object.prototype) return true;
   const isCollection = types.isMap(value) || types.isSet(value) || ArrayBuffer.isView(value);
   return !(isCollection || types.isDate(value) || types.isRegExp(value));
+}
+
+function fieldTextUpTo(names: readonly string[], at: number): string {
+  return fieldText(names.slice(0, at + 1).join('.'));
 }
 
 function fieldText(path: string): string {

@@ -54,6 +54,7 @@ const ways = {
   'under a schema': { options: { values: belowHundred } },
   'with a codec': { options: { values: codec } },
   'at a leader of release 0.7': { through: asRelease07 },
+  'at a leader of release 0.7, with an index': { through: asRelease07, hasIndex: true, knowsIndex: true },
   'when they are serializable': { isolation: serializable },
   'when they are serializable and read a range': { isolation: serializable, scans: true },
   'when they are serializable, in two regions': { isolation: serializable, cut: collectionPrefix('totals') },
@@ -63,6 +64,7 @@ interface Way {
   readonly cut?: Uint8Array;
   readonly cutsRows?: boolean;
   readonly hasIndex?: boolean;
+  readonly knowsIndex?: boolean;
   readonly options?: object;
   readonly through?: typeof asRelease07;
   readonly isolation?: typeof serializable;
@@ -79,6 +81,7 @@ test.each(Object.entries<Way>(ways))('debits and their receipts commit together,
   const [db] = clients as [Client];
   const totals = (client: Client) => client.collection<Total>('totals', way.options);
   if (way.hasIndex) await cluster.run(totals(db).createIndex('cents', { on: 'cents' }));
+  if (way.knowsIndex) await cluster.run(totals(clients[1]!).put('a', { cents: 0 }));
   const first = await cluster.run(totals(db).put('a', { cents: 12, code: 'x' }));
   let runs = 0;
   const debit = (client: Client, id: number) =>
@@ -151,6 +154,59 @@ test.each(['snapshot', 'serializable', 'indexed', 'single'] as const)(
     expect(commands.size).toBeLessThanOrEqual(8);
   },
 );
+
+test.each(['transaction', 'patch', 'indexed patch', 'increment'] as const)(
+  'the %s in one region takes its turn among patches across regions',
+  async (kind) => {
+    await using cluster = await TestCluster.start(1);
+    await splitAt(cluster, collectionPrefix('totals'));
+    const clients = ['one', 'other'].map((name) => cluster.createTransactionClient(name));
+    const totals = (db: Client) => db.collection('totals');
+    if (kind === 'indexed patch') await cluster.run(totalsOf(clients[0]!).createIndex('cents', { on: 'cents' }));
+    const patch = { increment: kind === 'increment' ? 1 : { cents: 1 } };
+    let [across, isDone] = [0, false];
+    const lockAgainAndAgain = async (db: Client) => {
+      for (; !isDone && across < 400; across += 1) {
+        await db.transaction(async (tx) => {
+          tx.in(receiptsOf(db)).add(1);
+          tx.in(totals(db)).patch('all', patch);
+        });
+      }
+    };
+    const addFive = async (db: Client) => {
+      for (let count = 0; count < 5; count += 1) {
+        if (kind === 'transaction')
+          await db.transaction(async (tx) => tx.in(totals(db)).patch('all', patch), { attempts: 1 });
+        else await (kind === 'increment' ? totals(db).increment('all') : totals(db).patch('all', patch));
+      }
+    };
+    const locking = Promise.all([...clients, ...clients, ...clients].map(lockAgainAndAgain));
+    await cluster.sleep(50);
+    const before = across;
+    await cluster.run(Promise.all(clients.map(addFive)));
+    isDone = true;
+    expect(across - before).toBeLessThan(100);
+    await cluster.run(locking);
+    expect(await cluster.run(totals(clients[0]!).get('all'))).toEqual(
+      kind === 'increment' ? across + 10 : { cents: across + 10 },
+    );
+  },
+);
+
+test('a patch that waits for a lock in vain has a lock timeout, also after a lost answer', async () => {
+  await using cluster = await TestCluster.start(1);
+  const other = cluster.createTransactionClient('other');
+  const holder = await cluster.run(other.begin());
+  await cluster.run(holder.in(totalsOf(other)).getForUpdate('all'));
+  const through = losingFirstAnswer('KvPessimisticLock', async () => {});
+  const db = cluster.createTransactionClient('client', { through });
+  const checked = db.collection('totals', { values: belowHundred });
+  const call = db.transaction(async (tx) => tx.in(checked).patch('all', { increment: { cents: 1 } }), {
+    timeoutMs: 1_000,
+  });
+  expect(await cluster.run(codeOf(call))).toBe('lockTimeout');
+  await cluster.run(holder.rollback());
+});
 
 describe('a patch counts once', () => {
   const charge = (db: Client, patch: Patch<Total> = { increment: { cents: 1 }, max: 1 }) =>
@@ -448,7 +504,8 @@ test('a wrong patch is refused by its cause, and no path reaches a prototype', a
     [{ add: { a: 1 } }, "patch: unknown option 'add'"],
     [{ increment: { a: Number.NaN } }, "increment: 'a': must be a finite number"],
     [{ increment: { a: { b: 1 } } }, "a nested field has a path, such as 'a.b'"],
-    [{ increment: { a: 1n } }, 'a bigint cannot be stored as JSON'],
+    [{ increment: { a: 1n } }, "increment: 'a': a bigint cannot be stored as JSON"],
+    [{ increment: { a: 1 }, max: 1n }, "max: 'a': a bigint cannot be stored as JSON"],
     [{ increment: 1, set: { a: 1 } }, 'a plain number has no fields'],
     [{ increment: { a: 1 }, min: { b: 0 } }, "min: 'b' is not among the paths of increment"],
     [{ increment: { a: 1 }, min: 2, max: 1 }, 'min: must not be greater than max'],
@@ -464,6 +521,8 @@ test('a wrong patch is refused by its cause, and no path reaches a prototype', a
     [{ set: { 'nothing.a': 1 } }, 'the field "nothing" has no fields'],
     [{ set: { 'list.4000000000': 1 } }, 'is no position that its array has'],
     [{ set: { 'list.length': 0 } }, 'is no position that its array has'],
+    [{ increment: { 'lines.0.count': 1 } }, 'the field "lines" is missing, and 0 may be a position'],
+    [{ remove: ['nothing.a'] }, 'the field "nothing" has no fields'],
     [{ remove: ['list.0'] }, 'lies in an array'],
   ] as [Patch, string][]) {
     const refusal = { code: 'invalidArgument', message: expect.stringContaining(message) };
