@@ -23,22 +23,30 @@ interface DeclaringSource<Value, Key, Input, Indexes> extends Declaring<Indexes>
   add(value: Input): unknown;
 }
 
-/** A snapshot of the transactional keys and of all collections. */
-export interface Snapshot<Data> extends ReadView<Data> {
+/** What a database adds to the type of a snapshot. It stands first in an intersection, because a call takes the first overload that fits. */
+export interface DeclaredReads {
   /** Reads a collection in this snapshot, with its declared indexes. */
   in<Value, Key, Input, Indexes>(
     collection: DeclaringSource<Value, Key, Input, Indexes>,
   ): DeclaredView<CollectionView<Value, Key>, Value, Key, Indexes>;
+}
+
+/** What a database adds to the type of a transaction, in the way of `DeclaredReads`. */
+export interface DeclaredCalls {
+  /** Reads and writes a collection in this transaction, with its declared indexes. */
+  in<Value, Key, Input, Indexes>(
+    collection: DeclaringSource<Value, Key, Input, Indexes>,
+  ): DeclaredView<TransactionCollection<Value, Key, Input>, Value, Key, Indexes>;
+}
+
+/** A snapshot of the transactional keys and of all collections. */
+export interface Snapshot<Data> extends ReadView<Data> {
   /** Reads a collection in this snapshot. */
   in<Value, Key, Input = Value>(collection: Collection<Value, Key, Input>): CollectionView<Value, Key>;
 }
 
 /** What a transaction does with collections and locks. */
 export interface CollectionCalls {
-  /** Reads and writes a collection in this transaction, with its declared indexes. */
-  in<Value, Key, Input, Indexes>(
-    collection: DeclaringSource<Value, Key, Input, Indexes>,
-  ): DeclaredView<TransactionCollection<Value, Key, Input>, Value, Key, Indexes>;
   /** Reads and writes a collection in this transaction. */
   in<Value, Key, Input = Value>(collection: Collection<Value, Key, Input>): TransactionCollection<Value, Key, Input>;
   /** Makes the commit fail with the code `fenced` once a later holder of the lock, or a later leader, has committed a fenced transaction. */

@@ -1,5 +1,5 @@
 export type { DeclaredCollection, QueryableCollection } from './collection-calls.ts';
-export { DatabaseSnapshot, DatabaseTransaction } from './collection-readers.ts';
+export { DatabaseSnapshot, DatabaseTransaction, type DeclaredCalls, type DeclaredReads } from './collection-readers.ts';
 export { type CollectionSize, estimateSizes } from './collection-sizes.ts';
 export type { CollectionOptions } from './entries/collection-shape.ts';
 export { type KeyPage, readKeyPage } from './entries/key-page.ts';

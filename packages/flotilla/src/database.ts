@@ -17,9 +17,7 @@ import type {
   DataOf,
   MigrateOptions,
   MigrationResult,
-  Snapshot,
   SnapshotOptions,
-  Transaction,
   TransactionBody,
   TransactionEncoding,
   TransactionOptions,
@@ -241,20 +239,22 @@ export class Database implements AsyncDisposable {
    * Transactions have keys of their own, apart from those of `put` and `get`; keys and values come back as text, and from `bytes.transaction` as bytes.
    */
   transaction<Result>(
-    body: (tx: TransactionBody<string> & JoinCalls) => Promise<Result>,
+    body: (tx: Database.Transaction) => Promise<Result>,
     options?: TransactionOptions,
   ): Promise<Result> {
-    return this.#transact().transaction(this.#observer.closure(body), options);
+    // Declared indexes change only the types that `in` gives, here and in the two calls below.
+    const closure = body as (tx: TransactionBody<string> & JoinCalls) => Promise<Result>;
+    return this.#transact().transaction(this.#observer.closure(closure), options);
   }
 
   /** Begins a transaction that is committed by hand; with `await using` it is rolled back unless it was. */
-  begin(options?: BeginOptions): Promise<Transaction<string> & JoinCalls> {
-    return this.#transact().begin(options).then(this.#observer.own);
+  begin(options?: BeginOptions): Promise<Database.ManualTransaction> {
+    return this.#transact().begin(options).then(this.#observer.own) as Promise<Database.ManualTransaction>;
   }
 
   /** A read-only view of the transactional keys and the collections, now or at an earlier time. A view need not be closed; `await using` ends it early. */
-  snapshot(options?: SnapshotOptions): Promise<Snapshot<string> & AsyncDisposable> {
-    return this.#transact().snapshot(options).then(this.#observer.own);
+  snapshot(options?: SnapshotOptions): Promise<Database.Snapshot> {
+    return this.#transact().snapshot(options).then(this.#observer.own) as Promise<Database.Snapshot>;
   }
 
   /** The names of the collections that hold keys, in ascending order. */
@@ -427,7 +427,7 @@ export declare namespace Database {
   /** What `db.begin` gives: a transaction with `commit` and `rollback`. */
   type ManualTransaction<Data = string> = received.ManualTransaction<Data>;
   /** What `db.snapshot` gives. */
-  type Snapshot<Data = string> = received.Snapshot<Data> & AsyncDisposable;
+  type Snapshot<Data = string> = received.Snapshot<Data>;
   /** What `tx.in` gives for a collection. */
   type TransactionCollection<
     Value = unknown,

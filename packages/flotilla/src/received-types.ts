@@ -1,6 +1,13 @@
 // The present form of each type that the namespace `Database` names.
 import type * as transactions from '@flotilla/transaction';
-import type { DeclaredIndex, DeclaredView, FieldsOf } from '@flotilla/transaction/internal';
+import type {
+  DeclaredCalls,
+  DeclaredIndex,
+  DeclaredReads,
+  DeclaredView,
+  FieldsOf,
+} from '@flotilla/transaction/internal';
+import type * as released from './transaction-types.ts';
 
 export type { QueueWorker as Worker, TransactionQueue } from '@flotilla/transaction';
 export type {
@@ -8,7 +15,15 @@ export type {
   IndexDeclarations as Indexes,
   Queue,
 } from '@flotilla/transaction/internal';
-export type { ManualTransaction, Snapshot, Transaction } from './transaction-types.ts';
+
+/** See `Database.Transaction`. */
+export type Transaction<Data> = DeclaredCalls & released.Transaction<Data>;
+
+/** See `Database.ManualTransaction`. */
+export type ManualTransaction<Data> = DeclaredCalls & released.ManualTransaction<Data>;
+
+/** See `Database.Snapshot`. */
+export type Snapshot<Data> = DeclaredReads & released.Snapshot<Data> & AsyncDisposable;
 
 /** See `Database.Index`. */
 export type Index<Value, Key, Declaration> = [Declaration] extends [undefined]
