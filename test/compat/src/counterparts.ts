@@ -97,7 +97,16 @@ export class Counterparts {
       const hasSameResult = resultOf(overload) === resultOf(signature);
       return ofParameters + (hasSameResult ? 0.25 : 0) + sharedTypeParameters(overload, signature) / 8;
     };
-    return overloads.reduce((best, one) => (likeness(one) > likeness(best) ? one : best));
+    const callable = overloads.filter((one) => !partsOf(one).some((type, at) => this.#lacksMember(wanted[at], type)));
+    const candidates = callable.length > 0 ? callable : overloads;
+    return candidates.reduce((best, one) => (likeness(one) > likeness(best) ? one : best));
+  }
+
+  /** Whether the parameter requires a member that the argument does not have, so that a call passes over its overload. */
+  #lacksMember(argument: Type | undefined, parameter: Type): boolean {
+    if (argument === undefined || !isStructured(argument) || !isStructured(parameter)) return false;
+    const given = this.#shapes.membersOf(argument);
+    return [...this.#shapes.membersOf(parameter)].some(([name, { isOptional }]) => !isOptional && !given.has(name));
   }
 }
 

@@ -193,6 +193,12 @@ const plants: readonly Plant[] = [
     '{ a: 1 };',
     '{ a: 1; b: 1 }; export declare function f(): { a?: 1 };',
   ],
+  [
+    'a new first overload with the tag of a released one',
+    "export declare function f<T>(o: { t: 'a'; v: T }): T;",
+    'export',
+    "export declare function f<T>(o: { t: 'a'; v: T; more: 1 }): T[]; export",
+  ],
   ['a new overload', overloads, 'export', 'export declare function f(a: boolean): boolean; export'],
   ['a type parameter with a default', 'export interface T { a: string }', 'T { a: string', 'T<X = string> { a: X'],
   [
