@@ -19,5 +19,6 @@ export { claimIn, yieldToClaim } from './claim-wait.ts';
 export { KeyTurn } from './key-turn.ts';
 export { byTransaction } from './lock-resolver.ts';
 export type { KeyPatch } from './patch-buffer.ts';
+export { hasFeature } from './required-feature.ts';
 export { withinRowLimits } from './store-passes.ts';
 export { prepareCollection } from './version-collector.ts';

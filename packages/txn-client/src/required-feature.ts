@@ -22,3 +22,14 @@ export function requireFeature(
     }
   });
 }
+
+/** Whether the cluster version allows a feature, as `requireFeature` learns it. For a call that has a slower way without the feature. */
+export async function hasFeature(...question: Parameters<typeof requireFeature>): Promise<boolean> {
+  try {
+    await requireFeature(...question);
+    return true;
+  } catch (error) {
+    if (error instanceof TransactionError && error.code === 'unsupported') return false;
+    throw error;
+  }
+}

@@ -10,7 +10,7 @@ import {
   transactionKeyEnd,
   transactionKeyStart,
 } from '@flotilla/txn-format';
-import { type RowOrder, RowSelection } from '@flotilla/txn-format/internal';
+import { PassSelection, type RowOrder } from '@flotilla/txn-format/internal';
 import type { BytePair } from './byte-pair.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
@@ -198,7 +198,7 @@ export class SnapshotReader {
 
   /** The pairs of those keys that an order returns, in any order. The others are added to its totals. */
   async selectPairs(keys: readonly Uint8Array[], order: RowOrder, timeOfPart: () => CallTime): Promise<BytePair[]> {
-    const selection = new RowSelection(order);
+    const selection = new PassSelection(order);
     const pairs: BytePair[] = [];
     this.memory.hasFoundOthers = true;
     const unread = await this.#storePasses().passKeys(keys, selection, timeOfPart, {
@@ -214,12 +214,12 @@ export class SnapshotReader {
   }
 
   #selectedPages(range: ByteRange, order: RowOrder, timeOfPage: () => CallTime, firstPairs: number): Pages {
-    const source = this.#sourceOf(new RowSelection(order), timeOfPage);
+    const source = this.#sourceOf(new PassSelection(order), timeOfPage);
     const scan = new RangeScan(firstPageOf(range, firstPairs, this.#deps), undefined, source, this.#deps);
     return new ParallelScan(scan, order.totals !== undefined);
   }
 
-  #sourceOf(selection: RowSelection | undefined, timeOfPage: () => CallTime): PageSource {
+  #sourceOf(selection: PassSelection | undefined, timeOfPage: () => CallTime): PageSource {
     this.memory.hasFoundOthers = true;
     return {
       timeOfPage,
@@ -357,7 +357,7 @@ export class SnapshotReader {
   }
 
   /** Asks the region in which the page begins. A selection or a long scan is a pass, where the store has those. */
-  #askForPage(page: ScanPage, time: CallTime, isRepeated = false, selection?: RowSelection): Promise<ScanAnswer> {
+  #askForPage(page: ScanPage, time: CallTime, isRepeated = false, selection?: PassSelection): Promise<ScanAnswer> {
     const { end, isLong = false, limit, passed, range, start } = page;
     const { isReverse: reverse, maxLockWaitMs, withCatalog, withEntries } = range;
     const { isOfPast, pastLeadMs, version, waitMs } = this.#readFields(time, isRepeated, maxLockWaitMs);
@@ -391,7 +391,7 @@ export class SnapshotReader {
   async #scanInstead(
     key: Uint8Array,
     request: kvrpcpb.WholeScanRequest,
-    selection: RowSelection | undefined,
+    selection: PassSelection | undefined,
     time: CallTime,
   ): Promise<ScanAnswer> {
     const limit = Math.min(request.limit, this.#deps.config.scanPagePairs);

@@ -1,5 +1,5 @@
 // A pass has a leader select or add up the pairs that it reads. Where the cluster has no passes, or a snapshot is read at nearby replicas,
-// the caller reads all pairs and selects them itself, with the same `RowSelection`.
+// the caller reads all pairs and selects them itself, with the same `PassSelection`.
 import { weightOf, weightOfRange } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion, isReservedRange } from '@flotilla/region';
@@ -8,7 +8,7 @@ import { maxBatchGets } from '@flotilla/txn-format';
 import {
   encodeCondition,
   encodeTotalsSpec,
-  type RowSelection,
+  type PassSelection,
   RowWorkError,
   unpackPairs,
 } from '@flotilla/txn-format/internal';
@@ -17,7 +17,7 @@ import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import type { PageSource, ScanAnswer, ScanPage } from './range-scan.ts';
 import { type PlacedKey, routable } from './region-requests.ts';
-import { requireFeature } from './required-feature.ts';
+import { hasFeature } from './required-feature.ts';
 import { eachBatch } from './side-by-side.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -37,7 +37,7 @@ const noBytes = new Uint8Array(0);
 /** Sends the passes of one snapshot. */
 export class StorePasses {
   readonly #deps: ClientDependencies;
-  readonly #orders = new WeakMap<RowSelection, Order>();
+  readonly #orders = new WeakMap<PassSelection, Order>();
   /** Whether the scheduler or a store has said that the cluster has no passes. */
   #areLacking: boolean;
 
@@ -51,7 +51,7 @@ export class StorePasses {
     clusterKey: Uint8Array,
     scan: kvrpcpb.WholeScanRequest,
     { isLong = false, wantsMiddle = false }: ScanPage,
-    selection: RowSelection | undefined,
+    selection: PassSelection | undefined,
     time: CallTime,
   ): Promise<ScanAnswer | undefined> {
     if (!isReservedRange(scan.startKey, scan.endKey)) return undefined;
@@ -69,7 +69,7 @@ export class StorePasses {
   /** Has the leaders of some keys select their pairs. Resolves with the keys that the caller has to read itself. */
   async passKeys(
     keys: readonly Uint8Array[],
-    selection: RowSelection,
+    selection: PassSelection,
     timeOfPart: () => CallTime,
     source: KeySource,
   ): Promise<readonly Uint8Array[]> {
@@ -88,7 +88,7 @@ export class StorePasses {
   /** Resolves with the keys that are left because a store lacks the call. */
   async #passBatch(
     batch: readonly PlacedKey[],
-    selection: RowSelection,
+    selection: PassSelection,
     timeOfPart: () => CallTime,
     source: KeySource,
   ): Promise<readonly PlacedKey[]> {
@@ -128,13 +128,7 @@ export class StorePasses {
   }
 
   async #areOffered(time: CallTime): Promise<boolean> {
-    if (this.#areLacking) return false;
-    try {
-      await requireFeature(this.#deps.clusterVersion, 'passes', time);
-    } catch (error) {
-      if (!(error instanceof TransactionError && error.code === 'unsupported')) throw error;
-      this.#areLacking = true;
-    }
+    if (!this.#areLacking && !(await hasFeature(this.#deps.clusterVersion, 'passes', time))) this.#areLacking = true;
     return !this.#areLacking;
   }
 
@@ -166,7 +160,7 @@ export class StorePasses {
     }
   }
 
-  #orderOf(selection: RowSelection | undefined): Order | undefined {
+  #orderOf(selection: PassSelection | undefined): Order | undefined {
     if (selection === undefined) return undefined;
     const { returnsExpiring, totals, where } = selection;
     const order =
@@ -184,14 +178,14 @@ export class StorePasses {
 type Build = (context: kvrpcpb.Context, region: ScanAnswer['region']) => Partial<kvrpcpb.PassRequest>;
 
 /** The pairs of an answer that the caller gets. What the selection adds up has been added afterwards. */
-export function selectedOf({ response: { pairs }, totals }: ScanAnswer, selection: RowSelection): readonly BytePair[] {
+export function selectedOf({ response: { pairs }, totals }: ScanAnswer, selection: PassSelection): readonly BytePair[] {
   if (totals === undefined) return selectHere(pairs, selection);
   withinRowLimits(() => selection.totals?.merge(totals));
   return pairs;
 }
 
 /** As `selectedOf`, for pairs that no store has selected. */
-export function selectHere(pairs: readonly (BytePair | undefined)[], selection: RowSelection): BytePair[] {
+export function selectHere(pairs: readonly (BytePair | undefined)[], selection: PassSelection): BytePair[] {
   return withinRowLimits(() =>
     pairs.filter((pair): pair is BytePair => pair !== undefined && selection.takes(pair.key, pair.value)),
   );

@@ -7,7 +7,7 @@ export { packPatches, patchStored, type SentPatch, unpackPatches } from './patch
 export { type Condition, ConditionBudget, decodeCondition, encodeCondition } from './rows/condition.ts';
 export { matcherOf, valueMatcherOf } from './rows/matcher.ts';
 export { packPairs, unpackPairs } from './rows/packed-pairs.ts';
-export { type RowOrder, RowSelection } from './rows/row-selection.ts';
+export { PassSelection, type RowOrder } from './rows/pass-selection.ts';
 export { isFieldPath, RowWorkError, rowWorkLimits } from './rows/row-work.ts';
 export { type GroupTotals, Totals } from './rows/totals.ts';
 export {

@@ -2,12 +2,12 @@
 // production. Needs Patroni and PostgreSQL; everything is on loopback and in a temporary directory, and goes at the end.
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { chmod, chown, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { findFreePorts } from '../../../../packages/test-harness/dist/processes/free-ports.js';
 
 const run = promisify(execFile);
 const nodeProgram = fileURLToPath(new URL('../../bin/flotilla-node.js', import.meta.url));
@@ -31,19 +31,6 @@ async function findUser() {
   if (line === undefined) throw new Error('PostgreSQL does not run as root, and there is no user postgres');
   const [, , uid, gid] = line.split(':');
   return { uid: Number(uid), gid: Number(gid) };
-}
-
-async function freePorts(count) {
-  const servers = await Promise.all(
-    Array.from({ length: count }, () => {
-      return new Promise((resolve) => {
-        const server = createServer().listen(0, '127.0.0.1', () => resolve(server));
-      });
-    }),
-  );
-  const ports = servers.map((server) => server.address().port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }
 
 async function until(what, check, seconds = 60) {
@@ -95,7 +82,7 @@ async function end(child, signal) {
   await child.ended;
 }
 
-const ports = await freePorts(15);
+const ports = await findFreePorts(15);
 const nodes = [0, 1, 2].map((index) => {
   const [listen, http, scheduler] = ports.slice(3 * index, 3 * index + 3).map((port) => `127.0.0.1:${port}`);
   return { index, listen, http, scheduler, child: undefined };

@@ -1,5 +1,6 @@
 import type { ClientDependencies } from '@flotilla/txn-client';
 import { CallTime, requireFeature, SnapshotReader, TransactionError } from '@flotilla/txn-client';
+import { hasFeature } from '@flotilla/txn-client/internal';
 import type { CollectionCallOptions } from '../call-options.ts';
 
 /**
@@ -28,11 +29,5 @@ export async function freshReader(deps: ClientDependencies, time: CallTime): Pro
 
 /** Whether leaders write and remove pages. A client that has just connected, or lost a connection, asks the scheduler first. */
 export async function learnOfPageWrites(deps: ClientDependencies, limits: CollectionCallOptions): Promise<boolean> {
-  try {
-    await withinTime(deps, limits, async (time) => requireFeature(deps.clusterVersion, 'pageWrites', time));
-    return true;
-  } catch (error) {
-    if (error instanceof TransactionError && error.code === 'unsupported') return false;
-    throw error;
-  }
+  return withinTime(deps, limits, (time) => hasFeature(deps.clusterVersion, 'pageWrites', time));
 }

@@ -3,8 +3,8 @@ import { kvrpcpb } from '@flotilla/protocol';
 import {
   decodeCondition,
   decodeTotalsSpec,
+  PassSelection,
   packPairs,
-  RowSelection,
   RowWorkError,
   Totals,
 } from '@flotilla/txn-format/internal';
@@ -29,15 +29,15 @@ export interface RowResults {
 const noBytes = new Uint8Array(0);
 
 /** The selection for one request. @throws {RowWorkError} */
-export function selectionOf({ returnsExpiring, totals, where }: EncodedOrder): RowSelection {
+export function selectionOf({ returnsExpiring, totals, where }: EncodedOrder): PassSelection {
   const condition = where.length === 0 ? undefined : decodeCondition(where);
-  if (totals.length === 0) return new RowSelection({ where: condition });
-  return new RowSelection({ totals: new Totals(decodeTotalsSpec(totals), condition), returnsExpiring });
+  if (totals.length === 0) return new PassSelection({ where: condition });
+  return new PassSelection({ totals: new Totals(decodeTotalsSpec(totals), condition), returnsExpiring });
 }
 
 /** The response of a pass that has taken `pairs`, among which are its errors. @throws {RowWorkError} */
 export function responseOf(
-  { examined, totals }: RowSelection,
+  { examined, totals }: PassSelection,
   pairs: readonly kvrpcpb.KvPair[],
   resumeKey: Uint8Array,
 ): Scanned<RowResults> {

@@ -3,6 +3,7 @@ import type { Random } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
 import { canLose, storedPeers, type TestNode } from '@flotilla/test-harness';
 import { start } from '../crashes.ts';
+import { cutOff } from '../cut-off.ts';
 import { type FaultContext, randomNode } from '../fault-context.ts';
 import { pass } from '../faulty-cluster.ts';
 import { replicas } from './balancing-plan.ts';
@@ -86,7 +87,7 @@ export class FleetFaults {
   async #isolate({ name, runtime, storeId }: TestNode): Promise<void> {
     const { cluster, trace } = this.#context;
     trace.note(`${name} is cut off`);
-    cluster.network.partition([cluster.nodes.map((node) => node.storeId).filter((id) => id !== storeId)]);
+    cutOff(cluster, { storeId });
     this.#scheduler.cutOff.add(runtime);
     await pass(this.#context, this.#random.integer(1_000, 12_000));
     trace.note('the network heals');

@@ -1,11 +1,13 @@
 // A sole node goes back to release 0.4 while its clients stay connected. The store runs on, and the clients' channels and the scheduler
 // answer as that release does. `packages/flotilla/test/going-back.long.test.ts` makes the same calls against its real program.
+
 import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys, indexCatalogKey } from '@flotilla/region';
 import type { TestCluster } from '@flotilla/test-harness';
 import type { IndexedCollection } from '@flotilla/transaction';
 import { leaderTimestamp } from '@flotilla/transaction/store';
+import { withAttempts } from '../attempts.ts';
 import { ViolationError } from '../violation-error.ts';
 import type { Stage } from './workload.ts';
 
@@ -37,24 +39,21 @@ export class GoingBack {
   /** The channels of a client to the node, whichever release that runs. */
   readonly through = (inner: StoreChannels): StoreChannels => {
     const changes = (): number => Number(this.#isBack);
+    const channels = withAttempts(() => async (storeId, method, request, signal, timeoutMs) => {
+      if (this.#isBack) {
+        const refusal = refusalByEarlier(method.path, request as object);
+        return refusal ?? inner.attempt(storeId, method, asEarlierReads(method.path, request), signal, timeoutMs);
+      }
+      // The worst moment: the client has checked the version, and repeats its request to the other release.
+      if (writesCatalog(method.path, request)) this.#isBack = true;
+      const outcome = this.#isBack ? lost : await inner.attempt(storeId, method, request, signal, timeoutMs);
+      return this.#isBack ? lost : outcome;
+    })(inner);
     return {
+      ...channels,
       get connectionChanges() {
         return changes();
       },
-      attempt: async (storeId, method, request, signal, timeoutMs) => {
-        if (this.#isBack) {
-          const refusal = refusalByEarlier(method.path, request as object);
-          return refusal ?? inner.attempt(storeId, method, asEarlierReads(method.path, request), signal, timeoutMs);
-        }
-        // The worst moment: the client has checked the version, and repeats its request to the other release.
-        if (writesCatalog(method.path, request)) this.#isBack = true;
-        const outcome = this.#isBack ? lost : await inner.attempt(storeId, method, request, signal, timeoutMs);
-        return this.#isBack ? lost : outcome;
-      },
-      stream: (storeId, method, request) => inner.stream(storeId, method, request),
-      isAnswering: (storeId) => inner.isAnswering?.(storeId) === true,
-      doubt: (storeId) => inner.doubt(storeId),
-      close: () => inner.close(),
     };
   };
 

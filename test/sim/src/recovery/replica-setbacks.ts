@@ -1,4 +1,5 @@
 import type { TestNode } from '@flotilla/test-harness';
+import { cutOff } from '../cut-off.ts';
 import { ViolationError } from '../violation-error.ts';
 import type { Setback, Stage } from './stage.ts';
 
@@ -46,7 +47,7 @@ export const blankReplicaDuringMerge: Setback = {
       additions.set(key, await stage.order(key, { type: 'addPeer', storeId: spare.storeId }));
     await stage.expect('the store has replicas without data', () => spare.store?.status().length === 2);
     cluster.pause(spare);
-    cluster.network.partition([cluster.nodes.filter((node) => node !== spare).map(({ storeId }) => storeId)]);
+    cutOff(cluster, spare);
     for (const [key, addition] of additions) await takeBack(stage, addition, spare, key);
     await mergeAgain(stage);
     cluster.resume(spare);

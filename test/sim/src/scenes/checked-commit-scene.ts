@@ -1,10 +1,11 @@
 // A scene in which serializable transactions commit within the same milliseconds as the writes that they must not overlook.
-import type { StoreChannels } from '@flotilla/client';
+
 import { tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
 import type { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf, type TransactionError } from '@flotilla/transaction';
+import { withAttempts } from '../attempts.ts';
 import { oneOf } from '../draws.ts';
 import { requireEqual, type Scene } from './scene.ts';
 
@@ -93,17 +94,7 @@ function unlessConflict(error: TransactionError): void {
   if (error.code !== 'conflict') throw error;
 }
 
-function withoutReads(inner: StoreChannels): StoreChannels {
-  return {
-    attempt: (storeId, method, request, ...rest) =>
-      inner.attempt(
-        storeId,
-        method,
-        method.path === tinykvpb.TinyKv.kvPrewrite.path ? { ...request, reads: undefined } : request,
-        ...rest,
-      ),
-    stream: (...args) => inner.stream(...args),
-    doubt: (storeId) => inner.doubt(storeId),
-    close: () => inner.close(),
-  };
-}
+const withoutReads = withAttempts((inner) => (storeId, method, request, ...rest) => {
+  const sent = method.path === tinykvpb.TinyKv.kvPrewrite.path ? { ...request, reads: undefined } : request;
+  return inner.attempt(storeId, method, sent, ...rest);
+});

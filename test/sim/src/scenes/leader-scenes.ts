@@ -1,22 +1,11 @@
 // Scenes in which a leader is cut off and replaced.
 import { eraftpb, type raft_serverpb } from '@flotilla/protocol';
 import { assert } from '@flotilla/runtime';
-import {
-  errorOf,
-  getCommand,
-  headerOf,
-  putCommand,
-  type TestCluster,
-  type TestNode,
-  transferLeaderCommand,
-} from '@flotilla/test-harness';
+import { errorOf, getCommand, headerOf, putCommand, transferLeaderCommand } from '@flotilla/test-harness';
 import { electionMs } from '../blows.ts';
+import { cutOff } from '../cut-off.ts';
 import { ViolationError } from '../violation-error.ts';
 import { requireEqual, type Scene } from './scene.ts';
-
-function cutOff(cluster: TestCluster, leader: TestNode): void {
-  cluster.network.partition([cluster.nodes.filter((node) => node !== leader).map(({ storeId }) => storeId)]);
-}
 
 /** The restart has to come before the new leader's log has grown over the end of the former one. */
 export const restartAfterShorterLog: Scene = {

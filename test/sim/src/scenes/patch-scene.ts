@@ -1,8 +1,9 @@
 // A scene in which many transactions patch one balance within the same milliseconds.
-import type { StoreChannels } from '@flotilla/client';
+
 import { tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
 import { clusterKeyOf, type TransactionError } from '@flotilla/transaction';
+import { withAttempts } from '../attempts.ts';
 import { oneOf } from '../draws.ts';
 import { keysOf, requireEqual, type Scene } from './scene.ts';
 
@@ -88,19 +89,14 @@ export const racingPatches: Scene = {
 };
 
 /** The answer is that of a second copy, which follows the first at once or after its answer. */
-function sendingTwice(inner: StoreChannels): StoreChannels {
+const sendingTwice = withAttempts((inner) => {
   let count = 0;
-  return {
-    async attempt(storeId, method, ...rest) {
-      const send = () => inner.attempt(storeId, method, ...rest);
-      if (method.path !== tinykvpb.TinyKv.kvPrewrite.path) return send();
-      const first = send();
-      count += 1;
-      if (count % 2 === 0) await first;
-      return (await Promise.all([first, send()]))[1];
-    },
-    stream: (...args) => inner.stream(...args),
-    doubt: (storeId) => inner.doubt(storeId),
-    close: () => inner.close(),
+  return async (storeId, method, ...rest) => {
+    const send = () => inner.attempt(storeId, method, ...rest);
+    if (method.path !== tinykvpb.TinyKv.kvPrewrite.path) return send();
+    const first = send();
+    count += 1;
+    if (count % 2 === 0) await first;
+    return (await Promise.all([first, send()]))[1];
   };
-}
+});

@@ -13,7 +13,7 @@ export type RowOrder =
     };
 
 /** Carries an order out, in a store or in a client. */
-export class RowSelection {
+export class PassSelection {
   readonly where: Condition | undefined;
   readonly totals: Totals | undefined;
   readonly returnsExpiring: boolean;
