@@ -1,6 +1,7 @@
 import { access, realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { makeDirectoryDurably } from '@flotilla/runtime';
+import type { DiskWork } from './disk-work.ts';
 import type {
   Engine,
   EngineSnapshot,
@@ -110,11 +111,14 @@ async function requireDatabase(path: string): Promise<void> {
   }
 }
 
+/** With this, a handle does not compile until it passes on each optional member of an engine too. */
+type EveryMember = { readonly [Name in keyof Required<Engine>]: unknown };
+
 /** An engine on LevelDB: one of the handles of this process on a database. Made by `openClassicLevelEngine`. */
-export class ClassicLevelEngine implements Engine {
+export class ClassicLevelEngine implements Engine, EveryMember {
   readonly path: string;
-  readonly flow?: WriteFlow | undefined;
-  readonly integrity?: Integrity | undefined;
+  readonly flow: WriteFlow | undefined;
+  readonly integrity: Integrity | undefined;
   readonly #database: OpenDatabase;
   readonly #readOnly: boolean;
   readonly #release: () => void;
@@ -131,6 +135,10 @@ export class ClassicLevelEngine implements Engine {
 
   get space(): Space | undefined {
     return this.#readOnly ? undefined : this.#database.engine.space;
+  }
+
+  get diskWork(): DiskWork | undefined {
+    return this.#database.engine.diskWork;
   }
 
   get isReading(): boolean | undefined {

@@ -170,3 +170,11 @@ test('measures what a range takes up once it is in tables', async () => {
   expect(await engine.approximateSize({ start: bytes('a') })).toBeGreaterThan(10_000);
   expect(await engine.approximateSize({ start: bytes('x') })).toBe(0);
 });
+
+test('counts the writes that wait for the disk, by which a store notices a disk that hangs', async () => {
+  const engine = await opened({ path: await directory() });
+  const before = engine.diskWork?.latest ?? 0;
+  await put(engine, 'a', '1', true);
+  expect(engine.diskWork?.latest).toBeGreaterThan(before);
+  expect(engine.diskWork?.oldest).toBe(Number.POSITIVE_INFINITY);
+});
