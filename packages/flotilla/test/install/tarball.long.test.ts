@@ -26,6 +26,7 @@ afterAll(() => project?.remove(), 120_000);
 
 test('holds what it needs and no leftovers', () => {
   expect(paths).toContain('README.md');
+  expect(paths).toContain('docs/changelog.md');
   expect(paths).toContain('dist/coordination/dist/session/worker/entry.js');
   expect(paths.filter((path) => /\.(map|tsbuildinfo|cache)$|\/test\//.test(path))).toEqual([]);
 });

@@ -26,6 +26,13 @@ test.each([
   await expect(withParts(read(page), parts())).toMatchFileSnapshot(pathOf(page));
 });
 
+// npm packs nothing from above the package's folder, so the manual has a copy whose links lead to its own pages.
+test('changelog.md says what CHANGELOG.md says; `npm run manual` renews it', async () => {
+  const copy = read('../../../CHANGELOG.md').replaceAll('](packages/flotilla/docs/', '](');
+  const page = `${copy}\n<!-- \`npm run manual\` writes this page from CHANGELOG.md at the root of the repository. -->\n`;
+  await expect(page).toMatchFileSnapshot(pathOf('changelog.md'));
+});
+
 test('errors.md has every code that reaches a user', () => {
   const codes = codesThatReachUsers();
   expect(codes).toEqual(expect.arrayContaining(['sessionLost', 'lockTimeout', 'notEmpty', 'schedulerDataCorrupted']));
