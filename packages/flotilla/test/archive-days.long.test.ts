@@ -63,7 +63,8 @@ test("the manual's recipes: a first deploy, one that overlaps, one after a kill,
   const serve = `setInterval(() => {}, 1e6); const orders = db.collection('orders');
     const add = async () => { const count = await orders.count(); await orders.put(String(count), 1); console.log('orders: ' + (count + 1)); };
     process.on('SIGUSR2', add); await add();`;
-  const deploy = async (disk: string) => startProgram((await recipe('A deploy', at(disk), archive)) + serve);
+  const deploy = async (disk: string) =>
+    startProgram((await recipe('Deploying on an ephemeral disk', at(disk), archive)) + serve);
   const first = await deploy('first');
   await first.heard(/orders: 1/);
 
@@ -77,7 +78,7 @@ test("the manual's recipes: a first deploy, one that overlaps, one after a kill,
   await second.heard(/orders: 3/);
 
   const drill = async (disk: string) =>
-    (await startProgram(await recipe('A drill', at(disk), archive)).ended).output.toString();
+    (await startProgram(await recipe('Testing a restore', at(disk), archive)).ended).output.toString();
   let drills = 0;
   await expect.poll(() => drill(`drill ${drills++}`), { timeout: 60_000 }).toMatch(/^3 orders as of 2/);
   await second.stop('SIGKILL');
