@@ -1,25 +1,21 @@
 import { archiveUsage } from './archive/suite.ts';
-import { burstsUsage } from './bursts/suite.ts';
 import { clusterUsage, UsageError } from './cluster/options.ts';
-import { collectionsUsage } from './collections/suite.ts';
 import { embeddedUsage } from './embedded/suite.ts';
 import { idleUsage } from './idle/options.ts';
 import { indexesUsage } from './indexes/suite.ts';
-import { largeUsage } from './large/options.ts';
 import { latencyUsage } from './latency/suite.ts';
 import { ordersUsage } from './orders/options.ts';
 import { outagesUsage } from './outages/options.ts';
 import { overloadUsage } from './overload/options.ts';
 import { queueUsage } from './queue/suite.ts';
 import { rowsUsage } from './rows/suite.ts';
-import { scaleUsage } from './scale/suite.ts';
 import { startUsage } from './start/suite.ts';
 import { suites } from './suites.ts';
 
 const args = process.argv.slice(2);
 const isNamed = args[0] !== undefined && !args[0].startsWith('-');
 const suite = suites.get(isNamed ? (args[0] ?? '') : 'cluster');
-const usage = `usage: npm run bench -- [SUITE] [options]\nsuites: ${[...suites.keys()].join(', ')}\n\n${archiveUsage}\n\n${burstsUsage}\n\n${clusterUsage}\n\n${collectionsUsage}\n\n${embeddedUsage}\n\n${idleUsage}\n\n${indexesUsage}\n\n${largeUsage}\n\n${latencyUsage}\n\n${ordersUsage}\n\n${outagesUsage}\n\n${overloadUsage}\n\n${queueUsage}\n\n${rowsUsage}\n\n${scaleUsage}\n\n${startUsage}\n`;
+const usage = `usage: npm run bench -- [SUITE] [options]\nsuites: ${[...suites.keys()].join(', ')}\n\n${archiveUsage}\n\n${clusterUsage}\n\n${embeddedUsage}\n\n${idleUsage}\n\n${indexesUsage}\n\n${latencyUsage}\n\n${ordersUsage}\n\n${outagesUsage}\n\n${overloadUsage}\n\n${queueUsage}\n\n${rowsUsage}\n\n${startUsage}\n`;
 
 if (args.includes('--help')) process.stdout.write(usage);
 else if (suite === undefined) refuse(usage);

@@ -18,9 +18,9 @@ async function planOf(tier: 'quick' | 'thorough' | 'soak') {
   return { checks, jobs, jobOf, files: checks.flatMap((check) => / (.*\.test\.ts)$/.exec(check)?.[1] ?? []) };
 }
 
-test('the soak tier has each file of tests once, and each check in one job', async () => {
+test('the soak tier has each file of tests once, but none that runs a benchmark, and each check in one job', async () => {
   const { checks, jobs, files } = await planOf('soak');
-  const tests = sources.paths.filter((path) => path.endsWith('.test.ts'));
+  const tests = sources.paths.filter((path) => path.endsWith('.test.ts') && !/^tools\/bench\/.*\.soak\./.test(path));
   // Two steps share the seeds of this file.
   expect(files.sort()).toEqual([...tests, 'test/sim/test/seeds.test.ts'].sort());
   expect(checks).toEqual(expect.arrayContaining(['lint', 'types', 'house-rules', 'power-cuts', 'damaged-files']));

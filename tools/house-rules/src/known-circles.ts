@@ -71,5 +71,4 @@ export const knownCircles: Readonly<Record<string, readonly (readonly string[])[
   ],
   'packages/rpc/src': [['grpc', 'request-error.ts', 'unary-method.ts']],
   'packages/scheduler/src': [['balance', 'checker', 'operator', 'settings', 'view']],
-  'tools/bench/src': [['cluster', 'large']],
 };

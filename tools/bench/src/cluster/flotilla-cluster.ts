@@ -21,8 +21,6 @@ export interface FlotillaCluster {
   readonly first: Child;
   /** Has the first node lead every region, each of which has a replica on every node. */
   settle(): Promise<void>;
-  /** Splits a region at a transactional key. */
-  splitAt(key: Uint8Array): Promise<void>;
   killLeader(): Promise<void>;
   /** Starts the killed node again. */
   restore(): Promise<void>;
@@ -36,8 +34,6 @@ export interface FlotillaClusterOptions {
   /** Spreads the `keys` of transactions over this many regions, which never split; with 0, regions split by size. */
   readonly regions?: number;
   readonly keys?: number;
-  /** The nodes listen on this port and the next two; on free ports unless given. */
-  readonly firstPort?: number | undefined;
   /** A copy of `ownPrograms` that imports another release. */
   readonly otherPrograms?: string | undefined;
   /** Whether the first node is inside a program that takes loads, in the place of a `flotilla-node`. */
@@ -50,8 +46,8 @@ export async function startFlotilla(
   timers: Timers,
   options: FlotillaClusterOptions,
 ): Promise<FlotillaCluster> {
-  const { certs, firstPort, keys = 0, regions = 0 } = options;
-  const ports = firstPort === undefined ? await findFreePorts(3) : [firstPort, firstPort + 1, firstPort + 2];
+  const { certs, keys = 0, regions = 0 } = options;
+  const ports = await findFreePorts(3);
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
   const schedulerAddress = addresses[0] as string;
   const nodes: Child[] = [];
@@ -82,7 +78,6 @@ export async function startFlotilla(
       return nodes[0] as Child;
     },
     settle,
-    splitAt,
     async killLeader() {
       await settle();
       nodes[0]?.kill();
@@ -159,7 +154,7 @@ async function order(
   });
 }
 
-/** These clusters measure one leader, as etcd has one. The suite `scale` measures what spreading the load brings. */
+/** These clusters measure one leader, as etcd has one. */
 async function keepLoadInPlace(operators: OperatorClient): Promise<true> {
   // Release 0.4 does not spread load.
   if ((await operators.listSettings()).some(({ name }) => name === 'balanceByLoad')) {

@@ -1,7 +1,6 @@
 import { createSeededRandom, type Random, type Runtime } from 'flotilla/runtime';
 import type { LoadPlan, LoadResult, ProbePlan } from './message.ts';
 import { percentile, Samples } from './statistics.ts';
-import { Timeline } from './timeline.ts';
 
 /** A store of keys as the load sees it. */
 export interface LoadedStore {
@@ -49,16 +48,13 @@ export async function runLoad(
   const samples = new Samples();
   const beginMs = clock.monotonicMs() + plan.warmUpMs;
   const endMs = beginMs + plan.measureMs;
-  const timeline = new Timeline(beginMs);
-  let left = plan.operations === 0 ? Number.POSITIVE_INFINITY : plan.operations;
   let errors = 0;
   let firstError: string | undefined;
   let isMeasuring = false;
   const client = async (): Promise<void> => {
     for (;;) {
       const startedMs = clock.monotonicMs();
-      if (startedMs >= endMs || left === 0) return;
-      if (startedMs >= beginMs) left -= 1;
+      if (startedMs >= endMs) return;
       try {
         await operate();
       } catch (error) {
@@ -75,21 +71,18 @@ export async function runLoad(
         onMeasuring();
       }
       samples.add(nowMs - startedMs);
-      timeline.add(nowMs);
     }
   };
   await Promise.all(Array.from({ length: plan.clients }, client));
   if (!isMeasuring) onMeasuring();
   const sorted = samples.sorted();
-  const measuredMs = plan.operations === 0 ? plan.measureMs : clock.monotonicMs() - beginMs;
   return {
     operations: samples.count,
-    seconds: measuredMs / 1_000,
+    seconds: plan.measureMs / 1_000,
     p50Ms: percentile(sorted, 0.5),
     p99Ms: percentile(sorted, 0.99),
     errors,
     firstError,
-    timeline: timeline.end(beginMs + measuredMs),
   };
 }
 

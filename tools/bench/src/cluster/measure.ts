@@ -117,6 +117,6 @@ export function planOf(
   round: number,
 ): LoadPlan {
   const { connections, keys, valueBytes, seconds, warmUpSeconds } = options;
-  const times = { warmUpMs: warmUpSeconds * 1_000, measureMs: seconds * 1_000, operations: 0 };
+  const times = { warmUpMs: warmUpSeconds * 1_000, measureMs: seconds * 1_000 };
   return { operation, clients, connections, keys, valueBytes, seed: round, ...times };
 }

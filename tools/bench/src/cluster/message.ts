@@ -1,6 +1,4 @@
-import type { PhasePlan, PhaseProgress } from '../large/phase.ts';
 import type { OperationName } from './options.ts';
-import type { Slot } from './timeline.ts';
 
 /** One run of load: concurrent clients that each begin the next operation when the last has ended. */
 export interface LoadPlan {
@@ -10,10 +8,7 @@ export interface LoadPlan {
   readonly keys: number;
   readonly valueBytes: number;
   readonly warmUpMs: number;
-  /** The longest that the measurement lasts. */
   readonly measureMs: number;
-  /** Ends the load after so many operations; 0 for no such end. */
-  readonly operations: number;
   /** Decides the keys. */
   readonly seed: number;
 }
@@ -33,7 +28,6 @@ export interface LoadResult {
   /** Operations that failed, in the warm-up too. */
   readonly errors: number;
   readonly firstError?: string | undefined;
-  readonly timeline: readonly Slot[];
 }
 
 /** One round of one system in the orders suite. */
@@ -89,14 +83,7 @@ export type BenchRequest =
   /** Puts every key once. The load generator needs a target, a program with a node inside is its own. */
   | { readonly type: 'fill'; readonly target?: LoadTarget; readonly plan: LoadPlan }
   | { readonly type: 'load'; readonly target?: LoadTarget; readonly plan: LoadPlan }
-  /** Counts the calls that fit into a timeout, and then makes `load` times as many at once. */
-  | { readonly type: 'burst'; readonly load: number }
   | { readonly type: 'probe'; readonly target: LoadTarget; readonly plan: ProbePlan }
-  /** Asks a process of watchers for its state. */
-  | { readonly type: 'state' }
-  /** Has the driver of the large suite begin a phase, and asks how far that phase has come. */
-  | { readonly type: 'beginPhase'; readonly plan: PhasePlan }
-  | { readonly type: 'progress' }
   /** Has the driver of the orders suite run a round, and check the consistency conditions. */
   | { readonly type: 'runTerminals'; readonly plan: TerminalsPlan }
   | { readonly type: 'checkOrders' }
@@ -110,15 +97,11 @@ export type BenchReply =
   /** The process is serving at `address`. */
   | { readonly type: 'ready'; readonly address: string }
   | { readonly type: 'filled' }
-  | { readonly type: 'burstEnded'; readonly best: number; readonly done: number }
   /** The warm-up is over. */
   | { readonly type: 'measuring' }
   | { readonly type: 'loaded'; readonly result: LoadResult }
   /** The longest time in which no put was answered. */
   | { readonly type: 'probed'; readonly pauseMs: number }
-  /** The changes that the watchers of a process have read, all together. */
-  | { readonly type: 'watched'; readonly changes: number }
-  | { readonly type: 'progress'; readonly progress: PhaseProgress }
   | { readonly type: 'terminalsEnded'; readonly result: TerminalsResult }
   | { readonly type: 'ordersChecked'; readonly faults: readonly string[] }
   | { readonly type: 'callersEnded'; readonly done: number }

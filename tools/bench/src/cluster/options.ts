@@ -15,18 +15,13 @@ export const unreachedRegionBytes = 1e12;
 
 /** The operations that clients can run. */
 export const operations = ['put', 'get'] as const;
-/** The operations that etcd's client can run. */
-export const etcdOperations = [...operations, 'txn', 'watch', 'lease', 'apiserver'] as const;
 /**
  * Transactions of 1, 4 or 16 keys: `write` puts keys with hardly any contention; `count` reads and increments counters,
  * out of a hundred that all clients share.
  */
-export const transactionOperations = ['write1', 'write4', 'write16', 'count1', 'count4', 'count16'] as const;
-/**
- * A put, a linearizable get, a put under a comparison, a put and its event at a watch that the client has, the grant and the end of
- * a lease, or a write as Kubernetes' API server makes it.
- */
-export type OperationName = (typeof etcdOperations)[number] | (typeof transactionOperations)[number];
+const transactionOperations = ['write1', 'write4', 'write16', 'count1', 'count4', 'count16'] as const;
+/** A put, a linearizable get, or a transaction. */
+export type OperationName = (typeof operations)[number] | (typeof transactionOperations)[number];
 
 /** The available measurements: operations, and how long a cluster answers nothing once its leader is killed. */
 const measures = [...operations, 'failover'] as const;
@@ -82,11 +77,9 @@ export const clusterUsage = `npm run bench -- [cluster] [options]
   --profile DIR       have each storage node write a CPU profile there
   --json              print everything that was measured as JSON
 
-npm run bench -- fresh takes --rounds, --only etcd, grpc, tls, and the options from --value-bytes on;
 npm run bench -- overview takes those from --rounds to --keys but --only, and has 300000 keys;
   with --beside DIR it also measures the release of flotilla that the project DIR has installed;
-npm run bench -- etcd takes all of them, with --only etcd, etcdClient, put, get, txn, watch, lease, apiserver;
-npm run bench -- transactions too, with --only etcd, grpc, embedded, put, write1, write4, write16, count1, count4, count16`;
+npm run bench -- transactions takes all of them, with --only etcd, grpc, embedded, put, write1, write4, write16, count1, count4, count16`;
 
 /**
  * Reads the arguments after the suite's name.
@@ -95,18 +88,6 @@ npm run bench -- transactions too, with --only etcd, grpc, embedded, put, write1
  */
 export function parseClusterOptions(args: readonly string[]): ClusterBenchOptions {
   return parseOptions(args, { systems: clusterSystems, measures });
-}
-
-/** The same for the suite in which etcd's client drives both clusters. */
-export function parseEtcdOptions(args: readonly string[]): ClusterBenchOptions {
-  return parseOptions(args, { systems: ['etcd', 'etcdClient'], measures: etcdOperations });
-}
-
-/** The same for the first puts on new clusters. */
-export function parseFreshOptions(args: readonly string[]): ClusterBenchOptions {
-  const fixed = args.find((arg) => /^--(seconds|warm-up|clients|connections)\b/.test(arg));
-  if (fixed !== undefined) throw new UsageError(`${fixed}: this suite always measures the first puts of one client`);
-  return parseOptions(['--clients', '1', ...args], { systems: ['etcd', 'grpc', 'tls'], measures: ['put'] });
 }
 
 /** The same for the README's table, whose keys do not fit into the caches. */
@@ -148,7 +129,7 @@ function parseOptions(args: readonly string[], { systems, measures, comparesRele
     warmUpSeconds: seconds('--warm-up', values['warm-up'], 0),
     clients: listOf(values.clients).map((text) => wholeNumber('--clients', text, 1, 100_000)),
     systems: chosen(systems, only),
-    operations: [...etcdOperations, ...transactionOperations].filter((name) => wanted.includes(name)),
+    operations: [...operations, ...transactionOperations].filter((name) => wanted.includes(name)),
     hasFailover: wanted.includes('failover'),
     connections: wholeNumber('--connections', values.connections, 1, 1_000),
     valueBytes: wholeNumber('--value-bytes', values['value-bytes'], 0, 1024 * 1024),

@@ -17,14 +17,10 @@ export async function runClusterSuite(print: (line: string) => void, args: reado
 }
 
 /** Measures the systems that `options` name, and prints the result with the version of the etcd that took part. */
-export async function compareClusters(
-  print: (line: string) => void,
-  options: ClusterBenchOptions,
-  measure: typeof measureClusters = measureClusters,
-): Promise<void> {
+export async function compareClusters(print: (line: string) => void, options: ClusterBenchOptions): Promise<void> {
   if (options.profileDirectory !== undefined) mkdirSync(options.profileDirectory, { recursive: true });
   await runInWorkshop(async (parts) => {
-    const result = await measure(options, parts);
+    const result = await measureClusters(options, parts);
     // Profiles are written by processes that end in order.
     if (options.profileDirectory !== undefined) {
       await Promise.all(parts.workshop.children.map((child) => child.stop()));

@@ -13,7 +13,7 @@ it('speaks the messages of the load generators, where Go can build it', async (c
   const name = 'etcd-generator';
   const child = workshop.start({ name, command, args: [], logPath: workshop.logPath(name), channel: 'lines' });
   await child.reply('ready');
-  child.send({ type: 'progress' });
-  await expect(child.reply('progress')).rejects.toThrow('etcd-generator: progress: not what a generator does');
+  child.send({ type: 'checkOrders' });
+  await expect(child.reply('ordersChecked')).rejects.toThrow('etcd-generator: checkOrders: not what a generator does');
   await child.stop();
 });

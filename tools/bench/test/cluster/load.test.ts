@@ -11,7 +11,6 @@ const plan: LoadPlan = {
   valueBytes: 256,
   warmUpMs: 100,
   measureMs: 1_000,
-  operations: 0,
   seed: 1,
 };
 
@@ -76,15 +75,6 @@ it('counts what fails, and does not spin', async () => {
   const running = runLoad(store, { ...plan, operation: 'get' }, store.runtime, () => {});
   await store.world.advance(2_000);
   expect(await running).toMatchObject({ operations: 0, errors: 330, firstError: 'refused' });
-});
-
-it('ends after so many operations, and says how long that took', async () => {
-  const store = new SlowStore();
-  const running = runLoad(store, { ...plan, warmUpMs: 0, measureMs: 60_000, operations: 90 }, store.runtime, () => {});
-  await store.world.advance(2_000);
-  const result = await running;
-  expect(result).toMatchObject({ operations: 90, seconds: 0.3 });
-  expect(result.timeline.reduce((total, slot) => total + slot.operations, 0)).toBe(90);
 });
 
 it('a probe finds the longest time without an answer, whatever waits meanwhile', async () => {

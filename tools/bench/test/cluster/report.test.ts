@@ -4,7 +4,7 @@ import type { SystemName } from '../../src/cluster/options.ts';
 import { renderSummary, summarize } from '../../src/cluster/report.ts';
 
 function measurement(system: SystemName, round: number, operations: number): Measurement {
-  const result = { operations, seconds: 2, p50Ms: round, p99Ms: 10 * round, errors: 1, firstError: 'x', timeline: [] };
+  const result = { operations, seconds: 2, p50Ms: round, p99Ms: 10 * round, errors: 1, firstError: 'x' };
   const server = system === 'etcd' ? 'etcd-1' : 'node-1';
   const generator = system === 'embedded' ? {} : { generator: 0.5 };
   return { system, operation: 'put', clients: 100, round, result, cpuSeconds: { [server]: 1, ...generator } };

@@ -34,6 +34,8 @@ import { endToEndProject, groupOf, laneOf, simulationFlags } from './groups.mjs'
 
 const mainJob = `${endToEndProject}/test/main-job.test.ts`;
 const seedsTest = 'test/sim/test/seeds.test.ts';
+/** These files test the benchmarks and not the product, so no tier has them. */
+const runsBenchmark = /^tools\/bench\/.*\.soak\.test\.ts$/;
 
 /** @param {Inputs} inputs */
 const everything = (inputs) => inputs.ofEverything();
@@ -47,7 +49,7 @@ export function checksOf(tier, sources) {
   const isInTier = { quick: /(?<!\.long|\.soak)\.test\.ts$/, thorough: /(?<!\.soak)\.test\.ts$/, soak: /\.test\.ts$/ }[
     tier
   ];
-  const files = sources.paths.filter((path) => isInTier.test(path));
+  const files = sources.paths.filter((path) => isInTier.test(path) && !runsBenchmark.test(path));
   const apart = [...loneFiles(), ...installations(), stuckCalls(), ...(tier === 'quick' ? [] : seeds())];
   const grouped = files
     .filter((file) => !apart.some((check) => check.file === file))
@@ -93,13 +95,11 @@ function staticChecks() {
   ];
 }
 
-/** `npm start` replaces the built files. The contract of discovery and the benchmark of bursts count what ends within seconds. */
+/** `npm start` replaces the built files. The contract of discovery counts what ends within seconds. */
 function loneFiles() {
-  return [
-    `${endToEndProject}/test/npm-start.test.ts`,
-    'apps/discovery/test/conformance.soak.test.ts',
-    'tools/bench/test/bursts.soak.test.ts',
-  ].map((file) => fileCheck('tests-that-run-alone', 'alone', file));
+  return [`${endToEndProject}/test/npm-start.test.ts`, 'apps/discovery/test/conformance.soak.test.ts'].map((file) =>
+    fileCheck('tests-that-run-alone', 'alone', file),
+  );
 }
 
 /** npm installs the last commit from the repository. To install the folder it builds the checkout again, which replaces the built files. */
