@@ -5,13 +5,15 @@ import { pathToFileURL } from 'node:url';
 import { contextOf } from './checks/context.mjs';
 import { Sources } from './checks/sources.mjs';
 import { say } from './checks/words.mjs';
-import { replayCommand, seedsPart, simulationKey } from './release-check/simulation-parts.mjs';
+import { useKeptPrograms } from './programs.mjs';
+import { replayCommand, seedsPart } from './release-check/simulation-parts.mjs';
 import { root, setUpAndBuild } from './setup.mjs';
 
 const sources = new Sources(root);
 setUpAndBuild({ projects: ['@flotilla/sim'], quiet: true });
+// The key has the programs on the `PATH`, and has to be that of the release check.
+useKeptPrograms();
 const context = contextOf(sources);
-const key = simulationKey(context);
 /** @type {string | undefined} */
 let changedFile;
 let sinceMs = performance.now();
@@ -25,7 +27,7 @@ function record({ check, failure }) {
   const seconds = Math.round(performance.now() - sinceMs) / 1_000;
   sinceMs = performance.now();
   const repeat = failure === undefined ? undefined : replayCommand(check);
-  context.journal.addResult(seedsPart.name, { check, key, failure, seconds, repeat });
+  context.journal.addResult(seedsPart.name, { check, key: context.key, failure, seconds, repeat });
 }
 
 const { exploreCommand } = await import(pathToFileURL(join(root, 'test/sim/dist/command.js')).href);

@@ -79,18 +79,19 @@ describe.skipIf(process.platform === 'win32')('the release check', () => {
     expect(output).toContain('source has changed during the run');
   });
 
-  test('repeats on a later commit only what has other inputs, and says what it has not repeated', async () => {
+  test('takes no result of another tree, and says what it has taken of the same tree', async () => {
     const checkout = new Checkout(command);
     checkout.commit('one');
     await checkout.run('--only', 'tests');
     checkout.takeBegun();
-    checkout.write('input-of-second', 'mended');
     checkout.commit('two');
-    expect(await checkout.run('--status', '--only', 'tests')).toMatchObject({ code: 75, last: '2 passed, 0 failed' });
-    const { code, output, last } = await checkout.run('--only', 'tests');
-    expect([code, last]).toEqual([0, '3 passed, 0 failed']);
-    expect(checkout.takeBegun()).toEqual(['second']);
-    expect(output).toMatch(/^tests .* 2 from earlier runs with the same inputs$/m);
-    expect(checkout.readRuns('times.txt')).toMatch(/shared +1 passed, 0 failed +tests:second$/m);
+    expect(await checkout.run('--status', '--only', 'tests')).toMatchObject({ code: 75, last: '0 passed, 0 failed' });
+    expect(await checkout.run('--only', 'tests')).toMatchObject({ code: 0, last: '3 passed, 0 failed' });
+    expect(checkout.takeBegun()).toEqual(['first', 'second', 'third']);
+    expect(checkout.readRuns('times.txt')).toMatch(/shared +3 passed, 0 failed +tests:first and 2 more$/m);
+
+    const { output } = await checkout.run('--only', 'tests');
+    expect(checkout.takeBegun()).toEqual([]);
+    expect(output).toMatch(/^tests .* 3 from earlier runs on the same tree$/m);
   });
 });

@@ -15,7 +15,7 @@ test('explored seeds count for the 200 of a profile, and a seed that has ever fa
   add('storm 7000000', 'former', 'a stale read');
 
   const journal = new Journal(root);
-  const checks = seedsToPass(['storm', 'life'], 'present', { journal, seed: 9_000_000 });
+  const checks = seedsToPass(['storm', 'life'], { journal, key: 'present', seed: 9_000_000 });
   const open = checks.filter((check) => journal.standingOf('seeds', check, 'present').result === undefined);
   expect(open).toEqual(['storm 7000000', 'life 9000000', 'life 9000001']);
   expect(checks).toHaveLength(251 + 200);

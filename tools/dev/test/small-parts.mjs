@@ -1,5 +1,5 @@
 // @ts-check
-// Small parts for the tests of `npm test` and of the release check. The only input of a check is the file `input-of-CHECK`.
+// Small parts for the tests of `npm test` and of the release check.
 /** @import { Job, Lane, Part } from '../src/checks/terms.ts' */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -10,8 +10,7 @@ const program = fileURLToPath(new URL('small-checks.mjs', import.meta.url));
 const part = (name, checksOf, jobs) => ({
   name,
   lacks: () => (existsSync(`.orders/lacks-${name}`) ? ['a hammer: buy one'] : []),
-  checks: async ({ inputs, seed }) =>
-    new Map(checksOf(seed).map((check) => [check, inputs.ofFiles((path) => path === `input-of-${check}`)])),
+  checks: async ({ seed }) => checksOf(seed),
   jobs,
 });
 

@@ -42,7 +42,7 @@ test('a second run repeats only what has failed, and names what has passed only 
   expect((await checkout.run('--thorough')).output).toContain('passed when it was repeated\nunit\n');
 });
 
-test('a result holds for its inputs and its tier, unless the options or a fresh clone say otherwise', async () => {
+test('a result holds for its tree and its tier, unless the options or a fresh clone say otherwise', async () => {
   const { checkout, chaos } = newCheckout();
   const begunBy = async (...args: string[]) => {
     expect((await checkout.run(...args)).code).toBe(0);
@@ -50,8 +50,8 @@ test('a result holds for its inputs and its tier, unless the options or a fresh 
   };
   const all = [chaos, 'lint', 'unit'];
   expect(await begunBy('--thorough')).toEqual(all);
-  checkout.write('input-of-unit', 'not even committed');
-  expect(await begunBy('--thorough')).toEqual(['unit']);
+  checkout.write('source', 'not even committed');
+  expect(await begunBy('--thorough')).toEqual(all);
   expect(await begunBy('--thorough')).toEqual([]);
   expect(await begunBy('--thorough', '--only', 'unit')).toEqual(['unit']);
   for (const args of [['--thorough', '--all'], ['--soak'], [], []]) expect(await begunBy(...args)).toEqual(all);
@@ -65,10 +65,9 @@ test("a check plays the commit's seed, but keeps a seed that has failed until it
   await checkout.run('--thorough');
   checkout.takeBegun();
   checkout.write('.orders/chaos', 'pass');
-  checkout.write('input-of-chaos', 'mended');
   const next = `chaos ${seedOf(checkout.commit('two'))}`;
   expect((await checkout.run('--thorough')).output).not.toContain('when it was repeated');
-  expect(checkout.takeBegun()).toEqual([chaos]);
+  expect(checkout.takeBegun()).toEqual([chaos, 'lint', 'unit']);
   await checkout.run('--thorough', '--only', 'chaos');
   expect(checkout.takeBegun()).toEqual([next]);
 });
@@ -81,6 +80,7 @@ test('neither a skipped check nor one in a changing checkout is taken for passed
   expect([code, last]).toEqual([0, '21 passed, 0 failed']);
   expect(output).toContain('source has changed during the run');
   checkout.takeBegun();
+  checkout.write('source', 'one');
   await checkout.run('--thorough');
   expect(checkout.takeBegun()).toEqual([chaos, 'unit']);
   expect((await checkout.run('--thorough', '--only', 'chaos')).code).toBe(69);

@@ -8,11 +8,10 @@ import { tierPart } from '../src/tiers/tier-part.mjs';
 
 const sources = new Sources(root);
 
-/** The checks of a tier and their jobs. The keys play no part here, and would take seconds. */
+/** The checks of a tier and their jobs. */
 async function planOf(tier: 'quick' | 'thorough' | 'soak') {
   const part = tierPart(tier);
-  const inputs = { sources, ofCode: () => '', ofEverything: () => '' };
-  const checks = [...(await part.checks({ inputs } as unknown as Context)).keys()];
+  const checks = await part.checks({ sources } as Context);
   const jobs = part.jobs(checks, () => 7, new Map());
   const jobOf = (end: string) => jobs.find((job) => job.checks.some((check) => check.endsWith(end)));
   return { checks, jobs, jobOf, files: checks.flatMap((check) => / (.*\.test\.ts)$/.exec(check)?.[1] ?? []) };

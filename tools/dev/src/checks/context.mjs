@@ -1,8 +1,8 @@
 // @ts-check
 /** @import { Context } from './terms.ts' */
 import { presentCommit, seedOf } from '../commit-seed.mjs';
-import { Inputs } from './inputs.mjs';
 import { Journal } from './journal.mjs';
+import { keyOf } from './key.mjs';
 
 /**
  * Reads a checkout that has been built.
@@ -11,5 +11,5 @@ import { Journal } from './journal.mjs';
  * @returns {Context}
  */
 export function contextOf(sources, journal = new Journal(sources.root)) {
-  return { inputs: new Inputs(sources), journal, seed: seedOf(presentCommit(sources.root)) };
+  return { sources, key: keyOf(sources), journal, seed: seedOf(presentCommit(sources.root)) };
 }

@@ -5,30 +5,23 @@ import { readdirSync, statSync } from 'node:fs';
 import { availableParallelism, release } from 'node:os';
 import { delimiter, isAbsolute, join } from 'node:path';
 
-/** The product, Node, vitest and the system read these. */
-const commonVariable = /^((FLOTILLA|NODE|UV|AWS|LC)_|(CI|LANG|TZ|TMPDIR)$)/;
-/** npm and the scripts that start a run set these, and no test reads them. The `PATH` counts by its programs. */
-const incidentalVariable = /^(PATH$|npm_|NODE$|FLOTILLA_IS_SETTING_UP$|SECONDS_BEFORE_TESTS$)/i;
+/** The product, its tests, Node, vitest and the system read these. */
+const readVariable =
+  /^((FLOTILLA|NODE|UV|AWS|LC|LOCK|RAFT)_|(CI|LANG|TZ|TMPDIR|CHROMIUM|GOPATH|MINUTES|SEEDS|MORE_SEEDS)$)/;
+/** Only the run that installs the packages has this variable, and no test reads it. */
+const incidentalVariable = 'FLOTILLA_IS_SETTING_UP';
 
-/** All that matters to a program which only computes. */
-export function describeNode() {
-  return [process.version, process.platform, process.arch, process.env['NODE_OPTIONS'] ?? ''];
-}
-
-/**
- * Node, the system, every program on the `PATH`, and the variables that tests or the product may read.
- * @param {ReadonlySet<string>} namedVariables The variables that the checkout's code names.
- */
-export function describeMachine(namedVariables) {
+/** Node, the system, every program on the `PATH`, and the variables that tests or the product may read. */
+export function describeMachine() {
   const variables = Object.entries(process.env)
-    .filter(([name]) => (commonVariable.test(name) || namedVariables.has(name)) && !incidentalVariable.test(name))
+    .filter(([name]) => readVariable.test(name) && name !== incidentalVariable)
     .sort();
   // npm puts the programs of the installed packages on the `PATH`. The lockfile stands for those.
   const folders = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => !folder.includes('node_modules'));
   const programs = [...new Set(folders)].flatMap((folder) => namesIn(folder).map((name) => join(folder, name)));
   const namedFiles = variables.flatMap(([, value = '']) => value.split(delimiter).filter(isAbsolute));
   return [
-    ...describeNode(),
+    `${process.version} ${process.platform} ${process.arch}`,
     `${release()} ${availableParallelism()} ${process.getuid?.()}`,
     ...variables.map((pair) => pair.join('=')),
     ...[...programs, ...namedFiles].flatMap(describeFile),

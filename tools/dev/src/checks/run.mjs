@@ -56,7 +56,7 @@ export class Run {
    * @param {AbortSignal} stop
    */
   async #runJob(task, stop) {
-    const { part, job, keys } = task;
+    const { part, job } = task;
     const { journal } = this.#context;
     const { launch, timings, nowSeconds } = this.#options;
     this.#started += 1;
@@ -87,7 +87,7 @@ export class Run {
       if (word === 'verdict') settle([JSON.parse(json)]);
       else if (word === 'progress' && !stop.aborted && this.#isTrusted()) {
         const { check, nextSeed } = JSON.parse(json);
-        journal.addProgress(part, { check, nextSeed, key: keys.get(check) ?? '' });
+        journal.addProgress(part, { check, nextSeed, key: this.#context.key });
       } else if (line.startsWith('skipped: ')) notices.push(line.slice('skipped: '.length));
     });
     this.#running.delete(task);
@@ -102,10 +102,10 @@ export class Run {
     return results.every(({ failure }) => failure === undefined);
   }
 
-  /** A program in a changed checkout says nothing of the inputs that its key stands for. */
+  /** A program in a changed checkout says nothing of the tree that the key stands for. */
   #isTrusted() {
     if (this.changedFile !== undefined) return false;
-    this.changedFile = this.#context.inputs.sources.findChange();
+    this.changedFile = this.#context.sources.findChange();
     if (this.changedFile !== undefined) this.#options.onChange?.();
     return this.changedFile === undefined;
   }
@@ -115,13 +115,13 @@ export class Run {
    * @param {readonly Verdict[]} verdicts
    * @param {number} seconds The time that the checks took together.
    */
-  #record({ part, job, keys }, verdicts, seconds) {
+  #record({ part, job }, verdicts, seconds) {
     const isTrusted = this.#isTrusted();
     // `onChange` may have stopped the run.
     if (this.#options.stop.aborted) return [];
     const results = verdicts.map((verdict) => ({
       ...verdict,
-      key: keys.get(verdict.check) ?? '',
+      key: this.#context.key,
       seed: job.seed,
       seconds: Number((verdict.seconds ?? seconds / verdicts.length).toFixed(2)),
       repeat: verdict.failure === undefined ? undefined : job.repeat(verdict.check),

@@ -7,7 +7,7 @@ import { git } from './git.mjs';
  * The folder of the project that a path lies in, or an empty text for the files around the projects.
  * @param {string} path
  */
-export function projectOf(path) {
+function projectOf(path) {
   return /^(?:packages|apps|tools|test)\/[^/]+(?=\/)/.exec(path)?.[0] ?? '';
 }
 
@@ -15,12 +15,12 @@ export function projectOf(path) {
  * Whether a path belongs to what users get, as against tests and tools.
  * @param {string} path
  */
-export function isProduct(path) {
+function isProduct(path) {
   return /^(packages|apps)\/[^/]+\/(?!test\/)/.test(path);
 }
 
 /** @param {string} path */
-export function isCode(path) {
+function isCode(path) {
   return /\.[cm]?[jt]s$/.test(path);
 }
 
@@ -41,15 +41,11 @@ export class Sources {
       if (stamp !== undefined) this.#stamps.set(path, stamp);
     }
     this.paths = [...this.#stamps.keys()];
-    /** The workspace packages, by their names. */
-    this.packages = new Map(
+    /** The folders of the workspace packages, by their names. */
+    this.projects = new Map(
       this.paths
         .filter((path) => path === `${projectOf(path)}/package.json`)
-        .map((path) => {
-          const { name, dependencies, devDependencies } = JSON.parse(readFileSync(join(root, path), 'utf8'));
-          const needs = Object.keys({ ...dependencies, ...devDependencies });
-          return [String(name), { project: projectOf(path), needs }];
-        }),
+        .map((path) => [String(JSON.parse(readFileSync(join(root, path), 'utf8')).name), projectOf(path)]),
     );
   }
 
@@ -72,6 +68,7 @@ export class Sources {
 
   /**
    * A file, and the code of tests and tools that the file imports or starts, however indirectly. The product's code is left out.
+   * This reads the code's text and may miss a file, so it decides only in which lane a test runs.
    * @param {string} entry
    */
   loadedBy(entry) {
@@ -93,7 +90,7 @@ export class Sources {
 
   /** @param {string} packageName */
   #filesOf(packageName) {
-    const project = this.packages.get(packageName)?.project;
+    const project = this.projects.get(packageName);
     if (project === undefined || isProduct(`${project}/`)) return [];
     return this.paths.filter((path) => path.startsWith(`${project}/src/`));
   }

@@ -3,15 +3,13 @@
 import { hasPassed } from './journal.mjs';
 
 /**
- * The checks of a part that have not passed with their present keys.
+ * The checks of a part that have not passed with the present key.
  * @param {Part} part
- * @param {ReadonlyMap<string, string>} keys
+ * @param {readonly string[]} checks
  * @param {Context} context
  */
-export function openChecks(part, keys, { journal }) {
-  return [...keys]
-    .filter(([check, key]) => !hasPassed(journal.standingOf(part.name, check, key).result))
-    .map(([check]) => check);
+export function openChecks(part, checks, { journal, key }) {
+  return checks.filter((check) => !hasPassed(journal.standingOf(part.name, check, key).result));
 }
 
 /**
@@ -19,11 +17,10 @@ export function openChecks(part, keys, { journal }) {
  * until it passes: the commit of a mend would otherwise try another plan.
  * @param {Part} part
  * @param {readonly string[]} checks
- * @param {ReadonlyMap<string, string>} keys
  * @param {Context} context
  * @returns {Task[]}
  */
-export function tasksFor(part, checks, keys, { journal, seed }) {
+export function tasksFor(part, checks, { journal, key, seed }) {
   /** @param {string} check */
   const seedOf = (check) => {
     const latest = journal.latestOf(part.name).get(check);
@@ -32,8 +29,8 @@ export function tasksFor(part, checks, keys, { journal, seed }) {
   /** @type {Map<string, number>} */
   const nextSeeds = new Map();
   for (const check of checks) {
-    const { nextSeed } = journal.standingOf(part.name, check, keys.get(check) ?? '');
+    const { nextSeed } = journal.standingOf(part.name, check, key);
     if (nextSeed !== undefined) nextSeeds.set(check, nextSeed);
   }
-  return part.jobs(checks, seedOf, nextSeeds).map((job) => ({ part: part.name, keys, job }));
+  return part.jobs(checks, seedOf, nextSeeds).map((job) => ({ part: part.name, job }));
 }

@@ -1,7 +1,7 @@
 // The terms that `npm test` and `npm run release-check` share. Only the compiler reads this file.
-import type { Inputs } from './inputs.mjs';
 import type { Journal } from './journal.mjs';
 import type { Verdict } from './records.ts';
+import type { Sources } from './sources.mjs';
 
 export type { Result, Verdict } from './records.ts';
 
@@ -13,15 +13,17 @@ export interface Part {
   readonly name: string;
   /** What this machine lacks for the part, each with the way to get it. */
   lacks(): string[];
-  /** The name of each check, with its key: a digest of all that the check can load or read. A result holds while its key stays the same. */
-  checks(context: Context): Promise<Map<string, string>>;
+  /** The names of the part's checks. */
+  checks(context: Context): Promise<string[]>;
   /** Divides checks among jobs. `nextSeeds` says where the searches go on that an earlier run has begun. */
   jobs(checks: readonly string[], seedOf: (check: string) => number, nextSeeds: ReadonlyMap<string, number>): Job[];
 }
 
 /** What the checks of a part depend on. */
 export interface Context {
-  readonly inputs: Inputs;
+  readonly sources: Sources;
+  /** A hash of the tree and the machine. A result holds while the key stays the same. */
+  readonly key: string;
   readonly journal: Journal;
   /** The seed of the present commit. */
   readonly seed: number;
@@ -54,10 +56,9 @@ export interface Job extends Program {
   judge?(end: JobEnd): Verdict[];
 }
 
-/** A job, with the part that it belongs to and the keys of that part's checks. */
+/** A job, with the part that it belongs to. */
 export interface Task {
   readonly part: string;
-  readonly keys: ReadonlyMap<string, string>;
   readonly job: Job;
 }
 

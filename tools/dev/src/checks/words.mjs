@@ -35,7 +35,7 @@ export function section(title, lines) {
   return lines.length === 0 ? [] : ['', `== ${title}`, ...lines];
 }
 
-/** The title under which a report names the checks that have both failed and passed with the same inputs. */
+/** The title under which a report names the checks that have both failed and passed on the same tree. */
 export const unsteadyTitle = 'what has failed first, and passed when it was repeated';
 
 /**

@@ -1,6 +1,6 @@
 // @ts-check
 // The parts that are programs of `test/chaos`. A check is one whole run of a program.
-/** @import { Context, Job, Lane, Part } from '../checks/terms.ts' */
+/** @import { Job, Lane, Part } from '../checks/terms.ts' */
 
 import { wordsOf } from '../checks/words.mjs';
 import { helm, kubernetes, ownFileSystems } from './needs.mjs';
@@ -23,18 +23,6 @@ function jobOf(check, { script, folder, lane }, args, seed) {
   };
 }
 
-/**
- * @param {string} folder
- * @param {readonly string[]} checks
- * @returns {(context: Context) => Promise<Map<string, string>>}
- */
-function checksOf(folder, checks) {
-  return async ({ inputs }) => {
-    const key = inputs.ofCode(`test/chaos/src/${folder}/main.ts`);
-    return new Map(checks.map((check) => [check, key]));
-  };
-}
-
 /** A whole series has over a hundred cuts, and may take longer than a run of the release check lasts. */
 const sharesOfSeries = 8;
 
@@ -42,12 +30,10 @@ const sharesOfSeries = 8;
 export const powerCutsPart = {
   name: 'power-cuts',
   lacks: ownFileSystems,
-  checks: checksOf(
-    'power-cut',
+  checks: async () =>
     ['embedded', 'cluster'].flatMap((subject) =>
       Array.from({ length: sharesOfSeries }, (_, place) => `${subject} ${place + 1}/${sharesOfSeries}`),
     ),
-  ),
   jobs: (checks, seedOf) =>
     checks.map((check) => {
       const [subject, share] = wordsOf(check);
@@ -61,7 +47,7 @@ export const powerCutsPart = {
 export const kubernetesPart = {
   name: 'kubernetes',
   lacks: kubernetes,
-  checks: checksOf('kubernetes', ['rollouts']),
+  checks: async () => ['rollouts'],
   jobs: (checks, seedOf) =>
     checks.map((check) => {
       const seed = seedOf(check);
@@ -78,6 +64,6 @@ export const kubernetesPart = {
 export const helmPart = {
   name: 'helm',
   lacks: () => [...(process.platform === 'linux' ? [] : ['Linux']), ...helm(), ...kubernetes()],
-  checks: checksOf('helm', ['chart']),
+  checks: async () => ['chart'],
   jobs: (checks) => checks.map((check) => jobOf(check, { script: 'soak:helm', folder: 'helm', lane: 'quiet' }, [])),
 };

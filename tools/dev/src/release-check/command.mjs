@@ -58,7 +58,8 @@ async function obey({ root, build, parts: allParts }, args) {
   const journal = new Journal(root);
   if (status) {
     if (changesIn(root).length > 0) notes.push('The checkout has changes, which a run would refuse.');
-    return report(await chosenKeys(parts, selection, contextOf(sources, journal)), journal, notes);
+    const context = contextOf(sources, journal);
+    return report(await chosenChecks(parts, selection, context), context, notes);
   }
   if (process.platform === 'win32') throw new Refusal('this command needs POSIX signals, and most parts need Linux');
   requireClean(root);
@@ -76,7 +77,7 @@ async function obey({ root, build, parts: allParts }, args) {
   }
 
   const context = contextOf(sources, journal);
-  const chosen = await chosenKeys(parts, selection, context);
+  const chosen = await chosenChecks(parts, selection, context);
   const { tasks, lacks } = openTasks(parts, chosen, context);
   for (const [part, lacking] of lacks) say(describeLacks(part, lacking));
   /** @type {Timing[]} */
@@ -91,33 +92,29 @@ async function obey({ root, build, parts: allParts }, args) {
       `${run.changedFile} has changed during the run, which ends here. Nothing was recorded after the change.`,
     );
   say(section('times', describeTimes(timings)).join('\n'));
-  const outcome = report(chosen, journal, notes, lacks);
+  const outcome = report(chosen, context, notes, lacks);
   if (run.changedFile !== undefined) return 'refused';
   return outcome === 'unfinished' && stop.signal.aborted ? 'interrupted' : outcome;
 }
 
 /**
- * The keys of the chosen checks of each part.
+ * The chosen checks of each part.
  * @param {readonly Part[]} parts
  * @param {Selection} selection
  * @param {Context} context
  */
-async function chosenKeys(parts, selection, context) {
-  /** @type {Map<string, Map<string, string>>} */
+async function chosenChecks(parts, selection, context) {
+  /** @type {Map<string, string[]>} */
   const chosen = new Map();
-  for (const part of parts) {
-    const keys = await part.checks(context);
-    const checks = selection.among(part.name, [...keys.keys()]);
-    chosen.set(part.name, new Map(checks.map((check) => [check, keys.get(check) ?? ''])));
-  }
+  for (const part of parts) chosen.set(part.name, selection.among(part.name, await part.checks(context)));
   return chosen;
 }
 
 /**
- * The jobs for all chosen checks that have not passed, and what the machine lacks for such checks. Checks that have failed with the same
- * inputs come last, so that they hold no others up.
+ * The jobs for all chosen checks that have not passed, and what the machine lacks for such checks. Checks that have failed on the same
+ * tree come last, so that they hold no others up.
  * @param {readonly Part[]} parts
- * @param {ReadonlyMap<string, ReadonlyMap<string, string>>} chosen
+ * @param {ReadonlyMap<string, readonly string[]>} chosen
  * @param {Context} context
  */
 function openTasks(parts, chosen, context) {
@@ -126,8 +123,7 @@ function openTasks(parts, chosen, context) {
   /** @type {Map<string, string[]>} */
   const lacks = new Map();
   for (const part of parts) {
-    const keys = chosen.get(part.name) ?? new Map();
-    const open = openChecks(part, keys, context);
+    const open = openChecks(part, chosen.get(part.name) ?? [], context);
     if (open.length === 0) continue;
     const lacking = part.lacks();
     if (lacking.length > 0) {
@@ -136,16 +132,10 @@ function openTasks(parts, chosen, context) {
     }
     /** @param {string} check */
     const hasFailed = (check) =>
-      context.journal.standingOf(part.name, check, keys.get(check)).result?.failure !== undefined;
-    tasks.fresh.push(
-      ...tasksFor(
-        part,
-        open.filter((check) => !hasFailed(check)),
-        keys,
-        context,
-      ),
-    );
-    tasks.repeated.push(...tasksFor(part, open.filter(hasFailed), keys, context));
+      context.journal.standingOf(part.name, check, context.key).result?.failure !== undefined;
+    const fresh = open.filter((check) => !hasFailed(check));
+    tasks.fresh.push(...tasksFor(part, fresh, context));
+    tasks.repeated.push(...tasksFor(part, open.filter(hasFailed), context));
   }
   return { tasks: [...tasks.fresh, ...tasks.repeated], lacks };
 }

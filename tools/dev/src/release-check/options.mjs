@@ -11,9 +11,9 @@ export function usage(partNames) {
   return `usage: npm run release-check -- [--only LIST] [--except LIST] [--jobs N]
        npm run release-check -- --status [--only LIST] [--except LIST]
 
-Runs what has to pass before a release, which takes many hours the first time. Each result is recorded in ${runsFolder} under a digest of
-the check's inputs, so the command can be killed at any moment. The next run, also on a later commit, runs only what is left, has failed
-or has other inputs. The last line is "N passed, M failed".
+Runs what has to pass before a release, which takes hours. Each result is recorded in ${runsFolder} under a hash of the tree, so the
+command can be killed at any moment. The next run on the same tree runs only what is left or has failed.
+The last line is "N passed, M failed".
 
   --only LIST      only these parts (default: ${partNames.join(',')}). PART:SECTION is a section of a part,
                    such as seeds:queues, mutants:archive or soak:packages

@@ -1,6 +1,6 @@
 // @ts-check
 // What the release check prints.
-/** @import { Journal } from '../checks/journal.mjs' */
+/** @import { Context } from '../checks/terms.ts' */
 import { hasPassed, runsFolder } from '../checks/journal.mjs';
 import { clock, describeFailure, say, section, unsteadyTitle } from '../checks/words.mjs';
 
@@ -13,13 +13,13 @@ export function describeLacks(part, lacks) {
 }
 
 /**
- * What is recorded of some checks of a part, with their present keys.
+ * What is recorded of some checks of a part, with the present key.
  * @param {string} part
- * @param {ReadonlyMap<string, string>} keys
- * @param {Journal} journal
+ * @param {readonly string[]} checks
+ * @param {Context} context
  */
-function tally(part, keys, journal) {
-  const standings = [...keys].map(([check, key]) => journal.standingOf(part, check, key));
+function tally(part, checks, { journal, key }) {
+  const standings = checks.map((check) => journal.standingOf(part, check, key));
   const ended = standings.flatMap(({ result }) => result ?? []);
   return {
     part,
@@ -30,7 +30,7 @@ function tally(part, keys, journal) {
     unsteady: standings.flatMap(({ result, hasEverFailed }) =>
       hasEverFailed && hasPassed(result) ? (result ?? []) : [],
     ),
-    left: keys.size - ended.length,
+    left: checks.length - ended.length,
   };
 }
 
@@ -40,20 +40,20 @@ function lineOf({ part, ended, failed, passed, earlier, left }) {
   const rest = `${empty > 0 ? `, ${empty} skipped` : ''}${left > 0 ? `, ${left} left` : ''}`;
   const time = clock(ended.reduce((sum, { seconds }) => sum + seconds, 0));
   const counts = `${passed.length} passed, ${failed.length} failed${rest}`;
-  const origin = earlier.length === 0 ? '' : `${earlier.length} from earlier runs with the same inputs`;
+  const origin = earlier.length === 0 ? '' : `${earlier.length} from earlier runs on the same tree`;
   return `${part.padEnd(12)}${counts.padEnd(46)}${time.padStart(9)}   ${origin}`.trimEnd();
 }
 
 /**
  * Prints what is recorded, and at last `N passed, M failed`. A part that the machine cannot run counts as one failure.
- * @param {ReadonlyMap<string, ReadonlyMap<string, string>>} chosen The keys of the chosen checks of each part.
- * @param {Journal} journal
+ * @param {ReadonlyMap<string, readonly string[]>} chosen The chosen checks of each part.
+ * @param {Context} context
  * @param {readonly string[]} notes
  * @param {ReadonlyMap<string, readonly string[]>} lacks What the machine lacks for the parts that were to run.
  * @returns {'passed' | 'failed' | 'unfinished'}
  */
-export function report(chosen, journal, notes, lacks = new Map()) {
-  const tallies = [...chosen].map(([part, keys]) => tally(part, keys, journal));
+export function report(chosen, context, notes, lacks = new Map()) {
+  const tallies = [...chosen].map(([part, checks]) => tally(part, checks, context));
   const skips = tallies.flatMap(({ part, ended }) =>
     ended.flatMap(({ check, skipped = [] }) => skipped.map((what) => `${part}:${check}: ${what}`)),
   );

@@ -4,7 +4,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { digestOf } from '../checks/inputs.mjs';
 import { hasPassed } from '../checks/journal.mjs';
 import { Refusal } from '../checks/refusal.mjs';
 import { wordsOf } from '../checks/words.mjs';
@@ -32,11 +31,6 @@ function seedOf(check) {
   return Number(wordsOf(check)[1]);
 }
 
-/** @param {Context} context */
-export function simulationKey({ inputs }) {
-  return inputs.ofPackage('@flotilla/sim');
-}
-
 /** @param {string} check */
 export function replayCommand(check) {
   return `npm run sim -- --seed ${seedOf(check)} --profile ${wordsOf(check)[0]}`;
@@ -46,10 +40,9 @@ export function replayCommand(check) {
  * The seeds that have to pass. Every fresh seed that has passed with the present key counts, whether this check or `npm run explore` has
  * played it, and seeds from the commit's on fill each profile up. Every seed that has ever failed is among them too, to show that it is mended.
  * @param {readonly string[]} profiles
- * @param {string} key
- * @param {Pick<Context, 'journal' | 'seed'>} context
+ * @param {Pick<Context, 'journal' | 'key' | 'seed'>} context
  */
-export function seedsToPass(profiles, key, { journal, seed: firstSeed }) {
+export function seedsToPass(profiles, { journal, key, seed: firstSeed }) {
   const recorded = [...journal.latestOf('seeds').keys()];
   const own = profiles.map((profile) => {
     const known = recorded.filter((check) => wordsOf(check)[0] === profile);
@@ -73,8 +66,7 @@ export const seedsPart = {
   lacks: () => [],
   async checks(context) {
     const profiles = Object.keys((await importBuilt('test/sim/dist/plan.js')).profiles);
-    const key = simulationKey(context);
-    return new Map(seedsToPass(profiles, key, context).map((check) => [check, key]));
+    return seedsToPass(profiles, context);
   },
   jobs(open) {
     const ranges = inBatches(
@@ -98,19 +90,10 @@ export const seedsPart = {
 export const mutantsPart = {
   name: 'mutants',
   lacks: () => [],
-  /** A bug's key has its own edits and seed in place of the lists of all, so a new bug leaves the results of the others as they are. */
-  async checks(context) {
+  async checks() {
     /** @type {{ mutants: readonly { id: string, profile: string }[] }} */
     const { mutants } = await importBuilt('test/mutants/dist/mutants.js');
-    const seeds = (await importBuilt('test/mutants/dist/catching-seeds.js')).readCatchingSeeds();
-    const hunt = context.inputs.ofFiles((path) => /^test\/mutants\/(src|dist)\/(?!mutants[./])/.test(path));
-    const common = [simulationKey(context), hunt];
-    /** @type {[string, string][]} */
-    const keys = mutants.map((mutant) => [
-      `${mutant.profile} ${mutant.id}`,
-      digestOf([...common, JSON.stringify([mutant, seeds.get(mutant.id)])]),
-    ]);
-    return new Map(keys.sort());
+    return mutants.map(({ profile, id }) => `${profile} ${id}`).sort();
   },
   jobs(open, _seed, nextSeeds) {
     const begun = open.filter((check) => nextSeeds.has(check));

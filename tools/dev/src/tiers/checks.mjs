@@ -1,13 +1,10 @@
 // @ts-check
 // The checks of each tier. A check is `STEP`, or `STEP FILE` where the step runs files of tests.
-/** @import { Inputs } from '../checks/inputs.mjs' */
 /** @import { Sources } from '../checks/sources.mjs' */
 /** @import { Lane } from '../checks/terms.ts' */
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
-import { digestOf } from '../checks/inputs.mjs';
-import { presentCommit } from '../commit-seed.mjs';
 import { bin, root, runToEnd } from '../setup.mjs';
 import { endToEndProject, groupOf, laneOf, simulationFlags } from './groups.mjs';
 
@@ -18,7 +15,6 @@ import { endToEndProject, groupOf, laneOf, simulationFlags } from './groups.mjs'
  * @property {string} name
  * @property {Lane} lane
  * @property {string} file
- * @property {(inputs: Inputs) => string} [keyOf] Unless the key is that of the file.
  * @property {{ nodeFlags?: string[] | undefined, node?: string, launcher?: string, environment?: Record<string, string> }} settings
  */
 
@@ -27,7 +23,6 @@ import { endToEndProject, groupOf, laneOf, simulationFlags } from './groups.mjs'
  * @property {string} name
  * @property {Lane} lane
  * @property {string[]} args
- * @property {(inputs: Inputs) => string} keyOf
  * @property {boolean} [writesSummary] Whether the program takes `--summary-file`. If not, its exit code is the verdict.
  * @property {boolean} [takesSeed]
  */
@@ -36,9 +31,6 @@ const mainJob = `${endToEndProject}/test/main-job.test.ts`;
 const seedsTest = 'test/sim/test/seeds.test.ts';
 /** These files test the benchmarks and not the product, so no tier has them. */
 const runsBenchmark = /^tools\/bench\/.*\.soak\.test\.ts$/;
-
-/** @param {Inputs} inputs */
-const everything = (inputs) => inputs.ofEverything();
 
 /**
  * @param {Tier} tier
@@ -83,15 +75,9 @@ function staticChecks() {
   if (hasCrLf) process.stdout.write('skipped: the check of formatting, because this checkout has CRLF line ends\n');
   const lint = [bin('biome'), 'check', ...(hasCrLf ? ['--formatter-enabled=false'] : []), '.'];
   return [
-    { name: 'lint', lane: 'certain', args: lint, keyOf: everything },
-    { name: 'types', lane: 'certain', args: ['tools/dev/src/check-types.mjs'], keyOf: everything },
-    {
-      name: 'house-rules',
-      lane: 'certain',
-      args: ['tools/house-rules/dist/main.js'],
-      keyOf: everything,
-      writesSummary: true,
-    },
+    { name: 'lint', lane: 'certain', args: lint },
+    { name: 'types', lane: 'certain', args: ['tools/dev/src/check-types.mjs'] },
+    { name: 'house-rules', lane: 'certain', args: ['tools/house-rules/dist/main.js'], writesSummary: true },
   ];
 }
 
@@ -105,10 +91,8 @@ function loneFiles() {
 /** npm installs the last commit from the repository. To install the folder it builds the checkout again, which replaces the built files. */
 function installations() {
   const settings = { launcher: 'tools/dev/src/test-install.mjs' };
-  /** @param {Inputs} inputs */
-  const keyOf = (inputs) => digestOf([inputs.ofEverything(), presentCommit(root) ?? '']);
   return [
-    { ...fileCheck('installation', 'cluster', 'packages/flotilla/test/install/repository.test.ts', settings), keyOf },
+    fileCheck('installation', 'cluster', 'packages/flotilla/test/install/repository.test.ts', settings),
     fileCheck('installation', 'alone', 'packages/flotilla/test/install/folder.test.ts', settings),
   ];
 }
@@ -139,7 +123,6 @@ function harm(tier) {
     name,
     lane,
     args: [`test/chaos/dist/${main}.js`, ...args],
-    keyOf: (inputs) => inputs.ofCode(`test/chaos/src/${main}.ts`),
     writesSummary: true,
   });
   const isSoak = tier === 'soak';

@@ -75,27 +75,24 @@ async function obey({ root, build, partOf }, options) {
   const context = contextOf(sources);
   const { journal } = context;
   const part = partOf(options.tier);
-  const keys = await chosenChecks(part, context, options);
+  const checks = await chosenChecks(part, context, options);
   if (options.list || options.remembersTimes) {
-    const checks = [...keys.keys()];
     say(
       options.list ? checks.join('\n') : `${rememberTimes(journal, checks)} of ${checks.length} checks have a new time`,
     );
     return 'passed';
   }
-  const open = new Set(options.usesJournal ? openChecks(part, keys, context) : keys.keys());
+  const open = new Set(options.usesJournal ? openChecks(part, checks, context) : checks);
   /** @param {string} check */
-  const standingOf = (check) => journal.standingOf(part.name, check, keys.get(check) ?? '');
-  const taken = [...keys.keys()].flatMap((check) => (open.has(check) ? [] : (standingOf(check).result ?? [])));
-  timePreparation('reading the inputs');
+  const standingOf = (check) => journal.standingOf(part.name, check, context.key);
+  const taken = checks.flatMap((check) => (open.has(check) ? [] : (standingOf(check).result ?? [])));
+  timePreparation('hashing the tree');
 
-  if (taken.length > 0) say(`${taken.length} checks have passed with the same inputs, and are not run again`);
+  if (taken.length > 0) say(`${taken.length} checks have passed on the same tree, and are not run again`);
   const run = new Run(context, { launch: (job, end) => runOpenly(job, root, end), stop, timings, nowSeconds });
-  const isWhole = await run.play(tasksFor(part, [...open], keys, context), availableParallelism());
+  const isWhole = await run.play(tasksFor(part, [...open], context), availableParallelism());
   const results = timings.flatMap((timing) => timing.results);
-  const unsteady = [...keys.keys()].filter(
-    (check) => standingOf(check).hasEverFailed && hasPassed(standingOf(check).result),
-  );
+  const unsteady = checks.filter((check) => standingOf(check).hasEverFailed && hasPassed(standingOf(check).result));
   const notes = [
     `The time of each check is in ${runsFolder}/${journal.run}/times.txt.`,
     ...(run.changedFile === undefined
@@ -111,18 +108,16 @@ async function obey({ root, build, partOf }, options) {
 }
 
 /**
- * The checks that the options choose, with their keys.
+ * The checks that the options choose.
  * @param {Part} part
  * @param {Context} context
  * @param {ReturnType<typeof parseOptions>} options
  */
 async function chosenChecks(part, context, { certain, only, files }) {
-  const keys = await part.checks(context);
-  let checks = [...keys.keys()];
+  let checks = await part.checks(context);
   if (certain)
-    checks = tasksFor(part, checks, keys, context).flatMap(({ job }) => (job.lane === 'certain' ? job.checks : []));
-  if (only !== undefined) checks = checksOfStep(checks, only, files);
-  return new Map(checks.map((check) => [check, keys.get(check) ?? '']));
+    checks = tasksFor(part, checks, context).flatMap(({ job }) => (job.lane === 'certain' ? job.checks : []));
+  return only === undefined ? checks : checksOfStep(checks, only, files);
 }
 
 /** Aborts at the first Ctrl-C or SIGTERM, so that the run still reports and removes its files. A second one ends the process. */

@@ -13,7 +13,7 @@ Installs when needed, builds, and runs the quick checks. test/README.md says whe
   --certain          only the checks of --thorough that cannot fail by chance, and with which that run begins
   --thorough         also the long files, the end-to-end tests, the seeds, and harm to real processes and files
   --soak             also the files named *.soak.test.ts outside tools/bench, all releases, and more data
-  --all              runs every check. Otherwise the three above take what has passed with the same inputs from ${runsFolder}
+  --all              runs every check. Otherwise the three above take what has passed on the same tree from ${runsFolder}
   --only STEP        runs one step, or those of its files whose paths begin with a FILE, on what was last built
   --list             prints the checks, each with its step first, and runs nothing
   --remember-times   writes down the times of the last thorough run, by which later runs balance their jobs, and runs nothing

@@ -34,7 +34,7 @@ function describeTaken(taken) {
  * @param {string} run.tier
  * @param {readonly Timing[]} run.timings
  * @param {readonly Result[]} run.taken The results that come from the journal.
- * @param {readonly string[]} run.unsteady The checks that have passed after they had failed with the same inputs.
+ * @param {readonly string[]} run.unsteady The checks that have passed after they had failed on the same tree.
  * @param {readonly string[]} run.notes
  * @param {number} run.seconds
  */
@@ -49,7 +49,7 @@ export function summaryOf({ tier, timings, taken, unsteady, notes, seconds }) {
   return [
     ...section('the slowest checks', slowest),
     ...section('times', [...describeTimes(timings), `the whole run took ${clock(seconds)}`]),
-    ...section('not run again, since it has passed with the same inputs (--all runs everything)', describeTaken(taken)),
+    ...section('not run again, since it has passed on the same tree (--all runs everything)', describeTaken(taken)),
     ...section(unsteadyTitle, unsteady),
     ...section('what failed', failures),
     '',

@@ -1,5 +1,5 @@
 // @ts-check
-// A tier of `npm test` as a part: the keys of its checks, and the jobs that run them.
+// A tier of `npm test` as a part: its checks, and the jobs that run them.
 /** @import { Job, Part } from '../checks/terms.ts' */
 /** @import { FileCheck, ProgramCheck, Tier } from './checks.mjs' */
 import { rmSync } from 'node:fs';
@@ -29,11 +29,9 @@ export function tierPart(tier) {
   return {
     name: tier,
     lacks: () => [],
-    async checks({ inputs }) {
-      all = checksOf(tier, inputs.sources);
-      return new Map(
-        all.map((check) => [check.name, check.keyOf?.(inputs) ?? inputs.ofCode('file' in check ? check.file : '')]),
-      );
+    async checks({ sources }) {
+      all = checksOf(tier, sources);
+      return all.map(({ name }) => name);
     },
     jobs(names, seedOf) {
       const chosen = new Set(names);
