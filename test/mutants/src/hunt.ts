@@ -27,7 +27,7 @@ export interface HuntOptions {
   /** Called for seeds that fail, or take long, even without the bug; they do not count as catching it. */
   readonly onFailedControl: (mutant: Mutant, seed: number, complaint: string) => void;
   /** Called for each seed that passes with the bug; `seeds` counts those played. */
-  readonly onProgress: (mutant: Mutant, seeds: number, seed: number) => void;
+  readonly onProgress: (mutant: Mutant, seeds: number) => void;
 }
 
 /**
@@ -62,7 +62,7 @@ export async function hunt(
       const play = await player.play({ profile, seed });
       const { complaint } = play;
       if (complaint === undefined) {
-        options.onProgress(mutant, count, seed);
+        options.onProgress(mutant, count);
         continue;
       }
       const without = await options.controls.play({ profile, seed });

@@ -4,7 +4,6 @@ import { type HuntOptions, type HuntResult, hunt } from './hunt.ts';
 import type { Mutant } from './mutant.ts';
 import { type MutantsOptions, MutantsOptionsError, parseMutantsOptions, usage } from './options.ts';
 import type { PlayerProcess } from './player-process.ts';
-import { Verdicts } from './verdicts.ts';
 
 /** Seeds of one mutant between two lines of progress. */
 const progressEvery = 50;
@@ -17,20 +16,17 @@ let isInterrupted = false;
 async function huntAll(options: MutantsOptions): Promise<HuntResult[]> {
   const waiting = [...options.mutants];
   const results: HuntResult[] = [];
-  const verdicts = options.printsVerdicts ? new Verdicts(print) : undefined;
   const huntOptions: HuntOptions = {
     from: options.from,
     seeds: options.seeds,
     firstTries: options.triesRememberedSeeds ? readCatchingSeeds() : new Map(),
     controls,
     onFailedControl: ({ id, profile }, seed, complaint) => {
-      verdicts?.failedControl(id, seed, complaint);
       print(
         `     ${id}: seed ${seed} of ${profile} fails, and does not count for what it does without the bug: ${brief(complaint)}`,
       );
     },
-    onProgress: (mutant, seeds, seed) => {
-      verdicts?.progress(mutant, seeds, seed);
+    onProgress: (mutant, seeds) => {
       if (seeds % progressEvery === 0) print(`     ${mutant.id}: not caught in ${seeds} seeds`);
     },
   };
@@ -40,7 +36,6 @@ async function huntAll(options: MutantsOptions): Promise<HuntResult[]> {
       results.push(result);
       if (options.remembers && result.type === 'caught') rememberCatchingSeed(next.id, result.seed);
       printResult(result, `${results.length}/${options.mutants.length}`);
-      verdicts?.end(result);
     }
   };
   await Promise.all(Array.from({ length: options.processes }, work));

@@ -13,8 +13,6 @@ export interface MutantsOptions {
   readonly triesRememberedSeeds: boolean;
   /** Whether the seeds that catch are written down for later runs. */
   readonly remembers: boolean;
-  /** Whether progress and verdicts are also printed as lines of JSON, which the release check records. */
-  readonly printsVerdicts: boolean;
 }
 
 /** Options that make no sense; the message says why. */
@@ -22,7 +20,7 @@ export class MutantsOptionsError extends Error {
   readonly code = 'invalidOptions';
 }
 
-export const usage = `usage: npm run mutants -- [--only ID[,ID...]] [--profile NAME] [--seeds N] [--from S] [--processes N] [--remember] [--verdicts]
+export const usage = `usage: npm run mutants -- [--only ID[,ID...]] [--profile NAME] [--seeds N] [--from S] [--processes N] [--remember]
        npm run mutants -- --list`;
 
 /** @throws {MutantsOptionsError} with code `invalidOptions`. */
@@ -44,7 +42,6 @@ export function parseMutantsOptions(args: readonly string[]): MutantsOptions {
     lists: values.list ?? false,
     triesRememberedSeeds: values.from === undefined && values.profile === undefined,
     remembers: values.remember ?? false,
-    printsVerdicts: values.verdicts ?? false,
   };
 }
 
@@ -67,7 +64,6 @@ function parse(args: readonly string[]) {
         processes: { type: 'string' },
         list: { type: 'boolean' },
         remember: { type: 'boolean' },
-        verdicts: { type: 'boolean' },
       },
     }).values;
   } catch (error) {

@@ -11,7 +11,6 @@ import { edited, type Mutant } from '../src/mutant.ts';
 import { mutants } from '../src/mutants.ts';
 import { MutantsOptionsError, parseMutantsOptions } from '../src/options.ts';
 import { seedCpuLimitMs } from '../src/player-message.ts';
-import { Verdicts } from '../src/verdicts.ts';
 
 /** The texts of the modules that a mutant changes, changed. */
 function mutatedTexts({ edits }: Mutant): string[] {
@@ -102,26 +101,6 @@ describe('what is said', () => {
     expect(checkOf('process: ended with 1 in the middle of the seed')).toBe('process');
     expect(checkOf('InvariantError: not in time: equal replicas')).toBe('convergence');
     expect(checkOf('TypeError: x is not a function')).toBe('failure');
-  });
-
-  it('to the release check fails a missed bug, and a seed that fails without the bug', () => {
-    const lines: string[] = [];
-    const verdicts = new Verdicts((line) => lines.push(line));
-    const mutant = { ...mutants[0]!, id: 'bug', profile: 'storm' };
-    const caught = { type: 'caught', mutant, seed: 4, seeds: 5, check: 'raft', complaint: 'raft: violated' } as const;
-    verdicts.progress(mutant, 1, 70);
-    verdicts.progress(mutant, 2, 1);
-    verdicts.end(caught);
-    verdicts.end({ type: 'missed', mutant, seeds: 2 });
-    verdicts.failedControl('bug', 2, 'set: violated');
-    verdicts.progress(mutant, 4, 3);
-    verdicts.end(caught);
-    expect(lines).toEqual([
-      'progress {"check":"storm bug","nextSeed":2}',
-      'verdict {"check":"storm bug"}',
-      'verdict {"check":"storm bug","failure":"no seed catches the bug"}',
-      'verdict {"check":"storm bug","failure":"seed 2 fails without the bug: set: violated"}',
-    ]);
   });
 
   it('is told by options, of which others are refused', () => {

@@ -6,7 +6,7 @@ import { contextOf } from './checks/context.mjs';
 import { Sources } from './checks/sources.mjs';
 import { say } from './checks/words.mjs';
 import { useKeptPrograms } from './programs.mjs';
-import { replayCommand, seedsPart } from './release-check/simulation-parts.mjs';
+import { replayCommand, seedsPart } from './release-check/seeds-part.mjs';
 import { root, setUpAndBuild } from './setup.mjs';
 
 const sources = new Sources(root);

@@ -28,7 +28,7 @@ describe.skipIf(process.platform === 'win32')('the release check', () => {
     await vi.waitFor(() => expect(listProcesses().filter(({ id }) => ids.includes(id))).toEqual([]), patience);
     appendFileSync(
       join(checkout.root, checkout.filesOfRuns('results.ndjson')[0]!),
-      '\n{"type":"result","part":"tests","check":"third"',
+      '\n{"part":"tests","check":"third"',
     );
     checkout.write('.orders/second', 'pass');
     checkout.takeBegun();

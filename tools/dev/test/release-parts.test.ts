@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Journal } from '../src/checks/journal.mjs';
-import { mutantsPart, seedsPart, seedsToPass } from '../src/release-check/simulation-parts.mjs';
+import { seedsPart, seedsToPass } from '../src/release-check/seeds-part.mjs';
 import { Checkout } from './checkout.ts';
 
 test('explored seeds count for the 200 of a profile, and a seed that has ever failed has to pass too', () => {
@@ -22,18 +22,10 @@ test('explored seeds count for the 200 of a profile, and a seed that has ever fa
 });
 
 test('seeds go on around those that were played', () => {
-  const jobs = seedsPart.jobs(['storm 7', 'storm 8', 'storm 10', 'life 11'], () => 7, new Map());
+  const jobs = seedsPart.jobs(['storm 7', 'storm 8', 'storm 10', 'life 11'], () => 7);
   expect(jobs.map(({ args }) => args.slice(-5, -2).join(' '))).toEqual([
     '--profile=storm --from=7 --seeds=2',
     '--profile=storm --from=10 --seeds=1',
     '--profile=life --from=11 --seeds=1',
-  ]);
-});
-
-test('a hunt goes on at the seed that it had reached', () => {
-  const jobs = mutantsPart.jobs(['storm a', 'storm b', 'storm c'], () => 1, new Map([['storm b', 501]]));
-  expect(jobs.map(({ args }) => args.slice(1, -2).join(' '))).toEqual([
-    '--only=a,c --seeds=2000',
-    '--only=b --from=501 --seeds=1500',
   ]);
 });

@@ -12,7 +12,7 @@ const sources = new Sources(root);
 async function planOf(tier: 'quick' | 'thorough' | 'soak') {
   const part = tierPart(tier);
   const checks = await part.checks({ sources } as Context);
-  const jobs = part.jobs(checks, () => 7, new Map());
+  const jobs = part.jobs(checks, () => 7);
   const jobOf = (end: string) => jobs.find((job) => job.checks.some((check) => check.endsWith(end)));
   return { checks, jobs, jobOf, files: checks.flatMap((check) => / (.*\.test\.ts)$/.exec(check)?.[1] ?? []) };
 }

@@ -1,5 +1,5 @@
 // @ts-check
-/** @import { Entry, Progress, Result, Standing } from './records.ts' */
+/** @import { Entry, Result, Standing } from './records.ts' */
 import {
   appendFileSync,
   existsSync,
@@ -79,15 +79,9 @@ export class Journal {
    * @param {Omit<Result, 'run' | 'atMs'>} result
    */
   addResult(part, result) {
-    this.#add({ type: 'result', part, ...result, run: this.run, atMs: Date.now() });
-  }
-
-  /**
-   * @param {string} part
-   * @param {Omit<Progress, 'atMs'>} progress
-   */
-  addProgress(part, progress) {
-    this.#add({ type: 'progress', part, ...progress, atMs: Date.now() });
+    const entry = { part, ...result, run: this.run, atMs: Date.now() };
+    appendFileSync(this.#fileOf(resultsFile), `\n${JSON.stringify(entry)}`);
+    this.#apply(entry);
   }
 
   /**
@@ -125,16 +119,8 @@ export class Journal {
   }
 
   /** @param {Entry} entry */
-  #add(entry) {
-    appendFileSync(this.#fileOf(resultsFile), `\n${JSON.stringify(entry)}`);
-    this.#apply(entry);
-  }
-
-  /** @param {Entry} entry */
   #apply(entry) {
     const standing = this.standingOf(entry.part, entry.check, entry.key);
-    standing.nextSeed = entry.type === 'progress' ? entry.nextSeed : undefined;
-    if (entry.type === 'progress') return;
     standing.result = entry;
     this.latestOf(entry.part).set(entry.check, entry);
     if (entry.failure === undefined) return;

@@ -28,24 +28,14 @@ export interface Result extends Verdict {
   readonly repeat?: string | undefined;
 }
 
-/** How far the search of a check has come. */
-export interface Progress {
-  readonly check: string;
-  readonly key: string;
-  readonly atMs: number;
-  readonly nextSeed: number;
-}
-
 /** A line of the journal. */
-export type Entry = { readonly part: string } & (
-  | ({ readonly type: 'progress' } & Progress)
-  | ({ readonly type: 'result' } & Result)
-);
+export interface Entry extends Result {
+  readonly part: string;
+}
 
 /** What the journal knows of one check with one key. */
 export interface Standing {
   /** The latest result. */
   result?: Result | undefined;
   hasEverFailed: boolean;
-  nextSeed?: number | undefined;
 }

@@ -83,12 +83,9 @@ export class Run {
     };
     const end = await launch(job, stop, (line) => {
       journal.log(part, `${mark} ${line}`);
-      const [, word, json = ''] = /^(verdict|progress) (\{"check":.*\})$/.exec(line) ?? [];
-      if (word === 'verdict') settle([JSON.parse(json)]);
-      else if (word === 'progress' && !stop.aborted && this.#isTrusted()) {
-        const { check, nextSeed } = JSON.parse(json);
-        journal.addProgress(part, { check, nextSeed, key: this.#context.key });
-      } else if (line.startsWith('skipped: ')) notices.push(line.slice('skipped: '.length));
+      const [, verdict] = /^verdict (\{"check":.*\})$/.exec(line) ?? [];
+      if (verdict !== undefined) settle([JSON.parse(verdict)]);
+      else if (line.startsWith('skipped: ')) notices.push(line.slice('skipped: '.length));
     });
     this.#running.delete(task);
     if (stop.aborted) journal.log(part, `${mark} interrupted`);

@@ -20,17 +20,11 @@ export function openChecks(part, checks, { journal, key }) {
  * @param {Context} context
  * @returns {Task[]}
  */
-export function tasksFor(part, checks, { journal, key, seed }) {
+export function tasksFor(part, checks, { journal, seed }) {
   /** @param {string} check */
   const seedOf = (check) => {
     const latest = journal.latestOf(part.name).get(check);
     return latest?.failure === undefined ? seed : (latest.seed ?? seed);
   };
-  /** @type {Map<string, number>} */
-  const nextSeeds = new Map();
-  for (const check of checks) {
-    const { nextSeed } = journal.standingOf(part.name, check, key);
-    if (nextSeed !== undefined) nextSeeds.set(check, nextSeed);
-  }
-  return part.jobs(checks, seedOf, nextSeeds).map((job) => ({ part: part.name, job }));
+  return part.jobs(checks, seedOf).map((job) => ({ part: part.name, job }));
 }

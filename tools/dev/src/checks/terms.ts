@@ -6,8 +6,8 @@ import type { Sources } from './sources.mjs';
 export type { Result, Verdict } from './records.ts';
 
 /**
- * A tier of `npm test`, or a part of the release check such as the hunt for planted bugs. A part consists of checks, the smallest things
- * that are recorded: a seed, a planted bug, a file of tests. The first word of a check's name is its section, by which options choose checks.
+ * A tier of `npm test`, or a part of the release check such as the power cuts. A part consists of checks, the smallest things
+ * that are recorded: a seed, a file of tests. The first word of a check's name is its section, by which options choose checks.
  */
 export interface Part {
   readonly name: string;
@@ -15,8 +15,8 @@ export interface Part {
   lacks(): string[];
   /** The names of the part's checks. */
   checks(context: Context): Promise<string[]>;
-  /** Divides checks among jobs. `nextSeeds` says where the searches go on that an earlier run has begun. */
-  jobs(checks: readonly string[], seedOf: (check: string) => number, nextSeeds: ReadonlyMap<string, number>): Job[];
+  /** Divides checks among jobs. */
+  jobs(checks: readonly string[], seedOf: (check: string) => number): Job[];
 }
 
 /** What the checks of a part depend on. */
@@ -43,7 +43,7 @@ export interface Program {
 
 /**
  * One run of a program, which settles some checks. In the release check the program may print a line `verdict JSON` for each check as soon
- * as the check ends, with `check` and perhaps `failure`; a line `progress JSON`, with `check` and `nextSeed`, says how far a search has come.
+ * as the check ends, with `check` and perhaps `failure`.
  */
 export interface Job extends Program {
   readonly checks: readonly string[];

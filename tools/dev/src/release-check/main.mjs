@@ -4,10 +4,10 @@ import { useKeptPrograms } from '../programs.mjs';
 import { root, setUp } from '../setup.mjs';
 import { helmPart, kubernetesPart, powerCutsPart } from './chaos-parts.mjs';
 import { releaseCheck } from './command.mjs';
-import { mutantsPart, seedsPart } from './simulation-parts.mjs';
+import { seedsPart } from './seeds-part.mjs';
 import { soakPart } from './soak-part.mjs';
 
 if (!process.argv.includes('--help')) setUp();
 useKeptPrograms();
-const parts = [powerCutsPart, kubernetesPart, helmPart, soakPart, mutantsPart, seedsPart];
+const parts = [powerCutsPart, kubernetesPart, helmPart, soakPart, seedsPart];
 process.exitCode = await releaseCheck({ root, build: ['tools/dev/src/build.mjs'], parts }, process.argv.slice(2));

@@ -16,7 +16,7 @@ command can be killed at any moment. The next run on the same tree runs only wha
 The last line is "N passed, M failed".
 
   --only LIST      only these parts (default: ${partNames.join(',')}). PART:SECTION is a section of a part,
-                   such as seeds:queues, mutants:archive or soak:packages
+                   such as seeds:queues or soak:packages
   --except LIST    not these parts or sections
   --jobs N         the number of cores to use (default: all)
   --status         prints what is recorded for the last build, and runs nothing

@@ -1,5 +1,5 @@
 // @ts-check
-// The parts that run in simulated time: fresh seeds, and the hunt for planted bugs. A check is `PROFILE SEED` or `PROFILE BUG`.
+// The part that plays fresh seeds of the simulation. A check is `PROFILE SEED`.
 /** @import { Context, Part } from '../checks/terms.ts' */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,15 +10,10 @@ import { wordsOf } from '../checks/words.mjs';
 import { freshSeeds } from '../commit-seed.mjs';
 import { root } from '../setup.mjs';
 import { simulationFlags } from '../tiers/groups.mjs';
-import { inBatches } from './batches.mjs';
 
 const seedsOfProfile = 200;
 /** A process is slow for its first seeds. But with few seeds in a job, even a short run plays all profiles. */
 const seedsOfJob = 50;
-/** The bugs of a job share the process that plays seeds without a bug. */
-const bugsOfJob = 10;
-/** A hunt gives up after this seed, as `npm run mutants` does. */
-const lastSeedOfHunt = 2_000;
 
 /** @param {string} path */
 function importBuilt(path) {
@@ -60,6 +55,23 @@ export function seedsToPass(profiles, { journal, key, seed: firstSeed }) {
   return [...new Set([...failed, ...inTurns.flat()])];
 }
 
+/**
+ * Divides checks, in their order, into ranges of consecutive seeds of one profile. A range saves the start of a process for each seed.
+ * @param {readonly string[]} checks
+ */
+function rangesOf(checks) {
+  /** @type {{ profile: string, from: number, checks: string[] }[]} */
+  const ranges = [];
+  for (const check of checks) {
+    const [profile] = wordsOf(check);
+    const last = ranges.at(-1);
+    const isNext = last?.profile === profile && seedOf(check) === last.from + last.checks.length;
+    if (isNext && last.checks.length < seedsOfJob) last.checks.push(check);
+    else ranges.push({ profile, from: seedOf(check), checks: [check] });
+  }
+  return ranges;
+}
+
 /** @type {Part} */
 export const seedsPart = {
   name: 'seeds',
@@ -69,49 +81,15 @@ export const seedsPart = {
     return seedsToPass(profiles, context);
   },
   jobs(open) {
-    const ranges = inBatches(
-      open,
-      (batch, check) => batch.length < seedsOfJob && seedOf(check) === seedOf(batch[0] ?? '') + batch.length,
-    );
-    return ranges.map(({ section, checks, items }) => ({
+    return rangesOf(open).map(({ profile, from, checks }) => ({
       checks,
       args: [
         ...simulationFlags,
         'test/sim/dist/main.js',
-        ...[`--profile=${section}`, `--from=${items[0]}`, `--seeds=${items.length}`, '--jobs=1', '--verdicts'],
+        ...[`--profile=${profile}`, `--from=${from}`, `--seeds=${checks.length}`, '--jobs=1', '--verdicts'],
       ],
       lane: 'background',
       repeat: replayCommand,
     }));
-  },
-};
-
-/** @type {Part} */
-export const mutantsPart = {
-  name: 'mutants',
-  lacks: () => [],
-  async checks() {
-    /** @type {{ mutants: readonly { id: string, profile: string }[] }} */
-    const { mutants } = await importBuilt('test/mutants/dist/mutants.js');
-    return mutants.map(({ profile, id }) => `${profile} ${id}`).sort();
-  },
-  jobs(open, _seed, nextSeeds) {
-    const begun = open.filter((check) => nextSeeds.has(check));
-    const fresh = open.filter((check) => !nextSeeds.has(check));
-    return [...inBatches(fresh, (batch) => batch.length < bugsOfJob), ...inBatches(begun, () => false)].map(
-      ({ checks, items }) => {
-        const from = nextSeeds.get(checks[0] ?? '');
-        const seeds =
-          from === undefined
-            ? [`--seeds=${lastSeedOfHunt}`]
-            : [`--from=${from}`, `--seeds=${Math.max(1, lastSeedOfHunt - from + 1)}`];
-        return {
-          checks,
-          args: ['test/mutants/dist/main.js', `--only=${items.join()}`, ...seeds, '--processes=1', '--verdicts'],
-          lane: 'background',
-          repeat: (check) => `npm run mutants -- --only ${wordsOf(check)[1]}`,
-        };
-      },
-    );
   },
 };
