@@ -1,0 +1,25 @@
+// Fits TypeDoc's Markdown to the site.
+import { Converter } from 'typedoc';
+import { MemberRouter } from 'typedoc-plugin-markdown';
+
+/** VitePress would take `Index.md`, the page of a type named `Index`, for the index of its folder. */
+class SiteRouter extends MemberRouter {
+  getIdealBaseName(reflection) {
+    return super.getIdealBaseName(reflection).replace(/\/Index$/, '/Index-type');
+  }
+}
+
+/** Puts the class of `@throws {Class} when …` into the text, since the Markdown theme shows only the text. */
+function nameThrownClasses(_context, { comment }) {
+  for (const tag of comment?.getTags('@throws') ?? []) {
+    if (tag.typeAnnotation === undefined) continue;
+    tag.content.unshift({ kind: 'code', text: `\`${tag.typeAnnotation.slice(1, -1)}\`` }, { kind: 'text', text: ' ' });
+    tag.typeAnnotation = undefined;
+  }
+}
+
+/** @param {import('typedoc').Application} application */
+export function load(application) {
+  application.renderer.defineRouter('site', SiteRouter);
+  application.converter.on(Converter.EVENT_RESOLVE, nameThrownClasses);
+}
