@@ -220,3 +220,28 @@ test.skipIf(process.geteuid?.() !== 0)("killed processes of root's do not lock t
   await restarted.stop('SIGKILL');
   await startProgram(built('main/index.js'), directory, 'await open(directory);').heard(/FLOTILLA_OTHER_OWNER/);
 });
+
+test.each([
+  ['watch', 'users.watch({}, { after: version })'],
+  ['feed', 'db.changes([{ collection: users }], { after: cursor })'],
+])('a process that only resumes a %s stays for it, and ends with it', async (_, call) => {
+  const directory = await temporaryDirectory();
+  const db = await share(directory);
+  const users = db.collection('users');
+  const version = await users.put('ada', 1);
+  const feed = db.changes([{ collection: users }]);
+  const { cursor } = (await feed.next()).value;
+  await feed.return?.();
+  await users.put('grace', 2);
+  const program = `
+    import { open } from '${pathToFileURL(built('main/index.js'))}';
+    const [directory, version, cursor] = process.argv.slice(1);
+    const db = await open(directory, { shared: true, timeoutMs: 60_000 });
+    const users = db.collection('users');
+    for await (const item of ${call}) {
+      console.log((item.changes?.[0] ?? item).key);
+      break;
+    }`;
+  const { code, output } = await start('--input-type=module', '--eval', program, directory, version, cursor).ended;
+  expect({ code, output: output.toString() }).toEqual({ code: 0, output: 'grace\n' });
+});

@@ -1,5 +1,5 @@
 import { successorOf } from '@flotilla/region';
-import { assert, joinAbort, nextTurn, onceAborted, retry, untilAborted } from '@flotilla/runtime';
+import { assert, joinAbort, keepProcessAlive, nextTurn, onceAborted, retry, untilAborted } from '@flotilla/runtime';
 import type { ClientDependencies } from '@flotilla/txn-client';
 import {
   type BytePair,
@@ -112,6 +112,11 @@ export class CollectionWatch<Item> implements AsyncIterableIterator<Item> {
   async *#run(begun: Promise<bigint>): Pages<Item> {
     const { signal } = this.#ending;
     const { hasEntriesAfterReset, initial, withPrevious } = this.#plan;
+    // Some waits of a watch have no timer, and the socket of a shared directory keeps no process alive.
+    if (!signal.aborted) {
+      const keeper = keepProcessAlive(this.#deps.runtime.timers);
+      onceAborted(signal, () => keeper.cancel());
+    }
     try {
       let now = await begun;
       const feature = withPrevious ? 'the previous values of a watch' : 'collections';
