@@ -54,7 +54,7 @@ import { collectionCalls } from './observed-calls.ts';
 import { entryPatch } from './patches/entry-patch.ts';
 import { type RewriteOptions, type RewriteResult, rewriteEntries } from './rewrite.ts';
 import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
-import { checkedItems, checkKindsWith, checkOfKeys } from './rows/bound-kinds.ts';
+import { checkedItems, checkKindsWith, checkOfKeys, misfitCheckOfKeys } from './rows/bound-kinds.ts';
 import { aggregateRange } from './rows/selected-reads.ts';
 import { selectorOf, whereOption } from './rows/where.ts';
 import type { ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';
@@ -292,8 +292,10 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     const stored = this.#shape.storedRange(range);
     const where = clearSelectorOf(this.#shape, range);
     const check = checkOfKeys(this.#shape, range, limits);
+    const refuseMisfit = misfitCheckOfKeys(this.#shape, range, stored);
     const empty = args.length === 0 ? undefined : emptyBoundOf(args[0]);
     return admit(this.#deps, limits, weightOfRange(undefined), async () => {
+      if (refuseMisfit !== undefined) await refuseMisfit(await this.#deps.snapshotReader(limits));
       if (empty !== undefined) await warnOfClear(this.#deps, this.name, empty, limits);
       // Afterwards the entries that tell of a wrong limit are gone.
       if (check !== undefined) await check(false);

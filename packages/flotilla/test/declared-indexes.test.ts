@@ -110,7 +110,18 @@ test('a bound of another kind than the stored parts gives one warning', async ()
     expect(warnings()).toEqual([expect.stringContaining(text)]);
   }
   await expect(all.by('thread').clear({ equals: 'a', gt: '2' })).rejects.toMatchObject(refusal('gt has a string'));
+  await expect(all.clear({ equals: 'a', gt: '2' })).rejects.toMatchObject(refusal('gt has a string'));
   expect(await all.count()).toBe(3);
+});
+
+test('a clear among parts of mixed kinds can be repeated when all of its kind are gone', async () => {
+  hearWarnings();
+  const chat = db.collection('chat', { keys: 'tuple', indexes: { at: { on: 'at' } } });
+  await chat.ensureIndexes();
+  for (const at of [1, 2, 'title']) await chat.put(['a', at], { at });
+  for (const count of [2, 0]) expect(await chat.clear({ equals: 'a', gte: 0, lt: 5 })).toBe(count);
+  expect(await chat.by('at').clear({ gte: 0, lt: 5 })).toBe(0);
+  expect(await chat.count()).toBe(1);
 });
 
 test('right bounds, mixed kinds and extremes give no warning, and an empty collection is asked again', async () => {

@@ -19,7 +19,7 @@ import {
 import { emptyBoundOf } from '../entries/clear-warning.ts';
 import { boundOptions, type CollectionShape } from '../entries/collection-shape.ts';
 import { indexWrites } from '../observed-calls.ts';
-import { checkOfRows, misfitOfLimits } from '../rows/bound-kinds.ts';
+import { checkOfRows, refuseMisfitOfRows } from '../rows/bound-kinds.ts';
 import { whereOption } from '../rows/where.ts';
 import { Clearing, clearSelectorOf } from './clearing.ts';
 import type { CollectionIndex, WholeIndexRange, WholeIndexValue } from './index-calls.ts';
@@ -71,8 +71,7 @@ export class ClearableIndexView<Value, Key>
       const rows = await readyIndex(reader, this.#shape.name, this.#name);
       const prefixField = asked === bounds ? 'prefix' : 'equals';
       const range = await rowRange(reader, rows, this.#shape, asked, false, prefixField, refuseBound);
-      const misfit = await misfitOfLimits(reader, rows, asked);
-      if (misfit !== undefined) refuseBound(misfit);
+      await refuseMisfitOfRows(reader, rows, asked, range);
       await checkOfRows(this.#shape, rows, bounds, prefixField, limits)?.(false);
       const target = { rows, range, fields: wholeFieldsOf(asked) };
       const clearing = await Clearing.begin(this.#deps, where, limits);

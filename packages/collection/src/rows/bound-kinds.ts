@@ -5,9 +5,9 @@ import type { PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { decodedContent, type IndexRows, isIndexPart, type RowField, valueAt } from '@flotilla/txn-format';
 import { type Condition, contentStartOf } from '@flotilla/txn-format/internal';
-import { type ReadOptions, shown } from '../call-options.ts';
+import { invalid, type ReadOptions, shown } from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
-import type { CollectionShape } from '../entries/collection-shape.ts';
+import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import type { Comparisons } from '../entries/key-range.ts';
 import { comparisons, hasEquals, isBeyondJson, kindOf, partsIn, warnOfBound } from '../entries/part-bounds.ts';
 import { conditionIn } from './where.ts';
@@ -21,13 +21,16 @@ type Range = Comparisons<unknown> & { readonly [Name in 'equals' | 'prefix' | (t
 /** The text of a warning, `true` if the kinds fit, and `undefined` if the data do not tell yet. */
 type Verdict = string | true | undefined;
 
+type Question = (reader: PairReader) => Promise<Verdict>;
+type Span = Pick<StoredRange, 'end' | 'start'>;
+
 /** A question to the stored data. `form` is the same for calls that differ only in their values. */
 interface Doubt {
   readonly form: string;
   /** Whether an entry that the call has found settles the question. */
   readonly isEquality?: boolean;
   /** Copies what it needs of the caller's arguments. */
-  readonly prepare: () => (reader: PairReader) => Promise<Verdict>;
+  readonly prepare: () => Question;
 }
 
 /** Keys that consist of parts: tuple keys, or the rows of an index. */
@@ -83,14 +86,7 @@ export function checkKindsWith(shape: object, deps: Snapshots): void {
 export function checkOfKeys(shape: Shape, range: Range, limits?: ReadOptions): KindCheck | undefined {
   if (shape.keyKind !== 'tuple')
     return 'where' in range ? checkOf(shape, whereDoubts(shape, range), limits) : undefined;
-  const keys: PartedKeys = {
-    id: shape.name,
-    maxParts: Number.POSITIVE_INFINITY,
-    keyOf: (parts) => shape.storedKey(parts),
-    place: () => `collection ${shown(shape.name)}`,
-    partName: (at) => `part ${at} of the keys`,
-  };
-  return checkOf(shape, [...boundDoubts(keys, range), ...whereDoubts(shape, range)], limits);
+  return checkOf(shape, [...boundDoubts(tupleKeysOf(shape), range), ...whereDoubts(shape, range)], limits);
 }
 
 /** The check that is due for a range of an index, whose bounds are valid. `equalsName` is what the caller has called the first fields. */
@@ -108,12 +104,39 @@ export function checkOfRows(
   );
 }
 
-/** Why `gt`, `gte`, `lt` or `lte` has the wrong kind for an index, if one has. The range is a result of `withoutEquals`. This looks each time. */
-export async function misfitOfLimits(reader: PairReader, rows: IndexRows, range: Range): Promise<string | undefined> {
-  const { gt, gte, lt, lte, prefix } = range;
-  const limit = boundDoubts(keysOfRows(rows), { gt, gte, lt, lte, prefix }).find((one) => !one.isEquality);
-  const verdict = await limit?.prepare()(reader);
-  return verdict === true ? undefined : verdict;
+/** The check by which a `clear` of tuple keys refuses a `gt`, `gte`, `lt` or `lte` of the wrong kind. It looks each time. */
+export function misfitCheckOfKeys(
+  shape: Shape,
+  range: Range,
+  stored: Span,
+): ((reader: PairReader) => Promise<void>) | undefined {
+  const ask = shape.keyKind === 'tuple' ? limitQuestion(tupleKeysOf(shape), range) : undefined;
+  return ask && ((reader) => refuseMisfit(reader, ask, stored));
+}
+
+/** Makes that check for an index. The range is a result of `withoutEquals`, and `stored` are its rows. */
+export async function refuseMisfitOfRows(
+  reader: PairReader,
+  rows: IndexRows,
+  range: Range,
+  stored: Span,
+): Promise<void> {
+  const ask = limitQuestion(keysOfRows(rows), range);
+  if (ask !== undefined) await refuseMisfit(reader, ask, stored);
+}
+
+function limitQuestion(keys: PartedKeys, range: Range): Question | undefined {
+  const { after: _after, end: _end, start: _start, ...limited } = range;
+  return boundDoubts(keys, limited)
+    .find((one) => !one.isEquality)
+    ?.prepare();
+}
+
+/** Among parts of mixed kinds, all of the limit's kind may be gone. So a range that has nothing to delete is not refused. */
+async function refuseMisfit(reader: PairReader, ask: Question, { end, start }: Span): Promise<void> {
+  const verdict = await ask(reader);
+  if (typeof verdict !== 'string' || compareKeys(start, end) >= 0) return;
+  if ((await reader.readPage({ start, end, isReverse: false }, 1)).length > 0) throw invalid(`clear: ${verdict}`);
 }
 
 /** Makes a check follow the first step of a scan. */
@@ -159,6 +182,16 @@ function isDue(forms: Map<string, number>, form: string): boolean {
   if (before === settled) return false;
   forms.set(form, before + 1);
   return (before & (before + 1)) === 0;
+}
+
+function tupleKeysOf(shape: Shape): PartedKeys {
+  return {
+    id: shape.name,
+    maxParts: Number.POSITIVE_INFINITY,
+    keyOf: (parts) => shape.storedKey(parts),
+    place: () => `collection ${shown(shape.name)}`,
+    partName: (at) => `part ${at} of the keys`,
+  };
 }
 
 function keysOfRows(rows: IndexRows, isJson = false): PartedKeys {
