@@ -3,14 +3,35 @@ export { DatabaseSnapshot, DatabaseTransaction, type DeclaredCalls, type Declare
 export { type CollectionSize, estimateSizes } from './collection-sizes.ts';
 export type { CollectionOptions } from './entries/collection-shape.ts';
 export { type KeyPage, readKeyPage } from './entries/key-page.ts';
-export type { DeclaredIndex, DeclaredView, FieldsOf, IndexDeclarations } from './indexes/declared-indexes.ts';
-export type { IndexOptions, QueryableIndex } from './indexes/index-calls.ts';
+export type {
+  DeclaredBy,
+  DeclaredIndex,
+  DeclaredLookups,
+  DeclaredView,
+  DeclaredViewBy,
+  FieldsOf,
+  IndexDeclarations,
+} from './indexes/declared-indexes.ts';
+export type { IndexOptions, IndexQueries, NoClear, QueryableIndex } from './indexes/index-calls.ts';
 export { indexNamesIn } from './indexes/index-copy.ts';
 export { removeRetiredRows } from './indexes/retired-rows.ts';
 export { nextStepOf } from './indexes/schema-change.ts';
 export type { MigrationSteps } from './migration/migration-calls.ts';
 export type { Patch } from './patches/patch-calls.ts';
-export { allOf, anyOf, gt, gte, has, lt, lte, not, oneOf, startsWith } from './rows/operators.ts';
+export {
+  allOf,
+  anyOf,
+  type Compared,
+  gt,
+  gte,
+  has,
+  lt,
+  lte,
+  not,
+  type Operator,
+  oneOf,
+  startsWith,
+} from './rows/operators.ts';
 export type { GroupBy, Where } from './rows/where-calls.ts';
 export {
   type CollectionKinds,

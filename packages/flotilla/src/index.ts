@@ -107,7 +107,21 @@ export {
   type WholeQueue,
   type WorkOptions,
 } from '@flotilla/transaction';
-export type { ChangeRange, ChangesOptions, Commit, CommitChange } from '@flotilla/transaction/internal';
+// A program with `declaration` can export a handle or a condition only if the compiler finds a name for each part of its type.
+export type {
+  ChangeRange,
+  ChangesOptions,
+  Commit,
+  CommitChange,
+  Compared,
+  DeclaredBy,
+  DeclaredIndex,
+  DeclaredLookups,
+  DeclaredViewBy,
+  IndexQueries,
+  NoClear,
+  Operator,
+} from '@flotilla/transaction/internal';
 export type { ArchiveOptions } from './archive-options.ts';
 export type { BackupOptions } from './backup.ts';
 export { type ConnectOptions, connect } from './connect.ts';

@@ -103,7 +103,7 @@ type DeclaredScan<Fields extends Parts, Key> = DeclaredRange<Fields, Key> &
  * The lookups of `Index` and `IndexQueries`, for an index with these fields. Each call with `where` has two overloads: only then does the
  * compiler leave `Same` out when it compares, so that a declared index fits the type of any index.
  */
-interface DeclaredLookups<Value, Key, Fields extends Parts, Options>
+export interface DeclaredLookups<Value, Key, Fields extends Parts, Options>
   extends AggregateCall<Value, Key, DeclaredRange<Fields, Key>, Options> {
   /** The value of the entry with these fields. Among several, that of the lowest key. */
   get(fields: Given<Fields>, options?: Options): Promise<Value | undefined>;
@@ -151,7 +151,8 @@ export interface DeclaredBy<Value, Key, Indexes> extends Declaring<Indexes> {
   by<Name extends keyof Indexes & string>(name: Name): DeclaredIndex<Value, Key, FieldsOf<Value, Indexes[Name]>>;
 }
 
-interface DeclaredViewBy<Value, Key, Indexes> {
+/** The `by` of such a collection in a transaction or a snapshot. */
+export interface DeclaredViewBy<Value, Key, Indexes> {
   /** The lookups of a declared index, which see a transaction's own writes. */
   by<Name extends keyof Indexes & string>(
     name: Name,

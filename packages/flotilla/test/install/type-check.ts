@@ -14,6 +14,28 @@ const bytes: Uint8Array | undefined = await db.get(Uint8Array.of(1));
 for await (const { key, value } of db.scan({ prefix: 's' })) console.log(key.toUpperCase(), value, text, bytes);
 `;
 
+/** A module of an application that has `declaration`. The compiler has to find a name for the type of each export. */
+const handles = `
+import { gte, open } from 'flotilla';
+
+export const db = await open();
+const indexes = { email: { on: 'email', unique: true } } as const;
+export const plain = db.collection<{ age: number }>('plain');
+export const users = db.collection<{ email: string }, string, typeof indexes>('users', { indexes });
+export const byEmail = users.by('email');
+export const byAge = plain.by('age');
+export const mails = db.queue<string>('mails');
+export const worker = mails.work(() => {});
+export const manual = await db.begin();
+export const snapshot = await db.snapshot();
+export const views = [manual.in(users), manual.in(plain), manual.in(mails), snapshot.in(users)] as const;
+export const lookups = [manual.in(users).by('email'), snapshot.in(plain).by('age')] as const;
+export const feed = db.changes([{ collection: users }, { collection: plain }]);
+export const adults = { age: gte(18) };
+export const totals = await plain.aggregate({ sum: 'age' });
+export const groups = await plain.aggregate({ groupBy: 'age' });
+`;
+
 const routes = `
 import type { HttpServerOptions } from 'flotilla/server';
 
@@ -53,13 +75,14 @@ export async function checkTypes(project: InstalledProject): Promise<string | un
   const imports = entries.map((name, place) => `export * as e${place} from '${name.replace('.', 'flotilla')}';\n`);
   await project.write('types/entries.mts', imports.join(''));
   await project.write('types/program.mts', program);
+  await project.write('types/handles.mts', handles);
   await project.write('types/routes.mts', routes);
   await project.write('types/common.cts', commonModule);
   const own = fileURLToPath(new URL('../../../../node_modules/typescript/bin/tsc', import.meta.url));
   const older = join(project.directory, 'node_modules', 'typescript', 'bin', 'tsc');
   for (const { include, ...target } of targets) {
     const options = { lib: ['es2023', 'esnext.disposable'], types: ['node'], strict: true, noEmit: true };
-    const compilerOptions = { ...target, ...options, target: 'es2022', skipLibCheck: false };
+    const compilerOptions = { ...target, ...options, target: 'es2022', skipLibCheck: false, declaration: true };
     const path = `types/${target.moduleResolution}.json`;
     await project.write(path, JSON.stringify({ compilerOptions, include }));
     // 5.9 is slow, and the declarations are the same for every target, so it looks into them once. Only the soak gives it the other targets.
