@@ -1,0 +1,3 @@
+import { testSessions } from './session-tests.ts';
+
+testSessions('other');
