@@ -16,7 +16,7 @@ Installs when needed, builds, and runs the quick checks. test/README.md says whe
   --all              runs every check. Otherwise the three above take what has passed on the same tree from ${runsFolder}
   --only STEP        runs one step, or those of its files whose paths begin with a FILE, on what was last built
   --list             prints the checks, each with its step first, and runs nothing
-  --remember-times   writes down the times of the last thorough run, by which later runs balance their jobs, and runs nothing
+  --remember-times   writes down the times of the last thorough run and release check, by which later runs balance their jobs
   --help             prints this text
 
 Exit codes: 0 everything has passed · 1 something has failed · 64 invalid options · 69 every check has skipped itself · 130 interrupted`;
@@ -34,7 +34,7 @@ export function parseOptions(args) {
   if (only === undefined && files.length > 0)
     throw new Refusal(`unknown argument ${files[0]} (--help lists the options)`);
   if (remembersTimes && args.length > 1) throw new Refusal('--remember-times goes without other options');
-  const longTier = soak ? 'soak' : 'thorough';
+  const longTier = soak || remembersTimes ? 'soak' : 'thorough';
   /** @type {Tier} */
   const tier = certain || thorough || soak || remembersTimes ? longTier : 'quick';
   const usesJournal = tier !== 'quick' && !all && only === undefined;

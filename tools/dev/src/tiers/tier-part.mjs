@@ -38,24 +38,31 @@ export function tierPart(tier) {
       const checks = all.filter(({ name }) => chosen.has(name));
       const jobs = [
         ...checks.flatMap((check) => ('args' in check ? [programJob(tier, check, seedOf)] : [])),
-        ...batchesOf(checks.flatMap((check) => ('file' in check ? [check] : []))).map((batch) => filesJob(tier, batch)),
+        ...batchesOf(
+          tier,
+          checks.flatMap((check) => ('file' in check ? [check] : [])),
+        ).map((batch) => filesJob(tier, batch)),
       ];
       // The longest job comes first, so that short ones fill the end.
-      return jobs.sort((one, other) => totalSeconds(other.checks) - totalSeconds(one.checks));
+      return jobs.sort((one, other) => totalSeconds(tier, other.checks) - totalSeconds(tier, one.checks));
     },
   };
 }
 
-/** @param {readonly string[]} checks */
-function totalSeconds(checks) {
-  return checks.reduce((sum, check) => sum + secondsOf(check), 0);
+/**
+ * @param {Tier} tier
+ * @param {readonly string[]} checks
+ */
+function totalSeconds(tier, checks) {
+  return checks.reduce((sum, check) => sum + secondsOf(tier, check), 0);
 }
 
 /**
  * Divides files among runs of vitest. The files that can share a run are cut, in their order, into the fewest batches of about equal time.
+ * @param {Tier} tier
  * @param {readonly FileCheck[]} checks
  */
-function batchesOf(checks) {
+function batchesOf(tier, checks) {
   /** @type {Map<string, FileCheck[]>} */
   const kinds = new Map();
   for (const check of checks) {
@@ -66,13 +73,16 @@ function batchesOf(checks) {
     kinds.set(kind, [...(kinds.get(kind) ?? []), check]);
   }
   return [...kinds.values()].flatMap((kind) => {
-    const seconds = totalSeconds(kind.map(({ name }) => name));
+    const seconds = totalSeconds(
+      tier,
+      kind.map(({ name }) => name),
+    );
     const share = seconds / Math.ceil(seconds / secondsOfJob);
     /** @type {FileCheck[][]} */
     const batches = [];
     let before = 0;
     for (const check of kind) {
-      const own = secondsOf(check.name);
+      const own = secondsOf(tier, check.name);
       const place = Math.floor((before + own / 2) / share);
       batches[place] = [...(batches[place] ?? []), check];
       before += own;
