@@ -2,6 +2,7 @@
 export const collectionLimits = {
   maxKeyBytes: 7 * 1024,
   maxValueBytes: 6 * 1024 * 1024 - 16,
+  allowsEmptyKey: true,
   // A line may have a structured value three times: as base64, as Node prints it, and as a document.
   maxCharactersPerByte: 16,
 };

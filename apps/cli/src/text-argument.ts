@@ -1,3 +1,4 @@
+import type { InCollection } from './collection/collection-option.ts';
 import { CommandError } from './command-context.ts';
 import { exitCode } from './exit-code.ts';
 import { bytesFromText, describeEncoding, type TextEncoding } from './text-encoding.ts';
@@ -24,9 +25,10 @@ export function bytesFromArgument(name: string, text: string, encoding: TextEnco
   return bytes;
 }
 
-/** @throws {CommandError} when the key is empty or not what the encoding asks for. */
-export function keyFromArgument(text: string, encoding: TextEncoding): Uint8Array {
-  const key = bytesFromArgument('KEY', text, encoding);
-  if (key.length === 0) throw new CommandError('KEY is empty; a key has at least one byte', exitCode.badData);
+/** @throws {CommandError} when a raw key is empty, or the key is not what the encoding asks for. */
+export function keyFromArgument(text: string, options: EncodingOptions & InCollection): Uint8Array {
+  const key = bytesFromArgument('KEY', text, encodingOf(options));
+  if (key.length === 0 && options.in === undefined)
+    throw new CommandError('KEY is empty; a key has at least one byte', exitCode.badData);
   return key;
 }

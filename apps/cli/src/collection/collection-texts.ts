@@ -50,7 +50,7 @@ export class CollectionTexts implements EntryTexts {
   async key(given: Uint8Array, use: KeyUse): Promise<Uint8Array> {
     const text = this.#textOf(given);
     if (text === undefined) return given;
-    if (this.#args.keys === 'tuple') return wholeTuple(text);
+    if (this.#args.keys === 'tuple') return tupleBytes(text);
     if (hexKey.test(text)) return this.#keyOfHex(given, text);
     if (!text.startsWith('[')) return given;
     const { hasStrayKeys, keys } = await this.#usualKinds();
@@ -61,7 +61,7 @@ export class CollectionTexts implements EntryTexts {
     }
     if (keys !== 'tuple' && !hasStrayKeys) return given;
     if (hasStrayKeys) return this.#keyAmongBoth(given, text, use, keys === 'tuple');
-    return this.#args.force === true && !isTuple(text) ? given : wholeTuple(text);
+    return this.#args.force === true && !isTuple(text) ? given : tupleBytes(text);
   }
 
   async bound(given: Uint8Array): Promise<Uint8Array> {
@@ -85,7 +85,7 @@ export class CollectionTexts implements EntryTexts {
     if (first.misfit === undefined) return first.content;
     // The sample may have missed that the collection has values like the one under this key.
     const value = usual.values === undefined ? undefined : await this.#get(key);
-    const kinds = value === undefined ? usual : kindsOf(await this.#sampled(), { key, value });
+    const kinds = value === undefined ? usual : kindsBesideEmptyKey(await this.#sampled(), { key, value });
     const { content, misfit } = this.#judged(kinds, key, given);
     if (misfit === undefined || this.#args.force === true) return content;
     const other = kinds.values === 'indexed' ? '; --values structured reads dates and the like' : '';
@@ -100,7 +100,7 @@ export class CollectionTexts implements EntryTexts {
         : given.key;
     const kinds = await this.#usualKinds();
     const isJson = this.#valuesOf(kinds) === 'structured' && decodedContent(given.value) !== undefined;
-    const isExact = isJson && (this.#args.force === true || misfitOf(kinds, key, given.value) === undefined);
+    const isExact = isJson && (this.#args.force === true || entryMisfitOf(kinds, key, given.value) === undefined);
     return { key, value: isExact ? given.value : await this.value(key, given.value) };
   }
 
@@ -116,7 +116,7 @@ export class CollectionTexts implements EntryTexts {
   ): { content: Uint8Array; misfit?: string | undefined } {
     const content = this.#contentOf(kinds, given);
     const isStated = this.#args.values === 'structured' && (kinds.values === undefined || kinds.values === 'other');
-    const misfit = misfitOf(isStated ? { ...kinds, values: 'structured' } : kinds, key, content);
+    const misfit = entryMisfitOf(isStated ? { ...kinds, values: 'structured' } : kinds, key, content);
     if (misfit === undefined && this.#isText && this.#args.values === undefined) this.#warnOfDoubt(kinds, content);
     return { content, misfit };
   }
@@ -144,7 +144,7 @@ export class CollectionTexts implements EntryTexts {
   /** A collection that has both kinds of keys has mostly been damaged by a tuple's text. */
   async #keyAmongBoth(given: Uint8Array, text: string, use: KeyUse, hasMoreTuples: boolean): Promise<Uint8Array> {
     if (!isTuple(text)) return given;
-    const tuple = wholeTuple(text);
+    const tuple = tupleBytes(text);
     const [isText, isOfTuple] = (await Promise.all([this.#get(given), this.#get(tuple)])).map(Boolean);
     const usual = hasMoreTuples ? tuple : given;
     if (isText !== isOfTuple) return use === 'write' ? usual : isText ? given : tuple;
@@ -221,7 +221,7 @@ export class CollectionTexts implements EntryTexts {
   }
 
   #usualKinds(): Promise<CollectionKinds> {
-    this.#kinds ??= this.#sampled().then((sample) => kindsOf(sample));
+    this.#kinds ??= this.#sampled().then((sample) => kindsBesideEmptyKey(sample));
     return this.#kinds;
   }
 
@@ -244,15 +244,21 @@ function tupleBytes(text: string): Uint8Array {
   }
 }
 
-function wholeTuple(text: string): Uint8Array {
-  const key = tupleBytes(text);
-  if (key.length > 0) return key;
-  throw new CommandError('the key is an empty tuple; a key has at least one part', exitCode.badData);
+/** The empty text and the empty tuple are the same bytes, so that key says nothing about the kind of the others. */
+function kindsBesideEmptyKey(sample: CollectionSample, replaced?: Pair): CollectionKinds {
+  const { hasStrayKeys, keys } = kindsOf({ ...sample, entries: sample.entries.filter(({ key }) => key.length > 0) });
+  return { ...kindsOf(sample, replaced), hasStrayKeys, keys };
+}
+
+/** As `misfitOf`, but the empty key fits among keys of any kind. */
+function entryMisfitOf(kinds: CollectionKinds, key: Uint8Array, content: Uint8Array): string | undefined {
+  return misfitOf(key.length === 0 ? { ...kinds, keys: undefined } : kinds, key, content);
 }
 
 function isTuple(text: string): boolean {
   try {
-    return tupleOfText(text).length > 0;
+    tupleOfText(text);
+    return true;
   } catch {
     return false;
   }

@@ -35,8 +35,7 @@ export const watchCollection: Command<WatchArguments> = async (context, args) =>
     throw new CommandError('KEY and --prefix exclude each other', exitCode.usage);
   }
   const encoding = encodingOf(args);
-  const given =
-    key === undefined ? bytesFromArgument('--prefix', prefix ?? '', encoding) : keyFromArgument(key, encoding);
+  const given = key === undefined ? bytesFromArgument('--prefix', prefix ?? '', encoding) : keyFromArgument(key, args);
   const entryLine = options.json || args.typed === true ? await jsonLines(args) : undefined;
   const forPeople = terminal.isOutputTty && encoding === 'utf8' ? await terminalKeys(true) : undefined;
   return withKeys(context, args, async (keys, connection) => {

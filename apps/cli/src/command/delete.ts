@@ -22,7 +22,7 @@ export const deleteKeys: Command<DeleteArguments> = async (context, args) => {
   if (given === 0) throw new CommandError('say what to delete: a KEY, --prefix or --all', exitCode.usage);
   if (given > 1) throw new CommandError('KEY, --prefix and --all exclude each other', exitCode.usage);
   const encoding = encodingOf(args);
-  if (key !== undefined) return deleteKey(context, args, keyFromArgument(key, encoding));
+  if (key !== undefined) return deleteKey(context, args, keyFromArgument(key, args));
   const start = bytesFromArgument('--prefix', prefix ?? '', encoding);
   if (start.length === 0 && all !== true) {
     throw new CommandError('--prefix is empty, and would match every key', exitCode.usage, {

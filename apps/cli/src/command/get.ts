@@ -19,7 +19,7 @@ export const get: Command<{ readonly key: string } & TextOptions & TypedOption &
   const { terminal, options } = context;
   const encoding = encodingOf(args);
   const jsonLine = await jsonLines(args);
-  let key = keyFromArgument(args.key, encoding);
+  let key = keyFromArgument(args.key, args);
   const value = await withKeysToRead(context, args, async (keys, connection) => {
     key = await (await entryTexts(context, args, keys)).key(key, 'read');
     const found = await keys.get(key, context.interrupt);

@@ -20,7 +20,7 @@ export const put: Command<PutArguments> = async (context, args) => {
     throw new CommandError('--ttl-ms needs --in, because only the keys of collections expire', exitCode.usage);
   }
   const encoding = encodingOf(args);
-  const givenKey = keyFromArgument(args.key, encoding);
+  const givenKey = keyFromArgument(args.key, args);
   return withKeys(context, args, async (keys) => {
     const texts = await entryTexts(context, args, keys);
     const key = await texts.key(givenKey, 'write');

@@ -27,6 +27,8 @@ export interface RecordShape {
 export interface RecordLimits {
   readonly maxKeyBytes: number;
   readonly maxValueBytes: number;
+  /** Collections have an empty key, and raw keys do not. */
+  readonly allowsEmptyKey?: boolean;
   /** The most characters that a file spends on one byte of a record. Unless given six, as in JSON's `\u0000`. */
   readonly maxCharactersPerByte?: number;
 }
@@ -49,10 +51,11 @@ export function parseRecordLine(
 }
 
 /** Returns the parsed line, or a refusal if its key or value exceeds the cluster's limits. */
-export function withinLimits(parsed: RecordLine, { maxKeyBytes, maxValueBytes }: RecordLimits): RecordLine {
+export function withinLimits(parsed: RecordLine, limits: RecordLimits): RecordLine {
+  const { allowsEmptyKey, maxKeyBytes, maxValueBytes } = limits;
   if (parsed.type !== 'record') return parsed;
   const { key, value } = parsed;
-  if (key.length === 0) return malformed('key is empty');
+  if (key.length === 0 && allowsEmptyKey !== true) return malformed('key is empty');
   if (key.length > maxKeyBytes) return malformed(tooLarge('key', key.length, maxKeyBytes));
   return value.length > maxValueBytes ? malformed(tooLarge('value', value.length, maxValueBytes)) : parsed;
 }

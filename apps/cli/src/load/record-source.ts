@@ -54,15 +54,17 @@ export function tabbed<Options extends SourceOptions>(options: Options): Options
 
 /** The format that a file's name or first bytes suggest. */
 export function detectFormat(path: string, firstBytes: Uint8Array): LoadFormat {
-  const text = Buffer.from(firstBytes)
+  const whole = Buffer.from(firstBytes)
     .toString('latin1')
-    .replace(/^\xef\xbb\xbf/, '')
-    .trimStart();
-  if (/\.(ndjson|jsonl)$/i.test(path)) return /^\[\s*\{/.test(text) ? 'json' : 'ndjson';
+    .replace(/^\xef\xbb\xbf/, '');
+  const text = whole.trimStart();
+  if (/\.(ndjson|jsonl)$/i.test(path)) return /^\[\s*\{|^\{[\r\n]+\s+"/.test(text) ? 'json' : 'ndjson';
   if (/\.csv$/i.test(path)) return 'csv';
   if (/\.(tsv|tab)$/i.test(path)) return 'tsv';
   // A line of `scan` on a terminal begins with a tuple.
   if (/^\[[^\t\r\n{]*\]\t[^\r\n]*\S/.test(text)) return 'tsv';
+  // The line of an empty key begins with a tab, as indented JSON does. The next line tells them apart.
+  if (/^\t([^\t\r\n]*[\r\n]+[^\t\r\n ][^\t\r\n]*\t|[^\s[{][^\t\r\n]*\s*$)/.test(whole)) return 'tsv';
   if (text.startsWith('[')) return 'json';
   if (text.startsWith('{')) return isDocument(text) ? 'json' : 'ndjson';
   if (/\.json$/i.test(path)) return 'ndjson';

@@ -90,6 +90,8 @@ function rowContent(cells: readonly string[], table: TableShape, readRow: RowRea
 export function pairOfRow(row: readonly string[], table: TableShape, shape: RecordShape): RecordLine {
   const texts = [row[table.key] ?? '', row[table.value] ?? ''] as const;
   if (texts.some((text) => text.includes('\ufffd'))) return malformed(notUtf8);
+  // In a table that `export` has not written, an empty cell is a key that somebody left out.
+  if (texts[0] === '' && table.encoding === undefined) return malformed('key is empty');
   const encoding = table.encoding === undefined ? '' : (row[table.encoding] ?? '');
   if (encoding === guardedEncoding) return fromTexts(unguarded(texts[0]), unguarded(texts[1]), 'utf8');
   if (encoding !== '' && encoding !== 'utf8' && encoding !== 'hex' && encoding !== 'base64') {

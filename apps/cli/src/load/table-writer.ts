@@ -22,7 +22,9 @@ export function tableRow(key: Uint8Array, value: Uint8Array, separator: ',' | '\
   const [keyText = '', valueText = ''] = texts;
   const isGuarded = isFormula(keyText) || isFormula(valueText);
   const guard = isGuarded ? formulaGuard : '';
-  const fields = [field(`${guard}${keyText}`), field(`${guard}${valueText}`), isGuarded ? guardedEncoding : ''];
+  // `load` passes over a row whose cells are all blank.
+  const plain = `${keyText}${valueText}`.trim() === '' ? 'utf8' : '';
+  const fields = [field(`${guard}${keyText}`), field(`${guard}${valueText}`), isGuarded ? guardedEncoding : plain];
   return `${fields.join(separator)}\r\n`;
 }
 

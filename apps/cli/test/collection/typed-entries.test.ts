@@ -161,7 +161,6 @@ test('load reads every export of JSON back unchanged', async () => {
     ['export', '-', '--typed', '--format', 'json'],
     ['scan', '--json'],
   ];
-  const stored = (of: string) => entriesOf(transactions.client.collection(of, { keys: 'bytes', values: 'bytes' }));
   const cases = [
     ['tuple', 'structured'],
     ['text', 'json'],
@@ -185,6 +184,77 @@ test('load reads every export of JSON back unchanged', async () => {
       expect(await stored(`to${at}-${way}`)).toEqual(original);
     }
   }
+});
+
+/** NDJSON as jq prints it. */
+const pretty = (lines: string) => lines.replace(/^.+$/gm, (line) => JSON.stringify(JSON.parse(line), undefined, 2));
+const stored = (of: string) => entriesOf(transactions.client.collection(of, { keys: 'bytes', values: 'bytes' }));
+
+test.each([1, 3])('load reads %i records as jq prints them', async (count) => {
+  for (let n = 0; n < count; n += 1) {
+    await transactions.client.collection(`jq-json${count}`).put(`u${n}`, { name: '}{"', n });
+    await transactions.client.collection(`jq-string${count}`).put(`u${n}`, 'hello');
+    await dated(`jq-dated${count}`).put(['a', n], { at: new Date(n) });
+  }
+  for (const from of ['json', 'string', 'dated'].map((kind) => `jq-${kind}${count}`)) {
+    for (const way of ['--json', '--typed']) {
+      await run(`${from}${way}`, ['load', '-'], { input: pretty(await run(from, ['scan', way])) });
+      expect(await stored(`${from}${way}`)).toEqual(await stored(from));
+    }
+  }
+  const input = pretty(await run(`jq-json${count}`, ['export', '-', '--key', 'id', '--format', 'ndjson']));
+  await run(`jq-documents${count}`, ['load', '-', '--key', 'id'], { input });
+  expect(await run(`jq-documents${count}`, ['get', 'u0'])).toBe('{"id":"u0","name":"}{\\"","n":0}');
+  expect(await stored(`jq-documents${count}`)).toHaveLength(count);
+});
+
+test.each([
+  pretty('{"id":"a","text":"b"}\n{"id":"c","text":"d"}\n'),
+  pretty('{"key":"a","document":{},"more":"b"}\n'),
+  '{\n  "key": "a",\n  "value": "b",\n',
+])('nothing is stored of the fields of %j', async (input) => {
+  await run('no-fields', ['load', '-'], { ...refused, input });
+  expect(await stored('no-fields')).toEqual([]);
+});
+
+test('an object that cannot be a record has a record in each member', async () => {
+  await run('words', ['load', '-'], { input: pretty('{"key":"a","value":"b","word":"c"}') });
+  expect(await run('words', ['scan'])).toBe('key\ta\nvalue\tb\nword\tc\n');
+});
+
+test('the empty key of a collection is taken back', async () => {
+  const texts = transactions.client.collection('empty-text');
+  for (const key of ['', 'a']) await texts.put(key, { n: 1 });
+  const tuples = transactions.client.collection('empty-tuple', { keys: 'tuple' });
+  for (const key of [[], ['a'], ['b']]) await tuples.put(key, { n: 1 });
+  const blanks = transactions.client.collection('empty-value', { values: 'text' });
+  for (const key of ['', ' ']) await blanks.put(key, '');
+  const formats = ['csv', 'tsv', 'json', 'ndjson'].map((format) => ['export', '-', '--format', format]);
+  for (const from of ['empty-text', 'empty-tuple', 'empty-value']) {
+    for (const [way, args] of [...formats, ['scan'], ['scan', '--typed']].entries()) {
+      const input = await run(from, args);
+      for (let round = 0; round < 2; round += 1) await run(`${from}${way}`, ['load', '-'], { input });
+      expect(await stored(`${from}${way}`), `${from}: ${args}`).toEqual(await stored(from));
+    }
+  }
+  for (const format of ['csv', 'ndjson']) {
+    const input = await run('empty-text', ['export', '-', '--key', 'id', '--format', format]);
+    await run(`empty-${format}`, ['load', '-', '--key', 'id'], { input });
+    expect(await run(`empty-${format}`, ['get', ''])).toBe('{"id":"","n":1}');
+  }
+  for (const [name, key] of [
+    ['empty-text', ''],
+    ['empty-tuple', ''],
+    ['empty-tuple', '[]'],
+  ] as const) {
+    await run(name, ['put', key, '{"n":2}']);
+    expect(await run(name, ['get', ''])).toBe('{"n":2}');
+    await run(name, ['delete', key]);
+    await run(name, ['get', key], { code: 1 });
+  }
+  expect([await texts.count(), await tuples.count()]).toEqual([1, 2]);
+  await run('empty-text', ['load', '-'], { ...refused, input: 'key,value\n,{}\n' });
+  await run('empty-text', ['load', '-', '--key', 'id'], { ...refused, input: 'id,n\n,1\n' });
 });
 
 test('conditions and totals, by keys and by an index', async () => {

@@ -52,6 +52,17 @@ test('loads a JSON array that was saved under the name of NDJSON', async () => {
   expect(keysWritten()).toEqual(['k1']);
 });
 
+test('loads indented records, from a pipe in pieces of a byte, and from a file behind its checkpoint', async () => {
+  const indented = (lines: string) => lines.replace(/^.+$/gm, (line) => JSON.stringify(JSON.parse(line), undefined, 2));
+  bench.terminal.type(...indented(records(2)));
+  expect(await bench.run('load', '-')).toBe(0);
+  await writeFile(file, indented(`${records(2, 3)}{"key":"k5"}\n`));
+  expect(await bench.run('load', file)).toBe(65);
+  await writeFile(file, indented(records(3, 3)));
+  expect(await bench.run('load', file)).toBe(0);
+  expect(keysWritten()).toEqual(['k1', 'k2', 'k3', 'k4', 'k5']);
+});
+
 test('loads TSV from standard input, told by its first line', async () => {
   bench.terminal.type('\na\t1\nb', '\t2\n');
   expect(await bench.run('load', '-')).toBe(0);
