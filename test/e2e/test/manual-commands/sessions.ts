@@ -14,7 +14,7 @@ export const notRun: Readonly<Record<string, string>> = {
   'npx nx affected': 'It runs tests of the checkout.',
   'npm run build': 'It changes the checkout. Every run of the tests begins with it.',
   'npm run format': 'It changes the checkout.',
-  'npm run docs': 'It builds the checkout, and serves until it is stopped. The test site builds and serves the same site.',
+  'npm run docs': 'It builds the checkout, and serves until it is stopped. The site has tests of its own.',
   'npm run explore': 'It builds the checkout and takes minutes. The simulation has tests of its own.',
   'npm run release-check': 'It runs this test, and takes hours. The release check has tests of its own.',
   'npm run chaos --': 'It builds the checkout and takes minutes. The test chaos covers its command line.',
