@@ -2,11 +2,13 @@ import { decodeStructured, isStructured, tupleTextOf } from '@flotilla/txn-forma
 import { valueMatcherOf } from '@flotilla/txn-format/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { fieldOfText } from '../src/indexes/field-text.ts';
+import { misfitOfWhere } from '../src/rows/bound-kinds.ts';
 import { conditionIn } from '../src/rows/where.ts';
 import { contentOfText, kindsOf, misfitOf } from '../src/text/collection-kinds.ts';
 import { typedJsonOf, valueOfTypedJson } from '../src/text/typed-json.ts';
 import { tupleOfText, valueOfText } from '../src/text/value-text.ts';
-import { whereOfTexts } from '../src/text/where-text.ts';
+import { needsQuotes, whereOfTexts } from '../src/text/where-text.ts';
 import { encodeStructured, textOfValue } from '../src/values/structured-value.ts';
 import { encodeTuple } from '../src/values/tuple-key.ts';
 
@@ -58,6 +60,10 @@ test.each([
   ['[1 2]', 'expected a comma or ]'],
   ["'open", "expected the closing ' at the end"],
   ['Uint8Array(1) [ 256 ]', 'cannot hold'],
+  ['{at:2024-02-31T00:00Z}', 'no day of the calendar'],
+  ['Date(2023-02-29)', 'no day of the calendar'],
+  ['Date(Feb 31 2024)', 'no day of the calendar'],
+  ['9007199254740993', 'would round'],
   ['process.exit(1)', 'expected a value'],
   ['['.repeat(5_000), 'more than 1000 levels'],
 ])('a text that is no value is refused with the cause: %#', (given, cause) => {
@@ -82,6 +88,84 @@ test('conditions select by the short form and by the notation of the library', (
   expect([selected(`at=${day}`), selected('at>2024-01-01'), selected('at<2024-01-01')]).toEqual([[0, 1], [0, 1], [2]]);
   expect(selected("anyOf({ tags: has('x') }, { n: oneOf([3]) })")).toEqual([0, 2]);
   for (const bad of ['n', 'n=', 'n=>1', '=1', '{ n: big(1) }']) expect(() => selected(bad)).toThrow('cannot be read');
+});
+
+function matching(fields: readonly unknown[], text: string): unknown[] {
+  const shape = { decode: () => undefined, hasJsonValues: false, hasOwnCodec: false };
+  const matches = valueMatcherOf(conditionIn(shape, { where: whereOfTexts([text]) })!);
+  return fields.filter((x) => matches({ x }));
+}
+
+const signs = Object.entries<(a: number, b: number) => boolean>({
+  '=': (a, b) => a === b,
+  '>': (a, b) => a > b,
+  '>=': (a, b) => a >= b,
+  '<': (a, b) => a < b,
+  '<=': (a, b) => a <= b,
+});
+
+test.each(signs)('%s compares times by their instants, however they are written', (sign, holds) => {
+  const times = [
+    '',
+    'T00:00Z',
+    'T00:00:00.000Z',
+    'T12:00Z',
+    'T12:00:00Z',
+    'T12:00:00.000Z',
+    'T12:00:00.5Z',
+    'T12:00:00.510Z',
+    'T12:00:30Z',
+  ]
+    .map((time) => `2024-05-01${time}`)
+    .concat('2024-04-30', '2024-05-02');
+  const stored = [...times, ...times.map((time) => new Date(time))];
+  for (const typed of [...times, '2024-05-01T14:00+02:00', '2024-04-30T23:00-01:00']) {
+    const wanted = stored.filter((time) => holds(new Date(time).getTime(), Date.parse(typed)));
+    expect(matching([...stored, 5, true], `x${sign}${typed}`), typed).toEqual(wanted);
+  }
+});
+
+test.each(signs)('%s compares a number with numbers and bigints, and with nothing else', (sign, holds) => {
+  const stored = [-2, -1.5, 1, 1.5, 2, -2n, -1n, 1n, 2n];
+  for (const typed of [-1.5, 1, 1.5]) {
+    const wanted = stored.filter((number) => holds(Number(number), typed));
+    expect(matching([...stored, '1', true, new Date(1), Buffer.of(1)], `x${sign}${typed}`)).toEqual(wanted);
+  }
+});
+
+test('comparisons are joined by "and" or a comma, and what only looks like one is refused', () => {
+  for (const joint of [' and ', ' AND ', ', ', ',', ' && '])
+    expect(matching([1, 7, 100], `x>5${joint}x<100`)).toEqual([7]);
+  for (const bad of ['x>5 or x<2', 'x>5 x<9', 'x>5 and <9', 'x>5;x<9']) expect(() => matching([], bad)).toThrow('join');
+  for (const bad of ['x>2024-07-01T12:00', 'x=2024-02-31']) expect(() => matching([], bad)).toThrow('with its zone');
+  expect(matching(['b', 1, true], 'x>a')).toEqual(['b']);
+  const strings = [
+    'a and x=1',
+    'a, b',
+    'a,x<1',
+    'a && x = 1',
+    'a,b =1',
+    '/?a=1&b=2',
+    '2024-02-31',
+    '2024-05-01T12:00',
+    '7',
+  ];
+  for (const one of strings)
+    expect(matching(strings, `x=${needsQuotes(one) ? JSON.stringify(one) : one}`)).toEqual([one]);
+});
+
+test('a condition misfits only if none of its types is stored', () => {
+  const contents = [encodeStructured({ at: new Date(0), day: '2024-05-01', n: 1, big: 1n })];
+  const misfit = (text: string) => misfitOfWhere('c', whereOfTexts([text]), contents);
+  for (const text of ['at<2024-06-01', 'day>2024-06-01', 'n>1', 'big>1', 'big=1', 'n=null', 'other>1'])
+    expect(misfit(text), text).toBeUndefined();
+  for (const text of ['n>abc', 'n!=abc', "{ n: gt('5') }"]) expect(misfit(text)).toContain('is stored as a number');
+});
+
+test('an impossible day is no date in any notation', () => {
+  expect(() => valueOfTypedJson({ $date: '2024-02-31T00:00Z' })).toThrow('no valid $date');
+  expect(() => fieldOfText('Date(2024-04-31)')).toThrow('is no date');
+  expect(valueOfText('2024-02-29T23:00-02:00')).toEqual(new Date('2024-03-01T01:00Z'));
 });
 
 test('a write is judged by the entries that are there, also beside a damaged one', () => {

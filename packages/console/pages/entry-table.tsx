@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { FieldView, PairView } from '../src/api/data.ts';
+import { visibleText } from '../src/visible-text.ts';
 import { fromBase64, labelOf, labelOfBeginning } from './byte-text.ts';
 import { Column } from './column.tsx';
 import { type DataPlace, linkTo } from './data-place.ts';
@@ -52,7 +53,7 @@ export function EntryTable({ format, onField, pairs, place }: EntryTableProps) {
   const [hidden, setHidden] = useState<readonly string[]>([]);
   const columns = allNames.slice(0, mostColumns);
   const names = columns.filter((name) => !hidden.includes(name));
-  const hasValues = columns.length === 0 || pairs.some(({ fields }) => fields === undefined);
+  const hasValues = columns.length === 0 || (names.length === 0 && pairs.some(({ fields }) => fields === undefined));
   const hasExpiry = pairs.some(({ expiresAtMs }) => expiresAtMs !== undefined);
   return (
     <>
@@ -66,7 +67,7 @@ export function EntryTable({ format, onField, pairs, place }: EntryTableProps) {
             <tr>
               <Column title="Key" />
               {names.map((name) => (
-                <Column key={name} title={name || '""'} kind="field" />
+                <Column key={name} title={visibleText(name) || '""'} kind="field" />
               ))}
               {hasValues && <Column title="Value" />}
               {hasExpiry && <Column title="Expires" />}
@@ -78,11 +79,22 @@ export function EntryTable({ format, onField, pairs, place }: EntryTableProps) {
               // An index with `each` lists an entry once for each element.
               <tr key={`${at} ${pair.key}`} class={pair.key === place.key ? 'chosen' : undefined}>
                 <KeyCell format={format} pair={pair} place={place} />
-                {names.map((name) => (
-                  <FieldCell key={name} fields={pair.fields} name={name} onOpen={() => onField(pair, name)} />
-                ))}
-                {hasValues && (
-                  <td class="value">{(columns.length === 0 || !pair.fields) && <span>{previewOf(pair)}</span>}</td>
+                {pair.fields === undefined || columns.length === 0 ? (
+                  <td class="value" colSpan={names.length || 1}>
+                    <span>{previewOf(pair)}</span>
+                  </td>
+                ) : (
+                  <>
+                    {names.map((name) => (
+                      <FieldCell
+                        key={name}
+                        field={pair.fields?.find((each) => each.name === name)}
+                        name={name}
+                        onOpen={() => onField(pair, name)}
+                      />
+                    ))}
+                    {hasValues && <td />}
+                  </>
                 )}
                 {hasExpiry && <ExpiryCell atMs={pair.expiresAtMs} />}
                 <td class="number fact">{bytes(pair.valueBytes)}</td>
@@ -110,7 +122,7 @@ function ColumnChoice({ hidden, names, onChange }: ColumnChoiceProps) {
       {names.map((name) => (
         <label key={name}>
           <input type="checkbox" checked={!hidden.includes(name)} onChange={() => toggle(name)} />
-          {name || '""'}
+          {visibleText(name) || '""'}
         </label>
       ))}
     </details>
@@ -120,22 +132,19 @@ function ColumnChoice({ hidden, names, onChange }: ColumnChoiceProps) {
 function KeyCell({ format, pair, place }: Omit<TableProps, 'pairs'> & { readonly pair: PairView }) {
   return (
     <th scope="row">
-      <a href={linkTo({ collection: place.collection, key: pair.key })}>{nameOfKey(pair, format)}</a>
+      <a href={linkTo({ collection: place.collection, key: pair.key })}>{visibleText(nameOfKey(pair, format))}</a>
       {format === 'tuple' && pair.tuple === undefined && <span class="work"> no tuple</span>}
     </th>
   );
 }
 
 interface FieldCellProps {
-  /** `undefined` for a value that is no document. */
-  readonly fields: readonly FieldView[] | undefined;
+  readonly field: FieldView | undefined;
   readonly name: string;
   readonly onOpen: () => void;
 }
 
-function FieldCell({ fields, name, onOpen }: FieldCellProps) {
-  if (fields === undefined) return <td />;
-  const field = fields.find((each) => each.name === name);
+function FieldCell({ field, name, onOpen }: FieldCellProps) {
   return (
     <td class={`field of-${field?.type ?? 'none'}${field?.type === 'string' ? shapeOf(field.text) : ''}`}>
       <button type="button" title={field?.text} aria-label={field ? undefined : `no ${name}`} onClick={onOpen}>
@@ -161,5 +170,5 @@ function ExpiryCell({ atMs }: { readonly atMs: number | undefined }) {
 
 function previewOf({ structured, value, valueBytes }: PairView): string {
   const beginning = fromBase64(value);
-  return structured ?? (beginning.length < valueBytes ? labelOfBeginning(beginning) : labelOf(beginning));
+  return visibleText(structured ?? (beginning.length < valueBytes ? labelOfBeginning(beginning) : labelOf(beginning)));
 }

@@ -1,5 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { DataValue, FieldChange, FieldChanged, FieldText, FieldType, PairView } from '../src/api/data.ts';
+import { visibleText } from '../src/visible-text.ts';
 import { useAnswer } from './answer.ts';
 import { nameOfKey } from './key-format.tsx';
 import { Notice } from './notice.tsx';
@@ -36,9 +37,9 @@ export function FieldEditor({ collection, isEditable, name, onChange, onClose, p
   };
   return (
     <dialog class="question editor" ref={dialog} onClose={onClose} aria-labelledby="field-title">
-      <h2 id="field-title">{name || '""'}</h2>
+      <h2 id="field-title">{visibleText(name) || '""'}</h2>
       <p class="soft">
-        {before === null && fields !== undefined ? 'is missing in' : 'of'} {nameOfKey(pair)}
+        {before === null && fields !== undefined ? 'is missing in' : 'of'} {visibleText(nameOfKey(pair))}
       </p>
       {fields === undefined ? (
         <>
@@ -67,7 +68,7 @@ interface FieldFormProps extends Pick<FieldEditorProps, 'isEditable' | 'usualTyp
 
 function FieldForm({ before, isEditable, isStructured, onClose, onSave, usualType }: FieldFormProps) {
   const [field, setField] = useState(
-    before ?? asType('', usualType === 'date' && !isStructured ? 'string' : usualType),
+    before ?? asType('', (usualType === 'date' || usualType === 'bigint') && !isStructured ? 'string' : usualType),
   );
   const [isRemoved, setRemoved] = useState(false);
   const [failure, setFailure] = useState('');
@@ -100,6 +101,7 @@ function FieldForm({ before, isEditable, isStructured, onClose, onSave, usualTyp
           >
             <option value="string">string</option>
             <option value="number">number</option>
+            {isStructured && <option value="bigint">bigint</option>}
             <option value="boolean">boolean</option>
             {isStructured && <option value="date">date</option>}
             <option value="null">null</option>

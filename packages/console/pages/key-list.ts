@@ -7,6 +7,7 @@ import { get, RequestError } from './request.ts';
 export interface KeyList {
   /** Undefined until the first answer. `query` is what selects the keys. */
   readonly page: (DataPage & { readonly prefix: string; readonly query: Query }) | undefined;
+  /** Why the keys cannot be read, or why they may not be those that were meant. */
   readonly failure: string;
   showMore(): void;
   /** Shows a changed entry in its place, or takes it out for `null`. */
@@ -67,7 +68,7 @@ export function useKeyList(
         };
         setList(({ page }) => {
           const pairs = [...(after === undefined ? [] : (page?.pairs ?? [])), ...found.pairs];
-          return { page: { ...found, pairs, prefix, query }, failure: '', showMore };
+          return { page: { ...found, pairs, prefix, query }, failure: found.warning ?? '', showMore };
         });
       } catch (error) {
         if (!isCurrent) return;

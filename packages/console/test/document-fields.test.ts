@@ -49,6 +49,24 @@ test.each([
   expect(() => withField(Buffer.from('{}'), 'a', { type, text })).toThrow(cause);
 });
 
+test('a bigint stays one, and a number is not rounded', () => {
+  const content = encodeStructured({ big: 0n });
+  const { type } = fieldsOf(content)![0]!;
+  expect(decodedContent(withField(content, 'big', { type, text: '12' }))).toEqual({ big: 12n });
+  expect(() => withField(content, 'big', { type, text: '1.5' })).toThrow('a whole number');
+  expect(() => withField(content, 'n', { type: 'number', text: '9007199254740993' })).toThrow('would round');
+});
+
+test('a character that turns the text round is shown as an escape, and written back', () => {
+  const value = { a: '\u202eevil', b: ['\u2067'] };
+  for (const content of [encodeStructured(value), Buffer.from(JSON.stringify(value))]) {
+    for (const field of fieldsOf(content)!) {
+      expect(field.text).toMatch(/^[ -~]+$/);
+      expect(decodedContent(withField(content, field.name, field))).toEqual(value);
+    }
+  }
+});
+
 test('only objects have fields', () => {
   const others = ['[1]', '7', 'null', '{a:1}', '{"a":"\xff"}'].map((text) => Buffer.from(text, 'latin1'));
   for (const content of [...others, encodeStructured(new Date(0))]) expect(fieldsOf(content)).toBeUndefined();

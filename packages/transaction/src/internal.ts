@@ -24,13 +24,17 @@ export type {
   Operator,
 } from '@flotilla/collection/internal';
 export {
+  boundOfTexts,
   type CollectionKinds,
   type CollectionSample,
   contentOfText,
+  dateOfIso,
   encodeStructured,
   keyKindOf,
   kindsOf,
   misfitOf,
+  misfitOfWhere,
+  needsQuotes,
   sampleOf,
   textOfValue,
   tupleOfText,

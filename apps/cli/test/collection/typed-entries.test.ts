@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { CommandBench } from '../run-command.ts';
 import { openMemoryTransactions } from '../transaction/memory-transactions.ts';
 
@@ -255,6 +255,30 @@ test('the empty key of a collection is taken back', async () => {
   expect([await texts.count(), await tuples.count()]).toEqual([1, 2]);
   await run('empty-text', ['load', '-'], { ...refused, input: 'key,value\n,{}\n' });
   await run('empty-text', ['load', '-', '--key', 'id'], { ...refused, input: 'id,n\n,1\n' });
+});
+
+test('times and whole numbers are compared as they are stored, without a warning', async () => {
+  const bills = dated('timed');
+  for (const on of ['at', 'iso', 'big']) await bills.createIndex(on, { on });
+  for (const [n, iso] of [
+    '2024-05-01T12:00:00.000Z',
+    '2024-06-01T00:00:00.000Z',
+    '2024-06-03T08:00:00.000Z',
+  ].entries()) {
+    await bills.put([n], { at: new Date(iso), iso, big: BigInt(n) });
+  }
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const count = async (line: string) => Number(await run('timed', ['count', ...line.split(' ')]));
+  for (const path of ['at', 'iso']) {
+    expect(await count(`--where ${path}<2024-06-01`)).toBe(1);
+    expect(await count(`--by ${path} --gte 2024-06-01`)).toBe(2);
+    expect(await count(`--by ${path} --gt 2024-06-01`)).toBe(1);
+    expect(await count(`--by ${path} --equals 2024-05-01T14:00+02:00`)).toBe(1);
+  }
+  expect([await count('--where big>1'), await count('--by big --gt 1')]).toEqual([1, 1]);
+  expect(warn).not.toHaveBeenCalled();
+  expect(await count('--where at>5')).toBe(0);
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('stored as a Date'), expect.anything());
 });
 
 test('conditions and totals, by keys and by an index', async () => {

@@ -321,7 +321,13 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       await page.getByRole('searchbox', { name: 'Keys that begin with' }).fill('["eu"]');
       await page.getByRole('combobox', { name: 'Order' }).selectOption('descending');
       await page.getByText('100 of 120 entries').waitFor();
-      await page.getByRole('searchbox', { name: 'Where' }).fill('at<1970-01-01T00:00:00.003Z');
+      await posts.put(['eu', 120], ['\u202eno object']);
+      await page.getByRole('searchbox', { name: 'Where' }).fill('seq>many');
+      await press('Filter');
+      await page.getByText('is stored as a number').waitFor();
+      await press('Clear');
+      await page.locator('td[colspan="3"]').getByText('\\u202eno object').waitFor();
+      await page.getByRole('searchbox', { name: 'Where' }).fill('at<1970-01-01T00:00:00.003Z and likes>0');
       await press('Filter');
       await page.getByText('3 entries').waitFor();
       expect(await page.locator('.entries tbody th').allTextContents()).toEqual([2, 1, 0].map((n) => `["eu", ${n}]`));

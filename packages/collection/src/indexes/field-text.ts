@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { invalid, shown } from '../call-options.ts';
+import { isPossibleTime } from '../text/time-text.ts';
 import type { IndexInfo, IndexPart } from './index-calls.ts';
 
 /**
@@ -13,8 +14,7 @@ export function fieldOfText(text: string): IndexPart {
   if (/^-?\d+n$/.test(text)) return BigInt(text.slice(0, -1));
   const [, time] = /^Date\((.*)\)$/.exec(text) ?? [];
   if (time !== undefined) {
-    if (Number.isNaN(Date.parse(time)))
-      throw invalid(`${shown(text)} is no date; write it like Date(2024-05-01T12:00Z)`);
+    if (!isPossibleTime(time)) throw invalid(`${shown(text)} is no date; write it like Date(2024-05-01T12:00Z)`);
     return new Date(time);
   }
   try {

@@ -44,6 +44,13 @@ interface PartedKeys {
   readonly partName: (at: number) => string;
 }
 
+/** What a condition compares one field with. It fits if the field is stored as any of these kinds. */
+interface Limit {
+  readonly name: string;
+  readonly path: string;
+  readonly kinds: readonly string[];
+}
+
 /** What a look at the data needs of a client. */
 interface Snapshots {
   readonly snapshotReader: (options: ReadOptions) => Promise<PairReader>;
@@ -287,35 +294,69 @@ function beginsWith(key: Uint8Array, beginning: Uint8Array): boolean {
 function whereDoubts(shape: Shape, range: object): Doubt[] {
   const condition = shape.hasOwnCodec ? undefined : conditionIn(shape, range);
   if (condition === undefined) return [];
-  return limitsIn(condition).map(({ field, op, path }) => {
-    const kind = kindOf(field);
+  return limitsIn(condition).map((limit) => {
     const ask = async (reader: PairReader): Promise<Verdict> => {
-      const names = path === '' ? [] : path.split('.');
-      const stored = (await reader.readPage(shape.storedRange({}), sampledEntries))
-        .map(({ value }) => valueAt(decodedContent(value, contentStartOf(value)), names))
-        .filter(isIndexPart)
-        .map(kindOf);
-      if (stored.length === 0 || stored.includes(kind)) return stored.length > 0 || undefined;
-      const what = path === '' ? 'the value' : `the field ${shown(path)}`;
-      return misfitText(`collection ${shown(shape.name)}`, `${op} in where`, kind, what, stored[0] as string);
+      const pairs = await reader.readPage(shape.storedRange({}), sampledEntries);
+      return verdictOf(
+        shape.name,
+        limit,
+        pairs.map(({ value }) => decodedContent(value, contentStartOf(value))),
+      );
     };
-    return { form: `${shape.name}\0where ${path} ${kind}`, prepare: () => ask };
+    return { form: `${shape.name}\0where ${limit.path} ${limit.kinds}`, prepare: () => ask };
   });
 }
 
-function limitsIn(condition: Condition): Extract<Condition, { op: (typeof comparisons)[number] }>[] {
+/** For a tool that has no use for a warning of the process: why a limit or a value of `where` fits none of these contents, if one does not. */
+export function misfitOfWhere(collection: string, where: unknown, contents: readonly Uint8Array[]): string | undefined {
+  const condition = conditionIn({ decode: () => undefined, hasJsonValues: false, hasOwnCodec: false }, { where });
+  const values = contents.map((content) => decodedContent(content));
+  return (condition === undefined ? [] : limitsIn(condition, true))
+    .map((limit) => verdictOf(collection, limit, values))
+    .find((verdict) => typeof verdict === 'string');
+}
+
+function verdictOf(collection: string, { kinds, name, path }: Limit, values: readonly unknown[]): Verdict {
+  const names = path === '' ? [] : path.split('.');
+  const stored = values
+    .map((value) => valueAt(value, names))
+    .filter(isIndexPart)
+    .map(kindOf);
+  if (stored.length === 0 || stored.some((kind) => kinds.includes(kind))) return stored.length > 0 || undefined;
+  const what = path === '' ? 'the value' : `the field ${shown(path)}`;
+  return misfitText(
+    `collection ${shown(collection)}`,
+    `${name} in where`,
+    kinds[0] as string,
+    what,
+    stored[0] as string,
+  );
+}
+
+function limitsIn(condition: Condition, withValues = false): Limit[] {
   switch (condition.op) {
     case 'all':
-    case 'any':
-      return condition.of.flatMap(limitsIn);
+      return condition.of.flatMap((one) => limitsIn(one, withValues));
+    case 'any': {
+      // Alternatives may give one field a limit for each kind that it can have.
+      const byPath = new Map<string, Limit>();
+      for (const limit of condition.of.flatMap((one) => limitsIn(one, withValues))) {
+        const first = byPath.get(limit.path) ?? limit;
+        byPath.set(limit.path, { ...first, kinds: [...new Set([...first.kinds, ...limit.kinds])] });
+      }
+      return [...byPath.values()];
+    }
     case 'not':
-      return limitsIn(condition.of);
+      return limitsIn(condition.of, withValues);
+    case 'oneOf': {
+      const kinds = withValues ? condition.fields.filter((field) => field !== null).map(kindOf) : [];
+      return kinds.length === 0 ? [] : [{ name: 'a value', path: condition.path, kinds }];
+    }
     case 'has':
-    case 'oneOf':
     case 'startsWith':
       return [];
     default:
-      return [condition];
+      return [{ name: condition.op, path: condition.path, kinds: [kindOf(condition.field)] }];
   }
 }
 

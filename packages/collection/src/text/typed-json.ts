@@ -7,10 +7,10 @@
 import { types } from 'node:util';
 import { invalid, shown } from '../call-options.ts';
 import { isPlainObject } from '../values/value-flaw.ts';
+import { dateOfIso } from './time-text.ts';
 import { typedArrayOf, typedArrays } from './value-text.ts';
 
 const noValue = Symbol('no value');
-const isoTime = /^(?:\d{4}|[+-]\d{6})-\d\d-\d\d(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/;
 const base64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
 /** By the names of the marks. Each gives `noValue` for an operand that it does not take. */
@@ -57,11 +57,6 @@ export function valueOfTypedJson(json: unknown): unknown {
   const value = readers.get(mark)?.(json[mark]);
   if (value === noValue) throw invalid(`${shown(json[mark])} is no valid ${mark}`);
   return value;
-}
-
-/** The date of a day in UTC, or of a time with its zone, as ISO 8601 writes them; `undefined` for anything else. */
-export function dateOfIso(text: unknown): Date | undefined {
-  return matches(text, isoTime) && !Number.isNaN(Date.parse(text)) ? new Date(text) : undefined;
 }
 
 function markOf(object: object): string | undefined {

@@ -2,6 +2,7 @@
 import { invalid, shown } from '../call-options.ts';
 import { fieldOfText } from '../indexes/field-text.ts';
 import { encodeTuple, type TupleKey } from '../values/tuple-key.ts';
+import { dateOfText } from './time-text.ts';
 
 /** The functions that a text may call, by their names. */
 export type TextCalls = ReadonlyMap<string, (...operands: never[]) => unknown>;
@@ -79,12 +80,12 @@ class ValueReader {
     if (this.#takes('{')) return Object.fromEntries(this.#list('}', () => [this.#propertyName(), inner()]));
     if (this.#isAtString()) return this.#joinedString();
     const time = this.#token(tokens.time);
-    if (time !== undefined) return fieldOfText(`Date(${time})`);
+    if (time !== undefined) return dateOfText(time);
     if (this.#token(tokens.invalidDate) !== undefined) return new Date(Number.NaN);
     const field = this.#token(tokens.field);
-    if (field !== undefined) return fieldOfText(field);
+    if (field !== undefined) return field.startsWith('Date') ? dateOfText(field.slice(5, -1)) : fieldOfText(field);
     const number = this.#token(tokens.number);
-    if (number !== undefined) return Number(number);
+    if (number !== undefined) return numberOf(number);
     const buffer = this.#token(tokens.buffer);
     if (buffer !== undefined) return fieldOfBuffer(buffer);
     const regExp = this.#token(tokens.regExp);
@@ -186,6 +187,15 @@ class ValueReader {
     const rest = this.#text.slice(this.#at, this.#at + 20);
     return invalid(`expected ${what} ${rest === '' ? 'at the end' : `at character ${this.#at + 1}, ${shown(rest)}`}`);
   }
+}
+
+/** A large number is printed with zeros in the place of its last digits, and that text is taken back. */
+function numberOf(text: string): number {
+  const number = Number(text);
+  const [, digits] = /^(-?\d+)(?:\.0+)?$/.exec(text) ?? [];
+  if (digits === undefined || String(number) === digits) return number;
+  if (Number.isFinite(number) && BigInt(number) === BigInt(digits)) return number;
+  throw invalid(`a number would round ${digits} to ${number}; a bigint or a string keeps all digits`);
 }
 
 function fieldOfBuffer(text: string): Buffer {

@@ -2,7 +2,7 @@
 // collection, a request is about that collection; without it, about raw keys.
 
 /** `other` is any value: as JSON in a JSON document, and as Node prints it in a structured one. */
-export type FieldType = 'string' | 'number' | 'boolean' | 'date' | 'null' | 'other';
+export type FieldType = 'string' | 'number' | 'bigint' | 'boolean' | 'date' | 'null' | 'other';
 
 /** A field as it is shown and typed. A string has no quotes, and a date is in ISO 8601. */
 export interface FieldText {
@@ -106,6 +106,8 @@ export interface DataPage {
   readonly hasMore: boolean;
   /** If more keys follow in an index: the fields of this page's last entry, or a cursor in reverse and for an index with options or `where`. */
   readonly last?: readonly string[];
+  /** Names a field that `where` compares with another type than the first and last entries have there. */
+  readonly warning?: string;
   /** Whether this console may change keys. */
   readonly isEditable: boolean;
 }

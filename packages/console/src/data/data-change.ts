@@ -24,7 +24,7 @@ export const entryPut = entryDelete
   })
   .refine((put) => (put.value === undefined) !== (put.structured === undefined), 'needs either value or structured');
 const fieldText = z.object({
-  type: z.enum(['string', 'number', 'boolean', 'date', 'null', 'other']),
+  type: z.enum(['string', 'number', 'bigint', 'boolean', 'date', 'null', 'other']),
   text: z.string(),
 });
 /** The schema of a request that changes one field. */

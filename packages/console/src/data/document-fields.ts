@@ -2,17 +2,18 @@
 // Invariants: writing a field as it was shown gives the same field, and writing one field changes no other.
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
-import { fieldOfText } from '@flotilla/transaction';
 import {
   contentOfText,
+  dateOfIso,
   decodedContent,
   encodeStructured,
   isStructured,
+  needsQuotes,
   textOfValue,
   valueOfText,
-  valueOfTypedJson,
 } from '@flotilla/transaction/internal';
 import type { FieldText, FieldView } from '../api/data.ts';
+import { visibleText } from '../visible-text.ts';
 import { jsonOfMembers, membersOf } from './json-members.ts';
 
 /** A field's text does not fit its type. */
@@ -24,7 +25,7 @@ class FieldTextError extends Error {
 const listedFields = 100;
 const listedCharacters = 200;
 /** What a browser's text field would change or hide. A string with any of it is shown in quotes, with escapes. */
-const unprintable = /[^\P{Cc}\t\n]|\p{Cs}/u;
+const unprintable = /[^\P{Cc}\t\n]|\p{Cs}|\p{Bidi_Control}/u;
 
 /** The fields of a document in their order; `undefined` for any other content. */
 export function fieldsOf(content: Uint8Array): FieldView[] | undefined {
@@ -73,23 +74,26 @@ function viewOf(name: string, field: unknown, notation: () => string): FieldView
   if (typeof field === 'string' && !unprintable.test(field)) return { name, type: 'string', text: field };
   if (types.isDate(field) && !Number.isNaN(field.getTime())) return { name, type: 'date', text: field.toISOString() };
   if (typeof field === 'boolean') return { name, type: 'boolean', text: String(field) };
+  if (typeof field === 'bigint') return { name, type: 'bigint', text: notation() };
   if (field === null) return { name, type: 'null', text: 'null' };
-  return { name, type: Number.isFinite(field) ? 'number' : 'other', text: notation() };
-}
-
-function needsQuotes(text: string): boolean {
-  return /^(?:$|null$|Date\(|[\s'"=<>~])|\s$/.test(text) || fieldOfText(text) !== text;
+  return { name, type: Number.isFinite(field) ? 'number' : 'other', text: visibleText(notation()) };
 }
 
 function structuredFieldOf({ text, type }: FieldText): unknown {
   if (type === 'date') return dateOf(text.trim());
-  return type === 'other' ? valueOfText(text) : JSON.parse(jsonFieldOf({ text, type }));
+  if (type === 'bigint') return bigintOf(text.trim());
+  if (type === 'other') return valueOfText(text);
+  const json = jsonFieldOf({ text, type });
+  // Unlike JSON.parse, valueOfText refuses digits that a number cannot keep.
+  return type === 'number' ? valueOfText(json) : JSON.parse(json);
 }
 
 function jsonFieldOf({ text, type }: FieldText): string {
   if (type === 'string') return JSON.stringify(text);
   if (type === 'null') return 'null';
-  if (type === 'date') throw new FieldTextError('this value is JSON, which has no dates; write a string or a number');
+  if (type === 'date' || type === 'bigint') {
+    throw new FieldTextError(`this value is JSON, which has no ${type}s; write a string or a number`);
+  }
   let field: unknown;
   try {
     field = JSON.parse(text);
@@ -101,11 +105,13 @@ function jsonFieldOf({ text, type }: FieldText): string {
   return text.trim();
 }
 
-function dateOf(text: string): unknown {
-  const [, day = ''] = /^(.+?-\d\d-\d\d)(?:T.+(?:Z|[+-]\d\d:\d\d))?$/.exec(text) ?? [];
-  // JavaScript takes the 31st of February for a day in March.
-  if (!new Date(day).toJSON()?.startsWith(day)) {
-    throw new FieldTextError('expected a day of the calendar, or a time with its zone such as 2024-05-01T12:00:00Z');
-  }
-  return valueOfTypedJson({ $date: text });
+function dateOf(text: string): Date {
+  const date = dateOfIso(text);
+  if (date !== undefined) return date;
+  throw new FieldTextError('expected a day of the calendar, or a time with its zone such as 2024-05-01T12:00:00Z');
+}
+
+function bigintOf(text: string): bigint {
+  if (!/^-?\d+n?$/.test(text)) throw new FieldTextError('expected a whole number such as 12 or 12n');
+  return BigInt(text.replace('n', ''));
 }

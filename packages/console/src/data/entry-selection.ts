@@ -1,6 +1,6 @@
 // Which entries of a collection the Data page lists and counts.
 import { fieldsOfTexts } from '@flotilla/transaction';
-import { whereOfTexts } from '@flotilla/transaction/internal';
+import { misfitOfWhere, sampleOf, whereOfTexts } from '@flotilla/transaction/internal';
 import * as z from 'zod';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
 import { bytes } from './data-change.ts';
@@ -44,6 +44,25 @@ export async function countEntries(
   if (index === undefined) return collection.count({ prefix: selection.prefix, ...whereOf(selection) }, { signal });
   const { prefix } = await lookupOf(collection, index, fields);
   return collection.by(index).count({ prefix, ...whereOf(selection) }, { signal });
+}
+
+/** The `warning` of a page, or nothing. It looks only at entries that the selection lists without its conditions, which the user may read. */
+export async function warningOf(collection: ByteCollection, selection: EntrySelection): Promise<{ warning?: string }> {
+  const { fields, index, prefix, where } = selection;
+  if (where.length === 0) return {};
+  const lookup = index === undefined ? undefined : await lookupOf(collection, index, fields);
+  const { entries } = await sampleOf({
+    scan: (range) =>
+      index === undefined
+        ? collection.scan({ ...range, prefix })
+        : collection.by(index).scan({ ...range, prefix: lookup?.prefix }),
+  });
+  const warning = misfitOfWhere(
+    selection.in,
+    whereOfTexts(where),
+    entries.map(({ value }) => value),
+  );
+  return warning === undefined ? {} : { warning };
 }
 
 /** A text that is no JSON stays as it is, for the schema to refuse. */

@@ -27,7 +27,7 @@ import {
   putEntry,
 } from '../data/data-change.ts';
 import { readData, readEntries, readEntry, readListedEntry, readRegionOfKey, readValue } from '../data/data-reader.ts';
-import { countEntries, entrySelection } from '../data/entry-selection.ts';
+import { countEntries, entrySelection, warningOf } from '../data/entry-selection.ts';
 import { type Allows, readsPrefix } from '../data/key-permission.ts';
 import { readElsewhere, readSizes, readSpaces } from '../data/key-spaces.ts';
 import { keyOfTupleText } from '../data/typed-tuple.ts';
@@ -69,7 +69,8 @@ export function addDataReads(api: FastifyInstance, { access, allowsOf, isEditabl
       return { ...(await readData(access().client, prefix, after)), isEditable };
     }
     const selection = entrySelection.parse(query);
-    return { ...(await readEntries(access().collection(selection.in), selection)), isEditable };
+    const collection = access().collection(selection.in);
+    return { ...(await readEntries(collection, selection)), ...(await warningOf(collection, selection)), isEditable };
   });
   api.get('/api/data/count', async ({ query }, reply): Promise<DataCount> => {
     const selection = entrySelection.parse(query);

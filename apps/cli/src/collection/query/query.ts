@@ -1,8 +1,7 @@
 // From the options that choose entries by their values to the ranges of the library.
 import type { Pair } from '@flotilla/client';
 import { assert } from '@flotilla/runtime';
-import { fieldsOfTexts } from '@flotilla/transaction';
-import { whereOfTexts } from '@flotilla/transaction/internal';
+import { boundOfTexts, sampleOf, whereOfTexts } from '@flotilla/transaction/internal';
 import type { KeyRange, KeyReads } from '../../cluster-connection.ts';
 import { CommandError } from '../../command-context.ts';
 import type { CallLimits, Queries } from '../../entry-queries.ts';
@@ -29,12 +28,14 @@ export async function queryOf(
   const { by, equals = [] } = args;
   const [entries, { limits }] = [queries.entries(keys), queries];
   if (by === undefined) return { source: entries, range: { ...bounds, ...whereOf(args) }, limits };
-  const index = async () => (await queries.indexes()).find(({ name }) => name === by);
   const range: Record<string, unknown> = whereOf(args);
-  if (equals.length > 0) range['equals'] = await fieldsOfTexts(equals, index);
-  for (const name of queryLimits) {
-    const text = args[name];
-    if (text !== undefined) range[name] = (await fieldsOfTexts([...equals, text], index)).at(-1);
+  const given = queryLimits.filter((name) => args[name] !== undefined);
+  if (equals.length + given.length > 0) {
+    const index = (await queries.indexes()).find(({ name }) => name === by);
+    const sample = await sampleOf(queries.entries('bytes').by(by), limits);
+    if (equals.length > 0) range['equals'] = await boundOfTexts(equals, index, sample);
+    for (const name of given)
+      range[name] = (await boundOfTexts([...equals, args[name] as string], index, sample)).at(-1);
   }
   return { source: entries.by(by), range, limits };
 }

@@ -1,0 +1,32 @@
+// A typed day may stand for a Date or a string, and typed digits for a number or a bigint. A range of an index has bounds of one type, so
+// the entries at both ends of the index decide.
+import { decodedContent, valueAt } from '@flotilla/txn-format';
+import { fieldsOfTexts } from '../indexes/field-text.ts';
+import type { IndexInfo, IndexPart } from '../indexes/index-calls.ts';
+import type { CollectionSample } from './collection-kinds.ts';
+import { dateOfIso, dateOfText, exactSpellingsOf, looksLikeTime } from './time-text.ts';
+
+/** As `fieldsOfTexts`, with times and whole numbers as the index's entries have them. @throws {TransactionError} with code `invalidArgument`. */
+export async function boundOfTexts(
+  texts: readonly string[],
+  index: IndexInfo | undefined,
+  { entries }: CollectionSample,
+): Promise<(IndexPart | null)[]> {
+  const values = entries.map(({ value }) => decodedContent(value));
+  const fields = await fieldsOfTexts(texts, async () => index);
+  return fields.map((field, at) => {
+    const [text = '', path] = [texts[at], index?.on[at]];
+    const stored = path === undefined ? [] : values.flatMap((value) => valueAt(value, path.split('.')) ?? []);
+    if (stored.length === 0) return field;
+    if (/^-?\d+$/.test(text) && stored.every((one) => typeof one === 'bigint')) return BigInt(text);
+    if (!looksLikeTime(text)) return field;
+    if (stored.every((one) => one instanceof Date)) return dateOfText(text);
+    if (!stored.every(isUtcText)) return field;
+    const date = dateOfText(text);
+    return exactSpellingsOf(date).find((one) => one.length === stored[0]?.length) ?? date.toISOString();
+  });
+}
+
+function isUtcText(field: unknown): field is string {
+  return dateOfIso(field) !== undefined && /^[^T]+$|Z$/.test(field as string);
+}
