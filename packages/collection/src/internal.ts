@@ -44,11 +44,11 @@ export {
   sampleOf,
 } from './text/collection-kinds.ts';
 export { boundOfTexts } from './text/index-bound-text.ts';
-export { dateOfIso } from './text/time-text.ts';
 export { typedJsonOf, valueOfTypedJson } from './text/typed-json.ts';
 export { tupleOfText, valueOfText } from './text/value-text.ts';
 export { needsQuotes, whereOfTexts } from './text/where-text.ts';
 export { encodeStructured, textOfValue } from './values/structured-value.ts';
+export { dateOfIso } from './values/time-text.ts';
 export { hearRetries } from './watch/collection-watch.ts';
 export type { ChangeCalls, ChangeRange, ChangesOptions, Commit, CommitChange } from './watch/commit-calls.ts';
 export { commitsOf } from './watch/commit-feed.ts';

@@ -326,7 +326,8 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       await press('Filter');
       await page.getByText('is stored as a number').waitFor();
       await press('Clear');
-      await page.locator('td[colspan="3"]').getByText('\\u202eno object').waitFor();
+      await page.locator('td[colspan]:not([colspan="1"])').getByText('\\u202eno object').waitFor();
+      await posts.delete(['eu', 120]);
       await page.getByRole('searchbox', { name: 'Where' }).fill('at<1970-01-01T00:00:00.003Z and likes>0');
       await press('Filter');
       await page.getByText('3 entries').waitFor();

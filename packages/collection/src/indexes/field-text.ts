@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import { invalid, shown } from '../call-options.ts';
-import { isPossibleTime } from '../text/time-text.ts';
+import { isPossibleTime } from '../values/time-text.ts';
 import type { IndexInfo, IndexPart } from './index-calls.ts';
 
 /**
