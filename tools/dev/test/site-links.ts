@@ -15,11 +15,13 @@ export function brokenLinksIn(folder: string): string[] {
   const anchors = new Map(
     pages.map(({ path, html }) => [path, new Set([...html.matchAll(/<[^<>]*\sid="([^"]*)"/g)].map(([, id]) => id))]),
   );
+  const notFound = new Set(pages.filter(({ html }) => html.includes('class="NotFound"')).map(({ path }) => path));
   const flawOf = (page: string, element: string, link: string): string | undefined => {
     const url = new URL(link, origin + page);
     if (url.origin !== origin) return element === 'a' || url.protocol === 'data:' ? undefined : 'needs the network';
     const file = decodeURIComponent(url.pathname).replace(/\/$/, '/index.html');
     if (!files.has(file)) return 'is no file';
+    if (notFound.has(file)) return 'shows "page not found"';
     const anchor = decodeURIComponent(url.hash.slice(1));
     return anchor === '' || anchors.get(file)?.has(anchor) === true ? undefined : 'is no anchor';
   };

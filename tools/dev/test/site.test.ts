@@ -52,13 +52,16 @@ test('names the page that links to a missing file', () => {
   expect(() => writePages(checkout, ['README.md'], folderWith({}))).toThrow('README.md links to gone.md');
 });
 
-test('the check of links finds a missing file, a missing anchor and a script of another site', () => {
+test('the check of links finds a missing file, page or anchor, and a script of another site', () => {
   const site = folderWith({
     'index.html': '<a href="a/#b"></a><a href="/a/#c"></a><img src="d.svg"><a href="https://example.org"></a>',
+    'f.html': '<div class="NotFound"></div>',
+    'g.html': '<a href="f.html"></a>',
     'a/index.html': '<h2 id="b"></h2><a href="../"></a><script src="https://example.org/e.js"></script>',
   });
   expect(brokenLinksIn(site).sort()).toEqual([
     '/a/index.html: https://example.org/e.js needs the network',
+    '/g.html: f.html shows "page not found"',
     '/index.html: /a/#c is no anchor',
     '/index.html: d.svg is no file',
   ]);

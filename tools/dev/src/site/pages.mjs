@@ -15,7 +15,8 @@ const codeOrLink = /^ *```[\s\S]*?^ *```|`[^`\n]*`|\]\((?![a-z]+:|#)([^)\s#]+)/g
 export function placeOf(path) {
   if (path === 'README.md') return 'index.md';
   const place = path.startsWith(`${manual}/`) ? posix.relative(manual, path) : `source/${path}`;
-  return picture.test(path) || path.endsWith('.md') ? place : `${place}.md`;
+  // VitePress's router does not find the page of `NAME.html.md`.
+  return picture.test(path) || path.endsWith('.md') ? place : `${place.replace(/\.html$/, '-html')}.md`;
 }
 
 /**
