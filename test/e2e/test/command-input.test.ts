@@ -159,3 +159,26 @@ test.skipIf(process.platform === 'win32')('the shell on a terminal outlives an e
   terminal.type('\x04');
   expect(await terminal.ended).toBe(0);
 });
+
+test.skipIf(process.platform === 'win32').each([
+  ['changes', 'db.changes([{ collection: c }], { initial: true })'],
+  ['watch', 'c.watch({}, { initial: true })'],
+  ['scan', 'c.scan()'],
+])('Ctrl-C in the shell stops a loop over %s, and the rest of its statement', async (name, items) => {
+  const line = [programs.flotilla, '--scheduler', cluster.schedulerAddress, 'shell'];
+  const terminal = new TerminalProcess(line, { directory, environment: { NODE_REPL_HISTORY: '' } });
+  onTestFinished(() => terminal.kill());
+  await terminal.shown(/flotilla>/);
+  terminal.type(`var c = db.collection('${name}'), log = [], gate = new EventTarget(); `);
+  terminal.type("await c.put('a', 1); await c.put('b', 1); c.scan()\r");
+  await terminal.shown(/for await \(const item of _\)/);
+  const body = "log.push('item'); console.log(6 * 7); await events.once(gate, 'open')";
+  terminal.type(`try { for await (const _item of ${items}) { ${body} } log.push('rest') } `);
+  terminal.type("finally { console.log('log:' + log) }\r");
+  await terminal.shown(/^42$/m);
+  terminal.type('\x03');
+  await terminal.shown(/interrupted/);
+  terminal.type("void gate.dispatchEvent(new Event('open')); await c.put('c', 1)\r");
+  await terminal.shown(/log:item|^42$.*42$/ms);
+  expect(terminal.text).toMatch(/log:item$/m);
+});

@@ -12,6 +12,7 @@ import { freshStart } from '../load/resume-point.ts';
 import type { TextInput } from '../load/text-input.ts';
 import { withText } from '../load/with-text.ts';
 import { showsColour } from '../terminal.ts';
+import { InterruptibleLoops, isAsyncIterable } from './interruptible-loops.ts';
 import { openScope, type ShellScope } from './shell-database.ts';
 
 /** Documents are deeper than the two levels that Node shows. */
@@ -19,6 +20,7 @@ const shownDepth = 8;
 const maxLineBytes = 64 * 1024 * 1024;
 /** After the database is closed, the timers and sockets of statements hold the process no longer than this. */
 const exitGraceMs = 500;
+const iterableHint = '[items that a loop reads, such as: for await (const item of _) console.log(item)]';
 
 /** `shell`: Node's REPL with `db` and the operators. It takes the process's own streams, since the REPL moves the cursor. */
 export const shell: Command<object> = async (context) => {
@@ -42,6 +44,7 @@ async function converse({ interrupt, options, terminal }: CommandContext, scope:
   terminal.writeError(`db is the database at ${place}. Try db.collections(); Ctrl-D leaves.\n`);
   const useColors = showsColour(terminal.isOutputTty, process.env);
   const server = startServer(scope, { prompt: 'flotilla> ', useColors, breakEvalOnSigint: true });
+  stopLoopsAtInterrupt(server, scope);
   // As for Node's own REPL, an empty variable turns the history off.
   if (server.terminal && process.env['NODE_REPL_HISTORY'] !== '') {
     server.setupHistory(join(homedir(), '.flotilla_history'), () => {});
@@ -53,6 +56,21 @@ async function converse({ interrupt, options, terminal }: CommandContext, scope:
   await once(server, 'exit');
   for (const listener of listeners) process.on('SIGINT', listener);
   return interrupt.aborted ? exitCode.interrupted : exitCode.ok;
+}
+
+function stopLoopsAtInterrupt(server: REPLServer, { db }: ShellScope): void {
+  const loops = new InterruptibleLoops();
+  loops.follow(db);
+  server.on('SIGINT', () => loops.interrupt());
+  const evaluate = server.eval;
+  const interruptible: REPLEval = (code, context, file, done) =>
+    loops.run((end) =>
+      evaluate.call(server, code, context, file, (error, result) => {
+        end();
+        done(error, result);
+      }),
+    );
+  Object.assign(server, { eval: interruptible });
 }
 
 /** Node's REPL would begin all lines of a pipe at once, and leave before they are done. So it gets a line whenever it asks for one. */
@@ -100,9 +118,11 @@ async function runScript({ terminal }: CommandContext, scope: ShellScope, text: 
 }
 
 function startServer(scope: ShellScope, options: ReplOptions): REPLServer {
-  const writer = (value: unknown): string =>
+  const writer = (value: unknown): string => {
     // An error's stack is that of the library, which says nothing about the statement.
-    types.isNativeError(value) ? errorText(value) : inspect(value, { depth: shownDepth, colors: options.useColors });
+    if (types.isNativeError(value)) return errorText(value);
+    return isAsyncIterable(value) ? iterableHint : inspect(value, { depth: shownDepth, colors: options.useColors });
+  };
   // In a context of its own, a statement's Date and Error would not be those of the library.
   const server = start({ ...options, useGlobal: true, writer });
   Object.assign(server.context, scope);
