@@ -56,7 +56,8 @@ const outputs: Readonly<Record<string, string>> = {
   'packages/flotilla/docs/how-to/delayed-and-cron-jobs.md 1': "[ 'nightly' ]\nsoon\n",
   'packages/flotilla/docs/how-to/distributed-lock.md 1': 'undefined\nall is well\n',
   'packages/flotilla/docs/how-to/expiry-ttl.md 1': 'true\nundefined\n',
-  'packages/flotilla/docs/how-to/full-text-search.md 1': 'The mast leaks.\nA leak in the hull | The mast leaks.\n',
+  'packages/flotilla/docs/how-to/full-text-search.md 1':
+    'The mast leaks.\nA leak in the hull | The mast leaks.\nΟΔΟΣΤΡΩΜΑ\n',
   'packages/flotilla/docs/how-to/graceful-shutdown.md 1': 'finished sales\nclosed\n',
   'packages/flotilla/docs/how-to/leader-election.md 1': 'replica-1 writes the invoices\n',
   'packages/flotilla/docs/how-to/leaderboard.md 1': "[ 'acme', 'zeta' ]\n2\n",

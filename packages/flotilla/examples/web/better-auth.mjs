@@ -6,6 +6,9 @@ import { allOf, gt, gte, lt, lte, not, oneOf, startsWith } from 'flotilla';
 
 const collectionOf = (db, model) => db.collection(`auth.${model}`, { values: 'structured' });
 
+/** Whether the values fit into a key, and together into a row of an index. A zero character takes two bytes there. */
+const fitsKey = (...values) => Buffer.byteLength(values.join('').replaceAll('\0', '00')) <= 7 * 1024;
+
 /** The operators that nodes can check. */
 const nodeTests = {
   eq: (value) => value,
@@ -35,7 +38,8 @@ const ignoresCase = ({ mode, operator, value }) =>
 const isForNodes = (clause) => clause.operator in nodeTests && !ignoresCase(clause);
 
 function textTestOf(clause) {
-  const fold = (text) => (ignoresCase(clause) ? text.toLowerCase() : text);
+  // The lower case of Σ depends on whether a word ends there.
+  const fold = (text) => (ignoresCase(clause) ? text.toLowerCase().replaceAll('ς', 'σ') : text);
   const wanted = [clause.value].flat().map(fold);
   return ({ [clause.field]: field }) =>
     textTests[clause.operator](typeof field === 'string' ? fold(field) : undefined, wanted);
@@ -77,12 +81,13 @@ function rangesOf(rows, indexes, clauses) {
     return clause && [...new Set([clause.value].flat())];
   };
   const ids = valuesOf('id');
-  if (ids) return ids.map((id) => ({ source: rows, range: { equals: String(id) } }));
+  if (ids) return ids.filter((id) => fitsKey(id)).map((id) => ({ source: rows, range: { equals: String(id) } }));
   // An index lacks the rows without one of its fields, so it serves only a query that names them all.
   const index = indexes.find(({ on }) => on.every(valuesOf));
   if (!index) return [{ source: rows, range: {} }];
   return index.on
     .reduce((tuples, field) => tuples.flatMap((tuple) => valuesOf(field).map((value) => [...tuple, value])), [[]])
+    .filter((equals) => fitsKey(...equals))
     .map((equals) => ({ source: rows.by(index.name), range: { equals } }));
 }
 
@@ -144,9 +149,16 @@ function adapterOf(db, options, indexes, joined) {
       return readsOf(tx ? tx.in(rows) : rows, indexes.get(model) ?? [], typed);
     }
 
-    async function insert(rows, row) {
-      if (await rows.has(String(row.id))) throw new Error(`a row with the id ${row.id} exists`);
+    /** An index would refuse the row only at the commit, where Better Auth does not expect an error. */
+    function put(model, rows, row) {
+      const overfull = indexes.get(model)?.find(({ on }) => !fitsKey(row.id, ...on.map((field) => row[field])));
+      if (overfull) throw new Error(`too long for an index: ${overfull.on.join(', ')} of ${model}`);
       rows.put(String(row.id), row);
+    }
+
+    async function insert(model, rows, row) {
+      if (await rows.has(String(row.id))) throw new Error(`a row with the id ${row.id} exists`);
+      put(model, rows, row);
       return row;
     }
 
@@ -160,10 +172,10 @@ function adapterOf(db, options, indexes, joined) {
         const results = [];
         for (const old of await rowsOf(reads(query, tx), limit)) {
           const row = next(old);
-          if (row?.id === old.id) rows.put(String(old.id), row);
+          if (row?.id === old.id) put(query.model, rows, row);
           else {
             rows.delete(String(old.id));
-            if (row) await insert(rows, row);
+            if (row) await insert(query.model, rows, row);
           }
           results.push(row ?? old);
         }
@@ -173,7 +185,7 @@ function adapterOf(db, options, indexes, joined) {
     const replaceOne = async (query, next) => (await replace(query, query.where.length > 0 ? 1 : 0, next))[0] ?? null;
 
     return {
-      create: ({ model, data }) => writing((tx) => insert(tx.in(collectionOf(db, model)), data)),
+      create: ({ model, data }) => writing((tx) => insert(model, tx.in(collectionOf(db, model)), data)),
       findOne: async (query) => (await rowsOf(reads(query), 1))[0] ?? null,
       async findMany({ limit, offset = 0, sortBy, select, ...query }) {
         const nameOf = (field) => getFieldName({ model: query.model, field });

@@ -1,3 +1,4 @@
+import { betterAuth } from 'better-auth';
 import { open, type SlowCall } from 'flotilla';
 import { expect, onTestFinished, test } from 'vitest';
 import { createAuthIndexes, flotillaAdapter } from '../../examples/web/better-auth.mjs';
@@ -67,4 +68,35 @@ test('an empty id finds nobody, and a date may be text', async () => {
   const since = (value: string) =>
     adapter.count({ model: 'user', where: [{ field: 'createdAt', operator: 'gt', value }] });
   expect([await since('2000-01-01'), await since('2999-01-01')]).toEqual([1, 0]);
+});
+
+test.each([9_000, 300_000])('a value of %i characters finds nobody', async (length) => {
+  const { adapter, addUser } = await start();
+  await addUser('ada');
+  for (const field of ['id', 'email'])
+    expect(await adapter.findOne({ model: 'user', where: [{ field, value: 'x'.repeat(length) }] })).toBeNull();
+});
+
+test("an address that is too long to be stored gets Better Auth's own errors", async () => {
+  const db = await open(':memory:');
+  onTestFinished(() => db.close());
+  const options = {
+    database: flotillaAdapter(db),
+    baseURL: 'http://127.0.0.1',
+    secret: crypto.randomUUID(),
+    logger: { disabled: true },
+    emailAndPassword: { enabled: true },
+  };
+  await createAuthIndexes(db, options);
+  const { api } = betterAuth(options);
+  const body = { name: 'Ada', email: `${'x'.repeat(9_000)}@example.org`, password: 'a long password' };
+  await expect(api.signUpEmail({ body })).rejects.toMatchObject({ statusCode: 422 });
+  await expect(api.signInEmail({ body })).rejects.toMatchObject({ statusCode: 401 });
+});
+
+test('a search that ignores case finds a beginning that ends in a sigma', async () => {
+  const { adapter, addUser } = await start();
+  await addUser('ΟΔΟΣΤΡΩΜΑ');
+  const where = [{ field: 'name', operator: 'starts_with' as const, value: 'ΟΔΟΣ', mode: 'insensitive' as const }];
+  expect(await adapter.count({ model: 'user', where })).toBe(1);
 });
