@@ -1,4 +1,3 @@
-import type { InCollection } from './collection/collection-option.ts';
 import { CommandError } from './command-context.ts';
 import { exitCode } from './exit-code.ts';
 import { bytesFromText, describeEncoding, type TextEncoding } from './text-encoding.ts';
@@ -26,7 +25,10 @@ export function bytesFromArgument(name: string, text: string, encoding: TextEnco
 }
 
 /** @throws {CommandError} when a raw key is empty, or the key is not what the encoding asks for. */
-export function keyFromArgument(text: string, options: EncodingOptions & InCollection): Uint8Array {
+export function keyFromArgument(
+  text: string,
+  options: EncodingOptions & { readonly in?: string | undefined },
+): Uint8Array {
   const key = bytesFromArgument('KEY', text, encodingOf(options));
   if (key.length === 0 && options.in === undefined)
     throw new CommandError('KEY is empty; a key has at least one byte', exitCode.badData);
