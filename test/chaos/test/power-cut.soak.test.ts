@@ -88,7 +88,10 @@ test('a series ends at the first cut that fails, and prints why', async () => {
     };
   };
   const lines: string[] = [];
-  expect(await playSeries({ play }, 10, randomOf(1), (line) => lines.push(line))).toEqual({ passed: 3, failed: 1 });
+  expect(await playSeries({ play }, 10, randomOf(1), (line) => lines.push(line))).toMatchObject({
+    passed: 3,
+    failed: 1,
+  });
   expect(lines.join('\n')).toMatch(/^not ok 4: \w+ sync log #1; 7 writes acknowledged\n +key is absent, but 1 was/m);
 });
 

@@ -1,4 +1,4 @@
-// `client-main.js JOB open|connect WHERE [ROUND]`: the program that uses the database, through the package `flotilla`.
+// `client-main.js JOB open|connect WHERE [ROUND KEYS_PER_WRITER]`: the program that uses the database, through the package `flotilla`.
 //
 // The job `write` writes until it is killed, and prints a line before each write and after each acknowledgement. Sixteen writers put and
 // delete raw keys, and one changes a pair of keys in transactions. `write-and-configure` also sets a value of the configuration. `read`
@@ -9,9 +9,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Database } from 'flotilla';
 import { importPackage } from '../package-under-test.ts';
 import { absent, journalLine, type KeyState } from './ledger.ts';
-import { rawKeysPerWriter, rawWriters, valueBytes } from './load.ts';
+import { rawWriters, valueBytes } from './load.ts';
 
-const [job, way, where = '', round = '0'] = process.argv.slice(2);
+const [job, way, where = '', round = '0', keysPerWriter] = process.argv.slice(2);
 const noise = createHash('shake128', { outputLength: 64 * valueBytes }).digest();
 
 /** The one right value of a key in a version. It does not compress. */
@@ -34,7 +34,7 @@ async function write(key: string, state: KeyState, action: () => Promise<unknown
 async function writeRawKeys(db: Database, writer: number): Promise<never> {
   for (let turn = 0; ; turn += 1) {
     // Each round begins at another key.
-    const key = `raw/${(turn + 199 * Number(round)) % rawKeysPerWriter}/${writer}`;
+    const key = `raw/${(turn + 199 * Number(round)) % Number(keysPerWriter)}/${writer}`;
     const version = `${round}.${turn}`;
     if (turn % 13 === 12) await write(key, absent, () => db.delete(key));
     else await write(key, version, () => db.put(key, valueFor(key, version)));

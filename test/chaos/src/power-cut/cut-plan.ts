@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import type { Random } from '@flotilla/runtime';
 import { type Aim, isAtLogSwitch } from './disk-steps.ts';
 
@@ -12,36 +11,28 @@ export interface Cut {
   readonly keepsJournal: boolean;
 }
 
+type AimedCut = Cut & { readonly moment: Aim };
+
 /** How often a whole run took each step: on empty disks, and on disks with data. */
 export interface Survey {
   readonly onNewDisks: ReadonlyMap<string, number>;
   readonly onUsedDisks: ReadonlyMap<string, number>;
 }
 
-/** One of `count` shares of the steps, counted from 1. */
-export interface Share {
-  readonly number: number;
-  readonly count: number;
-}
-
-/** The steps of a share. Only its name decides a step's share, so shares that survey their own runs have each step once together. */
-export function surveyOfShare({ onNewDisks, onUsedDisks }: Survey, { number, count }: Share): Survey {
-  const own = (steps: ReadonlyMap<string, number>) =>
-    new Map(
-      [...steps].filter(([step]) => createHash('sha256').update(step).digest().readUInt32BE() % count === number - 1),
-    );
-  return { onNewDisks: own(onNewDisks), onUsedDisks: own(onUsedDisks) };
-}
-
 /** One cut in so many comes at a random moment, while aimed ones are left. */
 const randomEvery = 5;
 
 /**
- * Plans `count` cuts; without a count, as many as it takes to cut before and after every step. The cuts after the steps around a log switch
- * come first, so that a short run has them too.
+ * Plans `count` cuts; without a count, as many as it takes to cut before and after every step that `isWanted`. The cuts after the
+ * steps around a log switch come first, so that a short run has them too.
  */
-export function planCuts(survey: Survey, count: number | undefined, random: Random): Cut[] {
-  const aimed = aimedCuts(survey, random);
+export function planCuts(
+  survey: Survey,
+  count: number | undefined,
+  random: Random,
+  isWanted: (aim: Aim) => boolean = () => true,
+): Cut[] {
+  const aimed = aimedCuts(survey, random).filter(({ moment }) => isWanted(moment));
   const cuts: Cut[] = [];
   while (count === undefined ? aimed.length > 0 : cuts.length < count) {
     const next = (cuts.length + 1) % randomEvery === 0 ? undefined : aimed.shift();
@@ -50,8 +41,8 @@ export function planCuts(survey: Survey, count: number | undefined, random: Rand
   return cuts;
 }
 
-function aimedCuts({ onNewDisks, onUsedDisks }: Survey, random: Random): Cut[] {
-  const ranked: { readonly cut: Cut; readonly rank: number }[] = [];
+function aimedCuts({ onNewDisks, onUsedDisks }: Survey, random: Random): AimedCut[] {
+  const ranked: { readonly cut: AimedCut; readonly rank: number }[] = [];
   for (const step of [...new Set([...onNewDisks.keys(), ...onUsedDisks.keys()])].sort()) {
     for (const side of ['before', 'after'] as const) {
       for (const count of occurrences(step, onUsedDisks.get(step) ?? onNewDisks.get(step) ?? 1, random)) {

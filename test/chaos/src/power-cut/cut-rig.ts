@@ -7,7 +7,7 @@ import { packageEnvironment } from '../package-under-test.ts';
 import type { Cut } from './cut-plan.ts';
 import { DiskSteps, isAtLogSwitch } from './disk-steps.ts';
 import { type KeyState, Ledger, parseJournal } from './ledger.ts';
-import { valueBytes } from './load.ts';
+import { type Size, valueBytes } from './load.ts';
 import { LoopDisks } from './loop-disks.ts';
 import { clusterSubject, embeddedSubject, type Subject, type SubjectName } from './subject.ts';
 
@@ -43,13 +43,13 @@ export class CutRig {
   }
 
   /** Disk images and logs go to `directory`. @throws {SystemCommandError} where there is no gcc. */
-  static async create(name: SubjectName, directory: string): Promise<CutRig> {
+  static async create(name: SubjectName, size: Size, directory: string): Promise<CutRig> {
     const disks = new LoopDisks(directory, name === 'embedded' ? 1 : 3);
     const steps = new DiskSteps(directory);
     const subject =
       name === 'embedded'
-        ? embeddedSubject(disks.mountPoints[0] as string, steps)
-        : await clusterSubject(disks.mountPoints, steps, directory);
+        ? embeddedSubject(disks.mountPoints[0] as string, steps, size)
+        : await clusterSubject(disks.mountPoints, steps, size, directory);
     return new CutRig(subject, disks, steps, directory);
   }
 
@@ -79,8 +79,9 @@ export class CutRig {
   #spawnWriter(job: 'write' | 'write-and-configure'): ProcessUnderTest {
     this.#round += 1;
     writeFileSync(this.#journalPath, '');
-    const { clientArguments, clientEnvironment } = this.#subject;
-    return new ProcessUnderTest('the writer', [clientProgram, job, ...clientArguments, String(this.#round)], {
+    const { clientArguments, clientEnvironment, keysPerWriter } = this.#subject;
+    const args = [clientProgram, job, ...clientArguments, String(this.#round), String(keysPerWriter)];
+    return new ProcessUnderTest('the writer', args, {
       environment: { ...packageEnvironment, ...clientEnvironment },
       logPath: this.#journalPath,
     });

@@ -1,6 +1,7 @@
 import type { Random } from '@flotilla/runtime';
-import { type Cut, planCuts, type Share, surveyOfShare } from './cut-plan.ts';
+import { type Cut, planCuts } from './cut-plan.ts';
 import type { CutOutcome, CutRig } from './cut-rig.ts';
+import { type Aim, needsFullSize } from './disk-steps.ts';
 
 /** Complaints that are printed for one cut. */
 const shownComplaints = 5;
@@ -11,26 +12,32 @@ export interface Tally {
   failed: number;
 }
 
+/** The outcome of a series. */
+export interface Series extends Tally {
+  /** The aims that a cut has met. */
+  readonly met: readonly Aim[];
+}
+
 /**
- * Cuts the power `count` times, or before and after every step of the share, and prints a line for each cut. The first two cuts end whole
- * runs, which show what steps there are. A cut that fails ends the series, so that its disks stay as they are.
+ * Cuts the power `count` times, or before and after every step, and prints a line for each cut. The first two cuts end whole
+ * runs, which show what steps there are. A cut that fails ends the series, so that its disks stay as they are. `metWhenSmall` are
+ * the aims that a series of small runs has met; this series leaves them out, unless they need the full size.
  */
 export async function playSeries(
   rig: Pick<CutRig, 'play'>,
   count: number | undefined,
   random: Random,
   say: (line: string) => void,
-  share: Share = { number: 1, count: 1 },
-): Promise<Tally> {
-  const tally = { passed: 0, failed: 0 };
-  const totals = { aimed: 0, reached: 0, acknowledged: 0 };
+  metWhenSmall: readonly Aim[] = [],
+): Promise<Series> {
+  const tally = { passed: 0, failed: 0, met: [] as Aim[] };
+  const totals = { aimed: 0, acknowledged: 0 };
   const play = async (cut: Cut): Promise<CutOutcome> => {
     const outcome = await rig.play(cut);
     const { acknowledged, complaints, isReached } = outcome;
-    const isAimed = typeof cut.moment !== 'number';
     tally[complaints.length === 0 ? 'passed' : 'failed'] += 1;
-    totals.aimed += Number(isAimed);
-    totals.reached += Number(isAimed && isReached);
+    totals.aimed += Number(typeof cut.moment !== 'number');
+    if (typeof cut.moment !== 'number' && isReached) tally.met.push(cut.moment);
     totals.acknowledged += acknowledged;
     const verdict = complaints.length === 0 ? 'ok' : 'not ok';
     say(`${verdict} ${tally.passed + tally.failed}: ${describe(cut, isReached)}; ${acknowledged} writes acknowledged`);
@@ -43,13 +50,14 @@ export async function playSeries(
   if (tally.failed > 0) return tally;
   const onUsedDisks = (await play({ ...wholeRun, isOnNewDisks: false })).steps;
   if (tally.failed > 0) return tally;
-  const survey = surveyOfShare({ onNewDisks, onUsedDisks }, share);
-  const cuts = planCuts(survey, count === undefined ? undefined : count - 2, random);
+  const isWanted = ({ side, step }: Aim): boolean =>
+    needsFullSize(step) || !metWhenSmall.some((met) => met.step === step && met.side === side);
+  const cuts = planCuts({ onNewDisks, onUsedDisks }, count === undefined ? undefined : count - 2, random, isWanted);
   const stepCount = new Set([...onNewDisks.keys(), ...onUsedDisks.keys()]).size;
   say(`the runs take ${stepCount} kinds of steps; ${cuts.length} more cuts follow`);
   for (const cut of cuts) if (tally.failed === 0) await play(cut);
   say(
-    `${totals.reached} of ${totals.aimed} aimed cuts met their step; ${totals.acknowledged} writes were acknowledged`,
+    `${tally.met.length} of ${totals.aimed} aimed cuts met their step; ${totals.acknowledged} writes were acknowledged`,
   );
   return tally;
 }

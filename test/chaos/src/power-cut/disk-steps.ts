@@ -14,6 +14,14 @@ export function isAtLogSwitch(step: string): boolean {
   return step.includes('log switch');
 }
 
+/**
+ * Whether a cut at a step of a small run does not stand in for one at the full size. A small run fills no segment of the raft log. And the
+ * first sync after a log switch, which has to cover the previous log too, is also cut at the product's own write buffer.
+ */
+export function needsFullSize(step: string): boolean {
+  return / data\/log(\/|$)|number 1 since a log switch/.test(step);
+}
+
 /** Follows the syncs, renames and log switches of processes, and stops a process at one of them. See `native/disk-steps.c`. */
 export class DiskSteps {
   readonly #library: string;

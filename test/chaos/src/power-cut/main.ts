@@ -10,9 +10,10 @@ import { writeSummary } from '../judge/summary-file.ts';
 import { wholeNumber } from '../whole-number.ts';
 import { runCommand, SystemCommandError } from '../world/command.ts';
 import { isInside, runInside } from '../world/isolation.ts';
-import type { Share } from './cut-plan.ts';
 import { CutRig } from './cut-rig.ts';
 import { playSeries, type Tally } from './cut-series.ts';
+import type { Aim } from './disk-steps.ts';
+import { sizes } from './load.ts';
 import { LoopDisks } from './loop-disks.ts';
 import { type SubjectName, subjectNames } from './subject.ts';
 
@@ -23,8 +24,9 @@ switch that a run with many writes takes, and at random moments. After each cut 
 acknowledged write. The last line is "N passed, M failed". The command needs Linux, root, loop devices, mkfs.ext4 and gcc.
 
   --only WHAT           embedded or cluster (both)
-  --cuts N              the number of cuts for each of the two, 2 or more (as many as it takes to cut at every step)
-  --share I/N           aims only at the I-th of N shares of the steps, so that a series can be run in pieces (1/1)
+  --size SIZE           small, with an eighth of the write buffer and the data, or full (both: small runs first, and then full ones
+                        for the steps that the small ones have not met)
+  --cuts N              the number of cuts in each series, 2 or more (as many as it takes to cut at every step)
   --seed S              chooses the order and the moments (the commit's seed, which is printed)
   --summary-file PATH   also writes the two numbers there, as JSON
   --help                this text
@@ -43,19 +45,13 @@ function refuse(exitCode: number, reason: string): never {
   return process.exit(exitCode);
 }
 
-function shareOf(text: string): Share {
-  const [number = 0, count = 0] = /^\d+\/\d+$/.test(text) ? text.split('/').map(Number) : [];
-  if (number < 1 || number > count) throw new Error(`--share must be like 2/8, got ${JSON.stringify(text)}`);
-  return { number, count };
-}
-
 function readOptions() {
   const text = { type: 'string' } as const;
   try {
     const options = {
       only: text,
       cuts: text,
-      share: text,
+      size: text,
       seed: text,
       'summary-file': text,
       help: { type: 'boolean' },
@@ -63,12 +59,14 @@ function readOptions() {
     const { values } = parseArgs({ options });
     const names = subjectNames.filter((name) => values.only === undefined || name === values.only);
     if (names.length === 0) throw new Error(`--only must be ${subjectNames.join(' or ')}`);
+    const chosenSizes = sizes.filter((size) => values.size === undefined || size === values.size);
+    if (chosenSizes.length === 0) throw new Error(`--size must be ${sizes.join(' or ')}`);
     const seed = wholeNumber('--seed', values.seed, 0) ?? commitSeed;
     return {
       ...values,
       names,
       seed,
-      share: shareOf(values.share ?? '1/1'),
+      chosenSizes,
       cuts: wholeNumber('--cuts', values.cuts, 2),
     };
   } catch (error) {
@@ -95,7 +93,7 @@ function startInside(): void {
   child.once('close', (code) => process.exit(code ?? 70));
 }
 
-async function run({ cuts, names, seed, share, ...options }: ReturnType<typeof readOptions>): Promise<void> {
+async function run({ chosenSizes, cuts, names, seed, ...options }: ReturnType<typeof readOptions>): Promise<void> {
   const scratch = new Set<string>();
   const makeDirectory = (): string => {
     const directory = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-power-cut-')));
@@ -114,15 +112,20 @@ async function run({ cuts, names, seed, share, ...options }: ReturnType<typeof r
   const { random } = createSystemRuntime({ logger: silentLogger, seed });
   const total: Tally = { passed: 0, failed: 0 };
   for (const name of names) {
-    say(`== ${titles[name]}, seed ${seed}`);
-    const directory = makeDirectory();
-    const rig = await CutRig.create(name, directory);
-    const { failed, passed } = await playSeries(rig, cuts, random.fork(name), say, share);
-    total.passed += passed;
-    total.failed += failed;
-    if (failed === 0) continue;
-    scratch.delete(directory);
-    say(`logs and disk images are kept in ${directory}`);
+    let metWhenSmall: readonly Aim[] = [];
+    for (const size of chosenSizes) {
+      say(`== ${titles[name]}, ${size} runs, seed ${seed}`);
+      const directory = makeDirectory();
+      const rig = await CutRig.create(name, size, directory);
+      const { failed, met, passed } = await playSeries(rig, cuts, random.fork(`${name} ${size}`), say, metWhenSmall);
+      metWhenSmall = met;
+      total.passed += passed;
+      total.failed += failed;
+      if (failed === 0) continue;
+      scratch.delete(directory);
+      say(`logs and disk images are kept in ${directory}`);
+      break;
+    }
   }
   writeSummary(options['summary-file'], total);
   say(`${total.passed} passed, ${total.failed} failed`);

@@ -3,6 +3,7 @@ import { describeVerdict, isPassed, ProcessCluster, type ProcessUnderTest } from
 import { compareReplicas } from '../judge/replica-hashes.ts';
 import { programs } from '../programs.ts';
 import type { DiskSteps } from './disk-steps.ts';
+import { rawKeysPerWriter, type Size, scaleOf } from './load.ts';
 
 /** The ways in which the product is run. */
 export const subjectNames = ['embedded', 'cluster'] as const;
@@ -14,6 +15,7 @@ export type SubjectName = (typeof subjectNames)[number];
 export interface Subject {
   /** The bytes of a whole run: enough to fill LevelDB's write buffer and write it to a table. */
   readonly runBytes: number;
+  readonly keysPerWriter: number;
   /** How the client reaches the database. */
   readonly clientArguments: readonly string[];
   readonly clientEnvironment: Readonly<Record<string, string>>;
@@ -26,22 +28,31 @@ export interface Subject {
 }
 
 /** The options that make a node split regions, cut its logs and remove snapshots within the few seconds of a run. */
-const nodeOptions = Object.entries({
-  'region-max-bytes': 48 * 2 ** 20,
-  'region-split-bytes': 32 * 2 ** 20,
-  'split-check-interval-ms': 1_000,
-  'log-gc-interval-ms': 1_000,
-  'snapshot-gc-interval-ms': 1_000,
-  'region-heartbeat-interval-ms': 500,
-  'store-heartbeat-interval-ms': 500,
-}).flatMap(([name, value]) => [`--${name}`, String(value)]);
+function nodeOptionsOf(size: Size): string[] {
+  return Object.entries({
+    'region-max-bytes': 48 * 2 ** 20 * scaleOf[size],
+    'region-split-bytes': 32 * 2 ** 20 * scaleOf[size],
+    'split-check-interval-ms': 1_000,
+    'log-gc-interval-ms': 1_000,
+    'snapshot-gc-interval-ms': 1_000,
+    'region-heartbeat-interval-ms': 500,
+    'store-heartbeat-interval-ms': 500,
+  }).flatMap(([name, value]) => [`--${name}`, String(value)]);
+}
+
+/** The environment of a process that has its files on a disk. */
+function environmentOf(mountPoint: string, steps: DiskSteps, size: Size): Record<string, string> {
+  const preload = { NODE_OPTIONS: `--import=${new URL('./small-buffer-preload.js', import.meta.url)}` };
+  return { ...steps.environment(mountPoint), ...(size === 'small' ? preload : {}) };
+}
 
 /** A database that the client opens on one disk. */
-export function embeddedSubject(mountPoint: string, steps: DiskSteps): Subject {
+export function embeddedSubject(mountPoint: string, steps: DiskSteps, size: Size): Subject {
   return {
-    runBytes: 80 * 2 ** 20,
+    runBytes: 80 * 2 ** 20 * scaleOf[size],
+    keysPerWriter: rawKeysPerWriter * scaleOf[size],
     clientArguments: ['open', join(mountPoint, 'data')],
-    clientEnvironment: steps.environment(mountPoint),
+    clientEnvironment: environmentOf(mountPoint, steps, size),
     spawn: () => [],
     ready: async () => {},
     inspect: async () => [],
@@ -52,6 +63,7 @@ export function embeddedSubject(mountPoint: string, steps: DiskSteps): Subject {
 export async function clusterSubject(
   mountPoints: readonly string[],
   steps: DiskSteps,
+  size: Size,
   directory: string,
 ): Promise<Subject> {
   const cluster = await ProcessCluster.create({
@@ -59,16 +71,17 @@ export async function clusterSubject(
     directory,
     nodes: mountPoints.length,
     scheduler: 'inside',
-    nodeOptions,
+    nodeOptions: nodeOptionsOf(size),
     placementOf(member) {
       const mountPoint = member === 'scheduler' ? undefined : mountPoints[member];
       return mountPoint === undefined
         ? {}
-        : { dataDir: join(mountPoint, 'data'), environment: steps.environment(mountPoint) };
+        : { dataDir: join(mountPoint, 'data'), environment: environmentOf(mountPoint, steps, size) };
     },
   });
   return {
-    runBytes: 100 * 2 ** 20,
+    runBytes: 100 * 2 ** 20 * scaleOf[size],
+    keysPerWriter: rawKeysPerWriter * scaleOf[size],
     clientArguments: ['connect', cluster.plans.map(({ listen }) => listen).join()],
     clientEnvironment: {},
     spawn: () => cluster.members.map((member) => cluster.spawn(member)),

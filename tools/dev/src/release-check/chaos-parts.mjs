@@ -2,7 +2,6 @@
 // The parts that are programs of `test/chaos`. A check is one whole run of a program.
 /** @import { Job, Lane, Part } from '../checks/terms.ts' */
 
-import { wordsOf } from '../checks/words.mjs';
 import { helm, kubernetes, ownFileSystems } from './needs.mjs';
 
 /**
@@ -23,22 +22,14 @@ function jobOf(check, { script, folder, lane }, args, seed) {
   };
 }
 
-/** A whole series has over a hundred cuts, and may take longer than a run of the release check lasts. */
-const sharesOfSeries = 8;
-
 /** @type {Part} */
 export const powerCutsPart = {
   name: 'power-cuts',
   lacks: ownFileSystems,
-  checks: async () =>
-    ['embedded', 'cluster'].flatMap((subject) =>
-      Array.from({ length: sharesOfSeries }, (_, place) => `${subject} ${place + 1}/${sharesOfSeries}`),
-    ),
+  checks: async () => ['cluster', 'embedded'],
   jobs: (checks, seedOf) =>
     checks.map((check) => {
-      const [subject, share] = wordsOf(check);
-      // With one seed, all shares would draw the same random moments.
-      const args = ['--only', subject, '--share', share, '--seed', `${seedOf(check) + Number.parseInt(share, 10)}`];
+      const args = ['--only', check, '--seed', `${seedOf(check)}`];
       return jobOf(check, { script: 'power-cut', folder: 'power-cut', lane: 'cluster' }, args, seedOf(check));
     }),
 };

@@ -150,7 +150,10 @@ function harm(tier) {
   if (!hasSignals)
     process.stdout.write('skipped: chaos, partitions and the calls on a busy machine need POSIX signals\n');
   return [
-    { ...program('power-cuts', 'cluster', 'power-cut/main', '--cuts', isSoak ? '4' : '2'), takesSeed: true },
+    {
+      ...program('power-cuts', 'cluster', 'power-cut/main', '--size', 'full', '--cuts', isSoak ? '4' : '2'),
+      takesSeed: true,
+    },
     program('damaged-files', 'quiet', 'damage/main', ...damage),
     ...(hasSignals ? withSignals : []),
   ];
