@@ -18,7 +18,6 @@ export { removeRetiredRows } from './indexes/retired-rows.ts';
 export { nextStepOf } from './indexes/schema-change.ts';
 export type { MigrationSteps } from './migration/migration-calls.ts';
 export type { Patch } from './patches/patch-calls.ts';
-export { misfitOfWhere } from './rows/bound-kinds.ts';
 export {
   allOf,
   anyOf,
@@ -44,11 +43,12 @@ export {
   sampleOf,
 } from './text/collection-kinds.ts';
 export { boundOfTexts } from './text/index-bound-text.ts';
+export { dateOfIso } from './text/time-text.ts';
 export { typedJsonOf, valueOfTypedJson } from './text/typed-json.ts';
 export { tupleOfText, valueOfText } from './text/value-text.ts';
+export { misfitOfWhere } from './text/where-misfit.ts';
 export { needsQuotes, whereOfTexts } from './text/where-text.ts';
 export { encodeStructured, textOfValue } from './values/structured-value.ts';
-export { dateOfIso } from './values/time-text.ts';
 export { hearRetries } from './watch/collection-watch.ts';
 export type { ChangeCalls, ChangeRange, ChangesOptions, Commit, CommitChange } from './watch/commit-calls.ts';
 export { commitsOf } from './watch/commit-feed.ts';

@@ -1,6 +1,5 @@
 import { types } from 'node:util';
 import { invalid, shown } from '../call-options.ts';
-import { isPossibleTime } from '../values/time-text.ts';
 import type { IndexInfo, IndexPart } from './index-calls.ts';
 
 /**
@@ -36,6 +35,12 @@ export async function fieldsOfTexts(
 ): Promise<(IndexPart | null)[]> {
   const fields = texts.includes('null') ? (await index())?.fields : undefined;
   return texts.map((text, at) => (text === 'null' && fields?.[at]?.nulls === true ? null : fieldOfText(text)));
+}
+
+/** Whether JavaScript reads a time, and does not take its day for one of the next month, as it does with the 31st of February. */
+export function isPossibleTime(text: string): boolean {
+  const [day, dayOfMonth] = /^(?:\d{4}|[+-]\d{6})-\d\d-(\d\d)/.exec(text) ?? [];
+  return !Number.isNaN(Date.parse(text)) && (day === undefined || new Date(day).getUTCDate() === Number(dayOfMonth));
 }
 
 /** The text from which `fieldsOfTexts` makes the same field. */

@@ -307,16 +307,8 @@ function whereDoubts(shape: Shape, range: object): Doubt[] {
   });
 }
 
-/** For a tool that has no use for a warning of the process: why a limit or a value of `where` fits none of these contents, if one does not. */
-export function misfitOfWhere(collection: string, where: unknown, contents: readonly Uint8Array[]): string | undefined {
-  const condition = conditionIn({ decode: () => undefined, hasJsonValues: false, hasOwnCodec: false }, { where });
-  const values = contents.map((content) => decodedContent(content));
-  return (condition === undefined ? [] : limitsIn(condition, true))
-    .map((limit) => verdictOf(collection, limit, values))
-    .find((verdict) => typeof verdict === 'string');
-}
-
-function verdictOf(collection: string, { kinds, name, path }: Limit, values: readonly unknown[]): Verdict {
+/** Whether a limit fits the field that it names in these values. */
+export function verdictOf(collection: string, { kinds, name, path }: Limit, values: readonly unknown[]): Verdict {
   const names = path === '' ? [] : path.split('.');
   const stored = values
     .map((value) => valueAt(value, names))
@@ -333,7 +325,8 @@ function verdictOf(collection: string, { kinds, name, path }: Limit, values: rea
   );
 }
 
-function limitsIn(condition: Condition, withValues = false): Limit[] {
+/** The limits of a condition. `withValues` adds the values that fields have to equal. */
+export function limitsIn(condition: Condition, withValues = false): Limit[] {
   switch (condition.op) {
     case 'all':
       return condition.of.flatMap((one) => limitsIn(one, withValues));

@@ -3,8 +3,8 @@
 import { decodedContent, valueAt } from '@flotilla/txn-format';
 import { fieldsOfTexts } from '../indexes/field-text.ts';
 import type { IndexInfo, IndexPart } from '../indexes/index-calls.ts';
-import { dateOfIso, dateOfText, exactSpellingsOf, looksLikeTime } from '../values/time-text.ts';
 import type { CollectionSample } from './collection-kinds.ts';
+import { dateOfIso, dateOfText, exactSpellingsOf, looksLikeTime } from './time-text.ts';
 
 /** As `fieldsOfTexts`, with times and whole numbers as the index's entries have them. @throws {TransactionError} with code `invalidArgument`. */
 export async function boundOfTexts(

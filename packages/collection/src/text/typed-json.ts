@@ -6,8 +6,8 @@
 // An object of the user's that looks like one of these stands inside {"$object": …}.
 import { types } from 'node:util';
 import { invalid, shown } from '../call-options.ts';
-import { dateOfIso } from '../values/time-text.ts';
 import { isPlainObject } from '../values/value-flaw.ts';
+import { dateOfIso } from './time-text.ts';
 import { typedArrayOf, typedArrays } from './value-text.ts';
 
 const noValue = Symbol('no value');

@@ -1,8 +1,8 @@
 // Reads values as tools show them: JSON, and the notation in which Node prints a structured value. Nothing is evaluated.
 import { invalid, shown } from '../call-options.ts';
 import { fieldOfText } from '../indexes/field-text.ts';
-import { dateOfText } from '../values/time-text.ts';
 import { encodeTuple, type TupleKey } from '../values/tuple-key.ts';
+import { dateOfText } from './time-text.ts';
 
 /** The functions that a text may call, by their names. */
 export type TextCalls = ReadonlyMap<string, (...operands: never[]) => unknown>;

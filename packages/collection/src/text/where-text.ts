@@ -4,7 +4,7 @@ import { fieldOfText } from '../indexes/field-text.ts';
 import type { IndexPart } from '../indexes/index-calls.ts';
 import { allOf, anyOf, gt, gte, has, lt, lte, not, oneOf, startsWith } from '../rows/operators.ts';
 import type { Where } from '../rows/where-calls.ts';
-import { dateOfIso, dateOfText, exactSpellingsOf, looksLikeTime, spellingsOf } from '../values/time-text.ts';
+import { dateOfIso, dateOfText, exactSpellingsOf, looksLikeTime, spellingsOf } from './time-text.ts';
 import { type TextCalls, valueOfText } from './value-text.ts';
 
 const operators: TextCalls = new Map(Object.entries({ allOf, anyOf, gt, gte, has, lt, lte, not, oneOf, startsWith }));

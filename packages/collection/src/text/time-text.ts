@@ -1,5 +1,6 @@
 // Days and times as ISO 8601 writes them.
 import { invalid, shown } from '../call-options.ts';
+import { isPossibleTime } from '../indexes/field-text.ts';
 
 const isoTime = /^(?:\d{4}|[+-]\d{6})-\d\d-\d\d(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/;
 
@@ -18,12 +19,6 @@ export function dateOfText(text: string): Date {
 /** Whether a text is meant as a day or a time, even if it is impossible or lacks its zone. */
 export function looksLikeTime(text: string): boolean {
   return isoTime.test(text) || /^\d{4}-\d\d-\d\d[T ]\d[\d:.]*(?:Z|[+-][\d:]+)?$/.test(text);
-}
-
-/** Whether JavaScript reads a time, and does not take its day for one of the next month, as it does with the 31st of February. */
-export function isPossibleTime(text: string): boolean {
-  const [day, dayOfMonth] = /^(?:\d{4}|[+-]\d{6})-\d\d-(\d\d)/.exec(text) ?? [];
-  return !Number.isNaN(Date.parse(text)) && (day === undefined || new Date(day).getUTCDate() === Number(dayOfMonth));
 }
 
 /** A date in UTC, cut off behind its day, its minute, its second and each digit of the fraction. */
