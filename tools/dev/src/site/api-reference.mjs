@@ -4,7 +4,6 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { root } from '../setup.mjs';
 import { generated, generator, runGenerator } from './generator.mjs';
-import { furtherTypes } from './sidebar.mjs';
 
 const home = join(root, 'packages', 'flotilla');
 
@@ -37,7 +36,7 @@ export function writeApiReference(output, { allEntries }) {
     plugin: ['typedoc-plugin-markdown', 'typedoc-plugin-missing-exports', join(generator, 'typedoc-plugin.mjs')],
     router: 'site',
     // Types that calls take or give, and that the entry does not export.
-    internalModule: furtherTypes,
+    internalModule: 'Further types',
     preservedTypeAnnotationTags: ['@throws'],
     out: output,
     navigationJson: join(output, 'navigation.json'),

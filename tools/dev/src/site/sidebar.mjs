@@ -5,11 +5,11 @@ import { placeOf, titleOf } from './pages.mjs';
 
 /**
  * @typedef {{ text: string, link?: string, collapsed?: boolean, items?: Item[] }} Item
- * @typedef {{ title: string, path?: string, children?: ApiItem[] }} ApiItem An item of TypeDoc's navigation.
+ * @typedef {{ title: string, kind?: number, path?: string, children?: ApiItem[] }} ApiItem An item of TypeDoc's navigation.
  */
 
-/** The heading under which the API reference has the types that no entry exports. */
-export const furtherTypes = 'Further types';
+/** TypeDoc's `ReflectionKind.Module`: an entry beside others, or the types that no entry exports. */
+const moduleKind = 2;
 
 /**
  * The sidebars of the manual and of the API reference, by the paths at which they show.
@@ -37,15 +37,15 @@ export function sidebarsOf(root, sections, api) {
 }
 
 /**
- * Every page holds its whole sidebar, so the hundreds of further types are listed only on their own index page.
+ * Every page holds its whole sidebar, so the hundreds of members of a module are listed only on the module's page.
  * @param {ApiItem} item
  * @returns {Item}
  */
-function apiItemOf({ title, path, children }) {
+function apiItemOf({ title, kind, path, children }) {
   return {
     text: labelOf(title),
     ...(path === undefined ? {} : { link: `/api/${path}` }),
-    ...(children === undefined || title === furtherTypes ? {} : { collapsed: true, items: children.map(apiItemOf) }),
+    ...(children === undefined || kind === moduleKind ? {} : { collapsed: true, items: children.map(apiItemOf) }),
   };
 }
 
