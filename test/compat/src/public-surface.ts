@@ -10,6 +10,9 @@ const whereNames = [
 export const additions: readonly string[] = [
   'flotilla: SlowCall',
   ...['ChangeRange', 'ChangesOptions', 'Commit', 'CommitChange'].map((name) => `flotilla: ${name}`),
+  // Parts of the types of handles and conditions, which the declaration files of programs name.
+  ...['DeclaredBy', 'DeclaredIndex', 'DeclaredLookups', 'DeclaredViewBy'].map((name) => `flotilla: ${name}`),
+  ...['Compared', 'IndexQueries', 'NoClear', 'Operator'].map((name) => `flotilla: ${name}`),
   'flotilla/runtime: guardWorkerThreads',
   ...['flotilla', 'flotilla/transaction'].flatMap((entry) => whereNames.map((name) => `${entry}: ${name}`)),
 ];
