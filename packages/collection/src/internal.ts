@@ -33,21 +33,6 @@ export {
   startsWith,
 } from './rows/operators.ts';
 export type { GroupBy, Where } from './rows/where-calls.ts';
-export {
-  type CollectionKinds,
-  type CollectionSample,
-  contentOfText,
-  keyKindOf,
-  kindsOf,
-  misfitOf,
-  sampleOf,
-} from './text/collection-kinds.ts';
-export { boundOfTexts } from './text/index-bound-text.ts';
-export { dateOfIso } from './text/time-text.ts';
-export { typedJsonOf, valueOfTypedJson } from './text/typed-json.ts';
-export { tupleOfText, valueOfText } from './text/value-text.ts';
-export { misfitOfWhere } from './text/where-misfit.ts';
-export { needsQuotes, whereOfTexts } from './text/where-text.ts';
 export { encodeStructured, textOfValue } from './values/structured-value.ts';
 export { hearRetries } from './watch/collection-watch.ts';
 export type { ChangeCalls, ChangeRange, ChangesOptions, Commit, CommitChange } from './watch/commit-calls.ts';

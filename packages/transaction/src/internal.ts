@@ -24,24 +24,8 @@ export type {
   Operator,
 } from '@flotilla/collection/internal';
 export {
-  boundOfTexts,
-  type CollectionKinds,
-  type CollectionSample,
-  contentOfText,
-  dateOfIso,
   encodeStructured,
-  keyKindOf,
-  kindsOf,
-  misfitOf,
-  misfitOfWhere,
-  needsQuotes,
-  sampleOf,
   textOfValue,
-  tupleOfText,
-  typedJsonOf,
-  valueOfText,
-  valueOfTypedJson,
-  whereOfTexts,
 } from '@flotilla/collection/internal';
 export type { FailedJob, Queue, QueueCalls, QueueFactory } from '@flotilla/queue/internal';
 export { surveyEachQueue } from '@flotilla/queue/internal';

@@ -8,13 +8,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
 import { decodeTuple, encodeTuple, structuredText, tupleTextOf } from '@flotilla/transaction';
-import {
-  decodedContent,
-  encodeStructured,
-  isStructured,
-  typedJsonOf,
-  valueOfTypedJson,
-} from '@flotilla/transaction/internal';
+import { decodedContent, encodeStructured, isStructured } from '@flotilla/transaction/internal';
+import { typedJsonOf, valueOfTypedJson } from '@flotilla/transaction/internal/text';
 import { jsonPair } from '../command/json-pair.ts';
 import { compactJson, membersOf } from '../load/json-members.ts';
 import { fromTexts, malformed, type RecordLine } from '../load/record-line.ts';

@@ -1,6 +1,6 @@
 import type { RawClient } from '@flotilla/client/internal';
 import { ConditionError } from '@flotilla/transaction';
-import { contentOfText, kindsOf, misfitOf, sampleOf, valueOfText } from '@flotilla/transaction/internal';
+import { contentOfText, kindsOf, misfitOf, sampleOf, valueOfText } from '@flotilla/transaction/internal/text';
 import * as z from 'zod';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
 import { fieldsOf, withField } from './document-fields.ts';

@@ -2,16 +2,8 @@
 // Invariants: writing a field as it was shown gives the same field, and writing one field changes no other.
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
-import {
-  contentOfText,
-  dateOfIso,
-  decodedContent,
-  encodeStructured,
-  isStructured,
-  needsQuotes,
-  textOfValue,
-  valueOfText,
-} from '@flotilla/transaction/internal';
+import { decodedContent, encodeStructured, isStructured, textOfValue } from '@flotilla/transaction/internal';
+import { contentOfText, dateOfIso, needsQuotes, valueOfText } from '@flotilla/transaction/internal/text';
 import type { FieldText, FieldView } from '../api/data.ts';
 import { visibleText } from '../visible-text.ts';
 import { jsonOfMembers, membersOf } from './json-members.ts';

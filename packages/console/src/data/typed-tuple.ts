@@ -1,5 +1,5 @@
 import { encodeTuple, fieldOfText } from '@flotilla/transaction';
-import { tupleOfText } from '@flotilla/transaction/internal';
+import { tupleOfText } from '@flotilla/transaction/internal/text';
 
 /**
  * The bytes of a tuple as the console shows it. The brackets may be left out, and so may the quotes of a single part.
