@@ -1,5 +1,6 @@
 // Parts of different kinds have an order, so `gt: '5'` selects every number, and `equals: '5'` none. Only the stored data tell that a bound
 // has the wrong kind. A client looks at them until a form of call has proved right or wrong, and then never again.
+import { withinCall } from '@flotilla/client/internal';
 import { compareKeys, prefixEnd } from '@flotilla/region';
 import type { PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
@@ -141,7 +142,7 @@ function limitQuestion(keys: PartedKeys, range: Range): Question | undefined {
 
 /** Among parts of mixed kinds, all of the limit's kind may be gone. So a range that has nothing to delete is not refused. */
 async function refuseMisfit(reader: PairReader, ask: Question, { end, start }: Span): Promise<void> {
-  const verdict = await ask(reader);
+  const verdict = await askAside(ask, reader);
   if (typeof verdict !== 'string' || compareKeys(start, end) >= 0) return;
   if ((await reader.readPage({ start, end, isReverse: false }, 1)).length > 0) throw invalid(`clear: ${verdict}`);
 }
@@ -171,7 +172,7 @@ function checkOf(shape: Shape, doubts: readonly Doubt[], limits: ReadOptions = {
         let verdict: Verdict = true;
         if (!(isEquality && hasFound)) {
           reader ??= await deps.snapshotReader(options);
-          verdict = await ask(reader);
+          verdict = await askAside(ask, reader);
         }
         if (verdict !== undefined) forms.set(form, settled);
         if (typeof verdict === 'string') warnOfBound(verdict);
@@ -181,6 +182,11 @@ function checkOf(shape: Shape, doubts: readonly Doubt[], limits: ReadOptions = {
       if (!(error instanceof TransactionError)) throw error;
     }
   };
+}
+
+/** The rows of a look do not count among those that the caller's call has examined. */
+function askAside(ask: Question, reader: PairReader): Promise<Verdict> {
+  return withinCall(undefined, () => ask(reader));
 }
 
 /** While the data do not tell, the first, second, fourth, eighth call and so on look again. */
