@@ -104,8 +104,6 @@ type Counter = Exclude<
   'latchedKeys' | 'waitingClients' | 'longestLockWaitSeconds' | 'heldClaims' | 'shortcutHits'
 >;
 
-const { Action } = kvrpcpb;
-
 /** Counts the outcomes of requests, by their responses. */
 export class TransactionCounts {
   readonly #counts: Record<Counter, number> = {
@@ -138,7 +136,7 @@ export class TransactionCounts {
   }
 
   checked({ action }: kvrpcpb.CheckTxnStatusResponse): void {
-    if (action === Action.TTLExpireRollback) this.add('abandoned');
+    if (action === kvrpcpb.Action.TTLExpireRollback) this.add('abandoned');
   }
 
   /** Counts what was in the way of a request, and passes its answer on. */

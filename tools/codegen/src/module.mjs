@@ -45,7 +45,8 @@ function renderService(service, packageName) {
     const request = referenceTo(method.resolvedRequestType, packageName);
     const response = referenceTo(method.resolvedResponseType, packageName);
     const path = `/${packageName}.${service.name}/${method.name}`;
-    return `  ${method.name[0].toLowerCase()}${method.name.slice(1)}: method('${path}', ${request}, ${response}, ${
+    // The mark lets a bundle leave out the services that it does not call, with their messages.
+    return `  ${method.name[0].toLowerCase()}${method.name.slice(1)}: /* @__PURE__ */ method('${path}', ${request}, ${response}, ${
       method.requestStream === true
     }, ${method.responseStream === true}),`;
   });
