@@ -78,5 +78,6 @@ async function merge(chunks, outputs, texts, imported) {
     write: false,
     plugins: [fromMemory],
   });
-  return outputFiles[0].text;
+  // esbuild heads each part with the name of its chunk, a file that the package does not have.
+  return outputFiles[0].text.replace(/^\/\/ chunk:chunk-\w+\.js\n/gm, '');
 }
