@@ -339,6 +339,7 @@ export class StoreWiring {
   #createRaftWorker(): RaftWorker {
     return new RaftWorker({
       config: this.#options.config,
+      clock: this.#options.runtime.clock,
       mailbox: this.raftMailbox,
       logWriter: this.logWriter,
       isDiskSick: () => this.diskHealth.isSick,
@@ -347,8 +348,8 @@ export class StoreWiring {
         this.storeMailbox.send({ type: 'storeRaftMessage', message: message.message, members: message.members });
       },
       flushMessages: () => this.#options.transport.flush?.(),
-      onTick: () => {
-        this.#liveness.tick();
+      onTick: (isLate) => {
+        this.#liveness.tick(isLate);
         this.consistency.tick();
       },
       onLoopEnd: () => this.feeds.publish(),

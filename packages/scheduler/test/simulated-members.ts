@@ -1,5 +1,5 @@
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
-import type { SimulatedWorld } from '@flotilla/runtime';
+import type { SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
 import { type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
 import { answer } from './fixtures.ts';
 
@@ -18,6 +18,7 @@ export async function openThreeMembers(
   { afterEach, isDiskSick, isStarved, travel }: MembersPlan,
 ) {
   const members: SchedulerMember[] = [];
+  const runtimes: SimulatedRuntime[] = [];
   const disks = [new MemoryDisk(), new MemoryDisk(), new MemoryDisk()];
   const engines = disks.map((disk) => new MemoryEngine(disk));
   const network: MemberNetwork = {
@@ -31,6 +32,7 @@ export async function openThreeMembers(
     const address = `m${at}:1`;
     const invitation = members[0] && (await answer(world, members[0].addMember('m', address, false)));
     const own = { name: 'm', address, engine, runtime: world.createRuntime(address) };
+    runtimes.push(own.runtime);
     members.push(
       await SchedulerMember.open({
         ...own,
@@ -42,5 +44,5 @@ export async function openThreeMembers(
     );
     await afterEach(members[0]!);
   }
-  return { disks, engines, members };
+  return { disks, engines, members, runtimes };
 }

@@ -50,10 +50,10 @@ export class AwakePeers {
   }
 
   /** Lets the peers that are awake tick, and visits some that sleep; `touched` gets all of them. */
-  tick(touched: Set<Peer>): void {
+  tick(touched: Set<Peer>, isLate: boolean): void {
     this.peerTicks += this.#awake.size;
     for (const peer of this.#awake) {
-      peer.tick();
+      peer.tick(isLate);
       touched.add(peer);
       if (peer.idleness.isAsleep) this.settle(peer);
     }

@@ -74,10 +74,11 @@ export class StoreLiveness {
     if (isRestarted) this.#options.onLost(storeId);
   }
 
-  tick(): void {
+  /** After a late tick, the other stores are told at once that this one is alive. */
+  tick(isLate: boolean): void {
     const { electionTicks, heartbeatTicks, onLost, sendAlive } = this.#options;
     this.#untilAlive -= 1;
-    const isDue = this.#untilAlive <= 0;
+    const isDue = isLate || this.#untilAlive <= 0;
     if (isDue) this.#untilAlive = heartbeatTicks;
     for (const [storeId, neighbour] of this.#neighbours) {
       if (isDue) sendAlive(storeId);

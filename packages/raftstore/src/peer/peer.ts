@@ -305,12 +305,15 @@ export class Peer implements AppliedReplica {
     }
   }
 
-  /** A base tick has passed. */
-  tick(): void {
+  /** A base tick has passed. After a late one, a leader sends its heartbeats at once. */
+  tick(isLate: boolean): void {
     if (this.isDestroying) return;
     this.node.setReluctant(isUnfitToLead(this.context) || this.context.stopping.isStopping || isBehind(this));
     // A region that is neither old nor new must not be led from here.
-    if (!this.isResuming) this.node.tick();
+    if (!this.isResuming) {
+      if (isLate) this.node.ping();
+      this.node.tick();
+    }
     this.#followContact();
     doPeriodicDuties(this);
     considerSplit(this);

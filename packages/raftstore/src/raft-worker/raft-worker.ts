@@ -1,5 +1,6 @@
 import type { ActorHandler, Mailbox } from '@flotilla/actor';
-import { unreachable } from '@flotilla/runtime';
+import { LateTicks } from '@flotilla/raft';
+import { type Clock, unreachable } from '@flotilla/runtime';
 import type { RaftStoreConfig } from '../config.ts';
 import { AwakePeers } from '../hibernation/awake-peers.ts';
 import { hasLaggardOn } from '../hibernation/hibernation.ts';
@@ -13,6 +14,7 @@ import { type PeerMessage, type RaftWorkerMessage, wantsAnswer } from './message
 /** The dependencies of the raft worker. */
 export interface RaftWorkerOptions {
   readonly config: RaftStoreConfig;
+  readonly clock: Clock;
   readonly mailbox: Mailbox<RaftWorkerMessage>;
   readonly logWriter: LogWriter;
   readonly isDiskSick: () => boolean;
@@ -20,8 +22,8 @@ export interface RaftWorkerOptions {
   readonly onUnrouted: (regionId: number, message: PeerMessage) => void;
   /** Sends this loop's messages at once, because the log write that follows may block the thread. */
   readonly flushMessages: () => void;
-  /** Called at each tick, after the peers have had theirs. */
-  readonly onTick: () => void;
+  /** Called at each tick, after the peers have had theirs. A late tick has to send its heartbeats out of turn. */
+  readonly onTick: (isLate: boolean) => void;
   /** Called after each loop. */
   readonly onLoopEnd: () => void;
 }
@@ -39,6 +41,7 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
   readonly #peers = new Map<number, Peer>();
   readonly #touched = new Set<Peer>();
   readonly #ticking: AwakePeers;
+  readonly #lateTicks: LateTicks;
   #completions: LogEffect[] = [];
   #inHand: readonly RaftWorkerMessage[] = [];
   #isTickQueued = false;
@@ -47,6 +50,7 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
   constructor(options: RaftWorkerOptions) {
     this.#options = options;
     this.#ticking = new AwakePeers(options.config);
+    this.#lateTicks = new LateTicks(options.config);
   }
 
   /** How many peers hibernate. */
@@ -187,9 +191,7 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
         this.#handle(message.regionId, message.message);
         return;
       case 'tick':
-        this.#isTickQueued = false;
-        this.#ticking.tick(this.#touched);
-        this.#options.onTick();
+        this.#handleTick();
         return;
       case 'completions':
         this.#handleCompletions();
@@ -197,6 +199,13 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
       default:
         unreachable(message, 'raft worker message');
     }
+  }
+
+  #handleTick(): void {
+    const isLate = this.#lateTicks.note(this.#options.clock.monotonicMs());
+    this.#isTickQueued = false;
+    this.#ticking.tick(this.#touched, isLate);
+    this.#options.onTick(isLate);
   }
 
   #handleCompletions(): void {

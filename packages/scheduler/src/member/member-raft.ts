@@ -6,6 +6,7 @@ import {
   type ConfState,
   decodeConfChange,
   type Entry,
+  LateTicks,
   leaseMsOf,
   type Message,
   type ProgressStatus,
@@ -77,6 +78,7 @@ export class MemberRaft {
   readonly #node: RawNode;
   readonly #lease = new ReadLease(leaseMsOf(memberTiming));
   readonly #ticks: TimerHandle;
+  readonly #lateTicks = new LateTicks(memberTiming);
   readonly #lags: MemberLags;
   readonly #proposals = new Map<number, Proposal>();
   /** The members after each change that the log still has, the oldest first. */
@@ -253,6 +255,7 @@ export class MemberRaft {
   /** Leaves ticks out while nobody can be elected. Nobody who leads relies on a member that votes sooner. */
   #tick(): void {
     this.#watchDisk();
+    if (this.#lateTicks.note(this.#options.runtime.clock.monotonicMs())) this.#step((node) => node.ping());
     this.#electionTicksLeft = Math.max(0, this.#electionTicksLeft - 1);
     this.#ticksWithoutLeader = this.#node.hasLeader ? 0 : this.#ticksWithoutLeader + 1;
     const patience = Math.min(mostPatience, 1 + Math.floor(this.#ticksWithoutLeader / patienceTicks));
