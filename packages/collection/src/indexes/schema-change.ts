@@ -150,13 +150,13 @@ export class SchemaChangeRunner {
     return true;
   }
 
-  /** Takes out of the catalog a dropped index whose rows are gone. The runner stays who it is. */
-  forget(indexId: string): Promise<void> {
+  /** Takes out of the catalog a dropped index whose rows are gone. The runner stays who it is, unless `takesLease` is set. */
+  forget(indexId: string, takesLease = false): Promise<void> {
     return this.#commit(async ({ catalog, change }) => {
       if (!catalog.dropped.includes(indexId)) return undefined;
       const dropped = catalog.dropped.filter((id) => id !== indexId);
       const retired = catalog.retired?.filter(({ id }) => id !== indexId);
-      return { catalog: { ...catalog, dropped, retired }, change: { runner: change?.runner ?? 0 } };
+      return { catalog: { ...catalog, dropped, retired }, change: takesLease ? {} : { runner: change?.runner ?? 0 } };
     });
   }
 
@@ -178,7 +178,7 @@ export class SchemaChangeRunner {
 
   async #deleteRows(indexId: string): Promise<void> {
     await this.#collection.deleteRows(indexId);
-    await this.forget(indexId);
+    await this.forget(indexId, true);
   }
 
   /**

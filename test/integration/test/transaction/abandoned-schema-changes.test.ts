@@ -83,6 +83,17 @@ test('an abandoned build is taken over within seconds beside a build that has a 
   expect([await stateOf(cluster, 'busy'), await stateOf(cluster, 'shop')]).toEqual(['building', 'ready']);
 });
 
+test('a node that takes over the deletion of rows waits for the lease of the former runner only once', async () => {
+  await using cluster = await start();
+  const catalog = { generation: '9', indexes: [index], dropped: ['2', '3', '4', '5'], failures: [] };
+  await write(cluster, [
+    [indexCatalogKey('shop'), json(catalog)],
+    [indexJobKey('shop'), json({ runner: 8, fenced: '9' })],
+  ]);
+  await cluster.sleep(6_000);
+  expect(await stateOf(cluster, 'shop')).toBe('ready');
+});
+
 test('a schema change is found in any region, also behind a locked one', async () => {
   await using cluster = await start();
   await cluster.orders.split(clusterKeyOf(indexJobKey('m')));
