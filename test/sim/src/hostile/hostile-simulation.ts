@@ -172,7 +172,8 @@ class Neighbours implements SimulationExtension {
     for (let looks = 0; cluster.world.nowMs < endMs; looks += 1) {
       const outcome = await cluster.run(client.send(clusterKeyOf(key), tinykvpb.TinyKv.kvGet, get));
       if (outcome.type === 'answered' && outcome.response.notFound) return;
-      if (looks === 0) await this.#demand(cluster, 'garbage collection', this.#root.collect(0));
+      // The first collection removes the locks. A later one removes the rows of a build that has failed since.
+      if (looks % 10 === 0) await this.#demand(cluster, 'garbage collection', this.#root.collect(0));
       else await cluster.sleep(500);
     }
     throw new ViolationError("schema change: the nodes do not come to an end with the hostile user's records");
