@@ -1,6 +1,4 @@
-import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createRawClient } from '@flotilla/client';
@@ -9,30 +7,12 @@ import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { expect, onTestFinished, test } from 'vitest';
 import { findFreePorts } from '../../../packages/test-harness/src/processes/free-ports.ts';
 import { waitUntil } from '../../../packages/test-harness/src/processes/wait-until.ts';
+import { queueBefore } from '../../../packages/test-harness/test/queue-before.ts';
 import { defaultStorageNodeConfig } from '../src/config.ts';
 import { startStorageNode } from '../src/start-storage-node.ts';
 
 /** Longer than every caller waits for one attempt. */
 const queuedMs = 3_500;
-
-/** Passes each connection on after a wait, as the kernel does for a process that gets too little CPU time. */
-async function queueBefore(target: number, port: number): Promise<void> {
-  const sockets = new Set<Socket>();
-  const server = createServer({ noDelay: true }, (near) => {
-    sockets.add(near.on('error', () => {}));
-    const timer = setTimeout(() => {
-      const far = connect({ host: '127.0.0.1', port: target, noDelay: true }).on('error', () => near.destroy());
-      near.on('close', () => far.destroy());
-      near.pipe(far).pipe(near);
-    }, queuedMs);
-    near.on('close', () => clearTimeout(timer));
-  });
-  onTestFinished(() => {
-    server.close();
-    for (const socket of sockets) socket.destroy();
-  });
-  await once(server.listen(port, '127.0.0.1'), 'listening');
-}
 
 test('three nodes that are slow to take connections found a cluster, replicate it and serve a client', {
   timeout: 600_000,
@@ -40,8 +20,7 @@ test('three nodes that are slow to take connections found a cluster, replicate i
   const runtime = createSystemRuntime({ logger: silentLogger });
   const root = await mkdtemp(join(tmpdir(), 'flotilla-slow-'));
   const [inner, outer] = await Promise.all([findFreePorts(3), findFreePorts(3)]);
-  await Promise.all(outer.map((port, at) => queueBefore(inner[at]!, port)));
-  const endpoints = outer.map((port) => `127.0.0.1:${port}`);
+  const endpoints = await Promise.all(outer.map((port, at) => queueBefore(inner[at]!, queuedMs, port)));
   const ending = new AbortController();
   const starts = endpoints.map((advertise, at) => {
     const own = { advertise, dataDir: join(root, `node-${at}`), listen: `127.0.0.1:${inner[at]}` };

@@ -28,6 +28,8 @@ export interface ConnectionOptions {
   readonly clusterId: number | undefined;
   /** How long a caller waits for a connection. The handshakes of a busy server may take ten times as long, for later callers. */
   readonly connectTimeoutMs: number;
+  /** Has a caller wait for the handshakes too. A connection that is closed after one call needs this, since it has no later callers. */
+  readonly isPatient?: boolean | undefined;
   /** How often the server is asked for a sign of life, and how long the sign may take. */
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
@@ -176,10 +178,11 @@ export class Connection {
 
   /** Resolves with an open connection, made by another way if the present one fails. */
   async #reach<Carrier extends Standing>(carriers: Redialled<Carrier>, deadline: Deadline): Promise<Carrier> {
-    const { connectTimeoutMs, runtime } = this.#options;
+    const { connectTimeoutMs, isPatient = false, runtime } = this.#options;
+    const timeoutMs = isPatient ? undefined : connectTimeoutMs;
     const timeout = (): Error => new Error(`no connection to ${this.address} within ${connectTimeoutMs} ms`);
     const connect = async (): Promise<Carrier> => {
-      using patience = new Deadline(runtime, { signal: deadline.signal, timeoutMs: connectTimeoutMs }, { timeout });
+      using patience = new Deadline(runtime, { signal: deadline.signal, timeoutMs }, { timeout });
       return await untilAborted(carriers.get(), patience.signal);
     };
     const way = this.#way;

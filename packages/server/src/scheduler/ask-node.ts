@@ -3,6 +3,7 @@ import { grpcStatus } from '@flotilla/rpc';
 import { Connection } from '@flotilla/rpc/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { SurveyAnswer } from '@flotilla/scheduler';
+import { handshakeMs } from '@flotilla/security';
 
 const briefMs = 1_000;
 const patientMs = 3_000;
@@ -15,8 +16,9 @@ export async function askNode(
   signal: AbortSignal,
   isPatient = false,
 ): Promise<SurveyAnswer> {
-  const timeoutMs = isPatient ? patientMs : briefMs;
-  const patience = { connectTimeoutMs: timeoutMs, keepaliveTimeMs: timeoutMs, keepaliveTimeoutMs: timeoutMs };
+  const waitMs = isPatient ? patientMs : briefMs;
+  const patience = { isPatient, connectTimeoutMs: waitMs, keepaliveTimeMs: waitMs, keepaliveTimeoutMs: waitMs };
+  const timeoutMs = isPatient ? handshakeMs + waitMs : waitMs;
   const connection = new Connection({ address, clusterId: undefined, ...patience, runtime });
   const outcome = await connection.call(flotillapb.Members.introduce, own, { signal, timeoutMs });
   connection.close();

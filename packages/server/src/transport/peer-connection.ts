@@ -12,6 +12,6 @@ export interface PeerConnectionOptions {
 /** A connection of one store to another. The caller closes it. */
 export function connectToPeer(address: string, { clusterId, config, runtime }: PeerConnectionOptions): Connection {
   const { keepaliveTimeMs, keepaliveTimeoutMs } = config;
-  const patience = { connectTimeoutMs: keepaliveTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs };
+  const patience = { isPatient: true, connectTimeoutMs: keepaliveTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs };
   return new Connection({ address, clusterId, ...patience, runtime });
 }
