@@ -1,5 +1,5 @@
 import type { Random } from '@flotilla/runtime';
-import { cancelOrders, type TestCluster } from '@flotilla/test-harness';
+import { calmNetwork, cancelOrders, type TestCluster } from '@flotilla/test-harness';
 import type { IndexingClient } from '@flotilla/transaction';
 import { CollectionRegions } from '../collections/collection-regions.ts';
 import { drawCollectionsPlan } from '../collections/collection-simulation.ts';
@@ -15,6 +15,8 @@ import { PreviousWatcher } from './previous-watcher.ts';
 type Client = IndexingClient<Uint8Array>;
 
 const limitMs = 60_000;
+/** A migration has no deadline, and takes minutes on the worst networks. So the network is calmed this long after the last fault. */
+const lossyEndMs = 30_000;
 
 /** The plan of a seed of the profile `application`. */
 export function drawApplicationPlan(seed: number): SimulationPlan {
@@ -73,7 +75,8 @@ class ApplicationUsers implements SimulationExtension {
       // Nobody waits for a garbage collection, which waits for every region.
       repeat('collector', 4_000, () => void this.#first.collect(1_000, this.#ending.signal).catch(() => {})),
     ];
-    await Promise.race([Promise.all(loops), this.#watching]);
+    const calming = cluster.clock.timers.after(plan.busyMs + lossyEndMs, () => calmNetwork(cluster));
+    await Promise.race([Promise.all(loops), this.#watching]).finally(() => calming.cancel());
   }
 
   async settle({ cluster }: FaultContext): Promise<void> {
