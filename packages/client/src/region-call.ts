@@ -393,8 +393,15 @@ export class RegionCaller {
           return { type: 'failed', error: new RejectedError(text, { cause: outcome.cause }) };
         }
         if (!this.#isMerelySlow(asked, deadline)) this.#avoid(asked);
+        else if (!asked.isReplica) void this.#avoidIfReplaced(asked);
         return later(brokenError(request, storeId, deadline, outcome.cause));
     }
+  }
+
+  /** A store of this process always counts as answering. If it hangs, only the scheduler can tell that the region has another leader. */
+  async #avoidIfReplaced(asked: AskedPeer): Promise<void> {
+    const named = await this.#options.directory.leaderOf(asked.region);
+    if (named !== undefined && named.id !== asked.leader.id) this.#avoid(asked);
   }
 
   #avoid({ region, leader: peer, isReplica }: AskedPeer): void {
