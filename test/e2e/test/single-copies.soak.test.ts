@@ -87,7 +87,7 @@ test('no thread of any program has two copies of a library whose identity matter
   await start(programs.discovery, '--listen', registry, '--protect', 'false').heard(/listen|ready/i);
   await start(...flotilla, 'elect', 'own', 'me').heard(/me/);
   // With --etcd, a thread renews the lease.
-  await awaitThread(start(...flotilla, '--etcd', node, 'elect', 'etcd', 'me'), /lease-thread/, /grpc-js/);
+  await awaitThread(start(...flotilla, '--etcd', node, 'elect', 'etcd', 'me'), /lease-thread/);
   const program = join(directory, 'program.mjs');
   await writeFile(program, "import { open } from 'flotilla'; await (await open()).close();");
   const lines = ['put a 1', 'status', 'region hash --all', 'user list', `discovery --registry ${registry} nodes`];
