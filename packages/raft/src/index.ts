@@ -24,7 +24,6 @@ export {
   type ReadOnlyMode,
   resolveRaftConfig,
 } from './config.ts';
-export { type HeartbeatTiming, LateTicks } from './late-ticks.ts';
 export { EntriesLostError } from './log/entries-lost-error.ts';
 export { entriesSize, entrySize } from './log/entry-size.ts';
 export { emptySnapshot, MemoryStorage } from './memory-storage.ts';

@@ -5,6 +5,7 @@ export { CloseWaits, type GiveUpReason } from './close-waits.ts';
 export { Closing, type ClosingStep, closeOptionCheck, defaultCloseMs, SingleClose } from './closing.ts';
 export { DelayLimit, type LimitBounds } from './delay-limit.ts';
 export { removeDrafts } from './durable-files.ts';
+export { LateTicks } from './late-ticks.ts';
 export { Line, type Link } from './line.ts';
 export type { AskConnection } from './links.ts';
 export { asOverloaded, inheritOverload, isOverloaded, type Overload, textOfRepetitionFailure } from './overload.ts';

@@ -1,6 +1,6 @@
 import type { ActorHandler, Mailbox } from '@flotilla/actor';
-import { LateTicks } from '@flotilla/raft';
 import { type Clock, unreachable } from '@flotilla/runtime';
+import { LateTicks } from '@flotilla/runtime/internal';
 import type { RaftStoreConfig } from '../config.ts';
 import { AwakePeers } from '../hibernation/awake-peers.ts';
 import { hasLaggardOn } from '../hibernation/hibernation.ts';

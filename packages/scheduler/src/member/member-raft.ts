@@ -6,7 +6,6 @@ import {
   type ConfState,
   decodeConfChange,
   type Entry,
-  LateTicks,
   leaseMsOf,
   type Message,
   type ProgressStatus,
@@ -16,6 +15,7 @@ import {
   type Status,
 } from '@flotilla/raft';
 import { poll, type Runtime, retryPolicies, type TimerHandle } from '@flotilla/runtime';
+import { LateTicks } from '@flotilla/runtime/internal';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import { MemberLags } from './member-lags.ts';
 import type { MemberLog } from './member-log.ts';

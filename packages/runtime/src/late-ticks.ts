@@ -1,5 +1,5 @@
-/** How often a leader ticks, and after how many ticks it sends heartbeats. */
-export interface HeartbeatTiming {
+/** How often a raft leader ticks, and after how many ticks it sends heartbeats. */
+interface HeartbeatTiming {
   readonly tickIntervalMs: number;
   readonly heartbeatTicks: number;
 }
