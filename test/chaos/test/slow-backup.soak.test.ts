@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runBounded } from '@flotilla/runtime';
-import { ProcessCluster, ProcessUnderTest } from '@flotilla/test-harness';
+import { ProcessCluster, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import { expect, onTestFinished, test } from 'vitest';
 import { importPackage } from '../src/package-under-test.ts';
 import { programs } from '../src/programs.ts';
@@ -34,6 +34,12 @@ test('three stores with 3 GiB are backed up to a reader that takes minutes, whil
   await flotilla('scheduler', 'set', 'regionScheduleLimit=0', 'hotRegionScheduleLimit=0', 'mergeScheduleLimit=0');
   const regionAt = (key: string) => flotilla('region', 'show', '--key', key);
   await flotilla('region', 'split', String((await regionAt('a')).id), 'b', 'c', '--wait');
+  // A store can get a replica only after its first heartbeat, which comes some seconds after the node is ready.
+  const isUp = ({ liveness }: { liveness: string }) => liveness === 'up';
+  await waitUntil(
+    'three stores to be up',
+    async () => (await flotilla('store', 'list')).stores.filter(isUp).length === 3,
+  );
   const { stores } = await flotilla('status');
   for (const [position, letter] of letters.entries()) {
     const { id, leader } = await regionAt(letter);
