@@ -70,7 +70,7 @@ export const dataCases: CommandCases<{ readonly directory: string }> = {
     await command.run('dogs --from raw --prefix dog/', /copied 1 key into dogs\n$/);
   },
   async 'collection list'(command) {
-    await command.run('', /^dogs\n$/);
+    await command.run('', /dogs +│ collection │ < 16 KiB/);
   },
   async 'index create'(command) {
     await command.other(['put', 'ada', '{"team":"red"}', '--in', 'users']);
