@@ -132,13 +132,24 @@ class Trial {
       return sizes;
     };
     await this.#add(96);
-    queue.work(({ value }) => value < 0 || this.#sleep(3 * leaseMs), { concurrency: 97, leaseMs, onError() {} });
+    let isMeasured = false;
+    const runLong = async (): Promise<void> => {
+      await this.#sleep(3 * leaseMs);
+      while (!isMeasured) await this.#sleep(leaseMs);
+    };
+    queue.work(({ value }) => value < 0 || runLong(), { concurrency: 97, leaseMs, onError() {} });
     await this.#sleep(2 * leaseMs);
-    const before = await readLeases();
+    let before = await readLeases();
+    // Long jobs move to pages after some writes of their lease, which takes longer on slow disks.
+    for (let waits = 0; waits < 5 && before.size < 2; waits += 1) {
+      await this.#sleep(leaseMs);
+      before = await readLeases();
+    }
     await queue.add(-1);
     await this.#sleep(leaseMs / 4);
     let bytes = 0;
     for (const [write, size] of await readLeases()) if (!before.has(write)) bytes += size;
+    isMeasured = true;
     if (bytes > maxLeaseBytes)
       throw new ViolationError(`a short job beside long ones rewrites ${bytes} bytes of leases`);
   }
