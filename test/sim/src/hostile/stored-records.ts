@@ -15,16 +15,17 @@ export interface StoredRecords {
   readonly withSecret: ReadonlySet<string | undefined>;
 }
 
-/** Reads the records from the engines of the regions' leaders. */
+/** Reads the records from the engines of the regions' leaders, each region as it is at one moment. */
 export async function readStoredRecords(cluster: TestCluster): Promise<StoredRecords> {
   const versions = new Map<string, bigint[]>();
   const holds: number[] = [];
   const withSecret = new Set<string | undefined>();
   for (const { region } of cluster.scheduler.regions()) {
     await cluster.until(`region ${region.id} has a leader`, () => cluster.leader(region.id) !== undefined);
-    const engine = cluster.leader(region.id)?.kvEngine;
+    // A commit between two scans moves a version from its head to the history, and both scans would find the version.
+    const snapshot = cluster.leader(region.id)?.kvEngine.snapshot();
     const read = async (family: 'default' | 'write' | 'history') => {
-      const pairs = engine && (await cluster.run(engine.scan(dataRange(family, region.startKey, region.endKey))));
+      const pairs = snapshot && (await cluster.run(snapshot.scan(dataRange(family, region.startKey, region.endKey))));
       const records = (pairs ?? []).map(({ key, value }) => ({ key: userKey(family, key), value }));
       for (const { key, value } of records) {
         const own = userKeyOf(key);
@@ -39,6 +40,7 @@ export async function readStoredRecords(cluster: TestCluster): Promise<StoredRec
         if (at !== undefined) versions.set(name, [...(versions.get(name) ?? []), at]);
       }
     }
+    await snapshot?.close();
   }
   return { versions, holds, withSecret };
 }
