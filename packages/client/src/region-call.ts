@@ -324,12 +324,12 @@ export class RegionCaller {
     limits: AttemptLimits,
     attempt: (limits: AttemptLimits) => Outcome | Promise<Outcome>,
   ): Outcome | Promise<Outcome> {
-    const { channels, directory, localStore, runtime } = this.#options;
+    const { channels, localStore, runtime } = this.#options;
     const { signal, timeoutMs: lateMs } = limits;
     if (lateMs === undefined || isReplica || localStore?.isAlone === true || channels.isAnswering === undefined)
       return attempt(limits);
     const store = {
-      leads: () => directory.leaderOf(region).then((named) => named && named.id === leader.id),
+      leads: () => this.#stillLeads(region, leader),
       isAnswering: () => channels.isAnswering?.(leader.storeId) === true,
     };
     return whileWorthWaiting({ lateMs, signal, timers: runtime.timers }, store, (own) =>
@@ -400,8 +400,12 @@ export class RegionCaller {
 
   /** A store of this process always counts as answering. If it hangs, only the scheduler can tell that the region has another leader. */
   async #avoidIfReplaced(asked: AskedPeer): Promise<void> {
-    const named = await this.#options.directory.leaderOf(asked.region);
-    if (named !== undefined && named.id !== asked.leader.id) this.#avoid(asked);
+    if ((await this.#stillLeads(asked.region, asked.leader)) === false) this.#avoid(asked);
+  }
+
+  /** Whether the scheduler names this peer as the region's leader; `undefined` if the scheduler names none. */
+  #stillLeads(region: metapb.Region, peer: metapb.Peer): Promise<boolean | undefined> {
+    return this.#options.directory.leaderOf(region).then((named) => named && named.id === peer.id);
   }
 
   #avoid({ region, leader: peer, isReplica }: AskedPeer): void {

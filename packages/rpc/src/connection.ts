@@ -26,7 +26,7 @@ export interface ConnectionOptions {
   readonly address: string;
   /** The cluster that calls name, so that a server of another cluster refuses them. */
   readonly clusterId: number | undefined;
-  /** How long a caller waits for a connection. The handshakes of a busy server may take ten times as long, for later callers. */
+  /** How long a caller waits for a connection, unless `isPatient` is set. The handshakes of a busy server may take ten times as long, for later callers. */
   readonly connectTimeoutMs: number;
   /** Has a caller wait for the handshakes too. A connection that is closed after one call needs this, since it has no later callers. */
   readonly isPatient?: boolean | undefined;

@@ -150,8 +150,8 @@ export class SchemaChangeRunner {
     return true;
   }
 
-  /** Takes out of the catalog a dropped index whose rows are gone. The runner stays who it is, unless `takesLease` is set. */
-  forget(indexId: string, takesLease = false): Promise<void> {
+  /** Takes out of the catalog a dropped index whose rows are gone. The present runner keeps its lease, unless `takesLease` is set. */
+  forget(indexId: string, { takesLease = false } = {}): Promise<void> {
     return this.#commit(async ({ catalog, change }) => {
       if (!catalog.dropped.includes(indexId)) return undefined;
       const dropped = catalog.dropped.filter((id) => id !== indexId);
@@ -178,7 +178,7 @@ export class SchemaChangeRunner {
 
   async #deleteRows(indexId: string): Promise<void> {
     await this.#collection.deleteRows(indexId);
-    await this.forget(indexId, true);
+    await this.forget(indexId, { takesLease: true });
   }
 
   /**
