@@ -18,8 +18,15 @@ function nameThrownClasses(_context, { comment }) {
   }
 }
 
+/** A destructured parameter has no name in the source, and TypeDoc calls it `__namedParameters`. */
+function nameDestructured(_context, parameter) {
+  if (parameter.name !== '__namedParameters') return;
+  parameter.name = parameter.type?.name?.replace(/^./, (first) => first.toLowerCase()) ?? 'options';
+}
+
 /** @param {import('typedoc').Application} application */
 export function load(application) {
   application.renderer.defineRouter('site', SiteRouter);
   application.converter.on(Converter.EVENT_RESOLVE, nameThrownClasses);
+  application.converter.on(Converter.EVENT_RESOLVE, nameDestructured);
 }

@@ -17,10 +17,11 @@ test('every link leads to a file and an anchor, and nothing is loaded from anoth
   expect(brokenLinksIn(site)).toEqual([]);
 });
 
-test('the API reference resolves the links of its introduction, and names the classes of errors', () => {
+test('the API reference resolves the links of its introduction, and names errors and parameters', () => {
   const read = (path: string): string => readFileSync(join(site, 'api', path), 'utf8');
   expect(read('index.html')).not.toContain('@link');
   expect(read('functions/open.html')).toContain('<code>EngineError</code> when');
+  expect(read('classes/BoundsError.html')).not.toContain('namedParameters');
 });
 
 if (browserPath === undefined) process.stderr.write("skipped: the site's search needs Chromium to be tested\n");
@@ -38,6 +39,7 @@ test.skipIf(browserPath === undefined)('the search finds a task and a call witho
   const firstHit = () => page.locator('a.result').first().getAttribute('href');
   for (const [words, path] of [
     ['dead letter', '/how-to/retries-and-dead-letter-queue.html'],
+    ['pg_dump', '/how-to/coming-from-postgresql-redis-or-bullmq.html'],
     ['ConnectOptions', '/api/interfaces/ConnectOptions.html'],
   ] as const) {
     await page.getByRole('searchbox').fill(words);
