@@ -2,6 +2,9 @@
 // commit that is met of a key is its last. Then the full backup gives the keys that have not changed. So each record is given once, and
 // only the changed keys are kept in memory.
 //
+// The commits behind the last mark are left out. They are of a round that has not ended, in which a new writer may have repeated an older
+// commit of a key and not yet the newer one.
+//
 // The locks of the full backup are dropped: a transaction that has committed since is among the changes, and any other never happened.
 //
 // The garbage collection removes the rows of a dropped index without a commit. So the rows of an index that the moment's catalog no longer
@@ -34,6 +37,7 @@ export class MomentRecords {
   /** Coordination and raw keys have no timestamps. Their changes count if they stand before a mark that counts. */
   #coordination: 'tooLate' | 'changes' | 'inDump' | 'replaced' = 'tooLate';
   #hasAccounts = false;
+  #hasMetMark = false;
 
   constructor(plan: RestorePlan) {
     this.#plan = plan;
@@ -41,6 +45,8 @@ export class MomentRecords {
 
   takeBlock(block: Block): void {
     const { lastMark, manifest } = this.#plan;
+    this.#hasMetMark ||= block.type === 'mark';
+    if (!this.#hasMetMark) return;
     if (block.type === 'commits') this.#takeCommits(block.packed);
     else if (this.#coordination === 'tooLate') {
       if (block.type === 'mark' && block.mark.timestamp <= lastMark.timestamp) this.#coordination = 'changes';

@@ -39,7 +39,8 @@ const noKey = new Uint8Array(0);
  * Reads the commits of transactional keys from their regions. When a read has ended, no key of its ranges is locked by a transaction that
  * commits up to its timestamp.
  *
- * Invariant: a commit may be given twice, but the last commit that is given of a key up to any timestamp is the newest up to there.
+ * Invariant: a commit may be given twice. But once a read has ended, the last commit that it has given of a key up to any timestamp is the
+ * newest up to there.
  */
 export class CommitReader {
   readonly #requests: RegionRequests;

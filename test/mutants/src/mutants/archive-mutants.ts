@@ -60,6 +60,12 @@ export const archiveMutants: readonly Mutant[] = [
     edits: [{ module: 'archive/read/moment-records', find: 'one.commit > upTo', replace: 'false' }],
   },
   {
+    id: 'restore-takes-unended-round',
+    description: 'a restore takes the older commits that a new writer has repeated behind the last mark',
+    profile,
+    edits: [{ module: 'archive/read/moment-records', find: 'if (!this.#hasMetMark)', replace: 'if (false)' }],
+  },
+  {
     id: 'deleted-key-restored',
     description: 'a restore overlooks deletions',
     profile,
