@@ -1,7 +1,7 @@
 import { type ByteMap, createByteMap } from './byte-map.ts';
 import { EngineError, type EngineErrorCode } from './engine-error.ts';
 import { DamageList } from './integrity/damage-list.ts';
-import type { OperationBatch } from './write-batch.ts';
+import { OperationBatch } from './write-batch.ts';
 
 /** A sorted map of one database's pairs. */
 export type PairTree = ByteMap<Uint8Array>;
@@ -23,7 +23,7 @@ export type MemoryDiskStep = 'write' | 'written' | 'sync' | 'synced';
 interface OlderLog {
   /** What was durable when the file was left. */
   readonly before: PairTree;
-  readonly unsynced: readonly OperationBatch[];
+  readonly unsynced: OperationBatch[];
   /** The batches of the current log file that have been synced since. */
   readonly syncedSince: OperationBatch[];
 }
@@ -101,6 +101,10 @@ export class MemoryDisk {
     for (const tree of [this.#current, this.#durable, this.#olderLog?.before]) {
       if (value === undefined) tree?.delete(key);
       else if (tree?.has(key) === true) tree.set(key, value);
+    }
+    // A sync or a crash replays these batches, which would bring the stored value back.
+    for (const batches of [this.#unsynced, this.#olderLog?.unsynced ?? [], this.#olderLog?.syncedSince ?? []]) {
+      for (const [at, batch] of batches.entries()) batches[at] = withRot(batch, key, value);
     }
   }
 
@@ -204,6 +208,16 @@ function withBatches(before: PairTree, batches: readonly OperationBatch[]): Pair
   const tree = before.clone();
   for (const batch of batches) applyTo(tree, batch);
   return tree;
+}
+
+function withRot(batch: OperationBatch, rottenKey: Uint8Array, rotten: Uint8Array | undefined): OperationBatch {
+  const copy = new OperationBatch();
+  for (const { key, value } of batch) {
+    const stored = value !== undefined && Buffer.compare(key, rottenKey) === 0 ? rotten : value;
+    if (stored === undefined) copy.delete(key);
+    else copy.put(key, stored);
+  }
+  return copy;
 }
 
 function applyTo(tree: PairTree, batch: OperationBatch): void {

@@ -157,6 +157,24 @@ describe('damage', () => {
     expect(String(new MemoryEngine(disk).getSync(Buffer.from('a')))).toBe('rotten');
   });
 
+  test.each([
+    ['the current log file', false],
+    ['an earlier log file', true],
+  ])('lasts when a write in %s is synced afterwards', async (_, switchesLog) => {
+    const disk = new MemoryDisk();
+    const engine = new MemoryEngine(disk);
+    for (const key of ['a', 'b']) await put(engine, key, false);
+    if (switchesLog) disk.switchLog();
+    disk.rot(Buffer.from('a'), Buffer.from('rotten'));
+    disk.rot(Buffer.from('b'), undefined);
+    await disk.syncOlderLog();
+    await disk.sync();
+    disk.crash();
+    const reopened = new MemoryEngine(disk);
+    expect(await keysOf(reopened)).toEqual(['a']);
+    expect(String(reopened.getSync(Buffer.from('a')))).toBe('rotten');
+  });
+
   test('takes a disk that nobody uses back to an earlier image', async () => {
     const disk = new MemoryDisk();
     const engine = new MemoryEngine(disk);
