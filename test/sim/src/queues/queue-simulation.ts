@@ -21,6 +21,8 @@ const crowdOfSchedules = ['tick', 'tack', 'teck', 'tock', 'tuck', 'tyck'];
 const limitMs = 240_000;
 /** Workers go on standing still for this long after the other faults. Where scans take a request for each key, that keeps costing them their leases. */
 const standstillsMs = 15_000;
+/** Two workers that race for a job may lock, undo and commit with this many syncs in a row. Some seeds have slow disks to their end. */
+const syncsOfRace = 10;
 
 /** The plan of a seed of the profile `queues`. */
 export function drawQueuesPlan(seed: number): SimulationPlan {
@@ -94,9 +96,9 @@ class QueueUsers implements SimulationExtension {
     ]);
   }
 
-  async settle({ cluster }: FaultContext): Promise<void> {
+  async settle({ cluster, plan }: FaultContext): Promise<void> {
     cancelOrders(cluster);
-    await cluster.run(this.#finish(), 3 * limitMs);
+    await cluster.run(this.#finish(plan), 3 * limitMs);
     this.counts = {
       ...this.#ledger.counts,
       'dead workers': this.#lives - 3,
@@ -105,13 +107,13 @@ class QueueUsers implements SimulationExtension {
     };
   }
 
-  async #finish(): Promise<void> {
+  async #finish(plan: SimulationPlan): Promise<void> {
     const [producer, other] = this.#producers;
     for (const name of this.#schedules) await this.#stopSchedule(name);
     await this.#untilDrained();
     this.#isEnding = true;
     await Promise.all([...this.#workers].map(([life, worker]) => Promise.race([worker.close(), life.died])));
-    await this.#tryCalmWorkers();
+    await this.#tryCalmWorkers(Math.max(2_000, syncsOfRace * plan.syncMs.max));
     this.#ledger.judge(await producer.queue.failed(), this.#settings.attempts, this.#beganMs);
     await this.#checkRecords();
     this.#throwComplaint();
@@ -121,7 +123,7 @@ class QueueUsers implements SimulationExtension {
   }
 
   /** Without faults, idle workers begin a new job at once, and a job that outlasts many leases runs once. */
-  async #tryCalmWorkers(): Promise<void> {
+  async #tryCalmWorkers(wakeMs: number): Promise<void> {
     const { timers } = this.#cluster.clock;
     const runs: RunningJob<Task>[] = [];
     const workers = this.#producers.map(({ queue }) => {
@@ -134,9 +136,9 @@ class QueueUsers implements SimulationExtension {
     });
     await timers.sleep(3_000);
     const id = await this.#producers[0].addPlain(7_000);
-    await timers.sleep(2_000);
+    await timers.sleep(wakeMs);
     if (!runs.some((job) => job.id === id))
-      throw new ViolationError('idle workers have not begun a new job within 2 s');
+      throw new ViolationError(`idle workers have not begun a new job within ${wakeMs} ms`);
     await this.#untilDrained();
     await Promise.all(workers.map((worker) => worker.close()));
     if (runs.some((job) => job.id === id && job.attempt > 1))
