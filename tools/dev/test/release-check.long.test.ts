@@ -56,6 +56,20 @@ describe.skipIf(process.platform === 'win32')('the release check', () => {
     expect(checkout.takeBegun()).toEqual([seed, 'third']);
   });
 
+  test("plays an earlier candidate's seed when it is given one", async () => {
+    const checkout = new Checkout(command);
+    checkout.commit('one');
+    const { output } = await checkout.run();
+    const seed = /The seed is (\d+)\./.exec(output)?.[1] as string;
+    const begun = checkout.takeBegun();
+    expect(begun.join()).toContain(seed);
+    checkout.write('mend', '');
+    checkout.commit('two');
+    expect(await checkout.run('--seed', seed)).toMatchObject({ code: 0, last: '4 passed, 0 failed' });
+    expect(checkout.takeBegun()).toEqual(begun);
+    expect((await checkout.run('--seed', '1')).code).toBe(64);
+  });
+
   test('counts a part that the machine cannot run as a failure', async () => {
     const checkout = new Checkout(command);
     checkout.commit('one');

@@ -25,7 +25,7 @@ export interface Context {
   /** A hash of the tree and the machine. A result holds while the key stays the same. */
   readonly key: string;
   readonly journal: Journal;
-  /** The seed of the present commit. */
+  /** The seed of the present commit, unless the command was given one. */
   readonly seed: number;
 }
 

@@ -47,7 +47,7 @@ function nowSeconds() {
  */
 async function obey({ root, build, parts: allParts }, args) {
   const allNames = allParts.map(({ name }) => name);
-  const { selection, status, help, cores } = parseOptions(args, allNames);
+  const { selection, status, help, cores, seed } = parseOptions(args, allNames);
   if (help) {
     say(usage(allNames));
     return 'passed';
@@ -58,7 +58,7 @@ async function obey({ root, build, parts: allParts }, args) {
   const journal = new Journal(root);
   if (status) {
     if (changesIn(root).length > 0) notes.push('The checkout has changes, which a run would refuse.');
-    const context = contextOf(sources, journal);
+    const context = contextOf(sources, journal, seed);
     return report(await chosenChecks(parts, selection, context), context, notes);
   }
   if (process.platform === 'win32') throw new Refusal('this command needs POSIX signals, and most parts need Linux');
@@ -76,7 +76,8 @@ async function obey({ root, build, parts: allParts }, args) {
     return 'failed';
   }
 
-  const context = contextOf(sources, journal);
+  const context = contextOf(sources, journal, seed);
+  say(`The seed is ${context.seed}.`);
   const chosen = await chosenChecks(parts, selection, context);
   const { tasks, lacks } = openTasks(parts, chosen, context);
   for (const [part, lacking] of lacks) say(describeLacks(part, lacking));
