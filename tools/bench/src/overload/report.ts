@@ -73,6 +73,7 @@ export function drawTrials(trials: readonly Trial[]): string {
     ];
   });
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 820 370">
+<title>The work done against the work offered</title>
 <style>text{font:13px sans-serif;fill:#333}.middle{text-anchor:middle}.end{text-anchor:end}polyline,path{fill:none}polyline{stroke-width:2}path{stroke:#bbb}</style>
 <rect width="820" height="370" fill="#fff"/>
 <path d="M${x(0)} ${top}V${y(0)}H${x(mostOffered)}"/>
