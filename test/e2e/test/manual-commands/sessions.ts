@@ -217,7 +217,10 @@ const certificates: Session = {
       fill: { 'ssh "$host" systemctl restart flotilla-node': 'echo restarted' },
       prints: /(restarted[\s\S]*){3}/,
     }),
-    from('production.md'),
+    // Ids have gaps after a lost answer or a change of the scheduler's leader, so there may be no store 1.
+    from('production.md', 'flotilla store set', {
+      fill: { 'set 1': `set $(flotilla status --json | pick 'it.stores[0].id')` },
+    }),
   ],
 };
 
