@@ -218,9 +218,7 @@ const certificates: Session = {
       prints: /(restarted[\s\S]*){3}/,
     }),
     // Ids have gaps after a lost answer or a change of the scheduler's leader, so there may be no store 1.
-    from('production.md', 'flotilla store set', {
-      fill: { 'set 1': `set $(flotilla status --json | pick 'it.stores[0].id')` },
-    }),
+    from('production.md', 'flotilla store set', { fill: { 'set 1': `set ${storeAt('db1:7410')}` } }),
   ],
 };
 
