@@ -55,7 +55,10 @@ async function startThree(): Promise<{ readonly processes: Process[]; readonly p
     return { clusterId: people.clusterId, memberId, members };
   };
   const processes = [first, await start(invite), await start(invite)];
-  await eventually(async () => expect((await people.listMembers()).every(({ isVoter }) => isVoter)).toBe(true));
+  // Learners are listed as voters from the start of their joint configuration, in which the leader has no lease and delays a hand-over.
+  await eventually(async () => {
+    expect((await people.listMembers()).filter(({ isVoter, mayLackChange }) => !isVoter || mayLackChange)).toEqual([]);
+  });
   return { processes, people };
 }
 

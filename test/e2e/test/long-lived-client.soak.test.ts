@@ -45,7 +45,8 @@ test(
     await waitUntil('three members of the scheduler that vote', async () => {
       const operators = await OperatorClient.connect({ endpoints: [first], runtime });
       const members = await operators.listMembers().finally(() => operators.close());
-      return members.length === 3 && members.every(({ isVoter }) => isVoter);
+      // Until the others know that the change has ended, they cannot do without the first member.
+      return members.length === 3 && members.every(({ isVoter, mayLackChange }) => isVoter && !mayLackChange);
     });
     // A lease thread that starts from now on is given the new addresses too.
     await waitUntil('the idle client to know all members', async () => {
