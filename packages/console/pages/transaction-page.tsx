@@ -14,7 +14,7 @@ const mostKeys = 6;
 const outcomeTexts: Readonly<Record<AbortResult['outcome'], string>> = {
   aborted: 'was aborted, and its keys are free.',
   committed: 'had committed. All its writes stay, and its keys are free.',
-  claimEnded: 'has lost its claim. It fails unless it commits before its program hears of that.',
+  claimEnded: 'has lost its claim. It fails unless its commit was under way.',
   notFound: 'holds nothing any more.',
 };
 

@@ -240,6 +240,10 @@ export class TransactionStore {
 
   async prewrite(given: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {
     const asked = complete(kvrpcpb.PrewriteRequest, given);
+    // The run under an aborted claim may have no lock yet, whose rollback would stop it.
+    const age = this.#claims.of(asked)?.age;
+    if (age !== undefined && this.#steps.notes.isAbortOrdered(age))
+      return kvrpcpb.PrewriteResponse.create({ errors: [retryableError('an operator has aborted the transaction')] });
     if (asked.mutations.some(isPatch)) return this.#commitPatches(asked);
     let request = asked;
     if (asked.minCommitTs === leaderTimestamp) {

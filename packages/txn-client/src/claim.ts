@@ -144,7 +144,7 @@ export class Claim {
   /**
    * Waits in line. Whatever the outcome, the caller has to `release` the claim.
    *
-   * @throws {TransactionError} with code `lockTimeout` if a lock is in the way until the time to wait is over; or what a request failed of.
+   * @throws {TransactionError} with code `lockTimeout` if a lock is in the way until the time to wait is over; `aborted`; or what a request failed of.
    */
   async take(time: CallTime): Promise<ClaimOutcome> {
     const { clusterVersion, resolver, runtime } = this.#deps;
@@ -157,6 +157,7 @@ export class Claim {
       const asking = known === undefined && clusterVersion.allows('claims') ? this.#askLeaders(stay, time) : undefined;
       // A known lock's wait is joined in this turn. Later it may have ended, and a new one would keep the lock known to other claims for ever.
       const outcome = known === undefined ? ((await asking) ?? 'local') : [known];
+      if (this.#failure?.code === 'aborted') throw this.#failure;
       if (typeof outcome === 'string') {
         stay.run = { startMs: runtime.clock.monotonicMs(), end: this.#limitRun(time), time };
         return outcome;
@@ -195,6 +196,12 @@ export class Claim {
   /** After a release, waits until the leaders have had their chance to set `failure`. */
   async settle(): Promise<void> {
     if (this.#isSlow) await this.#released;
+  }
+
+  /** Releases the claim after the last run, and waits until the leaders have told whether an operator has aborted that. */
+  async end(): Promise<void> {
+    this.release();
+    await this.#released;
   }
 
   #limitRun(time: CallTime): TimerHandle {
@@ -274,8 +281,9 @@ export class Claim {
         // A store of release 0.6 refuses a claim of anything that its user may not write.
         return this.#wanted.dropReads() ? [] : 'local';
       }
-      const { errors, isHeld, isOverruled } = answer.response;
-      if (isOverruled) return [];
+      const { errors, isAborted, isHeld, isOverruled } = answer.response;
+      if (isAborted) this.#failure = abortedByOperator();
+      if (isAborted || isOverruled) return [];
       const locks = errors.flatMap(({ locked }) => locked ?? []);
       if (isHeld && stay.renewal === undefined) {
         patientUntilMs = clock.monotonicMs() + this.#patienceMs - (locks.length > 0 ? lockWaitMs : 0);

@@ -21,7 +21,7 @@ import {
 } from './prewriter.ts';
 import { type GroupRequest, without } from './region-requests.ts';
 import type { CommittedKey } from './secondary-commits.ts';
-import { TransactionError, toTransactionError } from './transaction-error.ts';
+import { IndexMismatchError, TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** Checks, as of a commit timestamp, what the transaction has read. */
 export type Validation = (commit: bigint, time: CallTime) => Promise<void>;
@@ -40,11 +40,14 @@ export class Committer {
   leftByConflict: LeftByConflict | undefined;
   /** After a conflict, the only keys that have locks; `undefined` if any key may have one. */
   lockedKeys: Uint8Array[] | undefined;
-  /** The commit timestamp, once `run` has resolved. */
+  /** Whether `run` has failed although a request that got no answer may have committed the transaction, or may yet. */
+  isInDoubt = false;
+  /** The commit timestamp, once `run` or `findOut` has resolved. */
   committedAt = 0n;
   readonly #plan: CommitPlan;
   readonly #deps: ClientDependencies;
   readonly #validate: Validation | undefined;
+  #groups: Groups = [];
 
   constructor(plan: CommitPlan, deps: ClientDependencies, validate: Validation | undefined) {
     this.#plan = plan;
@@ -56,7 +59,8 @@ export class Committer {
    * Resolves once the transaction is committed for good.
    *
    * @throws {TransactionError} with code `outcomeUnknown` when nobody could tell; with any other, nothing of it is written, or ever
-   *   will be. After `lockTimeout` it may be run again, and else has to be rolled back.
+   *   will be. After `lockTimeout` it may be run again, and else has to be rolled back. With `isInDoubt` nothing is promised: the caller
+   *   goes on with another try, and has to `findOut` unless that commits.
    */
   async run(time: CallTime): Promise<void> {
     const { requests, timestamps } = this.#deps;
@@ -64,6 +68,7 @@ export class Committer {
     const maxItems = batchLimitOf(mutations, this.#deps.clusterVersion);
     const batching = requests.batchByRegion(mutations, sizeOf, time, maxItems);
     const groups = batching instanceof Promise ? await batching : batching;
+    this.#groups = groups;
     const facts = { checker: this.#checkerOf(groups), requests: groups.length };
     const { after, isAsync, mayCommitAtOnce } = commitWayOf(this.#plan, facts, this.#deps);
     if (this.#plan.patches?.areSent && !mayCommitAtOnce) throw new PatchesLeftError();
@@ -86,16 +91,18 @@ export class Committer {
           ? this.leftByConflict !== undefined || !prewriter.hasLostAnswer
           : !(prewriter.hasLostAnswer || earlierLocks === 'prewritten' || error instanceof LockLostError);
       if (!isCertain && isComputed) {
-        await this.#findOut(groups, error, prewriter.time);
-        return;
+        // These refusals only ask for another way to commit. To find out would undo a transaction that cannot run again.
+        this.isInDoubt = !this.#plan.givesWay && asksForAnotherTry(error);
+        if (this.isInDoubt) throw error;
+        return this.findOut(error, prewriter.time);
       }
       if (!(error instanceof LockLostError)) throw time.explain(error);
       throw new TransactionError('conflict', 'others have undone this transaction', { cause: error });
     }
     const { result } = prewriter;
     this.committedAt = result.committedAt ?? 0n;
-    if (result.committedAt === undefined)
-      await this.#commitPrimary(groups, prewriter.time.renewed(), isComputed && prewriter.hasLostAnswer);
+    const mayBeCommitted = (isComputed && prewriter.hasLostAnswer) || this.#plan.followsLostAnswer;
+    if (result.committedAt === undefined) await this.#commitPrimary(groups, prewriter.time.renewed(), mayBeCommitted);
     else if (result.hasLocks) this.#commitRest(groups, result.committedAt);
   }
 
@@ -128,7 +135,7 @@ export class Committer {
         const deciding = ordered.slice(0, maxWideItems);
         const { items, response } = await requests.group(deciding, request, time.renewed().options);
         if (response.error === undefined) {
-          if (mayBeCommitted) return this.#findOut(groups, undefined, time);
+          if (mayBeCommitted) return this.findOut(undefined, time);
           this.#commitRest([without(ordered, items), ...without(groups, [first])], commit);
           return;
         }
@@ -143,7 +150,7 @@ export class Committer {
       }
     } catch (error) {
       if (!hasLostAnswer && !mayBeCommitted) throw time.explain(error);
-      await this.#findOut(groups, error, time);
+      await this.findOut(error, time);
     }
   }
 
@@ -173,50 +180,48 @@ export class Committer {
 
   /**
    * Finds out the outcome after a request that may have committed the transaction got no answer. If the transaction was
-   * not committed, this rolls it back.
+   * not committed, this rolls it back. A later try may have given the transaction another of these keys as its `primary`.
    *
-   * @throws {TransactionError} with code `conflict`, `cancelled` or `unavailable` when it certainly was not committed, `outcomeUnknown` when nobody
-   * could be asked or the record of the commit may have been collected.
+   * @throws {TransactionError} with code `outcomeUnknown` when nobody could be asked or the record of the commit may have been collected;
+   * with any other when it certainly was not committed.
    */
-  async #findOut(groups: Groups, cause: unknown, time: CallTime): Promise<void> {
+  async findOut(cause: unknown, time: CallTime, primary = this.#plan.primary): Promise<void> {
     // A refused presumption may be the answer to a repetition, and tells a caller nothing.
     const reason =
       cause instanceof Error && !(cause instanceof PresumptionError) ? ` (${textOfRepetitionFailure(cause)})` : '';
     let fate: TransactionFate;
     try {
-      fate = await this.#askForFate(time);
+      fate = await this.#askForFate(primary, time);
     } catch {
       const text = `the commit was sent and no answer came; it may or may not have been applied${reason}`;
       throw new TransactionError('outcomeUnknown', text, { cause });
     }
     if (fate.type === 'committed') {
-      this.#commitRest(groups, fate.commit);
+      this.#commitRest(this.#groups, fate.commit);
       return;
     }
     const error = toTransactionError(cause);
     // Running the transaction again helps nothing on a full disk, and the refusal says what does.
     const isDiskFull = cause instanceof RegionRefusalError && isBusyBy(cause.regionError, 'diskFull');
-    if (error.code === 'cancelled' || error.code === 'outOfBounds' || error.reason !== undefined || isDiskFull)
-      throw error;
+    if (error.code === 'cancelled' || error.reason !== undefined || isDiskFull || holdsOnceUndone(cause)) throw error;
     if (cause instanceof LockLostError)
       throw new TransactionError('conflict', 'others have undone this transaction', { cause });
-    const text = `the commit did not arrive in time, and the transaction was undone${reason}`;
-    // No other transaction was in the way of one whose time is over. One that has time left may run again at once.
-    throw new TransactionError(error.code === 'unavailable' && time.isTooLateToAsk ? 'unavailable' : 'conflict', text, {
-      cause,
-    });
+    const text = `the commit got no answer, and the transaction was undone${reason}`;
+    // A conflict has a closure run again at once. Any other caller is told of one only if another transaction was in the way.
+    const runsAgain = this.#plan.givesWay && !(error.code === 'unavailable' && time.isTooLateToAsk);
+    throw new TransactionError(runsAgain || error.code === 'lockTimeout' ? 'conflict' : 'unavailable', text, { cause });
   }
 
   /** Asks once even after the call has ended, and again for as long as the call has time. */
-  async #askForFate(callTime: CallTime): Promise<TransactionFate> {
+  async #askForFate(primary: Uint8Array, callTime: CallTime): Promise<TransactionFate> {
     const { config, resolver } = this.#deps;
-    const { primary, start } = this.#plan;
+    const { start } = this.#plan;
     while (true) {
       const time = new CallTime(this.#deps, { timeoutMs: config.requestTimeoutMs });
       try {
         const fate = await resolver.finish(start, primary, time);
         // Below the safe point the record of a commit may have been collected; a read there is refused.
-        if (fate.type !== 'committed') await this.#checkNotCollected(time);
+        if (fate.type !== 'committed') await this.#checkNotCollected(primary, time);
         return fate;
       } catch (error) {
         if (!time.isTooLateToAsk || callTime.ended !== undefined) throw error;
@@ -224,10 +229,21 @@ export class Committer {
     }
   }
 
-  async #checkNotCollected(time: CallTime): Promise<void> {
-    const { primary: key, start: version } = this.#plan;
+  async #checkNotCollected(key: Uint8Array, time: CallTime): Promise<void> {
+    const { start: version } = this.#plan;
     const build = (context: kvrpcpb.Context) => kvrpcpb.GetRequest.create({ context, key, version });
     const { error } = await this.#deps.requests.single('get', key, TinyKv.kvGet, build, time.options);
     if (error !== undefined && error.abort !== '') throw refusalOf(error);
   }
+}
+
+function asksForAnotherTry(error: unknown): boolean {
+  return error instanceof IndexMismatchError || error instanceof PatchesLeftError;
+}
+
+/** Whether a failure is still the right answer for a transaction that was rolled back after it, as it would be without the lost answer. */
+function holdsOnceUndone(cause: unknown): boolean {
+  if (!(cause instanceof TransactionError) || cause instanceof PresumptionError || asksForAnotherTry(cause))
+    return false;
+  return !['lockTimeout', 'unavailable', 'outcomeUnknown'].includes(cause.code);
 }

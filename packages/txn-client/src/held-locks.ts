@@ -1,15 +1,13 @@
+import type { CallOptions } from '@flotilla/client';
 import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { clusterKeyOf } from '@flotilla/txn-format';
-import type { CallTime } from './call-time.ts';
 import type { ClientDependencies, KeptSchemaVersions } from './client-dependencies.ts';
-import { abortedByOperator } from './contention-errors.ts';
 import { HeartBeat } from './heart-beat.ts';
 import type { PatchBuffer } from './patch-buffer.ts';
-import { PresumptionError, type Presumptions } from './presumptions.ts';
+import type { Presumptions } from './presumptions.ts';
 import type { CommitPlan, RoutableMutation } from './prewriter.ts';
-import type { TransactionError } from './transaction-error.ts';
 import { undo } from './undo.ts';
 import type { WriteBuffer } from './write-buffer.ts';
 
@@ -32,7 +30,7 @@ interface Patches {
 
 /** Hears that an operator has rolled the transaction back. */
 interface AbortableRun {
-  fail(error: TransactionError): unknown;
+  noteAbort(): void;
 }
 
 const { Op } = kvrpcpb;
@@ -58,9 +56,9 @@ export class HeldLocks {
   #stage: Stage = 'open';
   /** Whether a commit has worked on the writes, so that they are fixed even at the stage `open`. */
   isSealed = false;
-  readonly #run: AbortableRun | undefined;
+  readonly #run: AbortableRun;
 
-  constructor(start: bigint, startMs: number, writes: WriteBuffer, deps: ClientDependencies, run?: AbortableRun) {
+  constructor(start: bigint, startMs: number, writes: WriteBuffer, deps: ClientDependencies, run: AbortableRun) {
     this.#run = run;
     this.#start = start;
     this.#startMs = startMs;
@@ -142,7 +140,7 @@ export class HeldLocks {
     return { primary: this.#primary, mutations };
   }
 
-  /** Takes back a prewrite of which it is certain that no copy has had an effect, or will have one. */
+  /** Takes back a prewrite of which it is certain that no copy has locked a key, or will lock one. */
   reopen(): void {
     assert(this.#stage === 'prewritten', 'only a prewrite is taken back', { stage: this.#stage });
     this.#stage = 'open';
@@ -167,27 +165,30 @@ export class HeldLocks {
       () => this.ttlMs(),
       () => {
         this.stopRenewal();
-        this.#run?.fail(abortedByOperator());
+        this.#run.noteAbort();
       },
     );
   }
 
-  /**
-   * A transaction that finds itself undone would run again, unless an operator has undone it. The next heart-beat would tell, but too late.
-   * Returns `undefined` for an error that has another reason.
-   */
-  explainUndoing(error: TransactionError | undefined, time: CallTime): Promise<TransactionError> | undefined {
-    if (error?.code !== 'conflict' || error instanceof PresumptionError) return undefined;
-    if (error.key !== undefined && error.other !== this.#start) return undefined;
-    return this.#heartBeat?.isAborted(time.options).then((isAborted) => (isAborted ? abortedByOperator() : error));
+  /** Asks whether an operator has rolled the locks back; `undefined` for a transaction that has never had one. */
+  askForAbort(options: CallOptions): Promise<boolean> | undefined {
+    return this.#heartBeat?.isAborted(options);
   }
 
   stopRenewal(): void {
     this.#heartBeat?.stop();
   }
 
-  /** Leaves the locks as they are, because there are none, or because they may be committed. */
+  /** Ends a transaction of which it is certain that it has never had a lock, and will get none. */
+  forget(): void {
+    this.stopRenewal();
+    this.#heartBeat = undefined;
+    this.#stage = 'givenUp';
+  }
+
+  /** Leaves the locks as they are, because none is left, or because they may be committed. */
   abandon(): void {
+    this.stopRenewal();
     this.#stage = 'givenUp';
   }
 

@@ -86,9 +86,8 @@ export class LockingReads {
       }
       return await locker.lock(keys);
     } catch (cause) {
-      const failure = locker.explain(cause, keys[0]);
-      const error = await (run.locks.explainUndoing(failure, time) ?? failure);
-      throw locker.hasLostAnswer ? run.fail(error) : run.failIfFinal(error);
+      const error = locker.explain(cause, keys[0]);
+      throw await (locker.hasLostAnswer ? run.fail(error) : run.failIfFinal(error));
     }
   }
 }

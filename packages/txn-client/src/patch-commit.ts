@@ -99,7 +99,7 @@ export class PatchCommit {
   /** What the rows of indexes are worked out from. A locked key is as it was found, and all else as it was after the locks. */
   basis(): CommitBasis {
     if (this.#applied === undefined) return this.#reads.basis();
-    const now = new SnapshotReader(this.#applied.at, this.#run.deps);
+    const now = new SnapshotReader(this.#applied.at, this.#run.deps).passing(this.#run.locks);
     const getPairs = async (keys: readonly Uint8Array[], timeOfPart: () => CallTime) => {
       const others = keys.filter((key) => !this.#locked.has(keyText(key)));
       const found = others.length === 0 ? [] : await now.getPairs(others, timeOfPart);

@@ -64,6 +64,8 @@ export interface CommitPlan {
   readonly hasTimeToGiveWay: () => boolean;
   /** The locks that may be there already. An earlier try of the commit may have `prewritten` any of the keys. */
   readonly earlierLocks: 'none' | 'forUpdate' | 'prewritten';
+  /** Whether an earlier try has sent a request that got no answer, and that may have committed the transaction, or may yet. */
+  readonly followsLostAnswer: boolean;
   /** The claim under which the transaction runs again, if it does. */
   readonly claim: Claim | undefined;
   /** How long the transaction is to live from its start, as of now, in milliseconds. */
@@ -399,7 +401,7 @@ export class LockLostError extends Error {}
 
 /** Why a key can no longer be written by its transaction. */
 export function refusalOf({ abort, conflict, indexedCollection, retryable }: kvrpcpb.KeyError): TransactionError {
-  if (indexedCollection) return new IndexMismatchError(indexedCollection, abort);
+  if (indexedCollection) return new IndexMismatchError(indexedCollection);
   if (conflict !== undefined) {
     const { conflictTs: other, key, startTs } = conflict;
     if (other !== startTs) return lostTo(key, other);

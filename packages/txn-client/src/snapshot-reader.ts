@@ -37,6 +37,13 @@ export interface FirstScan {
   readonly pairs: number;
 }
 
+/** The locks of the transaction that reads. */
+export interface OwnLocks {
+  readonly start: bigint;
+  /** `undefined` while there is no lock. */
+  readonly primary: Uint8Array | undefined;
+}
+
 /**
  * Reads the cluster as it was at one timestamp, and passes the locks of transactions that do not concern it.
  *
@@ -55,6 +62,7 @@ export class SnapshotReader {
   readonly #isOfPast: true | undefined;
   readonly #pastLeadMs: number | undefined;
   #passes: StorePasses | undefined;
+  #ownLocks: OwnLocks | undefined;
   readonly #passLocks = new Set<bigint>();
   /** The first page of a scan, which has come with the timestamp. */
   #firstPage: { readonly page: ScanPage; readonly answer: ScanAnswer } | undefined;
@@ -95,6 +103,12 @@ export class SnapshotReader {
 
   get version(): bigint {
     return this.#version;
+  }
+
+  /** Makes this the reader of a transaction. That commits after all that it reads, and so never waits for its own locks. */
+  passing(own: OwnLocks): this {
+    this.#ownLocks = own;
+    return this;
   }
 
   /** Reads the first page of the `scan` that the caller will make, together with the keys that its rows lead to. */
@@ -142,7 +156,8 @@ export class SnapshotReader {
 
   #ask(keys: readonly Uint8Array[], time: CallTime): Promise<kvrpcpb.GetResponse[]> {
     const waitMs = this.#storeWaitMs(time);
-    const requests = keys.map((key) => this.#getRequest(key, noLocks, waitMs));
+    const passLocks = this.#ownLocks?.primary === undefined ? noLocks : [this.#ownLocks.start];
+    const requests = keys.map((key) => this.#getRequest(key, passLocks, waitMs));
     return during('leader', this.#reads.getAll(requests, time));
   }
 
@@ -327,6 +342,10 @@ export class SnapshotReader {
     const [lock] = locks;
     const { inBackground, resolver } = this.#deps;
     const { lockVersion: other } = lock;
+    if (other === this.#ownLocks?.start) {
+      passed.add(other);
+      return;
+    }
     const fate = await resolver.fateOf(lock, this.version, time);
     if (fate.type === 'alive') {
       if (fate.mayPass) passed.add(other);

@@ -12,7 +12,7 @@ import { PresumptionError } from './presumptions.ts';
 import { ReadSet } from './read-set.ts';
 import { requireFeature } from './required-feature.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
-import { TransactionError } from './transaction-error.ts';
+import { TransactionError, toTransactionError } from './transaction-error.ts';
 import type { TransactionReads } from './transaction-reads.ts';
 import type { TransactionRun } from './transaction-run.ts';
 
@@ -29,6 +29,8 @@ export class TransactionEnd {
   readonly #rows: CommitRows;
   /** Made by a commit that has patches. */
   #patches: PatchCommit | undefined;
+  /** An earlier try of the commit, whose unanswered request may have committed the transaction, or may yet. */
+  #inDoubt: Committer | undefined;
   #lastSteps: Set<() => Promise<void>> | undefined;
 
   constructor(run: TransactionRun, reads: TransactionReads<unknown>) {
@@ -49,41 +51,80 @@ export class TransactionEnd {
     const { deps, locks, open } = run;
     if (this.#mayHaveOpenCalls) {
       const failure = await open.finish(deps.runtime.timers, isWriting);
-      if (failure !== undefined) run.fail(failure);
+      if (failure !== undefined) await run.fail(failure);
     } else if (open.locking !== undefined) {
       // The prewrite has to know every key that is locked.
       await open.locking.catch(() => {});
     }
     run.use();
-    const time = run.time();
-    if (this.usesCollections || this.#rows.areMissing || this.fences.length > 0) {
+    let time = run.time();
+    if (this.#hasLayers) {
       await this.#completeWrites(time);
       // No wait may lie between this check and the change of the state, or a rollback could get in between.
       run.checkActive();
     }
     if (!run.hasWrites && !locks.hasKeysForUpdate) return this.#committed(locks.start);
-    const committer = this.#beginCommit(time);
-    try {
-      await committer.run(time);
-    } catch (cause) {
-      const facts = { isPresuming: this.#reads.isPresuming, isRepeatable: run.begin.isRepeatable };
-      const failure = cause instanceof PatchesLeftError ? undefined : await this.#rows.failureOf(cause, facts, time);
-      const error = await (locks.explainUndoing(failure, time) ?? failure);
-      if (error === undefined || error.code === 'lockTimeout') this.#resume(cause);
-      else this.#failed(error, committer);
-      if (error === undefined) return this.commit(isWriting);
-      throw error;
+    // From here on the transaction takes no call, since the commit would miss a further write.
+    run.enter({ type: 'committing' });
+    for (; ; time = run.time()) {
+      let committer: Committer | undefined;
+      try {
+        if (this.#hasLayers) await this.#deriveWrites(time);
+        committer = this.#beginTry(time);
+        await committer.run(time);
+        return this.#committed(committer.committedAt);
+      } catch (cause) {
+        if (committer?.isInDoubt) this.#inDoubt = committer;
+        const error = committer === undefined ? time.explain(cause) : await this.#failureOf(cause, time);
+        if (error !== undefined) return this.#endTries(error, committer, time);
+        this.#takeBackTry(cause instanceof PatchesLeftError);
+      }
     }
-    this.#committed(committer.committedAt);
   }
 
-  /** Lets another try of the commit follow. A request with patches locks nothing, so that the next try may take another way. */
-  #resume(cause: unknown): void {
-    this.#run.enter({ type: 'active' });
+  /** The error with which a try ends the commit; `undefined` if another try follows at once. */
+  async #failureOf(cause: unknown, time: CallTime): Promise<TransactionError | undefined> {
+    if (cause instanceof PatchesLeftError) return undefined;
+    const facts = { isPresuming: this.#reads.isPresuming, isRepeatable: this.#run.begin.isRepeatable };
+    return this.#rows.failureOf(cause, facts, time);
+  }
+
+  /** A request with patches locks nothing, so that the next try may take another way. */
+  #takeBackTry(needsLocks: boolean): void {
     if (this.#patches?.areSent !== true) return;
-    this.#patches.needsLocks = cause instanceof PatchesLeftError;
+    this.#patches.needsLocks = needsLocks;
     this.#rows.areLate = false;
     this.#run.locks.reopen();
+  }
+
+  /**
+   * Ends a commit whose last try has failed, before it had a `committer` or after. Only a transaction that has timed out at a lock goes on.
+   * Resolves if an earlier try turns out to have committed.
+   */
+  async #endTries(failure: TransactionError, committer: Committer | undefined, time: CallTime): Promise<void> {
+    const run = this.#run;
+    const { deps, locks } = run;
+    let error = failure;
+    if (this.#inDoubt !== undefined && error.code !== 'outcomeUnknown') {
+      try {
+        await this.#inDoubt.findOut(error, time, locks.primary);
+        return this.#committed(this.#inDoubt.committedAt);
+      } catch (cause) {
+        error = toTransactionError(cause);
+      }
+    }
+    if (error.code === 'lockTimeout' && run.stop === undefined) {
+      if (committer !== undefined) this.#takeBackTry(false);
+      run.enter({ type: 'active' });
+      throw error;
+    }
+    const { leftByConflict, lockedKeys } = (this.#inDoubt === undefined && committer) || {};
+    // Others need not wait for the rollback by hand of what the commit has locked. What may be committed is left alone.
+    if (lockedKeys?.length === 0) locks.forget();
+    else if (error.code === 'outcomeUnknown' || leftByConflict === 'nothing') locks.abandon();
+    else if (!locks.isOpen || this.#patches !== undefined)
+      deps.inBackground(() => locks.rollBack(leftByConflict === 'locks', lockedKeys));
+    throw await run.fail(error.code === 'lockTimeout' ? (run.stop ?? error) : error, 'committing');
   }
 
   async rollBack(options: CloseOptions | undefined): Promise<void> {
@@ -115,11 +156,15 @@ export class TransactionEnd {
     return state.type === 'active' && (mayReadOn || (begin.call === undefined && open.hasReads));
   }
 
-  /** Adds the fences and the rows of indexes. Ends the transaction if a value is refused, the cluster has older nodes, or a fence is higher. */
+  /** Whether the writes need work before they can be sent. */
+  get #hasLayers(): boolean {
+    return this.usesCollections || this.#rows.areMissing || this.fences.length > 0;
+  }
+
+  /** Awaits the caller's writes, and adds the fences. Ends the transaction if a value is refused, the cluster has older nodes, or a fence is higher. */
   async #completeWrites(time: CallTime): Promise<void> {
     const run = this.#run;
     const { deps, locks, open, writes } = run;
-    const rows = this.#rows;
     try {
       for (const step of this.#lastSteps ?? []) {
         await step();
@@ -133,34 +178,26 @@ export class TransactionEnd {
       if (isUnchecked || (!run.hasSnapshot && this.fences.length > 0)) throw new PresumptionError();
       run.patches.dropPreviews();
       for (const fence of locks.isOpen ? this.fences : []) await this.#raise(fence, time);
-      run.checkActive();
-      if (!run.patches.isEmpty) {
-        this.#patches ??= new PatchCommit(run, this.#reads);
-        await this.#withoutCalls(this.#patches.prepare(time));
-      }
-      const basis = () => (this.#patches ?? this.#reads).basis();
-      const adding = (locks.isOpen || rows.areMissing) && deps.indexes.addRows(writes, basis, time);
-      if (adding) rows.schemaVersions = await this.#withoutCalls(adding);
-      if (adding && this.#patches !== undefined) await this.#withoutCalls(this.#patches.lockRows(time));
-      rows.areMissing = false;
     } catch (cause) {
       const error = time.explain(cause);
-      if (error.code === 'lockTimeout') throw error;
-      // As after any commit that has failed, others need not wait for the locks of the earlier try.
-      const mayHaveLocks = rows.areMissing || this.#patches !== undefined;
-      if (mayHaveLocks && run.state.type === 'active') deps.inBackground(() => locks.rollBack(false));
-      throw run.fail(error);
+      throw await (error.code === 'lockTimeout' ? run.failIfFinal(error) : run.fail(error));
     }
   }
 
-  /** No call is taken meanwhile, since the work would miss a further write. */
-  async #withoutCalls<Result>(work: Promise<Result>): Promise<Result> {
-    this.#run.enter({ type: 'committing' });
-    try {
-      return await work;
-    } finally {
-      this.#run.enter({ type: 'active' });
+  /** Prepares the patches, and adds the rows of indexes. */
+  async #deriveWrites(time: CallTime): Promise<void> {
+    const run = this.#run;
+    const { deps, locks, writes } = run;
+    const rows = this.#rows;
+    if (!run.patches.isEmpty) {
+      this.#patches ??= new PatchCommit(run, this.#reads);
+      await this.#patches.prepare(time);
     }
+    const basis = () => (this.#patches ?? this.#reads).basis();
+    const adding = (locks.isOpen || rows.areMissing) && deps.indexes.addRows(writes, basis, time);
+    if (adding) rows.schemaVersions = await adding;
+    if (adding && this.#patches !== undefined) await this.#patches.lockRows(time);
+    rows.areMissing = false;
   }
 
   async #raise(fence: Fence, time: CallTime): Promise<void> {
@@ -173,17 +210,18 @@ export class TransactionEnd {
     else this.#reads.checked = (this.#reads.checked ?? new ReadSet()).addKey(fence.key);
   }
 
-  /** Fixes the writes. From here on the transaction takes no call. */
-  #beginCommit(time: CallTime): Committer {
+  /** Fixes the writes for one try of the commit. */
+  #beginTry(time: CallTime): Committer {
     const run = this.#run;
-    const { begin, deps, locks } = run;
-    if (time.remainingMs === 0) throw time.explain(time.late('the time was over before its commit could begin'));
+    const { begin, deps, locks, stop } = run;
+    if (stop !== undefined) throw stop;
+    if (deps.isClosed()) throw new TransactionError('closed', 'the client is closed');
+    if (time.remainingMs === 0) throw time.late('the time was over before its commit could begin');
     const givesWay = begin.isRepeatable || !run.hasSnapshot;
     const earlierLocks = locks.earlier;
     // The leaders would say the same, but only after the transaction had locked keys in other regions.
     const taken = givesWay && earlierLocks === 'none' ? this.#firstClaimedKey() : undefined;
-    if (taken !== undefined) throw run.fail(lostTo(taken));
-    run.enter({ type: 'committing' });
+    if (taken !== undefined) throw lostTo(taken);
     const { mutations, primary } = locks.beginPrewrite(
       this.#rows.schemaVersions,
       this.#reads.presumptions,
@@ -205,6 +243,7 @@ export class TransactionEnd {
       givesWay,
       hasTimeToGiveWay: () => run.hasTimeToGiveWay,
       earlierLocks,
+      followsLostAnswer: this.#inDoubt !== undefined,
       claim: begin.claim,
       keepAlive: () => locks.keepAlive(),
       ttlMs: () => locks.ttlMs(),
@@ -232,14 +271,5 @@ export class TransactionEnd {
       if (patches.byKey.size > 0) floor.noteWrite(patches.byKey.values(), commit);
     }
     this.#run.enter({ type: 'committed', start: locks.start, commit });
-  }
-
-  #failed(error: TransactionError, { leftByConflict, lockedKeys }: Committer): void {
-    const { deps, locks } = this.#run;
-    locks.stopRenewal();
-    this.#run.enter({ type: 'failed', error });
-    // Others need not wait for the rollback by hand. What may be committed is left alone.
-    if (error.code === 'outcomeUnknown' || leftByConflict === 'nothing') locks.abandon();
-    else deps.inBackground(() => locks.rollBack(leftByConflict === 'locks', lockedKeys));
   }
 }

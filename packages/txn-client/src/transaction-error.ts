@@ -112,8 +112,9 @@ export class TransactionError extends FlotillaError {
 export class IndexMismatchError extends TransactionError {
   readonly collection: string;
 
-  constructor(collection: string, message: string) {
-    super('invalidArgument', message);
+  constructor(collection: string) {
+    // The store's own text is meant for clients that know nothing of indexes.
+    super('invalidArgument', `the client did not know the present indexes of collection ${JSON.stringify(collection)}`);
     this.collection = collection;
   }
 }

@@ -118,7 +118,7 @@ export class TransactionReads<Data> {
     } catch (cause) {
       // The next run claims the reads too.
       this.checked = noted;
-      throw this.#run.fail(time.explain(cause));
+      throw await this.#run.fail(time.explain(cause));
     }
   }
 
@@ -126,7 +126,7 @@ export class TransactionReads<Data> {
   snapshotReader(): SnapshotReader {
     const { deps, hasSnapshot, locks } = this.#run;
     return hasSnapshot
-      ? new SnapshotReader(this.#caughtUpTo ?? locks.start, deps)
+      ? new SnapshotReader(this.#caughtUpTo ?? locks.start, deps).passing(locks)
       : new PresumedReader(this.presumed(), deps);
   }
 
@@ -136,9 +136,9 @@ export class TransactionReads<Data> {
       run.open.endRead();
       return result;
     };
-    const fail = (cause: unknown): never => {
+    const fail = async (cause: unknown): Promise<never> => {
       run.open.endRead();
-      throw run.failIfFinal(toTransactionError(cause));
+      throw await run.failIfFinal(toTransactionError(cause));
     };
     return new ViewReader(this.snapshotReader(), this.#codec, {
       config: run.deps.config,

@@ -4,6 +4,7 @@ import { CallTime } from './call-time.ts';
 import type { Claim } from './claim.ts';
 import { reserveMs } from './claim-wait.ts';
 import type { ClientDependencies, Reader } from './client-dependencies.ts';
+import { abortedByOperator } from './contention-errors.ts';
 import { HeldLocks } from './held-locks.ts';
 import { OpenCalls } from './open-calls.ts';
 import { PatchBuffer } from './patch-buffer.ts';
@@ -11,6 +12,9 @@ import type { Reservation } from './released.ts';
 import { TransactionError } from './transaction-error.ts';
 import { assertTransition, hasEnded, type TransactionState } from './transaction-state.ts';
 import { WriteBuffer } from './write-buffer.ts';
+
+/** The states from which a transaction can fail. Only its commit ends one that is `committing`. */
+type Failing = 'active' | 'committing';
 
 /** How a transaction begins. */
 export interface Beginning {
@@ -38,7 +42,11 @@ export interface Beginning {
   readonly admitted?: AdmittedCall | undefined;
 }
 
-/** What the parts of a transaction share: its state, its time, and the writes and locks that it has so far. */
+/**
+ * What the parts of a transaction share: its state, its time, and the writes and locks that it has so far.
+ *
+ * Invariant: a transaction fails only through `fail`, so that one which an operator has aborted always ends with the code `aborted`.
+ */
 export class TransactionRun {
   readonly begin: Beginning;
   readonly options: BeginOptions;
@@ -51,6 +59,7 @@ export class TransactionRun {
   calls = 0;
   readonly #owner: Reader;
   #state: TransactionState = { type: 'active' };
+  #abort: TransactionError | undefined;
 
   constructor(owner: Reader, begin: Beginning, options: BeginOptions, deps: ClientDependencies) {
     this.#owner = owner;
@@ -64,6 +73,11 @@ export class TransactionRun {
 
   get state(): TransactionState {
     return this.#state;
+  }
+
+  /** The error with which the transaction has to end, once the client has heard of an operator's abort, or that its claim was overruled. */
+  get stop(): TransactionError | undefined {
+    return this.#abort ?? this.begin.claim?.failure;
   }
 
   get hasSnapshot(): boolean {
@@ -102,8 +116,8 @@ export class TransactionRun {
 
   /** @throws {TransactionError} when the transaction has ended, with its error if it has failed. */
   checkActive(): void {
-    const { claim } = this.begin;
-    if (claim?.failure !== undefined) this.fail(claim.failure);
+    const { stop } = this;
+    if (stop !== undefined) this.#end(stop, 'active');
     if (this.#state.type === 'failed') throw this.#state.error;
     if (this.#state.type === 'active') {
       if (this.deps.isClosed()) throw new TransactionError('closed', 'the client is closed');
@@ -121,18 +135,45 @@ export class TransactionRun {
     throw new TransactionError('invalidArgument', text);
   }
 
-  /** Ends the transaction. Its locks stay until it is rolled back: the caller decides when others may go on. */
-  fail(error: TransactionError): TransactionError {
-    if (this.#state.type === 'active') this.enter({ type: 'failed', error });
-    return error;
+  /** Takes in that an operator has rolled the locks back. A commit under way ends the transaction by itself. */
+  noteAbort(): void {
+    this.#abort ??= abortedByOperator();
+    this.#end(this.#abort, 'active');
+  }
+
+  /**
+   * Ends the transaction if it is in the state `from`, and resolves with the error for its caller. The locks stay until they are rolled back.
+   *
+   * An abort first shows as a lost race, at any key, and the next heart-beat would tell the reason too late. So the leaders are asked here.
+   */
+  async fail(error: TransactionError, from: Failing = 'active'): Promise<TransactionError> {
+    if (error.isLostRace && this.#state.type === from && this.#abort === undefined) {
+      const asking = this.locks.askForAbort(this.time().options);
+      if (asking !== undefined && (await asking)) this.#abort = abortedByOperator();
+      // A further run would hear of the abort while it takes the claim.
+      if (this.begin.claim !== undefined && !this.begin.isRepeatable) await this.begin.claim.end();
+    }
+    return this.#end(error, from);
   }
 
   /** Takes in the failure of a read or a lock. After a conflict or an abort, or without its snapshot, the transaction cannot go on. */
-  failIfFinal(error: TransactionError): TransactionError {
-    return error.isLostRace || error.code === 'snapshotExpired' || error.code === 'aborted' ? this.fail(error) : error;
+  async failIfFinal(error: TransactionError): Promise<TransactionError> {
+    return error.isLostRace || error.code === 'snapshotExpired' || this.stop !== undefined ? this.fail(error) : error;
   }
 
-  enter(state: TransactionState): void {
+  enter(state: Exclude<TransactionState, { readonly type: 'failed' }>): void {
+    this.#enter(state);
+  }
+
+  #end(cause: TransactionError, from: Failing): TransactionError {
+    const { stop } = this;
+    // The abort of a claim may have come after the commit.
+    const error = this.#abort ?? (stop?.code === 'aborted' && cause.code !== 'outcomeUnknown' ? stop : cause);
+    if (this.#state.type === from) this.#enter({ type: 'failed', error });
+    return error;
+  }
+
+  #enter(state: TransactionState): void {
     assertTransition(this.#state, state);
     this.#state = state;
     if (hasEnded(state)) this.deps.onEnd(this.#owner);

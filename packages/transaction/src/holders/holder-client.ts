@@ -21,7 +21,7 @@ import { askEachStore, type HolderSurvey, type SurveyParts, surveyHolders } from
  *
  * - `aborted`: the transaction is rolled back, and can never commit.
  * - `committed`: it had committed. The locks that it had left are committed too.
- * - `claimEnded`: it held only claims. Its client ends it at the next renewal, unless it has committed by then.
+ * - `claimEnded`: it held only claims. It fails, unless its commit was under way.
  * - `notFound`: no transaction with that id holds anything.
  */
 export interface AbortResult {
