@@ -8,7 +8,7 @@ import { writeLicences } from '../../tools/dev/src/bundle/licences.mjs';
 
 const here = dirname(fileURLToPath(import.meta.url));
 const folder = join(here, 'dist', 'bundle');
-const common = { platform: 'node', target: 'node20', minify: true, legalComments: 'none', logLevel: 'warning' };
+const common = { platform: 'node', target: 'node26', minify: true, legalComments: 'none', logLevel: 'warning' };
 const grpc = '@grpc/grpc-js';
 /** Few of rxjs's modules are needed, and to Node it offers one file with all. */
 const rxjs = join(folderOf('rxjs/package.json'), 'dist/esm/index.js');

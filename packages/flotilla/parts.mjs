@@ -13,8 +13,8 @@ const entryNames = { 'test-harness': 'test' };
 const internalPackages = ['txn-format', 'mvcc', 'txn-client', 'collection', 'queue', 'archive', 'embedded'];
 /** The programs that are libraries too, and so have entries. */
 const importedPrograms = ['storage-node'];
-/** Versions that users get although a part asks for less: newer ones want a newer Node. */
-const pinned = { '@types/node': '~20.19.0' };
+/** What the declarations need, although no part depends on it. */
+const typeLibraries = { '@types/node': '^26.6.13' };
 /**
  * The libraries that users need not install, because the bundles hold all that is used of them. zod is bundled too, but users
  * need its types. The audit finds all of them among the dependencies of the parts.
@@ -66,7 +66,7 @@ export function derivedFields(parts, at) {
   const entries = { '.': target('main/index') };
   const commands = {};
   for (const adapter of ['keyv', 'level']) entries[`./${adapter}`] = target(`main/${adapter}`);
-  const dependencies = { ...pinned };
+  const dependencies = { ...typeLibraries };
   for (const { name, directory, manifest } of parts) {
     const isLibrary = directory.includes(join('packages', name)) && !internalPackages.includes(name);
     const hasEntries = isLibrary || importedPrograms.includes(name);

@@ -5,11 +5,15 @@ import { type AdaptedDatabase, checkDatabase } from './adapted-database.ts';
 /** A collection takes no expiry beyond a hundred years. */
 const longestTtlMs = 100 * 365 * 86_400_000;
 
-/** A store for Keyv 5 over a collection. Flotilla itself removes what has expired. `keyv.disconnect()` leaves the database open. */
+/**
+ * A store for Keyv 5 or 6 over a collection. Flotilla itself removes what has expired. `keyv.disconnect()` leaves the database open.
+ *
+ * Keyv 6 tells the kind of a store by which of its methods are declared `async`, and keeps the entries in memory if it finds no kind.
+ */
 export class FlotillaKeyv extends EventEmitter {
-  /** Keyv offers `iterator` only for the dialects that it knows, so the store names one of them. */
+  /** Keyv 5 offers `iterator` only for the dialects that it knows, so the store names one of them. */
   readonly opts: Record<string, unknown> = { dialect: 'etcd' };
-  /** Set by Keyv, which begins each key with it and a colon. */
+  /** Set by Keyv 5, which begins each key with it and a colon. */
   namespace: string | undefined;
   readonly #collection: KeyCollection<string>;
 
@@ -21,16 +25,16 @@ export class FlotillaKeyv extends EventEmitter {
   }
 
   /** The text that Keyv has stored. */
-  get<Value = string>(key: string): Promise<Value | undefined> {
+  async get<Value = string>(key: string): Promise<Value | undefined> {
     return this.#collection.get(key) as Promise<Value | undefined>;
   }
 
   /** Reads one snapshot. */
-  getMany<Value = string>(keys: readonly string[]): Promise<(Value | undefined)[]> {
+  async getMany<Value = string>(keys: readonly string[]): Promise<(Value | undefined)[]> {
     return this.#collection.getMany(keys) as Promise<(Value | undefined)[]>;
   }
 
-  has(key: string): Promise<boolean> {
+  async has(key: string): Promise<boolean> {
     return this.#collection.has(key);
   }
 

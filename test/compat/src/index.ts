@@ -1,8 +1,5 @@
 export { compareCommands } from './command-comparison.ts';
-export { addedNames, compareEntries } from './entry-comparison.ts';
-export { exceptions } from './exceptions.ts';
-export { complaintsAbout } from './incompatibility.ts';
-export { additions, comparedReleases, frozenEntries } from './public-surface.ts';
+export { sentenceOf } from './incompatibility.ts';
 export {
   buildRelease,
   isAtLeast,
@@ -12,6 +9,5 @@ export {
   testedReleases,
   testedReleasesSince,
 } from './released-build.ts';
-export { compileExamples, examplesIn } from './released-examples.ts';
 export { releasedFields } from './released-fields.ts';
-export { checkoutRoot, commandsOf, entriesOf, type Package, packageAt, publicPackages } from './workspace.ts';
+export { checkoutRoot, commandsOf, type Package, packageAt, publicPackages } from './workspace.ts';

@@ -51,7 +51,10 @@ const run = promisify(execFile);
 const modules = join(checkoutRoot, 'node_modules');
 
 /** The main module of the compiler's command. */
-export const compiler = join(modules, 'typescript', 'bin', 'tsc');
+const compiler = join(modules, 'typescript', 'bin', 'tsc');
+
+/** The libraries whose present version no longer fits the releases, and the names under which the former version is installed. */
+const formerLibraries: Readonly<Record<string, string>> = { 'cross-spawn': 'cross-spawn-7' };
 
 /** The functions of `tools/dev/src/user-cache.mjs`. That script is no package, because it runs before anything is installed. */
 interface UserCache {
@@ -132,7 +135,6 @@ async function buildInto(root: string, commit: string): Promise<void> {
     if (kept === undefined) {
       await linkPackages(draft, packages, draft);
       await build(draft, packages);
-      await markVersions(packages, commit);
       // The links lead into this checkout, so the cache goes without them.
       const filter = (path: string) => basename(path) !== 'node_modules';
       await cache
@@ -164,14 +166,6 @@ async function checkOut(commit: string, draft: string): Promise<void> {
   await git(['checkout-index', '--all', `--prefix=${draft}/`], index);
 }
 
-/** The compiler takes two packages of the same name and version for one, and would compare a type with itself. */
-async function markVersions(packages: readonly Package[], commit: string): Promise<void> {
-  for (const { directory, manifest } of packages) {
-    const version = `${manifest.version}+${commit}`;
-    await writeFile(join(directory, 'package.json'), JSON.stringify({ ...manifest, version }));
-  }
-}
-
 /** Runs the release's own `gen` and `build` scripts, with one run of the compiler for all packages. */
 async function build(draft: string, packages: readonly Package[]): Promise<void> {
   const runScripts = async (name: string) => {
@@ -193,7 +187,8 @@ async function build(draft: string, packages: readonly Package[]): Promise<void>
 async function linkLibraries(draft: string, packages: readonly Package[]): Promise<void> {
   await mkdir(join(draft, 'node_modules', '@flotilla'), { recursive: true });
   for (const name of await readdir(modules)) {
-    if (!/^(\.|@flotilla$|flotilla$)/.test(name)) await link(join(modules, name), join(draft, 'node_modules', name));
+    if (/^(\.|@flotilla$|flotilla$)/.test(name)) continue;
+    await link(join(modules, formerLibraries[name] ?? name), join(draft, 'node_modules', name));
   }
   for (const { directory } of packages) {
     const nested = join(checkoutRoot, relative(draft, directory), 'node_modules');

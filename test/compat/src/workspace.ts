@@ -10,7 +10,6 @@ export interface Manifest {
   readonly name: string;
   readonly version: string;
   readonly private?: boolean;
-  readonly exports?: Readonly<Record<string, string | { readonly types?: string; readonly default?: string }>>;
   readonly bin?: Readonly<Record<string, string>>;
   readonly scripts?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<string, string>>;
@@ -44,18 +43,6 @@ export function publicPackages(root: string): Package[] {
   };
   found.forEach(add);
   return [...ordered];
-}
-
-/** The declaration file of each public entry of the packages, by the name under which programs import the entry. */
-export function entriesOf(packages: readonly Package[]): Map<string, string> {
-  const entries = new Map<string, string>();
-  for (const { directory, manifest } of packages) {
-    for (const [subpath, target] of Object.entries(manifest.exports ?? {})) {
-      if (subpath.startsWith('./internal') || typeof target === 'string' || target.types === undefined) continue;
-      entries.set(`${manifest.name}${subpath.slice(1)}`, join(directory, target.types));
-    }
-  }
-  return entries;
 }
 
 /** The main module of each command of the packages. Of two packages with the same command, the later one counts. */

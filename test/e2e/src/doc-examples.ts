@@ -9,8 +9,8 @@ import { installedPackage } from './installed-package.ts';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const compilerOptions = {
   module: 'nodenext',
-  target: 'es2022',
-  lib: ['es2023', 'esnext.disposable'],
+  target: 'esnext',
+  lib: ['esnext'],
   types: ['node'],
   strict: true,
   skipLibCheck: false,

@@ -89,7 +89,7 @@ class SeedThread {
 
   constructor() {
     this.#worker.on('message', (outcome: SimulationOutcome) => this.#onAnswer(outcome));
-    this.#worker.on('error', (error) => this.end(`the seed crashed: ${error?.stack ?? error}`));
+    this.#worker.on('error', (error?: Error) => this.end(`the seed crashed: ${error?.stack ?? error}`));
     this.#worker.on('exit', (code) =>
       this.end(
         code === 0

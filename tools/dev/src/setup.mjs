@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 export const root = fileURLToPath(new URL('../../..', import.meta.url)).replace(/[\\/]$/, '');
 
 const modules = join(root, 'node_modules');
-const minimumNode = [20, 19];
+const minimumNode = [26, 15];
 /** The packages of the programs that are not named after their package. */
 const packageOf = { biome: '@biomejs/biome', tsc: 'typescript' };
 

@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
 import { type Timers, whenAborted } from '@flotilla/runtime';
-import spawn from 'cross-spawn';
+import { spawn } from 'cross-spawn';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { type ProcessTree, processTreeOf } from './process-tree.ts';

@@ -97,7 +97,7 @@ async function recover({ directory, signal }: CheckedStart, ...options: readonly
   } catch (cause) {
     signal.throwIfAborted();
     const { code, message, stderr } = cause as ExecFileException;
-    const reason = `--force-new-cluster: flotilla recover has failed: ${stderr?.trim() || message}`;
+    const reason = `--force-new-cluster: flotilla recover has failed: ${stderr?.toString().trim() || message}`;
     throw new NodeError(code === notPermitted ? 'directoryNotWritable' : 'damagedData', reason, { cause });
   }
 }

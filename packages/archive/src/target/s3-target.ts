@@ -157,7 +157,8 @@ export class S3Target implements ArchiveTarget {
     const { base, region } = this.#address;
     const path = name === undefined ? '' : (this.#prefix + name).split('/').map(encode).join('/');
     const search = Object.entries(query).map(([key, value]) => `${key}=${encode(value)}`);
-    const hash = Buffer.from(await subtle.digest('SHA-256', body ?? new Uint8Array(0))).toString('hex');
+    const signed = (body ?? new Uint8Array(0)) as Uint8Array<ArrayBuffer>;
+    const hash = Buffer.from(await subtle.digest('SHA-256', signed)).toString('hex');
     // The signer keeps a key for each day and each secret.
     if (this.#signingKeys.size > 8) this.#signingKeys.clear();
     return new AwsV4Signer({

@@ -83,7 +83,7 @@ function send(socket: Socket, message: ClientMessage | HolderMessage): void {
 /** Hands over the messages that arrive. Anything that is no message ends the connection. */
 function receive<Message>(socket: Socket, onMessage: (message: Message) => void): void {
   const frames = new FrameReader(maxFrameBytes);
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     try {
       frames.read(chunk, (payload) => onMessage(deserialize(payload)));
     } catch {

@@ -56,18 +56,18 @@ describe('FlotillaLevel', () => {
 describe('FlotillaKeyv', () => {
   test('lets the collection expire a key that Keyv never reads again', async () => {
     const db = closedAfterTest(await open());
-    const keyv = new Keyv(new FlotillaKeyv(db, 'cache'), { throwOnErrors: true });
+    const keyv = new Keyv(new FlotillaKeyv(db, 'cache'));
     const cache = db.collection('cache');
     await keyv.set('long', 1, 3_600_000);
     await keyv.set('short', 1, 20);
     await keyv.set('past', 1, -1);
     await keyv.set('endless', 1, Number.POSITIVE_INFINITY);
-    expect((await cache.getEntry('keyv:long'))?.expiresAt).toBeInstanceOf(Date);
+    expect((await cache.getEntry('long'))?.expiresAt).toBeInstanceOf(Date);
     await vi.waitFor(async () => expect(await cache.count()).toBe(2), 30_000);
   });
 
   test('tells one of several deleters that the key existed, and leaves longer keys alone', async () => {
-    const keyv = new Keyv(new FlotillaKeyv(closedAfterTest(await open())), { throwOnErrors: true });
+    const keyv = new Keyv(new FlotillaKeyv(closedAfterTest(await open())));
     await keyv.set('a', 1);
     await keyv.set('a\0', 2);
     const answers = await Promise.all(Array.from({ length: 8 }, () => keyv.delete('a')));

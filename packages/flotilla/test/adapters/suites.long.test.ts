@@ -11,4 +11,4 @@ afterAll(() => db.close());
 
 test('FlotillaLevel passes the suite of abstract-level in memory', () => passLevelSuite(db));
 
-declareKeyvSuite('the suite of Keyv in memory', () => db);
+declareKeyvSuite('Keyv in memory', () => db);

@@ -23,4 +23,4 @@ beforeAll(async () => {
 
 test('FlotillaLevel passes the suite of abstract-level over the network', () => passLevelSuite(db));
 
-declareKeyvSuite('the suite of Keyv over the network', () => db);
+declareKeyvSuite('Keyv over the network', () => db);

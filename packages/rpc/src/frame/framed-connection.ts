@@ -114,7 +114,7 @@ export function greet(
     unlisten = whenAborted(signal, () => fail(signal.reason));
     socket.write(opening);
     socket.write(textFrame(String(clusterId)));
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       header = Buffer.concat([header, chunk]);
       const length = Math.min(header.length, opening.length);
       if (Buffer.compare(header.subarray(0, length), opening.subarray(0, length)) !== 0) {
@@ -157,7 +157,7 @@ export class FramedConnection {
     this.#lastHeardMs = options.runtime.clock.monotonicMs();
     if (Number.isFinite(options.keepaliveTimeMs)) this.#askLater();
     const frames = new FrameReader(options.maxFrameBytes);
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       this.#lastHeardMs = options.runtime.clock.monotonicMs();
       try {
         frames.read(chunk, (payload) => {

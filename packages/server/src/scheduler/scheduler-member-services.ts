@@ -183,7 +183,7 @@ function refuseBy(
       if (!responseStream) callback(refusal);
       else if (!call.cancelled) call.emit('error', refusal);
     });
-    if (requestStream) call.on('error', () => {});
+    if (requestStream) (call as ServerDuplexStream<Buffer, unknown>).on('error', () => {});
   };
 }
 

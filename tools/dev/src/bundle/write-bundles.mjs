@@ -35,7 +35,7 @@ export async function writeBundles({ entries, folder, addressOf, quick = [], lea
     splitting: isLibrary,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     logLevel: 'warning',
     metafile: true,
     write: false,
