@@ -100,7 +100,7 @@ export function connectionOver(
 
 async function allRegions(client: SchedulerClient, signal?: AbortSignal): Promise<readonly RegionWithLeader[]> {
   const regions: RegionWithLeader[] = [];
-  for (let start: Uint8Array = noKey; ; ) {
+  for (let start: Uint8Array = noKey; ;) {
     const page = await client.scanRegions(start, noKey, regionsPerPage, signal);
     regions.push(...page);
     const end = page.at(-1)?.region.endKey ?? noKey;

@@ -156,7 +156,7 @@ export class ArchiveFiles {
   /** The full backups that have parts, whether or not they were completed. */
   async begunBackups(): Promise<string[]> {
     const begun = new Set<string>();
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const { hasMore, names } = await this.#persist((target) => target.list(folders.parts, after, this.signal));
       for (const name of names.flatMap((one) => fullBackupOf(one) ?? [])) begun.add(name);
       const last = names.at(-1);
@@ -190,7 +190,7 @@ export class ArchiveFiles {
   }
 
   async *#pages(folder: string, first: string): AsyncGenerator<readonly string[]> {
-    for (let after: string | undefined = first; after !== undefined; ) {
+    for (let after: string | undefined = first; after !== undefined;) {
       const from: string = after;
       const { hasMore, names } = await this.#persist((target) => target.list(folder, from, this.signal));
       yield names;

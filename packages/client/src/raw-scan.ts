@@ -106,7 +106,7 @@ async function firstPage(ask: AskRegion, { start, end }: Bounds): Promise<Page> 
 
 /** @throws {RejectedError} when the store is too old to scan in reverse. */
 async function lastPage(ask: AskRegion, { start, end }: Bounds): Promise<Page> {
-  for (let key = greaterOf(keyBefore(end), start); ; ) {
+  for (let key = greaterOf(keyBefore(end), start); ;) {
     const { response, region } = await ask(key, ({ startKey }) => ({ start: greaterOf(startKey, start), end }));
     if (response.isReversed !== true) {
       throw new RejectedError(

@@ -12,8 +12,7 @@ import type { RawClientConfig } from './config.ts';
  * - `broken`: the request was sent and no answer came; it may have taken effect.
  */
 export type AttemptOutcome<Response> =
-  | { readonly type: 'answered'; readonly response: Response; readonly waitedMs?: number | undefined }
-  | AttemptFailure;
+  { readonly type: 'answered'; readonly response: Response; readonly waitedMs?: number | undefined } | AttemptFailure;
 
 /** How an attempt without an answer ended. */
 export type AttemptFailure =

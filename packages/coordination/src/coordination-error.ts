@@ -15,14 +15,7 @@ import { BackendError, isBackendError } from './backend/backend-error.ts';
  * - `damaged`: a file of the only store is damaged; the message names it, and says what to do.
  */
 export type CoordinationErrorCode =
-  | 'connection'
-  | 'validation'
-  | 'conflict'
-  | 'timeout'
-  | 'outcomeUnknown'
-  | 'cancelled'
-  | 'closed'
-  | 'damaged';
+  'connection' | 'validation' | 'conflict' | 'timeout' | 'outcomeUnknown' | 'cancelled' | 'closed' | 'damaged';
 
 /** A failed call of registry, locks or configuration; `cause` holds the underlying error. */
 export abstract class CoordinationError extends FlotillaError {

@@ -194,7 +194,7 @@ async function fillAnyhow(
   source: RestoreSource,
   options: DirectoryOptions,
 ): Promise<RestoredDirectory> {
-  for (let tried = source; ; ) {
+  for (let tried = source; ;) {
     const isBegun = existsSync(database);
     try {
       const restored = await fill(database, tried, options, isBegun);

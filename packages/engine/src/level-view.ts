@@ -236,7 +236,7 @@ async function* withSpilled(
   { end, start }: KeyRange,
 ): AsyncIterable<KeyValue[]> {
   let rest = [...pairs];
-  for (let from = start; ; ) {
+  for (let from = start; ;) {
     const spilled = await spill.read({ start: from, end });
     const [last] = spilled.at(-1) ?? [];
     if (last === undefined) break;

@@ -75,7 +75,7 @@ export abstract class ViewEngine<Source extends Pick<Level, 'location' | 'approx
   }
 
   async deleteRange({ start, end }: KeyRange): Promise<void> {
-    for (let next = start; ; ) {
+    for (let next = start; ;) {
       const pairs = await this.#scan({ start: next, end, limit: this.limits.deletesPerBatch, keysOnly: true });
       const last = pairs.at(-1);
       if (last === undefined) return;

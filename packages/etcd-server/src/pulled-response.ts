@@ -4,7 +4,7 @@ import { etcdError } from './etcd-error.ts';
 /** Gives each piece to `take`, and closes the response. Resolves with whether all pieces have come. */
 export async function pullPieces(response: PulledResponse, take: (piece: Uint8Array) => unknown): Promise<boolean> {
   try {
-    for (let left = response.length; left > 0; ) {
+    for (let left = response.length; left > 0;) {
       const piece = await response.next();
       if (piece === undefined) return false;
       left -= piece.length;

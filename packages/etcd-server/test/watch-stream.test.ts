@@ -120,7 +120,7 @@ test('tells no progress that a watch would be resumed wrongly from, while watche
   })();
   // Each revision has an event for each watch, so a watch stands exactly at its last event.
   const places = new Map<bigint, bigint | undefined>();
-  for (let told = 0n; told < last || places.size < watches; ) {
+  for (let told = 0n; told < last || places.size < watches;) {
     const { created, events, header, watchId } = await stream.next();
     if (created) places.set(watchId, first - 1n);
     else if (events.length > 0) places.set(watchId, events.at(-1)?.kv?.modRevision);
@@ -148,7 +148,7 @@ test('notifies idle watches in each interval, if they ask for that', async () =>
   await stream.create('silent');
   await stream.create('idle', { progressNotify: true });
   const revision = (await put('other')).header?.revision;
-  for (let current = 0; current < 2; ) {
+  for (let current = 0; current < 2;) {
     const { events, header, watchId } = await stream.next();
     expect([watchId, events]).toEqual([1n, []]);
     if (header?.revision === revision) current += 1;

@@ -144,7 +144,7 @@ async function lackOfRegions(
 ): Promise<string | undefined> {
   const gap = 'the scheduler does not know all regions yet';
   const noKey: Uint8Array = new Uint8Array(0);
-  for (let next = noKey; ; ) {
+  for (let next = noKey; ;) {
     const page = await scheduler.scanRegions(next, noKey, regionsPerPage, signal);
     if (page.length === 0) return gap;
     for (const { leader, region } of page) {

@@ -250,7 +250,7 @@ test.each([true, false])('halves of surrogate pairs are equal only to themselves
     expect(found).toEqual([`u${at}`, [`u${at}`], 1]);
   }
   const paged: string[] = [];
-  for (let page = await keysOf(index.scan({ limit: 1 })); page[0] !== undefined && paged.length < 9; ) {
+  for (let page = await keysOf(index.scan({ limit: 1 })); page[0] !== undefined && paged.length < 9;) {
     paged.push(page[0]);
     page = await keysOf(index.scan({ after: [(await users.get(page[0]))!.email!, page[0]], limit: 1 }));
   }

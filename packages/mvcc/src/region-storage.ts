@@ -74,8 +74,7 @@ export interface RecordChange {
 
 /** The answer of a region: the result, or the reason why there is none. */
 export type RegionOutcome<T> =
-  | { readonly type: 'done'; readonly value: T }
-  | { readonly type: 'refused'; readonly error: errorpb.Error };
+  { readonly type: 'done'; readonly value: T } | { readonly type: 'refused'; readonly error: errorpb.Error };
 
 /** The replicated regions of a store, as far as transactions need them. Every method takes the caller's idea of the region. */
 export interface RegionStorage {

@@ -102,7 +102,7 @@ export class StoredSizes {
       const bytes = ranges.reduce((sum, range, at) => sum + (inTables[at] ?? 0) + (buffered?.(range) ?? 0), 0);
       return { size: { collection, indexId, bytes }, behind };
     };
-    for (let from = startKey; compareKeys(from, endKey) < 0; ) {
+    for (let from = startKey; compareKeys(from, endKey) < 0;) {
       const heads = await engine.scan({ ...dataRange('write', from, endKey), ...seekLimits });
       if (heads.length === 0) return;
       const parts: PlacedPart[] = [];

@@ -91,13 +91,7 @@ export type ShortcutHits = ReturnType<typeof createShortcutHits>;
 
 /** The shortcuts that are missing from figures which a program of release 0.4 supplies. */
 type LaterShortcut =
-  | 'absentRows'
-  | 'clearedPages'
-  | 'confirmedSnapshots'
-  | 'followedRows'
-  | 'leaderRows'
-  | 'listedGarbage'
-  | 'unreadRows';
+  'absentRows' | 'clearedPages' | 'confirmedSnapshots' | 'followedRows' | 'leaderRows' | 'listedGarbage' | 'unreadRows';
 
 type Counter = Exclude<
   keyof TransactionFigures,

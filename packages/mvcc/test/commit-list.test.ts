@@ -42,7 +42,7 @@ test('gives a large transaction in parts, by name', () => {
     list.trimWatched();
   }
   const parts: RecentChange[][] = [];
-  for (let from = ''; from < 'z'; ) {
+  for (let from = ''; from < 'z';) {
     const found = new EarliestChanges({ from, to: 'z' }, 9n, 100);
     list.gather(0n, found);
     parts.push(found.changes);

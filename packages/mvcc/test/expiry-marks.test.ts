@@ -64,7 +64,7 @@ async function electLeader(limits: Partial<TransactionLimits> = {}, ttlMsOf = (_
   /** The requests of a garbage collection. Returns the locks that they have found. */
   const collect = async () => {
     const names: string[] = [];
-    for (let startKey: Uint8Array | undefined = new Uint8Array(0); startKey !== undefined; ) {
+    for (let startKey: Uint8Array | undefined = new Uint8Array(0); startKey !== undefined;) {
       const fields = { context, startKey, maxVersion: 100n, limit: 256, mayStop: true };
       const answer: kvrpcpb.ScanLocksResponse = await store.scanLocks(kvrpcpb.ScanLocksRequest.create(fields));
       names.push(...answer.locks.map(nameOf));

@@ -60,7 +60,7 @@ async function complete(index: HistoryIndex, afterStep = () => {}): Promise<numb
 
 function replay(index: HistoryIndex): RecentChange[] {
   const all: RecentChange[] = [];
-  for (let { after } = index; index.serves(range, after); ) {
+  for (let { after } = index; index.serves(range, after);) {
     const found = new EarliestChanges(range, index.upTo, 500);
     index.gather(after, found);
     expect(found.changes.length).toBeLessThanOrEqual(1_000);

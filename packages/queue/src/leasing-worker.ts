@@ -182,7 +182,7 @@ export class LeasingWorker<Value> implements ClientWorker {
     const { timers } = this.#store.runtime;
     const presence = keepProcessAlive(timers);
     let giveUpAtMs = Number.POSITIVE_INFINITY;
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       // The jobs that end in this turn share the round.
       await nextTurn(timers);
       HandlerContext.rest();

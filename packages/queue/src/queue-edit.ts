@@ -314,7 +314,7 @@ export class QueueEdit {
   /** A listed key may have been only locked, and then has no value. */
   async *#scanListed(listed: readonly string[], { end, limit = listed.length, prefix = '', start = '' }: RecordRange) {
     const keys = listed.filter((key) => key.startsWith(prefix) && key >= start && (end === undefined || key < end));
-    for (let wanted = limit; wanted > 0 && keys.length > 0; ) {
+    for (let wanted = limit; wanted > 0 && keys.length > 0;) {
       const some = keys.splice(0, wanted);
       for (const [at, value] of (await this.records.getMany(some)).entries()) {
         if (value === undefined) continue;

@@ -36,8 +36,7 @@ export interface LeaderView {
 
 /** The view, or the region's reason for having none. */
 export type LeaderViewOutcome =
-  | { readonly type: 'leading'; readonly view: LeaderView }
-  | { readonly type: 'refused'; readonly error: errorpb.Error };
+  { readonly type: 'leading'; readonly view: LeaderView } | { readonly type: 'refused'; readonly error: errorpb.Error };
 
 /** The peer that may lead. */
 export interface ViewedPeer {

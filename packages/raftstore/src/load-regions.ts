@@ -52,7 +52,7 @@ export async function loadRegions(kvEngine: Engine, logStore: RaftLogStore): Pro
  * tombstones stay. Taken for a peer that was never here, it would come back empty and vote against what it had acknowledged.
  */
 async function refuseUnknownLogs(logStore: RaftLogStore, known: ReadonlySet<number>): Promise<void> {
-  for (let { start } = allRegionRaftRange; ; ) {
+  for (let { start } = allRegionRaftRange; ;) {
     const [first] = await logStore.engine.scan({ ...allRegionRaftRange, start, limit: 1 });
     const found = first === undefined ? undefined : parseRegionKey(first.key);
     if (found === undefined) return;

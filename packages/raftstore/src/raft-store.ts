@@ -22,8 +22,7 @@ import type { Transport } from './transport.ts';
 
 /** Whether a store serves. Once it has failed it answers nothing but errors and has to be opened again. */
 export type StoreHealth =
-  | { readonly status: 'serving' | 'closing' | 'closed' }
-  | { readonly status: 'failed'; readonly error: RaftStoreError };
+  { readonly status: 'serving' | 'closing' | 'closed' } | { readonly status: 'failed'; readonly error: RaftStoreError };
 
 /** A running store, with what its owner watches. */
 export interface RaftStore extends Required<RaftStoreHandle> {

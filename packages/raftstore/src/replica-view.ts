@@ -30,8 +30,7 @@ export interface ReplicaView {
 
 /** The view, or the replica's reason for having none. */
 export type ReplicaViewOutcome =
-  | { readonly type: 'viewed'; readonly view: ReplicaView }
-  | { readonly type: 'refused'; readonly error: errorpb.Error };
+  { readonly type: 'viewed'; readonly view: ReplicaView } | { readonly type: 'refused'; readonly error: errorpb.Error };
 
 /** Looks at a replica whose data are whole and have the header's range. */
 export function viewAsReplica(peer: Replica, header: raft_cmdpb.RaftRequestHeader): ReplicaViewOutcome {

@@ -12,8 +12,7 @@ import type { Engine } from '@flotilla/engine';
 
 /** Where a worker runs that reads the store's database: on a thread that opens the database too, or in this one. */
 export type WorkerPlace<ThreadData extends object, Resources extends object = object> =
-  | ({ readonly type: 'thread' } & ThreadData)
-  | InlinePlace<Resources>;
+  ({ readonly type: 'thread' } & ThreadData) | InlinePlace<Resources>;
 
 type InlinePlace<Resources extends object> = {
   readonly type: 'inline';

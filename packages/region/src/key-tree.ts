@@ -21,7 +21,7 @@ export class KeyTree<Value> {
 
   /** The value of the highest key at or below `key`. */
   floor(key: Uint8Array): Value | undefined {
-    for (let node = this.#root; ; ) {
+    for (let node = this.#root; ;) {
       const index = node.keys.floor(key);
       if (index < 0) return undefined;
       if (node.isLeaf) return node.items[index];
@@ -31,7 +31,7 @@ export class KeyTree<Value> {
 
   /** The value of the highest key below `key`. */
   lower(key: Uint8Array): Value | undefined {
-    for (let node = this.#root; ; ) {
+    for (let node = this.#root; ;) {
       let index = node.keys.floor(key);
       if (node.keys.isAt(index, key)) index -= 1;
       if (index < 0) return undefined;

@@ -13,8 +13,7 @@ const entry: fc.Arbitrary<RegionEntry> = fc
   .map((range) => ({ region: metapb.Region.create(range) }));
 
 type Change =
-  | { readonly type: 'replace'; readonly entry: RegionEntry }
-  | { readonly type: 'delete'; readonly id: number };
+  { readonly type: 'replace'; readonly entry: RegionEntry } | { readonly type: 'delete'; readonly id: number };
 
 const change: fc.Arbitrary<Change> = fc.oneof(
   { weight: 4, arbitrary: entry.map((value) => ({ type: 'replace' as const, entry: value })) },

@@ -13,7 +13,7 @@ export class RegionMirror {
 
   /** Brings the copy up to date, one call at a time; resolves with the regions in key order. */
   async refresh(list: ListRegions): Promise<readonly flotillapb.RegionInfo[]> {
-    for (let hasMore = true; hasMore && this.#cursor !== undefined; ) {
+    for (let hasMore = true; hasMore && this.#cursor !== undefined;) {
       const page = await list({ changedSince: this.#cursor });
       for (const info of page.regions) this.#takeChange(info as Mirrored);
       this.#cursor = page.cursor;

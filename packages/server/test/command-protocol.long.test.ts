@@ -149,7 +149,7 @@ it('reads no more while its answers do not get away, and goes on when they do', 
   );
   let sent = 0;
   // Until the server takes no more.
-  for (let before = -1; before !== executed; ) {
+  for (let before = -1; before !== executed;) {
     before = executed;
     for (let count = 0; count < 5; count += 1) {
       sent += 1;

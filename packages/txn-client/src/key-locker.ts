@@ -62,7 +62,7 @@ export class KeyLocker {
     const values = new Map<string, Uint8Array>();
     const wait = new KeyWait(sorted, this.#tx.locks, this.#tx.claim, this.#deps);
     try {
-      for (let from = 0; from < placed.length; ) {
+      for (let from = 0; from < placed.length;) {
         const { items, response } = await this.#lockSome(placed.slice(from, from + maxKeysPerRequest), wait);
         const locked = items.map(({ key }) => key);
         wait.noteLocked();
@@ -82,7 +82,7 @@ export class KeyLocker {
   async #lockSome(open: readonly PlacedKey[], wait: KeyWait) {
     const [tx, time] = [this.#tx, this.#time];
     let overrules: true | undefined;
-    for (let conflicts = 0; ; ) {
+    for (let conflicts = 0; ;) {
       if (this.#mayBeginAnew) await this.#beginAnew();
       tx.checkOpen();
       let answer: GroupAnswer<PlacedKey, kvrpcpb.PessimisticLockResponse>;

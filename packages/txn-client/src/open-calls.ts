@@ -40,7 +40,7 @@ export class OpenCalls {
    */
   async finish(timers: Timers, isWriting: () => boolean): Promise<TransactionError | undefined> {
     let writesBefore = Number.POSITIVE_INFINITY;
-    for (let ended: readonly unknown[] = []; ; ) {
+    for (let ended: readonly unknown[] = []; ;) {
       await new Promise<void>((resolve) => afterContinuations(timers, resolve));
       if (this.#writes > writesBefore || isWriting()) {
         const text = 'the transaction was to commit while one of its reads was under way, and a write followed';

@@ -159,7 +159,7 @@ export class Prewriter {
 
   async #lockAll(groups: readonly (readonly RoutableMutation[])[]): Promise<void> {
     const { primary, start } = this.#plan;
-    for (let open = groups; open.length > 0; ) {
+    for (let open = groups; open.length > 0;) {
       const blocked: Blocked[] = [];
       const note = (rest: Blocked | undefined): void => {
         if (rest !== undefined) blocked.push(rest);

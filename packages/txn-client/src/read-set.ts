@@ -112,7 +112,7 @@ export class ReadSet {
     const base = { startVersion: start, version: commit, claimId };
     const checkKeys = async (group: readonly PlacedKey[]): Promise<void> => {
       const step = time.renewed();
-      for (let open = group; open.length > 0; ) {
+      for (let open = group; open.length > 0;) {
         const build = (items: readonly PlacedKey[], context: kvrpcpb.Context) => {
           return kvrpcpb.ValidateReadsRequest.create({
             ...base,
@@ -129,7 +129,7 @@ export class ReadSet {
     const checkRange = async (range: ReadRange): Promise<void> => {
       const end = range.end === undefined ? transactionKeyEnd : clusterKeyOf(range.end);
       let from = range.start.length === 0 ? transactionKeyStart : clusterKeyOf(range.start);
-      for (let step = time.renewed(); compareKeys(from, end) < 0; ) {
+      for (let step = time.renewed(); compareKeys(from, end) < 0;) {
         const build = (context: kvrpcpb.Context) => {
           const ranges = [{ startKey: userKeyOf(from) ?? range.start, endKey: range.end ?? noKey }];
           return kvrpcpb.ValidateReadsRequest.create({ ...base, context, passLocks: [...passLocks], ranges });

@@ -153,7 +153,7 @@ export class RegionRequests {
     request: GroupRequest<Item, Request, Response>,
     options: CallOptions,
   ): Promise<void> {
-    for (let open = batch; open.length > 0; ) open = without(open, (await this.group(open, request, options)).items);
+    for (let open = batch; open.length > 0;) open = without(open, (await this.group(open, request, options)).items);
   }
 
   /** The context of a request to the leader of an item's region, if the client knows that leader. */

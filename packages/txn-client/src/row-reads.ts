@@ -28,7 +28,7 @@ export async function addRange(
   totals: Totals,
   time: TimeOfStep,
 ): Promise<void> {
-  for (const pages = reader.totalPages(range, { totals }, time); !pages.isDone; ) await pages.next();
+  for (const pages = reader.totalPages(range, { totals }, time); !pages.isDone;) await pages.next();
 }
 
 /** Counts the rows of a range that have no expiry. The others go to `onExpiring`, a page at a time. */
@@ -39,7 +39,7 @@ export async function countLasting(
   onExpiring: (rows: readonly BytePair[]) => Promise<void>,
 ): Promise<number> {
   const totals = new Totals(countOnly);
-  for (const pages = reader.totalPages(range, { totals, returnsExpiring: true }, time); !pages.isDone; ) {
+  for (const pages = reader.totalPages(range, { totals, returnsExpiring: true }, time); !pages.isDone;) {
     const expiring = await pages.next();
     if (expiring.length > 0) await onExpiring(expiring);
   }

@@ -46,7 +46,7 @@ export class SecondaryCommits {
   }
 
   async #sendBatch(batch: readonly CommittedKey[]): Promise<void> {
-    for (let open = batch; open.length > 0; ) {
+    for (let open = batch; open.length > 0;) {
       const { items, response } = await this.#requests.group(open, request, { timeoutMs: this.#timeoutMs });
       open = without(open, items);
       if (response.error === undefined || isOfOneTransaction(items)) continue;

@@ -124,7 +124,7 @@ export class SnapshotHold {
 /** The holds of all clients, those of dead ones among them. */
 export async function readHolds(deps: ClientDependencies): Promise<readonly Hold[]> {
   const holds: Hold[] = [];
-  for (let from: Uint8Array = holdPrefix; from.length > 0 && compareKeys(from, holdEnd) < 0; ) {
+  for (let from: Uint8Array = holdPrefix; from.length > 0 && compareKeys(from, holdEnd) < 0;) {
     // Without an end, the store would go on through the region's long values and raw keys.
     const range = { startKey: from, endKey: holdEnd, limit: 1_024 };
     const build = (context: kvrpcpb.Context) => kvrpcpb.RawScanRequest.create({ context, ...range });

@@ -255,7 +255,7 @@ export class SnapshotReader {
 
   /** As `pages`, without the empty one. */
   async *scan(range: ByteRange, timeOfPage: () => CallTime, firstPairs: number): AsyncGenerator<readonly BytePair[]> {
-    for (const pages = this.pages(range, timeOfPage, firstPairs); !pages.isDone; ) {
+    for (const pages = this.pages(range, timeOfPage, firstPairs); !pages.isDone;) {
       const pairs = await pages.next();
       if (pairs.length > 0) yield pairs;
     }
@@ -429,7 +429,7 @@ function askInOrder(
 }
 
 async function askLastRegion(end: Uint8Array, ask: (key: Uint8Array) => Promise<ScanAnswer>): Promise<ScanAnswer> {
-  for (let routed = keyBefore(end); ; ) {
+  for (let routed = keyBefore(end); ;) {
     const answer = await ask(routed);
     routed = answer.region.endKey;
     if (routed.length === 0 || compareKeys(routed, end) >= 0) return answer;

@@ -94,7 +94,7 @@ export class StorePasses {
   ): Promise<readonly PlacedKey[]> {
     const passed = new Set<bigint>();
     let open = batch;
-    for (let time = timeOfPart(), isRepeated = false; open.length > 0; ) {
+    for (let time = timeOfPart(), isRepeated = false; open.length > 0;) {
       let sent: Uint8Array[] = [];
       const build: Build = (context, region) => {
         sent = open.filter(({ clusterKey }) => isKeyInRegion(clusterKey, region)).map(({ key }) => key);

@@ -100,7 +100,7 @@ export async function prepareCollection(
   let convertedUpTo: Uint8Array | undefined;
   let skippedRegions = 0;
   let upTo = safePoint;
-  for (let start = transactionKeyStart; start.length > 0 && compareKeys(start, transactionKeyEnd) < 0; ) {
+  for (let start = transactionKeyStart; start.length > 0 && compareKeys(start, transactionKeyEnd) < 0;) {
     const { live, region, response } = await endOldLocks(start, { safePoint, nowMs }, deps, signal);
     if (!response.isClean) unclean.push({ start, convertedUpTo });
     // After a split only the first part has the record of the conversion.
@@ -124,7 +124,7 @@ async function endOldLocks(
   readonly region: metapb.Region;
 }> {
   const live: bigint[] = [];
-  for (let from = start; ; ) {
+  for (let from = start; ;) {
     const startKey = userKeyOf(from) ?? new Uint8Array(0);
     const build = (context: kvrpcpb.Context) => {
       return kvrpcpb.ScanLocksRequest.create({ context, startKey, maxVersion, limit: locksPerRequest, mayStop: true });

@@ -40,7 +40,7 @@ export function packCommits(commits: readonly KeyCommit[]): Uint8Array {
 export function unpackCommits(packed: Uint8Array): KeyCommit[] {
   const bytes = Buffer.from(packed.buffer, packed.byteOffset, packed.length);
   const commits: KeyCommit[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const valueAt = at + headerBytes + bytes.readUInt32BE(at + 17);
     const end = valueAt + bytes.readUInt32BE(at + 21);
     if (end > bytes.length) throw new RangeError('the bytes end within a commit');

@@ -80,7 +80,7 @@ export function tuplePartsOf(key: Uint8Array): TuplePart[] | undefined {
 export function tuplePartsFrom(key: Uint8Array, from: number): TuplePart[] | undefined {
   const bytes = Buffer.isBuffer(key) ? key : Buffer.from(key);
   const parts: TuplePart[] = [];
-  for (let at = from; at < bytes.length; ) {
+  for (let at = from; at < bytes.length;) {
     if (bytes[at] === tag.number && at + numberBytes <= bytes.length) {
       parts.push(readNumber(bytes, at + 1));
       at += numberBytes;

@@ -42,7 +42,7 @@ async function callWhileClosing(address: string): Promise<void> {
     http2Frame(0, 1, 1, Buffer.alloc(5)),
   ];
   socket.write(Buffer.concat([http2Opening(), http2Frame(7, 0, 0, Buffer.alloc(8)), ...call]));
-  for (let answer = ''; !answer.includes('grpc-status'); ) answer += (await once(socket, 'data'))[0];
+  for (let answer = ''; !answer.includes('grpc-status');) answer += (await once(socket, 'data'))[0];
   socket.destroy();
 }
 

@@ -86,7 +86,7 @@ export class Losses {
     const newcomer = this.#cluster.createNode();
     this.#lost.set(storeId, newcomer);
     context.opening.add(newcomer);
-    for (let open = () => this.#cluster.open(newcomer); newcomer.store === undefined; ) {
+    for (let open = () => this.#cluster.open(newcomer); newcomer.store === undefined;) {
       await open().catch(async (error: unknown) => {
         if (!(error instanceof SchedulerError)) throw error;
         this.#cluster.crash(newcomer, { keepsPageCache: true });

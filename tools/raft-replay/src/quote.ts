@@ -15,7 +15,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Bytes as text in double quotes; what cannot be printed is escaped. */
 export function quote(bytes: Uint8Array): string {
   let text = '';
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const character = decodeAt(bytes, at);
     if (character === undefined) {
       text += `\\x${hex(bytes[at]!, 2)}`;

@@ -110,7 +110,7 @@ function regularInput(path: string, file: number, size: number): LoadInput {
 }
 
 async function* readFrom(file: number, offset: number): AsyncGenerator<Uint8Array> {
-  for (let position = offset; ; ) {
+  for (let position = offset; ;) {
     const { buffer, bytesRead } = await read(file, Buffer.allocUnsafe(readBytes), 0, readBytes, position);
     if (bytesRead === 0) return;
     yield buffer.subarray(0, bytesRead);

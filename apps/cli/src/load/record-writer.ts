@@ -22,9 +22,7 @@ export type PutAttempt = (key: Uint8Array, value: Uint8Array) => Promise<void>;
 
 /** The kind of a failed write: the record can never be written, the user lacks the right, or it is worth trying again. */
 export type FailureKind =
-  | { readonly type: 'refused'; readonly reason: string }
-  | { readonly type: 'denied' }
-  | { readonly type: 'retry' };
+  { readonly type: 'refused'; readonly reason: string } | { readonly type: 'denied' } | { readonly type: 'retry' };
 
 /** The dependencies of a {@link RecordWriter}. */
 export interface RecordWriterOptions {

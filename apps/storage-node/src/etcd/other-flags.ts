@@ -4,8 +4,7 @@ import { switchOf } from './etcd-flags.ts';
 
 /** What becomes of an option. `unknown` is a name that etcd does not have either. */
 export type FlagVerdict =
-  | { readonly type: 'unknown' | 'unset' | 'ignored' }
-  | { readonly type: 'refused'; readonly reason: string };
+  { readonly type: 'unknown' | 'unset' | 'ignored' } | { readonly type: 'refused'; readonly reason: string };
 
 /** Each may also begin with `experimental-`. */
 const tuning: readonly RegExp[] = [

@@ -137,7 +137,7 @@ export function encodeChangeFile({ blocks, header }: ChangeFile): Buffer {
 export function decodeChangeFile(content: Buffer): ChangeFile {
   let header: ChangeFileHeader | undefined;
   const blocks: Block[] = [];
-  for (let at = 0; at < content.length; ) {
+  for (let at = 0; at < content.length;) {
     const kind = kinds[content.readUInt8(at)];
     const end = at + frameBytes + content.readUInt32BE(at + 1);
     if (kind === undefined || end > content.length) throw new RangeError('a block cannot be read');

@@ -109,7 +109,7 @@ export class ArchiveCatalog {
     let next: ChangeFileHeader | undefined;
     let low = manifest.fromSequence;
     // Invariant: the files before `low` are up to the time, and the one at `high` is not.
-    for (let high = await this.#endOfRun(low); low < high; ) {
+    for (let high = await this.#endOfRun(low); low < high;) {
       const middle =
         moment.atMs === Number.POSITIVE_INFINITY && last === undefined && next === undefined
           ? high - 1

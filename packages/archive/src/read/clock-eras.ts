@@ -26,7 +26,7 @@ export async function erasOf({ files, head: tip, names }: ArchiveCatalog): Promi
   const earliest = names[0] === undefined ? 1 : baseSequenceOf(names[0]);
   const eras: Era[] = [];
   let header: ChangeFileHeader | undefined = tip;
-  for (let last = wholeArchive.last; ; ) {
+  for (let last = wholeArchive.last; ;) {
     const toMs = header?.mark.timeMs ?? wholeArchive.toMs;
     const era = header?.era;
     if (era === undefined || era.sequence <= earliest) return [{ ...wholeArchive, last, toMs }, ...eras.reverse()];

@@ -5,7 +5,7 @@ export async function* readAhead<Result>(
   read: (position: number) => Promise<Result>,
 ): AsyncGenerator<Result> {
   const underWay: Promise<Result>[] = [];
-  for (let next = 0; next < count || underWay.length > 0; ) {
+  for (let next = 0; next < count || underWay.length > 0;) {
     for (; next < count && underWay.length < width; next += 1) {
       const reading = read(next);
       // The failure is thrown in its turn.

@@ -150,7 +150,7 @@ async function planWith(catalog: ArchiveCatalog, manifest: Manifest, search: Sea
 
 /** Whether a database may have acknowledged a write in the chains after a file. A start that was killed leaves a chain, and no write. */
 async function mayHaveServedAfter({ files, head: tip }: ArchiveCatalog, end: ChangeFileHeader): Promise<boolean> {
-  for (let header = tip; header?.id !== end.id; ) {
+  for (let header = tip; header?.id !== end.id;) {
     // Such a database serves only once its chain has a full backup.
     const hasWaited = header?.answersKnocks === 'always' && header.fullBackup === undefined;
     if (header?.isFresh !== true || header.chain <= end.sequence || !(hasWaited || header.changeFiles === 0))

@@ -79,7 +79,7 @@ async function* blocksOf(path: string, source: ByteSource) {
   }
   hash.update(start);
   let checksum = 0;
-  for (let offset = firstLine.length; ; ) {
+  for (let offset = firstLine.length; ;) {
     const frame = await source.read(frameBytes);
     const length = frame.length < frameBytes ? 0 : frame.readUInt32BE();
     const payload = length > maxBlockBytes ? frame : await source.read(length);

@@ -14,7 +14,7 @@ export class ByteSource {
   /** The next `length` bytes, and fewer only at the end. */
   async read(length: number): Promise<Buffer> {
     const parts = [this.#rest];
-    for (let bytes = this.#rest.length; bytes < length; ) {
+    for (let bytes = this.#rest.length; bytes < length;) {
       const { done, value } = await this.#chunks.next();
       if (done === true) break;
       parts.push(value);
@@ -31,7 +31,7 @@ export class ByteSource {
 
 /** The bytes of a file from its beginning, or those of a pipe as they come. */
 export async function* chunksOf(file: FileHandle, isPipe: boolean): AsyncGenerator<Uint8Array> {
-  for (let position = 0; ; ) {
+  for (let position = 0; ;) {
     const { buffer, bytesRead } = await file.read(
       Buffer.allocUnsafe(chunkBytes),
       0,

@@ -3,8 +3,7 @@ import { decodeSavedText } from '../saved-text.ts';
 
 /** The text of a file, or why there is none. */
 export type SecretText =
-  | { readonly text: string }
-  | { readonly text?: undefined; readonly problem: string; readonly isAbsent: boolean };
+  { readonly text: string } | { readonly text?: undefined; readonly problem: string; readonly isAbsent: boolean };
 
 const maxBytes = 1024 * 1024;
 

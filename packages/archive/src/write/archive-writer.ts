@@ -277,7 +277,7 @@ export class ArchiveWriter {
 
   async #run(): Promise<void> {
     const { signal } = this.#closing;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       try {
         await this.#runSession();
       } catch (error) {

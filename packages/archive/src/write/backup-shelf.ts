@@ -49,7 +49,7 @@ export class BackupShelf {
   async findChainEnds(presentChain: number): Promise<void> {
     const chains = [...this.#manifests.values()].map(({ chain }) => chain);
     const unknown = Math.min(...chains.filter((chain) => !this.#chainEndsMs.has(chain)));
-    for (let chain = presentChain; chain > unknown; ) {
+    for (let chain = presentChain; chain > unknown;) {
       const header = (await unlessDamaged(this.#files.readChanges(chain - 1)))?.header;
       if (header === undefined) return;
       this.#chainEndsMs.set(header.chain, header.mark.timeMs);

@@ -63,7 +63,7 @@ export class CommitReader {
   /** Cuts ranges at the bounds of their regions, as far as those are known. */
   async *#spansOf(ranges: readonly KeyRange[], signal: AbortSignal): AsyncGenerator<KeyRange> {
     for (const range of ranges) {
-      for (let startKey = range.startKey; compareKeys(startKey, range.endKey) < 0; ) {
+      for (let startKey = range.startKey; compareKeys(startKey, range.endKey) < 0;) {
         const endKey = endWithin(await this.#requests.regionOf(startKey, signal), range);
         yield { startKey, endKey };
         startKey = endKey;
@@ -86,7 +86,7 @@ export class CommitReader {
     let firstAfter = 0n;
     let isResumed = false;
     let time = this.#time(signal);
-    for (let from = span.startKey; compareKeys(from, span.endKey) < 0; ) {
+    for (let from = span.startKey; compareKeys(from, span.endKey) < 0;) {
       // A region's bound need not stand for a user's key. The store reads no further than its region.
       const startKey = userKeyOf(from) ?? noKey;
       const endKey = userKeyOf(span.endKey) ?? noKey;

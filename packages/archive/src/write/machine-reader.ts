@@ -93,7 +93,7 @@ export class MachineReader {
       signal,
     });
     try {
-      for (let isLast = false; !isLast; ) {
+      for (let isLast = false; !isLast;) {
         const bytes = await this.#inTime(stream.next());
         if (bytes === undefined) throw new UnavailableError('coordination has ended its answer early');
         const piece = DumpPiece.decode(bytes);

@@ -108,7 +108,7 @@ export class Workload {
   /** Lets the requests age. */
   tick(): void {
     this.#tick += 1;
-    for (let next = this.#young.oldest; next !== undefined; ) {
+    for (let next = this.#young.oldest; next !== undefined;) {
       const link = next;
       next = link.newer;
       const { destination, startTick, weight } = link.item;

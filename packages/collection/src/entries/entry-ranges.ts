@@ -133,7 +133,7 @@ async function findCollections(deps: ClientDependencies, options: CollectionCall
   const names: string[] = [];
   const indexed: string[] = [];
   const first = Buffer.concat([entriesPrefix, Buffer.from(namePrefix)]);
-  for (let start: Uint8Array | undefined = first; start !== undefined; ) {
+  for (let start: Uint8Array | undefined = first; start !== undefined;) {
     const range: ByteRange = { start, end: prefixEnd(first), isReverse: false, keysOnly: true, maxLockWaitMs };
     start = undefined;
     for await (const key of scanEntries(deps, reader, range, { ...options, limit: 1 }, (pair) => pair.key)) {

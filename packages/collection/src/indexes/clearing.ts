@@ -161,7 +161,7 @@ export class Clearing {
 
   /** A writer that changes an entry of a piece makes the piece run again. */
   async #byTransactions(candidates: readonly Candidate[], goes: Verdict): Promise<void> {
-    for (let done = 0; done < candidates.length; ) {
+    for (let done = 0; done < candidates.length;) {
       const piece = candidates.slice(done, done + this.#maxEntries);
       let size = piece.length;
       const run = async (tx: ClientTransaction<unknown>) => {

@@ -142,7 +142,7 @@ export class ConfinedCollection {
       kvrpcpb.FenceEntriesRequest.create({ context, collection: this.name, generation, version });
     const prefix = collectionPrefix(this.name);
     const end = clusterKeyOf(prefixEnd(prefix));
-    for (let from: Uint8Array | undefined = clusterKeyOf(prefix); from !== undefined && compareKeys(from, end) < 0; ) {
+    for (let from: Uint8Array | undefined = clusterKeyOf(prefix); from !== undefined && compareKeys(from, end) < 0;) {
       const routed: Uint8Array = from;
       from = await withinTime(deps, this.#options, async (time) => {
         while (true) {

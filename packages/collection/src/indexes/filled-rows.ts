@@ -18,7 +18,7 @@ export async function sendRows(
 ): Promise<StoredPair[] | undefined> {
   const { kvFillRows } = flotillapb.Transactions;
   const left: StoredPair[] = [];
-  for (let open = rows; open.length > 0; ) {
+  for (let open = rows; open.length > 0;) {
     let sent = open;
     const build = (context: kvrpcpb.Context, { endKey }: metapb.Region) => {
       const isBehind = (at: number) =>

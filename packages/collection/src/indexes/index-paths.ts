@@ -19,8 +19,7 @@ type PathsOf<Value, Depth extends readonly unknown[]> = unknown extends Value
           : never;
 
 type PathsThrough<Name extends string | number, Field, Depth extends readonly unknown[]> =
-  | PathTo<Name, Field>
-  | `${Name}.${PathsOf<Field, [...Depth, unknown]>}`;
+  PathTo<Name, Field> | `${Name}.${PathsOf<Field, [...Depth, unknown]>}`;
 
 type PathTo<Name extends string | number, Field> = unknown extends Field
   ? `${Name}`
@@ -46,8 +45,7 @@ type ElementPathsOf<Value, Depth extends readonly unknown[]> = unknown extends V
         : never;
 
 type ElementPathsThrough<Name extends string | number, Element, Depth extends readonly unknown[]> =
-  | PathTo<Name, Element>
-  | `${Name}.${ElementPathsOf<Element, [...Depth, unknown]>}`;
+  PathTo<Name, Element> | `${Name}.${ElementPathsOf<Element, [...Depth, unknown]>}`;
 
 /** The paths that a field with `each` can have. They may end at an array or a Set, as `'tags'` does, or lead through one, as `'lines.sku'`. */
 export type ElementPath<Value> = [Value] extends [string | Uint8Array] ? string : ElementPathsOf<ElementOf<Value>, []>;

@@ -68,7 +68,7 @@ async function removeRecords(
   const end = clusterKeyOf(prefixEnd(prefix));
   let isEmpty = true;
   for (const cf of ['write', 'history', 'default']) {
-    for (let next: Uint8Array | undefined = clusterKeyOf(prefix); next !== undefined && compareKeys(next, end) < 0; ) {
+    for (let next: Uint8Array | undefined = clusterKeyOf(prefix); next !== undefined && compareKeys(next, end) < 0;) {
       const from: Uint8Array = next;
       const build = (context: kvrpcpb.Context) =>
         kvrpcpb.RemoveRowsRequest.create({ context, prefix, cf, from, safePoint });

@@ -208,7 +208,7 @@ export class SchemaChangeRunner {
     const entries = Math.max(this.#maxStepEntries, (runGrowth - 1) * (from?.entries ?? 0));
     const run = await fillRun(snapshot, rows, from, { entries, bytes: this.#bytesPerRun }, renew);
     if (run === undefined) return !goesOn;
-    for (let done = 0; goesOn && done < run.left.length; ) {
+    for (let done = 0; goesOn && done < run.left.length;) {
       let examined = 0;
       const isCommitted = await this.#withinBudget(async (state, tx) => {
         examined = 0;

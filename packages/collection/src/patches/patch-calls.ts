@@ -32,8 +32,7 @@ type FieldsOf<Value, Before extends string = '', Depth extends readonly unknown[
       : never;
 
 type FieldsThrough<Path extends string, Type, IsOptional, Depth extends readonly unknown[]> =
-  | Field<Path, Type, IsOptional>
-  | FieldsOf<Type, `${Path}.`, [...Depth, unknown]>;
+  Field<Path, Type, IsOptional> | FieldsOf<Type, `${Path}.`, [...Depth, unknown]>;
 
 type AnyField = Field<string, unknown, boolean>;
 

@@ -21,8 +21,7 @@ type PathsOf<Value, Depth extends readonly unknown[] = []> = unknown extends Val
           : never;
 
 type PathsThrough<Name extends string | number, Field, Depth extends readonly unknown[]> =
-  | `${Name}`
-  | `${Name}.${PathsOf<Field, [...Depth, unknown]>}`;
+  `${Name}` | `${Name}.${PathsOf<Field, [...Depth, unknown]>}`;
 
 /** Collections of text or bytes may hold JSON, of which their type says nothing. */
 type Shown<Value> = [Value] extends [Uint8Array] ? unknown : [Value] extends [string] ? unknown : Value;
@@ -82,8 +81,7 @@ type WholeTest<Value> =
  * means equality, and `null` also matches a missing field.
  */
 export type Where<Value = unknown> =
-  | FieldTests<Shown<Value>>
-  | Operator<WholeTest<Shown<Value>>, PathsOf<Shown<Value>>>;
+  FieldTests<Shown<Value>> | Operator<WholeTest<Shown<Value>>, PathsOf<Shown<Value>>>;
 
 /**
  * The option that narrows a range by the values of its entries. A method passes a type parameter of its own, whose default is the type of the values.

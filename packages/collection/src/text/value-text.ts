@@ -139,7 +139,7 @@ class ValueReader {
   #string(): string {
     const quote = this.#text.charAt(this.#at++);
     let text = '';
-    for (let from = this.#at; ; ) {
+    for (let from = this.#at; ;) {
       const sign = this.#text[this.#at];
       if (sign === undefined) throw this.#expected(`the closing ${quote}`);
       this.#at += 1;

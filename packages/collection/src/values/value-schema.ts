@@ -23,8 +23,7 @@ export type InputOf<Schema extends ValueSchema> =
 
 /** What a schema says of a value. */
 export type SchemaResult<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | { readonly issues: readonly SchemaIssue[] };
+  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
 
 /** Whether something follows Standard Schema. */
 export function isSchema(given: unknown): given is ValueSchema {

@@ -36,7 +36,7 @@ export async function* changePages(
   let firstAfter = 0n;
   let isResumed = false;
   let time = new CallTime(deps, { signal });
-  for (let from: Uint8Array | undefined = span.from; from !== undefined && compareKeys(from, span.to) < 0; ) {
+  for (let from: Uint8Array | undefined = span.from; from !== undefined && compareKeys(from, span.to) < 0;) {
     const { endKey, startKey } = boundsOf({ ...span, from });
     const build = (context: kvrpcpb.Context) =>
       kvrpcpb.ReadChangesRequest.create({

@@ -162,7 +162,7 @@ async function spansOf(
 ): Promise<Span[]> {
   const spans: Span[] = [];
   for (const { from: first, range, to: end } of ranges.map(spanOfRange)) {
-    for (let from = first; compareKeys(from, end) < 0; ) {
+    for (let from = first; compareKeys(from, end) < 0;) {
       const region = await requests.regionOf(from, signal);
       const behind = region && keyBehind(region);
       const to = behind !== undefined && compareKeys(behind, end) < 0 ? behind : end;

@@ -163,7 +163,7 @@ export class CollectionWatch<Item> implements AsyncIterableIterator<Item> {
       const isNew = (change: Pick<LargeCommit, 'commitTs' | 'startTs'>): boolean =>
         change.commitTs > after && !(change.commitTs === behind && change.startTs <= start);
       const first = batch.changes.findIndex(({ change }) => isNew(change));
-      for (let from = first; from >= 0 && from < batch.changes.length; ) {
+      for (let from = first; from >= 0 && from < batch.changes.length;) {
         if (from > first) await nextTurn(this.#deps.runtime.timers);
         const end = endOfTurn(batch.changes, from);
         yield wording.changes(batch.changes, from, end, false);

@@ -105,7 +105,7 @@ function groupsOf(totals: Float64Array): Place[] {
   const alone = new Set(busy.sort((a, b) => (totals[b] ?? 0) - (totals[a] ?? 0)).slice(0, busyRows));
   const mostTogether = Math.ceil(totals.length / sharedRows);
   const groups: Place[] = [];
-  for (let from = 0; from < totals.length; ) {
+  for (let from = 0; from < totals.length;) {
     let to = from + 1;
     if (!alone.has(from)) while (to < totals.length && !alone.has(to) && to - from < mostTogether) to += 1;
     groups.push({ from, to });

@@ -75,7 +75,7 @@ export class HistoryFile {
       return [];
     }
     const records: flotillapb.StoreHistoryResponse[] = [];
-    for (let position = 0; position + 8 <= bytes.length; ) {
+    for (let position = 0; position + 8 <= bytes.length;) {
       const end = position + 8 + bytes.readUInt32BE(position);
       const body = bytes.subarray(position + 8, end);
       if (end > bytes.length || crc32c(body) !== bytes.readUInt32BE(position + 4)) break;

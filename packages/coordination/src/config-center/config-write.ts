@@ -61,7 +61,7 @@ export async function writeConfig(
 ): Promise<{ readonly version: bigint; readonly written: readonly WrittenConfig[] }> {
   const reads = writes.flatMap(({ key }) => readsOf(context, key));
   const { results, revision } = await context.backend.transact({ compare: [], success: reads }, callOptions());
-  for (let states = statesOf(results, context.config.enableVersioning); ; ) {
+  for (let states = statesOf(results, context.config.enableVersioning); ;) {
     for (const [index, write] of writes.entries()) refuseOtherVersion(write, states[index] as KeyState);
     // Nothing to delete, and no version to leave: the revision does not rise.
     if (writes.every(({ value }, index) => value === undefined && states[index]?.value === undefined)) {

@@ -149,7 +149,7 @@ export class Election implements AsyncDisposable {
     checkOptionsOf.observe(options);
     using scope = this.#keeper.scope('observing an election', options);
     const { signal } = scope;
-    for (let isVacant = false; ; ) {
+    for (let isVacant = false; ;) {
       const { first, revision } = await this.#look(signal);
       const fromRevision = revision + 1n;
       if (first !== undefined) {

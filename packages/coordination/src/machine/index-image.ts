@@ -60,7 +60,7 @@ export function* readImage(image: Uint8Array): Steps<ImagedChange[]> {
   // A number that was read as a float would take 16 bytes of the heap, however small it is.
   const wholeAt = (at: number): number => Math.trunc(view.getFloat64(at, true));
   const changes: ImagedChange[] = [];
-  for (let at = headerBytes, stepStart = 0; at < bytes.length; ) {
+  for (let at = headerBytes, stepStart = 0; at < bytes.length;) {
     const version: Version = {
       revision: wholeAt(at),
       sub: view.getUint32(at + 32, true),

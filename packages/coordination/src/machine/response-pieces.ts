@@ -55,7 +55,7 @@ export function* recordPieces(
   keysOnly: boolean,
 ): Steps<Piece[]> {
   const pieces: Piece[] = [];
-  for (let end = 0; end < found.length; ) {
+  for (let end = 0; end < found.length;) {
     const start = end;
     let weight = 0;
     for (; end < found.length && weight < stepWeight; end += 1) weight += weightOf(found[end] as FoundKey, keysOnly);

@@ -23,7 +23,7 @@ export async function readPagedRange(
   const { signal, keysOnly = false } = options;
   const first = await backend.range({ ...range, limit: pageKeys, keysOnly }, { signal });
   const kvs = [...first.kvs];
-  for (let more = first.more; more; ) {
+  for (let more = first.more; more;) {
     const request = { key: keyAfter(kvs), end: range.end, limit: pageKeys, keysOnly, revision: first.revision };
     const page = await backend.range(request, { signal });
     kvs.push(...page.kvs);

@@ -60,7 +60,7 @@ function lastKeyOf(progress: Uint8Array | undefined, { directory }: DatabasePath
 async function convert(level: ByteLevel, after: Uint8Array, { logger, signal }: ChecksumOptions): Promise<void> {
   const totalBytes = await level.approximateSize(progressKey, keySpaceEnd);
   let toldPercent = Number.NEGATIVE_INFINITY;
-  for (let last = after; ; ) {
+  for (let last = after; ;) {
     signal?.throwIfAborted();
     // The iterator is closed before the write, as `snapshot-epochs.ts` demands.
     const iterator = level.iterator({ gt: last, highWaterMarkBytes: batchBytes });

@@ -153,7 +153,7 @@ async function dropWrongValues(paths: DatabasePaths, lost: DamageList, { signal 
   const level = await openLevel(paths.directory, { createIfMissing: false });
   try {
     await repairVersions(level, before);
-    for (let last: Uint8Array | undefined = new Uint8Array(0); last !== undefined && hasChecksums(paths); ) {
+    for (let last: Uint8Array | undefined = new Uint8Array(0); last !== undefined && hasChecksums(paths);) {
       signal?.throwIfAborted();
       const iterator = level.iterator({ gt: last, highWaterMarkBytes: sliceBytes });
       const pairs: [Uint8Array, Uint8Array][] = await iterator.nextv(10_000).finally(() => iterator.close());

@@ -25,7 +25,7 @@ export async function readTable<Result>(
   const memory = spare ?? Buffer.allocUnsafeSlow(spareBytes);
   spare = undefined;
   try {
-    for (let step = reading.next(); ; ) {
+    for (let step = reading.next(); ;) {
       if (step.done === true) return step.value;
       const bytes = await readSpan(file, step.value, memory);
       step = reading.next(bytes);
@@ -42,7 +42,7 @@ export function readTableSync<Result>(paths: readonly string[], reading: Reading
   const descriptor = openFirstSync(paths);
   if (descriptor === undefined) return undefined;
   try {
-    for (let step = reading.next(); ; ) {
+    for (let step = reading.next(); ;) {
       if (step.done === true) return step.value;
       const bytes = Buffer.allocUnsafe(step.value.length);
       let filled = 0;

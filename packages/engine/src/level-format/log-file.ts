@@ -33,7 +33,7 @@ export function readLogRecords(bytes: Buffer, base = 0, onRecord?: (record: Buff
   let end = 0;
   let fragments: Buffer[] = [];
   const stop = (at: number, mayBeTorn: boolean) => ({ end: base + end, fault: { offset: base + at, mayBeTorn } });
-  for (let at = 0; end < bytes.length; ) {
+  for (let at = 0; end < bytes.length;) {
     const room = logBlockBytes - ((base + at) % logBlockBytes);
     if (room < headerBytes) at += room;
     if (at + headerBytes > bytes.length) return stop(at, true);
@@ -55,7 +55,7 @@ export function readLogRecords(bytes: Buffer, base = 0, onRecord?: (record: Buff
 
 /** A sector that a power cut kept from the disk reads as zeros, from where the file ended before up to the sector's end. */
 function hasUnwrittenSector(bytes: Buffer, base: number, from: number, to: number): boolean {
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     at += sectorBytes - ((base + at) % sectorBytes);
     if (bytes[Math.min(at, bytes.length) - 1] === 0) return true;
   }

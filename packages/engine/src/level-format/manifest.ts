@@ -67,7 +67,7 @@ export class Manifest {
   readMore(bytes: Buffer): LogFault | undefined {
     const { end, fault } = readLogRecords(bytes, this.end, (record) => {
       const change: Change = { isFirst: false, removed: new Set() };
-      for (const reader = new ByteReader(record); !reader.isAtEnd; ) this.#readField(reader, change);
+      for (const reader = new ByteReader(record); !reader.isAtEnd;) this.#readField(reader, change);
     });
     this.end = end;
     return fault;

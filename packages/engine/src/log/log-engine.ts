@@ -320,7 +320,7 @@ export class LogEngine extends TreeReader<Place> implements Engine {
     if (oldest.liveBytes === 0) return;
     if (this.#moving?.segment !== oldest) this.#moving = { segment: oldest, keys: this.#index.keysIn(oldest) };
     const { keys } = this.#moving;
-    for (let bytes = 0; bytes < maxBytes; ) {
+    for (let bytes = 0; bytes < maxBytes;) {
       const key = keys.pop();
       if (key === undefined) return;
       const place = this.#index.tree.get(key);

@@ -165,7 +165,7 @@ export function valueChecksum(value: Uint8Array): number {
 
 /** Tells `target` the operations of a whole record, in order. Keys are copies. */
 export function replayRecord(bytes: Buffer, position: number, end: number, target: LogTarget): void {
-  for (let at = position + recordHeaderBytes; at < end; ) {
+  for (let at = position + recordHeaderBytes; at < end;) {
     const kind = bytes[at];
     const keyEnd = at + operationHeaderBytes + bytes.readUInt16BE(at + 1);
     const valueLength = bytes.readUInt32BE(at + 3);
@@ -187,7 +187,7 @@ export function replayRecord(bytes: Buffer, position: number, end: number, targe
  */
 export function isTorn(bytes: Buffer, position: number): boolean {
   const end = declaredEnd(bytes, position) ?? Math.min(bytes.length, position + recordHeaderBytes);
-  for (let from = position; from < end; ) {
+  for (let from = position; from < end;) {
     const to = Math.min(end, (Math.floor(from / sectorBytes) + 1) * sectorBytes);
     if (isZero(bytes, from, to)) return true;
     from = to;

@@ -80,7 +80,7 @@ class NodeSegmentFile implements SegmentFile {
     const beganMs = this.#clock.monotonicMs();
     const notePace = (): void => this.#latency.note(this.#clock.monotonicMs() - beganMs, bytes.length);
     if (this.#latency.isSlow) return this.#writeInPool(bytes, position).then(notePace);
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       done += writeSync(this.#fd, bytes, done, bytes.length - done, position + done);
     }
     if (syncFlag === 0) fdatasyncSync(this.#fd);
@@ -90,7 +90,7 @@ class NodeSegmentFile implements SegmentFile {
 
   async fill(bytes: Uint8Array, position: number): Promise<void> {
     if (bytes.length <= zerosPerWrite) return this.#writeInPool(bytes, position);
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const length = Math.min(zerosPerWrite, bytes.length - done);
       done += (await writeAsync(this.#zerosFd, bytes, done, length, position + done)).bytesWritten;
     }
@@ -98,7 +98,7 @@ class NodeSegmentFile implements SegmentFile {
   }
 
   async #writeInPool(bytes: Uint8Array, position: number): Promise<void> {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       done += (await writeAsync(this.#fd, bytes, done, bytes.length - done, position + done)).bytesWritten;
     }
     if (syncFlag === 0) await syncAsync(this.#fd);

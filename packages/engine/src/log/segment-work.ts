@@ -38,7 +38,7 @@ export function performSegmentTask(directory: string, task: SegmentTask): number
     const mayGrow = bavail * bsize >= roomInFiles * task.bytes;
     const bytes = mayGrow ? task.bytes : Math.min(task.bytes, fstatSync(descriptor).size);
     const zeros = Buffer.alloc(Math.min(bytes, zerosPerWrite));
-    for (let done = 0; done < bytes; ) {
+    for (let done = 0; done < bytes;) {
       const end = Math.min(bytes, done + zerosPerSync);
       while (done < end) done += writeSync(descriptor, zeros, 0, Math.min(zeros.length, end - done), done);
       fdatasyncSync(descriptor);

@@ -21,7 +21,7 @@ export async function loadPiles(directory: string): Promise<Pile[]> {
   const file = await readFile(join(directory, fileName)).catch(() => Buffer.alloc(0));
   if (file[4] !== format || file.readUInt32BE(0) !== crc32c(file.subarray(4))) return [];
   const piles: Pile[] = [];
-  for (let at = fileHeaderBytes; at < file.length; ) {
+  for (let at = fileHeaderBytes; at < file.length;) {
     const firstAt = at + pileHeaderBytes;
     const lastAt = firstAt + file.readUInt32BE(at + 8);
     const end = lastAt + file.readUInt32BE(at + 12);

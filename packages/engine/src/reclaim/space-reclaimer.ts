@@ -305,7 +305,7 @@ export class SpaceReclaimer implements Space {
 
   async #compactInSlices(first: Uint8Array, last: Uint8Array, options: CompactOptions): Promise<void> {
     const deletedKeys = this.#taken.flatMap((pile) => [pile.first, pile.last]);
-    for (let start: Uint8Array | undefined = first; start !== undefined; ) {
+    for (let start: Uint8Array | undefined = first; start !== undefined;) {
       const from: Uint8Array = start;
       const to = await findSliceEnd(from, last, options.sliceBytes ?? sliceBytes, (low, high) =>
         this.#sizeBetween(low, high),

@@ -71,7 +71,7 @@ test('slices are bounded, also behind a long common prefix and between open ends
     keys.filter((key) => Buffer.compare(start, key) <= 0 && Buffer.compare(key, end) < 0);
   const last = Buffer.alloc(64, 0xff);
   const passed: number[] = [];
-  for (let start: Uint8Array = Buffer.of(); start !== last; ) {
+  for (let start: Uint8Array = Buffer.of(); start !== last;) {
     const end = await findSliceEnd(start, last, 64 * mib, async (low, high) => between(low, high).length * mib);
     const slice = between(start, end);
     expect(slice.length).toBeLessThanOrEqual(64);

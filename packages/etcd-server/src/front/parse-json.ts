@@ -25,7 +25,7 @@ export function parseJsonValues(text: string): unknown[] {
   let value = '';
   let copied = 0;
   let depth = 0;
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const first = text.charCodeAt(at);
     const end = tokenEnd(text, at);
     if (first !== quote && end - at >= 16 && longInteger.test(text.slice(at, end)) && !isColonAt(text, end)) {

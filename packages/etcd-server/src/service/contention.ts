@@ -111,7 +111,7 @@ export class Contention {
   ): Promise<mvccpb.Event> {
     const { WatchCreateRequest, WatchResponse, WatchCreateRequestFilterType: Filter } = etcdserverpb;
     const filters = kind === 'delete' ? [Filter.NOPUT] : [];
-    for (let start = startRevision; !call.signal.aborted; ) {
+    for (let start = startRevision; !call.signal.aborted;) {
       const request = WatchCreateRequest.create({ ...range, startRevision: start, filters, progressNotify: true });
       const stream = this.#machine.follow(WatchCreateRequest.encode(request));
       const end = (): void => stream.close();

@@ -85,7 +85,7 @@ async function observe(
       continue;
     }
     await stream.send({ header, kv: leader });
-    for (let revision = header.revision; ; ) {
+    for (let revision = header.revision; ;) {
       const event = await contention.awaitChange(stream, { key: leader.key, rangeEnd: none }, revision + 1n, 'any');
       if (event.type === mvccpb.EventEventType.DELETE || event.kv === undefined) break;
       revision = event.kv.modRevision;

@@ -129,7 +129,7 @@ export class RegionSweeper {
 
   /** Removes the entries that are due behind the mark `from`, and adds the others to `schedule`. Returns whether it has reached the end. */
   async *#passMarks(from: Uint8Array | undefined, schedule?: ExpirySchedule): AsyncGenerator<SweptPage, boolean> {
-    for (let after = from; !this.#isClosed; ) {
+    for (let after = from; !this.#isClosed;) {
       const page = await this.#readMarks(after);
       if (page === undefined) return false;
       after = page.at(-1)?.key;

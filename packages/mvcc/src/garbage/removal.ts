@@ -123,7 +123,7 @@ function applyCut(cut: KeyCut, versions: KeyVersions, view: RegionView, changes:
 /** The first commit after a time, among those that came after the key was looked at. */
 function oldestAfter(upTo: bigint, versions: KeyVersions): bigint {
   let oldest = 0n;
-  for (let { commit } = versions.newest; commit > upTo; ) {
+  for (let { commit } = versions.newest; commit > upTo;) {
     oldest = commit;
     const record = versions.recordAt(commit);
     commit = record === undefined ? 0n : decodeWrite(record).previous;

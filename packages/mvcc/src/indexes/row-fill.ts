@@ -69,7 +69,7 @@ async function findNewKeys(snapshot: RecordSnapshot, keys: readonly Uint8Array[]
   const isNew = new Uint8Array(keys.length);
   const end = successorOf(clusterKeyOf(keys.at(-1) as Uint8Array));
   let passed = 0;
-  for (let next = 0, limit = limits.probedRows; next < keys.length && passed <= recordsPerLookup * next; ) {
+  for (let next = 0, limit = limits.probedRows; next < keys.length && passed <= recordsPerLookup * next;) {
     const start = clusterKeyOf(keys[next] as Uint8Array);
     const page = await snapshot.scan('write', { start, end, limit, maxBytes: limits.pageBytes });
     if (page.length === 0) return isNew.fill(1, next);

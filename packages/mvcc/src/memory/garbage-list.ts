@@ -62,7 +62,7 @@ class OpenBlock {
 
 function* entriesOf({ packed }: Block): Generator<Garbage> {
   const bytes = inflateRawSync(packed);
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const end = from + headerBytes + bytes.readUInt32BE(from + 33);
     yield {
       type: types[bytes[from] as number] as Garbage['type'],

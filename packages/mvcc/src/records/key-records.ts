@@ -110,7 +110,7 @@ export class KeyRecords {
 
   /** The newest put or delete with a commit up to `timestamp`. */
   newestDataUpTo(timestamp: bigint): Version | undefined {
-    for (let at = this.newest.commit; at > 0n; ) {
+    for (let at = this.newest.commit; at > 0n;) {
       const write = this.writeAt(at);
       if (write === undefined) break;
       if (at <= timestamp && isData(write.kind)) return { at, write };
@@ -121,7 +121,7 @@ export class KeyRecords {
 
   /** The put or delete that a record follows. Garbage collection keeps such a put for as long as the record lies after the safe point. */
   dataBefore({ previous }: Write): Write | undefined {
-    for (let at = previous; at > 0n; ) {
+    for (let at = previous; at > 0n;) {
       const write = this.writeAt(at);
       if (write === undefined || isData(write.kind)) return write;
       at = write.lastData ?? write.previous;
@@ -356,7 +356,7 @@ export class KeyRecords {
 
   /** Records that are no rollbacks with a commit after `after`, newest first. */
   *#writes(after: bigint): Generator<Version> {
-    for (let at = this.newest.commit; at > after; ) {
+    for (let at = this.newest.commit; at > after;) {
       const write = this.writeAt(at);
       if (write === undefined) return;
       yield { at, write };

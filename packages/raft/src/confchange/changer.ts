@@ -4,12 +4,7 @@ import { type ConfChange, type ConfChangeStep, entersJoint, leavesJoint } from '
 
 /** Why a change does not fit the configuration it is applied to. */
 export type ConfChangeError =
-  | 'notJoint'
-  | 'alreadyJoint'
-  | 'simpleWhileJoint'
-  | 'jointWithoutVoters'
-  | 'noVotersLeft'
-  | 'tooManyVotersChanged';
+  'notJoint' | 'alreadyJoint' | 'simpleWhileJoint' | 'jointWithoutVoters' | 'noVotersLeft' | 'tooManyVotersChanged';
 
 /** A configuration that has been changed. */
 export interface Changed {

@@ -107,7 +107,7 @@ async function deleteOldEntries(parts: PurgeParts, firstIndexes: ReadonlyMap<num
   const { raftEngine, signal, wiring } = parts;
   // Until the compactions are durable, a start would apply these entries again.
   await wiring.applyWorker.written();
-  for (let regionId = 0; ; ) {
+  for (let regionId = 0; ;) {
     const [next] = await raftEngine.scan({ start: regionRaftRange(regionId + 1).start, limit: 1 });
     const found = next && parseRegionKey(next.key);
     if (found === undefined) return;

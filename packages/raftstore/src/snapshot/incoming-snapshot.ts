@@ -61,7 +61,7 @@ export class IncomingSnapshot implements SnapshotReceiver {
   async write(chunk: Uint8Array): Promise<void> {
     if (this.#hasEnded) throw new SnapshotError('closed', 'the snapshot is no longer being received');
     try {
-      for (let rest = chunk; rest.length > 0; ) rest = await this.#take(rest);
+      for (let rest = chunk; rest.length > 0;) rest = await this.#take(rest);
     } catch (error) {
       await this.abort();
       throw error;

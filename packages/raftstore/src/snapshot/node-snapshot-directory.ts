@@ -47,7 +47,7 @@ export class NodeSnapshotDirectory implements SnapshotDirectory {
   async *read(name: string, chunkBytes: number): AsyncIterable<Uint8Array> {
     const file = await open(join(this.#path, name), 'r');
     try {
-      for (let position = 0; ; ) {
+      for (let position = 0; ;) {
         const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(chunkBytes), 0, chunkBytes, position);
         if (bytesRead === 0) return;
         position += bytesRead;

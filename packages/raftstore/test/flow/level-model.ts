@@ -72,7 +72,7 @@ export class LevelModel {
   }
 
   #step(): void {
-    for (let bytes = (this.speed * stepMs) / 1_000; bytes > 0; ) {
+    for (let bytes = (this.speed * stepMs) / 1_000; bytes > 0;) {
       this.#compaction ??= this.#pick();
       const job = this.#flush ?? this.#compaction;
       if (job === undefined) break;

@@ -11,12 +11,7 @@ import { CodedError } from '@flotilla/runtime';
  * - `closed`: the server was closed before.
  */
 export type ServerErrorCode =
-  | 'addressInUse'
-  | 'addressNotAvailable'
-  | 'permissionDenied'
-  | 'invalidAddress'
-  | 'listenFailed'
-  | 'closed';
+  'addressInUse' | 'addressNotAvailable' | 'permissionDenied' | 'invalidAddress' | 'listenFailed' | 'closed';
 
 /** A server that could not be started. */
 export class ServerError extends CodedError<ServerErrorCode> {

@@ -18,8 +18,7 @@ import { OperatorQueue } from './operator-queue.ts';
 
 /** The outcome of a region heartbeat. `stale` means that a newer epoch or term is known, which is not an error. */
 export type HeartbeatOutcome =
-  | { readonly type: 'answered'; readonly response: schedulerpb.RegionHeartbeatResponse }
-  | { readonly type: 'stale' };
+  { readonly type: 'answered'; readonly response: schedulerpb.RegionHeartbeatResponse } | { readonly type: 'stale' };
 
 /**
  * A scheduler in memory for tests and simulations: one object for a whole cluster, one client for each store. It knows

@@ -122,7 +122,7 @@ export class GrpcSchedulerClient implements SchedulerClient {
    */
   async bootstrap(store: metapb.Store, region: metapb.Region, signal?: AbortSignal): Promise<BootstrapOutcome> {
     const startMs = this.#runtime.clock.monotonicMs();
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       if (failures > 0 && (await this.isBootstrapped(signal))) return this.#whoseCluster(region, signal);
       try {
         await this.#connection.call(schedulerpb.Scheduler.bootstrap, this.#bootstrapRequest(store, region), {
@@ -211,7 +211,7 @@ export class GrpcSchedulerClient implements SchedulerClient {
     signal?: AbortSignal,
   ): Promise<readonly RegionWithLeader[]> {
     const found: RegionWithLeader[] = [];
-    for (let nextKey = startKey; found.length < limit; ) {
+    for (let nextKey = startKey; found.length < limit;) {
       const pageLimit = Math.min(limit - found.length, regionsPerPage);
       const request = { startKey: nextKey, endKey, limit: pageLimit };
       const { regions, leaders } = await this.#ask(schedulerpb.Scheduler.scanRegions, request, signal);

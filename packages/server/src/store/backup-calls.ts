@@ -133,7 +133,7 @@ class ServedCut {
   async nextPage(): Promise<flotillapb.CutPage> {
     const found: raft_serverpb.KeyValue[] = [];
     let cf = '';
-    for (let bytes = 0; bytes < pageBytes; ) {
+    for (let bytes = 0; bytes < pageBytes;) {
       const next = this.#ahead ?? (await this.#read());
       this.#ahead = undefined;
       if (next === undefined) return { cf, pairs: found, isLast: true };

@@ -88,7 +88,7 @@ export async function askEachStore<Request, Response>(
 
 async function transactionalRegions({ schedulerClient }: SurveyParts, time: CallTime): Promise<metapb.Region[]> {
   const regions: metapb.Region[] = [];
-  for (let start = transactionKeyStart; start.length > 0 && compareKeys(start, transactionKeyEnd) < 0; ) {
+  for (let start = transactionKeyStart; start.length > 0 && compareKeys(start, transactionKeyEnd) < 0;) {
     const page = await time.waitFor('the scheduler', () =>
       schedulerClient.scanRegions(start, transactionKeyEnd, regionsPerPage, time.options.signal),
     );

@@ -160,7 +160,7 @@ export class IndexAgent implements CatalogSource {
   /** The collections whose schema changes a region holds, with the commits of their records. A locked key counts without a wait, so that no user's lock hides the others. */
   async *#changingCollections(context: kvrpcpb.Context): AsyncGenerator<readonly [string, bigint | undefined]> {
     const scan = { context, endKey: changesEnd, version: maxTimestamp, limit: keysPerScan, keysOnly: true };
-    for (let startKey = indexJobsPrefix; ; ) {
+    for (let startKey = indexJobsPrefix; ;) {
       const { isCut, pairs, regionError } = await this.#scanLocally(kvrpcpb.ScanRequest.create({ ...scan, startKey }));
       if (regionError !== undefined) throw new Error(regionError.message);
       for (const { commitTs, key } of pairs) {

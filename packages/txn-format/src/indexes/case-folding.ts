@@ -60,7 +60,7 @@ function jamoOf(point: number): number[] | undefined {
 /** Sorts each run of combining marks by their classes. Marks of one class keep their order. */
 function orderMarks(points: number[], ranks: Table): void {
   const rankOf = (point: number): number => ranks.get(point)?.[0] ?? 0;
-  for (let start = 0; start < points.length; ) {
+  for (let start = 0; start < points.length;) {
     let end = start;
     while (end < points.length && ranks.has(points[end] as number)) end += 1;
     if (end - start > 1) {

@@ -107,7 +107,7 @@ export function beginningText(beginning: string, kind: FieldKind): string {
 /** The fields with which some bytes begin, up to the first that is null or not whole. A field with `ignoreCase` stays folded. */
 export function leadingFieldsOf(bytes: Uint8Array): IndexPart[] {
   const fields: IndexPart[] = [];
-  for (let rest = bytes; rest.length > 0; ) {
+  for (let rest = bytes; rest.length > 0;) {
     const first = rest[0] as number;
     const isDescending = 2 * first > highestType;
     const type = isDescending ? highestType - first : first;

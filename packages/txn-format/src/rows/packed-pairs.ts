@@ -28,7 +28,7 @@ export function packPairs(pairs: readonly kvrpcpb.KvPair[]): Uint8Array<ArrayBuf
 export function unpackPairs({ buffer, byteOffset, length }: Uint8Array): kvrpcpb.KvPair[] {
   const pairs: kvrpcpb.KvPair[] = [];
   const numbers = new DataView(buffer, byteOffset, length);
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const keyAt = at + headerBytes;
     const valueAt = keyAt + numbers.getUint32(at);
     const end = valueAt + numbers.getUint32(at + 4);

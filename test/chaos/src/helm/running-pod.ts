@@ -112,7 +112,7 @@ export class RunningPod {
   async #probe(process: ProcessUnderTest): Promise<void> {
     const { livenessProbe, readinessProbe, startupProbe } = this.pod.spec.containers[0];
     const follow = async (probe: Probe, hear: (isGood: boolean) => Promise<'done' | undefined>): Promise<void> => {
-      for (let failures = 0; !process.hasEnded; ) {
+      for (let failures = 0; !process.hasEnded;) {
         failures = (await this.#passes(probe)) ? 0 : failures + 1;
         if ((failures === 0 || failures >= probe.failureThreshold) && (await hear(failures === 0)) === 'done') return;
         await Promise.race([sleep(probe.periodSeconds * 1_000), process.ended]);

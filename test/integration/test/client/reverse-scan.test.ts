@@ -9,7 +9,7 @@ const hexOf = (key: Uint8Array): string => Buffer.from(key).toString('hex');
 /** Reads keys, and overwrites each, which must not disturb the scan. */
 async function keysOf(pairs: AsyncIterable<Pair>, most = Number.POSITIVE_INFINITY): Promise<string[]> {
   const keys: string[] = [];
-  for (const iterator = pairs[Symbol.asyncIterator](); keys.length < most; ) {
+  for (const iterator = pairs[Symbol.asyncIterator](); keys.length < most;) {
     const { done, value } = await iterator.next();
     if (done === true) break;
     keys.push(hexOf(value.key));

@@ -111,7 +111,7 @@ async function compare(random: Random, view: CollectionView<Item>, model: Model)
   for await (const key of target.keys({ ...range, reverse })) keys.push(key);
   expect(keys).toEqual(ordered.map(([key]) => key));
   const paged: string[] = [];
-  for (let cursor: string | undefined = ''; cursor !== undefined; ) {
+  for (let cursor: string | undefined = ''; cursor !== undefined;) {
     const page = await target.page({ ...range, cursor, reverse, limit: Math.ceil(model.size / 5) });
     paged.push(...page.entries.map(({ key }) => key));
     cursor = page.cursor as string | undefined;

@@ -155,7 +155,7 @@ async function costOf(call: (number: number) => unknown, first: number, count: n
 
 /** Waits for a pause in the work of the background, and returns the CPU time up to that pause. */
 async function costUntilQuiet(): Promise<number> {
-  for (let total = 0; ; ) {
+  for (let total = 0; ;) {
     const before = process.cpuUsage();
     await sleep(quietMs);
     const { system, user } = process.cpuUsage(before);

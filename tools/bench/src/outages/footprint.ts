@@ -23,7 +23,7 @@ export interface WatchedNode {
 export async function watchFootprint(nodes: () => readonly WatchedNode[], signal: AbortSignal): Promise<Footprint> {
   const disks = new Map<string, { first: number; most: number; last: number }>();
   let memoryBytes = 0;
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     await sleep(disks.size === 0 ? 0 : sampleMs);
     isLast = signal.aborted;
     for (const { child, directory } of nodes()) {
