@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import stringWidth from 'string-width';
 import { expect, test } from 'vitest';
 import { processTerminal } from '../src/terminal.ts';
@@ -87,7 +87,7 @@ test('any table fits any terminal, and shows every character of its cells', asyn
   const rows = fc.array(fc.array(text, { minLength: 4, maxLength: 4 }), { maxLength: 3 });
   const counted = (all: string) => ['a', '7', '–', '船', '🚢', 'e\u0301'].map((each) => all.split(each).length);
   await fc.assert(
-    fc.asyncProperty(rows, fc.integer({ min: 12, max: 120 }), async (cells, columns) => {
+    fc.property(rows, fc.integer({ min: 12, max: 120 }), async (cells, columns) => {
       const { terminal, show } = colourTerminal(columns);
       const table = new TextTable(terminal, ['#', 'A', 'B', 'C', 'D'], { freeText: ['D'] });
       for (const row of cells) table.push('#', ...row.map((cell) => ({ text: cell, style: 'red' as const })));

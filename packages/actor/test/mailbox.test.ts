@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createMailbox } from '../src/mailbox.ts';
 
@@ -22,8 +22,8 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
 );
 
 describe('createMailbox', () => {
-  it('behaves as a bounded array would', () => {
-    fc.assert(
+  it('behaves as a bounded array would', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 100 }),
         fc.double({ min: 0, max: 0.99, noNaN: true }),

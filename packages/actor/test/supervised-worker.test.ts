@@ -1,5 +1,5 @@
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { SupervisedWorker } from '../src/supervised-worker.ts';
 import type { TaskHost, TaskHostEvents } from '../src/task-host.ts';
@@ -219,7 +219,7 @@ describe('SupervisedWorker', () => {
       maxLength: 60,
     });
     await fc.assert(
-      fc.asyncProperty(script, async (steps) => {
+      fc.property(script, async (steps) => {
         const ended: number[] = [];
         const { world, worker, host } = setUp({
           deadlineMs: 1_000,

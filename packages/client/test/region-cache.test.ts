@@ -1,5 +1,5 @@
 import { metapb } from '@flotilla/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type CachedRegion, firstChoice, RegionCache } from '../src/region-cache.ts';
 
@@ -119,7 +119,7 @@ const inserted = fc.record({
   leader: fc.option(fc.integer({ min: 0, max: 2 }), { nil: undefined }),
 });
 
-it('answers as a plain list under the same rules does', () => {
+it('answers as a plain list under the same rules does', async () => {
   const step = fc.oneof(
     { weight: 4, arbitrary: inserted.map((insert) => ({ type: 'insert' as const, insert })) },
     { weight: 1, arbitrary: fc.integer({ min: 1, max: 5 }).map((id) => ({ type: 'delete' as const, id })) },
@@ -132,7 +132,7 @@ it('answers as a plain list under the same rules does', () => {
       }),
     },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const cache = new RegionCache(1_000);
       const model = new ModelCache();

@@ -1,6 +1,6 @@
 import { decodeStructured, isStructured, tupleTextOf } from '@flotilla/txn-format';
 import { valueMatcherOf } from '@flotilla/txn-format/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fieldOfText } from '../src/indexes/field-text.ts';
 import { conditionIn } from '../src/rows/where.ts';
@@ -34,7 +34,7 @@ const { value: structured } = fc.letrec((tie) => ({
   ),
 }));
 
-test('a structured value comes back from its text and from its typed JSON', () => {
+test('a structured value comes back from its text and from its typed JSON', async () => {
   const property = fc.property(structured, (value) => {
     const copies = [
       valueOfText(textOfValue(value)),
@@ -43,16 +43,16 @@ test('a structured value comes back from its text and from its typed JSON', () =
     ];
     for (const copy of copies) expect(copy).toStrictEqual(value);
   });
-  fc.assert(property, seeded);
+  await fc.assert(property, seeded);
 });
 
-test('a tuple comes back from its text', () => {
+test('a tuple comes back from its text', async () => {
   const part = fc.oneof(text, bytes, fc.double({ noNaN: true }), fc.bigInt(), fc.boolean());
   const property = fc.property(fc.array(part, { minLength: 1 }), (tuple) => {
     const key = encodeTuple('key', tuple);
     expect(encodeTuple('key', tupleOfText(tupleTextOf(key) as string))).toEqual(key);
   });
-  fc.assert(property, seeded);
+  await fc.assert(property, seeded);
 });
 
 test.each([

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ParameterError } from '../src/wire/parameters.ts';
 import { methodOf, parseRequest } from '../src/wire/parse-request.ts';
@@ -41,13 +41,13 @@ describe('parameters', () => {
     expect(() => parse('register', body)).toThrow(/^metadata /);
   });
 
-  it('are read or refused with a reason, whatever they are', () => {
+  it('are read or refused with a reason, whatever they are', async () => {
     const names = fc.constantFrom('register', 'renew', 'cancel', 'set', 'fetch', 'fetchs', 'poll', 'polls', 'batch');
     const pair = fc.tuple(
       fc.constantFrom('zone', 'env', 'appid', 'hostname', 'status', 'addrs', 'metadata', 'latest_timestamp'),
       fc.oneof(fc.string(), fc.constantFrom('1', '2', '{}', 'a,b', '')),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(names, fc.array(pair), fc.string(), (name, pairs, noise) => {
         const form = pairs.map(([key, value]) => `${key}=${encodeURIComponent(value)}`).join('&');
         try {

@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { readPlainRequest } from '../src/server/plain-request.ts';
 import { startNode } from './running-node.ts';
@@ -39,9 +39,9 @@ describe('plain requests', () => {
     expect(read(text)).toBe('unusual');
   });
 
-  it('never end beyond what was read, whatever the bytes', () => {
+  it('never end beyond what was read, whatever the bytes', async () => {
     const piece = fc.oneof(fc.string(), fc.constantFrom('\r\n', '\r\n\r\n', 'host: x', 'content-length: 3', post));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 12 }), (pieces) => {
         const text = Buffer.from(`GET /discovery/polls?a=b HTTP/1.1\r\n${pieces.join('')}`);
         const found = readPlainRequest(text);

@@ -1,5 +1,5 @@
 import { SimulatedWorld } from '@flotilla/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { standardDurations } from '../src/durations.ts';
 import type { Instance } from '../src/instance.ts';
@@ -27,13 +27,13 @@ const register = (form: Record<string, string | number | bigint> = {}): Register
   request('register', { status: 1, addrs: 'http://a:1', ...form });
 
 describe('versions of an instance', () => {
-  it('end in the newest, in whichever order news come and however often', () => {
+  it('end in the newest, in whichever order news come and however often', async () => {
     const base = 1_700_000_000_000_000_000n;
     const news = fc.record({ type: fc.constantFrom('register', 'cancel'), at: fc.integer({ min: 1, max: 6 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uniqueArray(news, { selector: ({ at }) => at, minLength: 1 }),
-        fc.infiniteStream(fc.nat()),
+        fc.iterator(fc.nat()),
         (all, order) => {
           const { registry } = createRegistry();
           const shuffled = [...all, ...all].map((each) => [order.next().value as number, each] as const);

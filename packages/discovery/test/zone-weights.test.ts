@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { zoneShares } from '../src/client/zone-weights.ts';
 
@@ -30,11 +30,11 @@ describe('shares of instances', () => {
     expect(zoneShares([], 'a', { a: 1 })).toEqual([]);
   });
 
-  it('add up to 1 for any weights and any number of zones', () => {
+  it('add up to 1 for any weights and any number of zones', async () => {
     const weight = fc.oneof(fc.bigInt(1n, 10n ** 30n - 1n).map(String), fc.constantFrom('0', '-4', 'x', undefined));
     const zone = fc.integer({ min: 0, max: 60 }).map((index) => `z${index}`);
     const instance = fc.tuple(zone, weight).map(([name, text]) => at(name, text));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(instance, { minLength: 1, maxLength: 80 }), (instances) => {
         const schedule = Object.fromEntries(instances.map((each, index) => [each.zone, 1 + (index % 3)]));
         const sum = zoneShares(instances, 'z0', schedule).reduce((left, right) => left + right, 0);

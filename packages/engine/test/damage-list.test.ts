@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { DamageList } from '../src/integrity/damage-list.ts';
 import type { KeyRange } from '../src/key-range.ts';
@@ -8,8 +8,8 @@ const range = fc
   .map(([start, end]) => ({ start: Uint8Array.of(start), end: end === null ? undefined : Uint8Array.of(end) }));
 const has = ({ start, end }: KeyRange, key: number) => key >= (start[0] ?? 0) && key < (end?.[0] ?? 256);
 
-it('knows the keys that were damaged and not repaired since', () => {
-  fc.assert(
+it('knows the keys that were damaged and not repaired since', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), range)), (steps) => {
       const list = new DamageList();
       for (const [isDamage, each] of steps) {

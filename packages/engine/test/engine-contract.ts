@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes } from '../src/byte-order.ts';
 import type { Engine, EngineReader, KeyRange, KeyValue, ScanOptions } from '../src/engine.ts';
@@ -263,7 +263,7 @@ export function describeEngine(underTest: EngineUnderTest): void {
 
     test('agrees with a model over any history, at its end and in every snapshot', async () => {
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.array(steps, { maxLength: 12 }),
           fc.array(scans, { minLength: 1, maxLength: 4 }),
           (history, wanted) =>

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes } from '../src/byte-order.ts';
 import type { KeyRange } from '../src/engine.ts';
@@ -73,8 +73,8 @@ describe('bytes', () => {
 describe('order', () => {
   const ids = fc.oneof(fc.maxSafeNat(), fc.nat(300));
 
-  test('keys are ordered as their numbers are', () => {
-    fc.assert(
+  test('keys are ordered as their numbers are', async () => {
+    await fc.assert(
       fc.property(ids, ids, ids, (regionId, low, high) => {
         const order = compareBytes(layout.logEntryKey(regionId, low), layout.logEntryKey(regionId, high));
         expect(Math.sign(order)).toBe(Math.sign(low - high));
@@ -85,8 +85,8 @@ describe('order', () => {
     );
   });
 
-  test("a region's range holds its own raft keys and no other region's", () => {
-    fc.assert(
+  test("a region's range holds its own raft keys and no other region's", async () => {
+    await fc.assert(
       fc.property(ids, ids, ids, (regionId, other, index) => {
         const range = layout.regionRaftRange(regionId);
         for (const id of [regionId, other]) {
@@ -110,9 +110,9 @@ describe('order', () => {
     }
   });
 
-  test('the data range of a family holds every key of it and no key of another', () => {
+  test('the data range of a family holds every key of it and no key of another', async () => {
     const all = (family: layout.StoredFamily) => layout.dataRange(family, new Uint8Array(0), new Uint8Array(0));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array(), (key) => {
         for (const family of layout.storedFamilies) {
           for (const other of layout.storedFamilies) {
@@ -125,8 +125,8 @@ describe('order', () => {
 });
 
 describe('parsing', () => {
-  test('gives back what the key was made of', () => {
-    fc.assert(
+  test('gives back what the key was made of', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), fc.maxSafeNat(), (regionId, index) => {
         expect(layout.parseRegionKey(layout.logEntryKey(regionId, index))).toEqual({
           type: 'logEntry',
@@ -157,8 +157,8 @@ describe('parsing', () => {
     expect(layout.parseRegionKey(Buffer.from(key, 'hex'))).toBeUndefined();
   });
 
-  test('a data key gives back the key of the user', () => {
-    fc.assert(
+  test('a data key gives back the key of the user', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...layout.storedFamilies), fc.uint8Array(), (family, key) => {
         expect(hex(layout.userKey(family, layout.dataKey(family, key)))).toBe(hex(key));
       }),

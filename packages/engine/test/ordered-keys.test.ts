@@ -1,8 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { OrderedKeys } from '../src/ordered-keys.ts';
 
-test('scans find exactly the keys of their ranges, however the table grows between them', () => {
+test('scans find exactly the keys of their ranges, however the table grows between them', async () => {
   const key = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\xff'), maxLength: 4 });
   const range = fc.record({ start: key, end: fc.option(key, { nil: undefined }) });
   const step = fc.tuple(fc.array(key, { maxLength: 3 }), fc.array(range, { maxLength: 3 }));
@@ -16,7 +16,7 @@ test('scans find exactly the keys of their ranges, however the table grows betwe
       expect(new Set(ordered.within(ranges))).toEqual(new Set([...table.keys()].filter(isWanted)));
     }
   });
-  fc.assert(agrees, { seed: 1, numRuns: 100 });
+  await fc.assert(agrees, { seed: 1, numRuns: 100 });
 });
 
 test('many scans of a growing table compare few of its keys', () => {

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { defaultEngineLimits } from '../src/engine-limits.ts';
 import { CheckedLevel, valuesOnlyGuard } from '../src/integrity/checked-level.ts';
@@ -57,7 +57,7 @@ test('scans give the same pairs whichever keys count as overwritten', async () =
   const operations = fc.array(fc.tuple(key, fc.constantFrom('x', 'y', undefined)), { maxLength: 3 });
   const reads = fc.tuple(key, key, fc.boolean(), fc.integer({ min: 1, max: 40 }));
   await fc.assert(
-    fc.asyncProperty(operations, reads, async (written, [start, end, reverse, limit]) => {
+    fc.property(operations, reads, async (written, [start, end, reverse, limit]) => {
       await write(written);
       for (const [name, value] of written) model.set(name, value);
       const present = [...model].filter(([name, value]) => value !== undefined && start <= name && name < end);

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PendingWrites } from '../src/pending-writes.ts';
 import { OperationBatch } from '../src/write-batch.ts';
 
-test('readers find the last operation of the unwritten batches, in any order of adding, reading and writing', () => {
+test('readers find the last operation of the unwritten batches, in any order of adding, reading and writing', async () => {
   const step = fc.tuple(fc.constantFrom('put', 'put', 'delete', 'read', 'written'), fc.integer({ min: 1, max: 3 }));
   const agrees = fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
     const pending = new PendingWrites();
@@ -21,7 +21,7 @@ test('readers find the last operation of the unwritten batches, in any order of 
       }
     }
   });
-  fc.assert(agrees, { seed: 1, numRuns: 300 });
+  await fc.assert(agrees, { seed: 1, numRuns: 300 });
 });
 
 function add(pending: PendingWrites, key: Uint8Array, value: number | undefined): number | undefined {

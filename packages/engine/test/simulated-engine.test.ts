@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MemoryDisk } from '../src/memory-disk.ts';
 import { SimulatedEngine } from '../src/simulated-engine.ts';
@@ -78,7 +78,7 @@ async function play(
 
 test('whatever is read shows all writes that were begun before, and no later ones', async () => {
   await fc.assert(
-    fc.asyncProperty(steps, async (history) => {
+    fc.property(steps, async (history) => {
       const disk = new MemoryDisk();
       expect(await play(new SimulatedEngine(disk), disk, history)).toEqual([]);
     }),
@@ -88,7 +88,7 @@ test('whatever is read shows all writes that were begun before, and no later one
 
 test('the simulated disk brings old values back when writes do not wait for snapshots', async () => {
   const wrong: string[] = [];
-  for (const history of fc.sample(steps, { numRuns: 200, seed: 1 })) {
+  for (const history of await fc.sample(steps, { numRuns: 200, seed: 1 })) {
     const disk = new MemoryDisk();
     const engine = new SimulatedEngine(disk);
     engine.epochs.settled = async () => {};
@@ -104,7 +104,7 @@ test('a power cut at any step keeps no synced write without all writes before it
     maxLength: 30,
   });
   await fc.assert(
-    fc.asyncProperty(writes, async (history) => {
+    fc.property(writes, async (history) => {
       const disk = new MemoryDisk();
       const engine = new SimulatedEngine(disk);
       const allKeys = history.map((_, position) => keyOf(position));

@@ -1,5 +1,5 @@
 import type { CollectionCalls, TransactionBody, TupleKey } from '@flotilla/transaction';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import * as z from 'zod';
 import { ConditionError, type Database, FlotillaError, open } from '../src/index.ts';
@@ -71,9 +71,8 @@ test('tuples come back as they are and sort part by part, and a prefix matches w
   expect(await all(events.keys())).toEqual(ordered);
   expect(await all(events.keys({ prefix: ['a'], after: ['a', 2], limit: 2 }))).toEqual(ordered.slice(4, 6));
   expect(await events.count({ prefix: ['a'] })).toBe(8);
-  const numbers = fc
-    .sample(fc.double({ noNaN: true }), { seed: 1, numRuns: 200 })
-    .map((number) => (number === 0 ? 0 : number));
+  const doubles = await fc.sample(fc.double({ noNaN: true }), { seed: 1, numRuns: 200 });
+  const numbers = doubles.map((number) => (number === 0 ? 0 : number));
   await events.batch(numbers.map((number) => ({ type: 'put', key: ['n', number], value: 1 })));
   expect((await all<TupleKey>(events.keys({ prefix: ['n'] }))).map(([, number]) => number)).toEqual(
     [...new Set(numbers)].sort((a, b) => a - b),

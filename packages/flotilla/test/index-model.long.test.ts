@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Index, open } from '../src/index.ts';
 import { closedAfterTest } from './databases.ts';
@@ -72,7 +72,7 @@ test('every combination of kinds follows a model, with own writes and after thei
     });
   });
   let run = 0;
-  const property = fc.asyncProperty(cases, async ({ eachAt, fields, isJson, isPartial, rounds, unique }) => {
+  const property = fc.property(cases, async ({ eachAt, fields, isJson, isPartial, rounds, unique }) => {
     const kinds = fields.map((field, at) => ({ ...field, each: at === eachAt }));
     // A plain index takes half of a surrogate pair for U+FFFD in its order.
     fc.pre(isPartial || kinds.some((kind) => Object.values(kind).includes(true)));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import { type Collection, type Database, DuplicateError, type IndexedCollection, open } from '../src/index.ts';
 import { FlotillaLevel } from '../src/level.ts';
@@ -265,7 +265,7 @@ test('a unique index follows a model through transactions on fields that its key
   await users.createIndex('email', { on: 'email', unique: true });
   const write = fc.tuple(fc.constantFrom('a', 'b', 'c', 'd'), fc.constantFrom(undefined, ...writtenAlike));
   let model = new Map<string, string | undefined>();
-  for (const writes of fc.sample(fc.array(write, { minLength: 1, maxLength: 3 }), { seed: 1, numRuns: 120 })) {
+  for (const writes of await fc.sample(fc.array(write, { minLength: 1, maxLength: 3 }), { seed: 1, numRuns: 120 })) {
     const next = new Map([...model, ...writes]);
     const emails = [...next.values()].filter((email) => email !== undefined);
     const batch = users.batch(writes.map(([key, email]) => ({ type: 'put', key, value: { email: email ?? null } })));

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { IntervalTree } from '../src/commits/interval-tree.ts';
 
 const name = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 3 });
 
-test('finds the ranges that hold a name, as ranges come and go', () => {
+test('finds the ranges that hold a name, as ranges come and go', async () => {
   const step = fc.record({ from: name, to: name, removed: fc.option(fc.nat()), asked: name });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
       const tree = new IntervalTree<number>();
       const kept: { from: string; to: string; id: number; remove: () => void }[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { keyBetween } from '../src/passes/middle-key.ts';
 
@@ -7,9 +7,9 @@ test('the middle of two numbered keys halves their range', () => {
   expect(String(middle)).toBe('k00200000');
 });
 
-test('the middle of two keys has their common beginning, and lies between those that differ by more than a step', () => {
+test('the middle of two keys has their common beginning, and lies between those that differ by more than a step', async () => {
   const bytes = fc.uint8Array({ maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, fc.nat(250), bytes, bytes, (common, byte, lowRest, highRest) => {
       const low = Buffer.from([...common, byte, ...lowRest]);
       const high = Buffer.from([...common, byte + 2, ...highRest]);

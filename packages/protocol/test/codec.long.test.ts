@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { metapb } from '../src/index.ts';
 import { messageOf, reflectedMessages, toReflected } from './reflected-message.ts';
@@ -17,8 +17,8 @@ function normalized(value: unknown): unknown {
 }
 
 describe.each(reflectedMessages)('$name', ({ type, codec }) => {
-  test('writes the bytes that reflection writes, and reads them back', () => {
-    fc.assert(
+  test('writes the bytes that reflection writes, and reads them back', async () => {
+    await fc.assert(
       fc.property(messageOf(type), (message) => {
         const expected = plain(type.encode(toReflected(type, message)).finish());
         expect(plain(codec.encode(message))).toEqual(expected);
@@ -29,8 +29,8 @@ describe.each(reflectedMessages)('$name', ({ type, codec }) => {
     );
   });
 
-  test('reads two messages in a row as reflection does: merged, and with the last member of a oneof', () => {
-    fc.assert(
+  test('reads two messages in a row as reflection does: merged, and with the last member of a oneof', async () => {
+    await fc.assert(
       fc.property(messageOf(type, 2), messageOf(type, 2), (first, second) => {
         const both = Buffer.concat([codec.encode(first), codec.encode(second)]);
         expect(plain(codec.encode(codec.decode(both)))).toEqual(plain(type.encode(type.decode(both)).finish()));
@@ -75,8 +75,8 @@ describe.each(reflectedMessages)('$name', ({ type, codec }) => {
     expect(codec.decode(unknown)).toEqual(codec.decode(new Uint8Array(0)));
   });
 
-  test('cut short or altered anywhere it is a message or a WireError, never anything else', () => {
-    fc.assert(
+  test('cut short or altered anywhere it is a message or a WireError, never anything else', async () => {
+    await fc.assert(
       fc.property(messageOf(type), fc.nat(), fc.nat(255), (message, place, byte) => {
         const bytes = plain(codec.encode(message));
         const altered = Uint8Array.from(bytes);

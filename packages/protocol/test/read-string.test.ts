@@ -1,8 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Reader, readString } from '../src/wire.ts';
 
-test('short strings read as protobufjs reads them, whatever was read before, malformed ones too', () => {
+test('short strings read as protobufjs reads them, whatever was read before, malformed ones too', async () => {
   const outcome = (bytes: number[], read: (reader: Reader) => string) => {
     const reader = Reader.create(Buffer.from(bytes));
     try {
@@ -15,5 +15,5 @@ test('short strings read as protobufjs reads them, whatever was read before, mal
   const agrees = fc.property(fc.nat(3), text, (length, rest) => {
     expect(outcome([length, ...rest], readString)).toEqual(outcome([length, ...rest], (reader) => reader.string()));
   });
-  fc.assert(agrees, { seed: 1, numRuns: 2_000 });
+  await fc.assert(agrees, { seed: 1, numRuns: 2_000 });
 });

@@ -27,8 +27,8 @@ it('counts a time as often as it is said to have happened', () => {
   expect(histogram.summary()).toMatchObject({ count: 3, totalMs: 6, maxMs: 2 });
 });
 
-it('tells percentiles to within a bucket of the real ones', () => {
-  check(
+it('tells percentiles to within a bucket of the real ones', async () => {
+  await check(
     property(array(double({ min: 0.02, max: 20_000, noNaN: true }), { minLength: 1, maxLength: 200 }), (times) => {
       const histogram = new LatencyHistogram();
       for (const ms of times) histogram.record(ms);

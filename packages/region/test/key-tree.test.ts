@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KeyTree } from '../src/key-tree.ts';
 
@@ -9,9 +9,9 @@ const hexKey = fc
 
 const bytes = (hex: string) => Buffer.from(hex, 'hex');
 
-test('a tree of several levels agrees with a sorted list while it grows, and shrinks to nothing', () => {
+test('a tree of several levels agrees with a sorted list while it grows, and shrinks to nothing', async () => {
   const step = fc.record({ key: hexKey, probe: hexKey, deletes: fc.integer({ min: 0, max: 3 }).map((n) => n === 0) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 40, maxLength: 80 }), (steps) => {
       const tree = new KeyTree<number>(3);
       const model = new Map<string, number>();

@@ -1,5 +1,5 @@
 import { metapb } from '@flotilla/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareKeys } from '../src/key-range.ts';
 import { type RegionEntry, RegionTree } from '../src/region-tree.ts';
@@ -34,8 +34,8 @@ function inOrder(entries: readonly RegionEntry[]): RegionEntry[] {
   return [...entries].sort((left, right) => compareKeys(left.region.startKey, right.region.startKey));
 }
 
-test('the tree agrees with a plain list under any changes', () => {
-  fc.assert(
+test('the tree agrees with a plain list under any changes', async () => {
+  await fc.assert(
     fc.property(
       fc.array(change, { maxLength: 30 }),
       key,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { FrameReader, textFrame } from '../src/frame/frame.ts';
 
@@ -18,9 +18,9 @@ function cut(bytes: Buffer, places: readonly number[]): Buffer[] {
   return at.slice(1).map((end, index) => bytes.subarray(at[index], end));
 }
 
-it('finds the same frames however the bytes are cut', () => {
+it('finds the same frames however the bytes are cut', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', '\0', '\n'), maxLength: maxBytes });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text), fc.array(fc.nat()), (texts, places) => {
       expect(readAll(cut(Buffer.concat(texts.map(textFrame)), places))).toEqual(texts);
     }),
@@ -28,10 +28,10 @@ it('finds the same frames however the bytes are cut', () => {
   );
 });
 
-it('takes noise for frames of the length that it says, or refuses it at once', () => {
+it('takes noise for frames of the length that it says, or refuses it at once', async () => {
   const length = fc.constantFrom([0, 0, 0, 0], [0, 0, 0, 3], [0, 0, 1, 44], [0, 0, 1, 45], [255, 255, 255, 255]);
   const noise = fc.array(fc.oneof(length, fc.array(fc.nat(255), { maxLength: 400 })), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(noise, fc.array(fc.nat()), (parts, places) => {
       const bytes = Buffer.from(parts.flat());
       let end = 0;

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FrameReader, frameOf } from '../src/grpc/grpc-message.ts';
 
-test('finds the messages again, however their bytes are cut', () => {
+test('finds the messages again, however their bytes are cut', async () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(messages, fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1 }), (sent, cuts) => {
       const bytes = Buffer.concat(sent.map((message) => frameOf(message)));
       const reader = new FrameReader(1_000);

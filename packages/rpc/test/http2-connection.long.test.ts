@@ -3,7 +3,7 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect, type Incoming
 import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { createSystemTimers } from '@flotilla/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
 import { Http2Connection } from '../src/http2/http2-connection.ts';
@@ -341,7 +341,7 @@ test('any series of headers that nghttp2 has compressed is read as it was writte
   );
   const fields = fc.dictionary(fc.stringMatching(/^x-[a-f]{1,2}$/), value, { maxKeys: 8 });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fields, { maxLength: 30 }),
       fc.constantFrom(0, 100, 4_096),
       async (series, headerTableSize) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Random } from '../src/random.ts';
 import { createSeededRandom } from '../src/seeded-random.ts';
@@ -6,8 +6,8 @@ import { createSeededRandom } from '../src/seeded-random.ts';
 const draw = (random: Random, count = 8): number[] => Array.from({ length: count }, () => random.integer(0, 2 ** 32));
 
 describe('createSeededRandom', () => {
-  it('draws whole numbers inside any safe range', () => {
-    fc.assert(
+  it('draws whole numbers inside any safe range', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeInteger(), fc.maxSafeInteger(), fc.maxSafeInteger(), (seed, a, b) => {
         const [minimum, end] = [Math.min(a, b), Math.max(a, b)];
         fc.pre(end > minimum && end - minimum <= Number.MAX_SAFE_INTEGER);

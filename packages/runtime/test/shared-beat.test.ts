@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { withSharedBeat } from '../src/shared-beat.ts';
 import { SimulatedWorld } from '../src/simulated-world.ts';
@@ -13,7 +13,7 @@ function setUp() {
 it('runs periodic work from one timer, never early, and at most a beat late', async () => {
   const series = fc.record({ pauseMs: fc.nat(250), periodMs: fc.constantFrom(100, 200, 500, 1_000) });
   await fc.assert(
-    fc.asyncProperty(fc.array(series, { minLength: 1, maxLength: 5 }), async (all) => {
+    fc.property(fc.array(series, { minLength: 1, maxLength: 5 }), async (all) => {
       const { world, every, timers } = setUp();
       const runs = [];
       for (const { pauseMs, periodMs } of all) {

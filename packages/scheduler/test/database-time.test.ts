@@ -1,6 +1,6 @@
 import { MemoryDisk, MemoryEngine, SimulatedEngine } from '@flotilla/engine';
 import { type SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { defaultSchedulerConfig } from '../src/config.ts';
 import { decodeNumber, encodeNumber, layoutKeys } from '../src/data-layout.ts';
@@ -67,7 +67,7 @@ describe('a scheduler that starts again', () => {
   });
 
   test('never lets more time pass than truly has', async () => {
-    const play = fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
+    const play = fc.property(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
       const process = await new Process().start();
       const readings = [await process.read()];
       for (const { what, ms } of steps) {

@@ -1,7 +1,7 @@
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { physicalAt, timeOfPhysical } from '@flotilla/protocol/internal';
 import { SimulatedWorld } from '@flotilla/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { noAncestry, timestampAfterLoss } from '../src/ancestry.ts';
 import { SchedulerCore } from '../src/scheduler-core.ts';
@@ -38,7 +38,7 @@ test('each time finds its physical part, across leaps, crashes and the end of th
     what: fc.constantFrom('read', 'read', 'read', 'leap', 'crash'),
     ms: fc.oneof(fc.nat(20), fc.nat(1_000), fc.nat(30_000)),
   });
-  const play = fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
+  const play = fc.property(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
     const scheduler = await start();
     const readings = [];
     for (const { ms, what } of steps) {

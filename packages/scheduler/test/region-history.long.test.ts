@@ -2,7 +2,7 @@ import { metapb, schedulerpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { MockScheduler } from '@flotilla/scheduler-client';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { noKey, openCore, peer, region, store } from './fixtures.ts';
 
@@ -93,7 +93,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 
 test('whatever reports are lost, late or out of order, both schedulers end up with the truth, and the mock finds no fault', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(step, { maxLength: 150, size: 'max' }),
       fc.array(pick, { minLength: 60, maxLength: 60 }),
       async (steps, order) => {

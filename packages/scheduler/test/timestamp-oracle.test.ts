@@ -1,7 +1,7 @@
 import { MemoryDisk } from '@flotilla/engine';
 import type { schedulerpb } from '@flotilla/protocol';
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { answer, openCore } from './fixtures.ts';
 
@@ -31,7 +31,7 @@ const event: fc.Arbitrary<Event> = fc.oneof(
 
 test('timestamps only rise, across crashes and whatever the wall clock does', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(event, { minLength: 1, maxLength: 40 }), async (events) => {
+    fc.property(fc.array(event, { minLength: 1, maxLength: 40 }), async (events) => {
       const world = new SimulatedWorld(1);
       const runtime = world.createRuntime('scheduler');
       const disk = new MemoryDisk();

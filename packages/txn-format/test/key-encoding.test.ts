@@ -1,5 +1,5 @@
 import { transactionalKeyLength } from '@flotilla/region';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { clusterKeyOf, compareAsClusterKey, userKeyOf, versionKeyOf, versionOf } from '../src/key-encoding.ts';
 import { maxTimestamp } from '../src/timestamp.ts';
@@ -9,8 +9,8 @@ const keys = fc
   .map((bytes) => Uint8Array.from(bytes));
 const timestamps = fc.bigInt({ min: 0n, max: maxTimestamp });
 
-test('a key comes back from the cluster with its version', () => {
-  fc.assert(
+test('a key comes back from the cluster with its version', async () => {
+  await fc.assert(
     fc.property(keys, timestamps, (key, timestamp) => {
       const clusterKey = clusterKeyOf(key);
       const versioned = versionKeyOf(clusterKey, timestamp);
@@ -23,8 +23,8 @@ test('a key comes back from the cluster with its version', () => {
   );
 });
 
-test('versions lie in the order of their keys, and of one key newest first', () => {
-  fc.assert(
+test('versions lie in the order of their keys, and of one key newest first', async () => {
+  await fc.assert(
     fc.property(keys, timestamps, keys, timestamps, (left, leftAt, right, rightAt) => {
       const order = Buffer.compare(left, right) || (leftAt > rightAt ? -1 : Number(leftAt < rightAt));
       const place = (key: Uint8Array, at: bigint) => versionKeyOf(clusterKeyOf(key), at);
@@ -34,8 +34,8 @@ test('versions lie in the order of their keys, and of one key newest first', () 
   );
 });
 
-test('a key compares with any bound of a region as its key of the cluster does', () => {
-  fc.assert(
+test('a key compares with any bound of a region as its key of the cluster does', async () => {
+  await fc.assert(
     fc.property(keys, keys, fc.nat(30), keys, (key, other, length, ending) => {
       const own = clusterKeyOf(key);
       const cut = own.subarray(0, length);

@@ -27,7 +27,7 @@ import { type CertificateFiles, withCertificates } from '@flotilla/security';
 import { openClient } from '@flotilla/security/grpc';
 import { findFreePorts, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import { clusterKeyOf, createTransactionClient, maxTimestamp, timestampOf } from '@flotilla/transaction';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { programs } from '../src/programs.ts';
 
@@ -320,7 +320,7 @@ test.each(['alice', 'bob'])(
     const answers: Uint8Array[] = [];
     for (const method of methods) {
       const context = contexts[method.path.includes('/Kv') ? 1 : 0];
-      const requests = fc.sample(messagesOf(method.request as Codec<unknown>, now), {
+      const requests = await fc.sample(messagesOf(method.request as Codec<unknown>, now), {
         seed: 1,
         numRuns: user === alice && /Kv|KV|Raw/.test(method.path) ? 40 : 8,
       });
@@ -343,7 +343,7 @@ test.each(['alice', 'bob'])(
       );
     }
     for (const codec of [Command, Query] as Codec<unknown>[]) {
-      for (const call of fc.sample(messagesOf(codec, 0n), { seed: 1, numRuns: user === alice ? 100 : 5 })) {
+      for (const call of await fc.sample(messagesOf(codec, 0n), { seed: 1, numRuns: user === alice ? 100 : 5 })) {
         for (const name of Object.keys(call).slice(0, 4)) {
           // Each of the members about keys comes first once, and whatever else the call has comes behind it.
           const { answer } = await user.machine(

@@ -1,4 +1,4 @@
 // A setup file of vitest: property tests draw the same cases in every run. `FLOTILLA_PROPERTY_SEED` gives them others.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 fc.configureGlobal({ seed: Number(process.env.FLOTILLA_PROPERTY_SEED ?? 1) });

@@ -4,6 +4,7 @@ const forbidden: readonly (readonly [RegExp, string])[] = [
   [/"resolved": "https?:/, 'a lock file names a registry host; run `npm run relock`'],
   [/(?<![\w.])\/(?:home|root|Users)\/\w/, 'names a path of one machine'],
   [/\b(?:describe|it|test)\.only\(/, 'runs one test only'],
+  [/^\s*fc\.assert\(/, 'does not await a property, which then cannot fail its test'],
   [/@ts-(?:ignore|nocheck)\b/, 'silences the compiler'],
 ];
 

@@ -185,6 +185,10 @@ describe('hygiene', () => {
     for (const text of texts) expect(check('hygiene', [source(text)])).toHaveLength(1);
   });
 
+  it('refuses a property that is not awaited', () => {
+    expect(check('hygiene', [source('  fc.assert(holds);\n  await fc.assert(holds);')])).toMatchObject([{ line: 1 }]);
+  });
+
   it('asks for a README', () => {
     expect(check('hygiene', [], [{ ...raft, hasReadme: false }])).toHaveLength(1);
   });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { CommandBench } from '../run-command.ts';
 import { openMemoryTransactions } from '../transaction/memory-transactions.ts';
@@ -169,7 +169,7 @@ test('load reads every export of JSON back unchanged', async () => {
   ] as const;
   for (const [at, [keyKind, valueKind]] of cases.entries()) {
     const options = { keys: keyKind as 'text', values: valueKind as 'json' };
-    const entries = fc.sample(fc.tuple<[unknown, unknown]>(keys[keyKind], values[valueKind]), {
+    const entries = await fc.sample(fc.tuple<[unknown, unknown]>(keys[keyKind], values[valueKind]), {
       seed: 105 + at,
       numRuns: 100,
     });

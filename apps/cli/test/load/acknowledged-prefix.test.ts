@@ -1,5 +1,5 @@
 import { InvariantError } from '@flotilla/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { AcknowledgedPrefix } from '../../src/load/acknowledged-prefix.ts';
 import { freshStart } from '../../src/load/resume-point.ts';
@@ -18,8 +18,8 @@ test('moves only over lines that are settled without a gap', () => {
   expect(() => prefix.settle(third!, 'blank')).toThrow(InvariantError);
 });
 
-test('is the longest settled prefix in whatever order thousands of lines settle', () => {
-  fc.assert(
+test('is the longest settled prefix in whatever order thousands of lines settle', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(199), { minLength: 4_000, maxLength: 4_000 }), (picks) => {
       const prefix = new AcknowledgedPrefix(freshStart);
       const open: { number: number; ticket: ReturnType<AcknowledgedPrefix['begin']> }[] = [];

@@ -1,7 +1,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { collectionLimits } from '../../src/collection-limits.ts';
 import { inputReading } from '../../src/load/input-reading.ts';
@@ -174,7 +174,7 @@ test.each(['csv', 'tsv', 'ndjson', 'json'])('any documents come back from %s', a
     },
     { requiredKeys: [] },
   );
-  for (const sample of fc.sample(fc.dictionary(awkward, fields), { seed: 1, numRuns: 12 })) {
+  for (const sample of await fc.sample(fc.dictionary(awkward, fields), { seed: 1, numRuns: 12 })) {
     const documents = Object.entries(sample).map(([sku, rest]) => ({ sku, ...rest }));
     const stored = await loaded('a.json', JSON.stringify(documents));
     expect(Object.keys(stored)).toHaveLength(documents.length);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { inputStart, lineEndOf, readLines } from '../../src/load/line-reader.ts';
 
@@ -59,7 +59,7 @@ test('says that a line is too long, and goes on with the next', async () => {
 
 test('finds the same lines however the input is cut into chunks', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.string({ unit: fc.constantFrom('a', 'é', '\n', '\r'), maxLength: 60 }),
       fc.array(fc.nat(9), { maxLength: 12 }),
       async (text, sizes) => {

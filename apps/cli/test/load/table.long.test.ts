@@ -1,7 +1,7 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CommandBench } from '../run-command.ts';
 
@@ -150,7 +150,7 @@ test.each(['csv', 'tsv', 'json', 'ndjson'])('reads back what export writes as %s
   ];
   const text = fc.array(fc.constantFrom(...texts), { maxLength: 3 }).map((parts) => parts.join(''));
   await fc.assert(
-    fc.asyncProperty(fc.dictionary(text, text, { noNullPrototype: true, maxKeys: 8 }), async (pairs) => {
+    fc.property(fc.dictionary(text, text, { noNullPrototype: true, maxKeys: 8 }), async (pairs) => {
       bench.clear();
       const before = new Map(Object.entries(pairs).map(([key, value]) => [`k${key}`, value]));
       bench.cluster.pairs.clear();

@@ -1,5 +1,5 @@
 import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** The keys that generated commands are about. */
 export const keyTexts = ['a', 'ab', 'b', 'c', '\u0000', 'ÿ', 'ÿÿ'];

@@ -1,5 +1,5 @@
 import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { writeImage } from '../../src/machine/index-image.ts';
 import { loadStore } from '../../src/machine/load-store.ts';
@@ -41,7 +41,7 @@ test('an image of any earlier moment gives the state that the records give', asy
   );
   const steps = fc.array(step, { maxLength: 40, size: 'max' });
   await fc.assert(
-    fc.asyncProperty(steps, steps, async (before, after) => {
+    fc.property(steps, steps, async (before, after) => {
       const replica = new MachineReplica();
       await replica.machine.load();
       const take = (item: (typeof before)[number]): void => {

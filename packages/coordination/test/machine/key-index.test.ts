@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KeyIndex, type Version } from '../../src/machine/key-index.ts';
 
@@ -6,10 +6,10 @@ const version = (revision: number, isDeletion: boolean): Version => {
   return { revision, sub: 0, createRevision: 1, version: isDeletion ? 0 : 1, lease: 0n, bytes: 10, record: undefined };
 };
 
-test('counts the keys of a range that are there as a look at each would', () => {
+test('counts the keys of a range that are there as a look at each would', async () => {
   const name = fc.integer({ min: 0, max: 300 }).map((number) => String(number).padStart(3, '0'));
   const change = fc.record({ key: name, isDeletion: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 600 }), name, name, (changes, start, end) => {
       const index = new KeyIndex();
       const live = new Set<string>();

@@ -1,5 +1,5 @@
 import { coordinationpb, mvccpb } from '@flotilla/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { clientCommand, keyTexts, leaderCommand, rangeRequest } from './command-arbitrary.ts';
 import { MachineReplica } from './machine-replica.ts';
@@ -29,7 +29,7 @@ const step = fc.oneof(
 
 test('the machine answers as a naive model of it does, purged and reloaded at any time', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
       // So little is kept in memory that reads come from the database as soon as it has what they want.
       const replica = new MachineReplica({ recentBytes: 1_000 });
       await replica.machine.load();
@@ -67,7 +67,7 @@ test('two replicas have the same answers and the same bytes, one of them reloade
     after: fc.constantFrom('nothing', 'write', 'reload'),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(part, { maxLength: 60, size: 'max' }), async (parts) => {
+    fc.property(fc.array(part, { maxLength: 60, size: 'max' }), async (parts) => {
       const steady = new MachineReplica();
       const restless = new MachineReplica({ recentBytes: 0, pieceBytes: 10 });
       await steady.machine.load();
@@ -87,7 +87,7 @@ test('two replicas have the same answers and the same bytes, one of them reloade
 test('once purged, only what a readable revision needs is left in the database', async () => {
   const commands = fc.array(clientCommand, { maxLength: 60, size: 'max' });
   await fc.assert(
-    fc.asyncProperty(commands, fc.double({ min: 0, max: 1, noNaN: true }), async (commands, fraction) => {
+    fc.property(commands, fc.double({ min: 0, max: 1, noNaN: true }), async (commands, fraction) => {
       const replica = new MachineReplica();
       await replica.machine.load();
       const model = new NaiveStore(keyTexts);
@@ -116,7 +116,7 @@ test('once purged, only what a readable revision needs is left in the database',
 
 test('any bytes are answered, and change nothing unless they are a command', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.uint8Array({ maxLength: 40 }),
       clientCommand,
       fc.nat(),

@@ -1,6 +1,6 @@
 import { etcdserverpb, mvccpb } from '@flotilla/protocol';
 import type { MachineSubscription } from '@flotilla/raftstore';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { clientCommand, keyTexts } from './command-arbitrary.ts';
 import { MachineReplica } from './machine-replica.ts';
@@ -173,7 +173,7 @@ const step = fc.oneof(
 
 test('watches tell every change once, in order and whole, from any revision on, or say that it is compacted', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 70, size: 'max' }), fc.boolean(), async (steps, isSmall) => {
+    fc.property(fc.array(step, { maxLength: 70, size: 'max' }), fc.boolean(), async (steps, isSmall) => {
       const replica = new MachineReplica(isSmall ? { recentBytes: 600, pieceBytes: 30 } : {});
       await replica.machine.load();
       const model = new NaiveStore(keyTexts);

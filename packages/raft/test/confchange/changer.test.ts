@@ -29,8 +29,8 @@ function checkInvariants(membership: Membership): void {
 }
 
 describe('changes of membership', () => {
-  it('keep the invariants of a configuration, whatever is asked for', () => {
-    check(
+  it('keep the invariants of a configuration, whatever is asked for', async () => {
+    await check(
       property(changes, (list) => {
         let membership = membershipOf(confStateOf([1, 2, 3], [4]));
         for (const [transition, steps] of list) {
@@ -44,9 +44,9 @@ describe('changes of membership', () => {
     );
   });
 
-  it('move at most one voter at a time, unless joint', () => {
+  it('move at most one voter at a time, unless joint', async () => {
     const from = membershipOf(confStateOf([1, 2, 3]));
-    check(
+    await check(
       property(step, (only) => {
         const changed = changeMembership(from, change('auto', only));
         if (typeof changed === 'string') return;

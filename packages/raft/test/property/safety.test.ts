@@ -94,9 +94,9 @@ const action: Arbitrary<Action> = oneof(
   { weight: 3, arbitrary: record({ type: constant('settle'), rounds: integer({ min: 1, max: 4 }) }) },
 ) as Arbitrary<Action>;
 
-test('the invariants of figure 3 hold under loss, reordering, duplication, crashes and changes of membership', () => {
+test('the invariants of figure 3 hold under loss, reordering, duplication, crashes and changes of membership', async () => {
   let committed = 0;
-  check(
+  await check(
     property(options, array(action, { minLength: 150, maxLength: 400, size: 'max' }), (setting, actions) => {
       const simulation = new Simulation(setting);
       simulation.perform({ type: 'settle', rounds: 5 });

@@ -8,7 +8,7 @@ import {
   membershipOf,
 } from '@flotilla/raft';
 import { isJoint, mayLead } from '@flotilla/region';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { confStateOf } from '../../src/conf-state.ts';
 import {
@@ -115,8 +115,8 @@ const steps = fc.array(
 );
 
 describe('over random changes', () => {
-  it('roles and raft configuration stand for each other, and a peer differs by at most one per conf_ver', () => {
-    fc.assert(
+  it('roles and raft configuration stand for each other, and a peer differs by at most one per conf_ver', async () => {
+    await fc.assert(
       fc.property(fc.array(steps, { maxLength: 30 }), (series) => {
         let known = region(peer(1));
         for (const list of series) {

@@ -1,6 +1,6 @@
 import { raft_cmdpb } from '@flotilla/protocol';
 import type { Entry } from '@flotilla/raft';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ProposalQueue } from '../../src/peer/proposal-queue.ts';
 import { replyOnce } from '../../src/reply.ts';
@@ -81,13 +81,13 @@ describe('ProposalQueue', () => {
     expect(queue.length).toBe(1);
   });
 
-  it('takes or answers each proposal exactly once, whatever is proposed, overwritten and applied', () => {
+  it('takes or answers each proposal exactly once, whatever is proposed, overwritten and applied', async () => {
     const step = fc.oneof(
       fc.record({ type: fc.constant('propose' as const), count: fc.integer({ min: 1, max: 4 }) }),
       fc.record({ type: fc.constant('overwrite' as const), back: fc.integer({ min: 0, max: 5 }) }),
       fc.record({ type: fc.constant('apply' as const), count: fc.integer({ min: 1, max: 4 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const { queue, answers, push } = watched();
         const log: number[] = [];

@@ -1,6 +1,6 @@
 import { storedFamilies } from '@flotilla/engine';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MemorySnapshotDirectory } from '../../src/snapshot/memory-snapshot-directory.ts';
 import { PairFileWriter, readPairs, summarizeFile } from '../../src/snapshot/snapshot-file.ts';
@@ -15,7 +15,7 @@ describe('a snapshot file', () => {
       fc.record({ key: fc.uint8Array({ maxLength: 20 }), value: fc.uint8Array({ maxLength: 200 }) }),
     );
     await fc.assert(
-      fc.asyncProperty(pairs, fc.integer({ min: 1, max: 300 }), async (written, chunkBytes) => {
+      fc.property(pairs, fc.integer({ min: 1, max: 300 }), async (written, chunkBytes) => {
         const directory = new MemorySnapshotDirectory(clock);
         const writer = new PairFileWriter(await directory.create('file'));
         await writer.write(written);

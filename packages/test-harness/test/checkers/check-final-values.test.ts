@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkFinalValues, checkRegister, describeVerdict, type Json, type Operation } from '../../src/index.ts';
 import { cas, failed, get, ok, put, remove, unknown } from './call.ts';
@@ -53,9 +53,9 @@ describe('checkFinalValues', () => {
     });
   });
 
-  it('never convicts what a final read in the history would not', () => {
+  it('never convicts what a final read in the history would not', async () => {
     let convicted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(executions(12), fc.constantFrom('a', 'b', 'c', 'd', null), (operations, value) => {
         const withRead = [...operations, ok(1_000, 1_001, get(value))];
         if (checkFinalValues(operations, final(value)).outcome === 'valid') return;

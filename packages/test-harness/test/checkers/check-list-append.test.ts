@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkListAppend, describeVerdict, type Operation } from '../../src/index.ts';
 import { append, failed, ok, read, unknown } from './call.ts';
@@ -67,17 +67,17 @@ describe('checkListAppend', () => {
     expect(() => checkListAppend([ok(2, 3, { op: 'read', output: 'a' })])).toThrow('line 3: read answers a list');
   });
 
-  it('accepts what a real list did', () => {
-    fc.assert(
+  it('accepts what a real list did', async () => {
+    await fc.assert(
       fc.property(listExecutions(100), (operations) => {
         expect(describeVerdict(checkListAppend(operations))).toBe('list-append: valid');
       }),
     );
   });
 
-  it('agrees with the search of all orders, on what is right and on what is not', () => {
+  it('agrees with the search of all orders, on what is right and on what is not', async () => {
     let convicted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(listExecutions(6), fc.nat(), fc.nat(3), fc.nat(6), (operations, at, how, where) => {
         const changed = mutateGrowth(operations, at, how, where);
         const isRight = hasOrder(changed, listModel, []);

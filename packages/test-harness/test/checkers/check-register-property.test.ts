@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkRegister, describeVerdict } from '../../src/index.ts';
 import { hasOrder, registerModel } from './every-order.ts';
@@ -7,8 +7,8 @@ import { distinctExecutions, executions, mutate } from './register-execution.ts'
 const value = fc.constantFrom('a', 'b', 'c', 'd', null);
 
 describe('checkRegister, over random executions', () => {
-  it('accepts what a real register did', () => {
-    fc.assert(
+  it('accepts what a real register did', async () => {
+    await fc.assert(
       fc.property(executions(60, ['x', 'y', 'z'], 6), (operations) => {
         expect(describeVerdict(checkRegister(operations))).toBe('register: valid');
       }),
@@ -16,8 +16,8 @@ describe('checkRegister, over random executions', () => {
     );
   });
 
-  it('accepts a long execution with many unknowns on one key', () => {
-    fc.assert(
+  it('accepts a long execution with many unknowns on one key', async () => {
+    await fc.assert(
       fc.property(distinctExecutions(400, ['x'], 12), (operations) => {
         expect(describeVerdict(checkRegister(operations))).toBe('register: valid');
       }),
@@ -25,9 +25,9 @@ describe('checkRegister, over random executions', () => {
     );
   });
 
-  it('agrees with the search of all orders, on what is right and on what is not', () => {
+  it('agrees with the search of all orders, on what is right and on what is not', async () => {
     let convicted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(executions(7), fc.nat(), fc.nat(2), value, (operations, at, how, other) => {
         const changed = mutate(operations, at, how, other);
         const isRight = hasOrder(changed, registerModel, null);
@@ -39,8 +39,8 @@ describe('checkRegister, over random executions', () => {
     expect(convicted).toBeGreaterThan(500);
   });
 
-  it('judges a hundred thousand operations over many keys in few steps each', () => {
-    const [sample] = fc.sample(distinctExecutions(500, ['x'], 12), { numRuns: 1, seed: 7 });
+  it('judges a hundred thousand operations over many keys in few steps each', async () => {
+    const [sample] = await fc.sample(distinctExecutions(500, ['x'], 12), { numRuns: 1, seed: 7 });
     const operations = Array.from({ length: 100_000 }, (_, index) => {
       const copied = sample?.[index % sample.length];
       if (copied === undefined) throw new Error('an empty sample');

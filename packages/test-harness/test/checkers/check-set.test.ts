@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkSet, describeVerdict, type Operation } from '../../src/index.ts';
 import { add, failed, ok, read, unknown } from './call.ts';
@@ -50,9 +50,9 @@ describe('checkSet', () => {
     expect(() => checkSet([ok(2, 3, { op: 'read', output: 'a' })])).toThrow('line 3: read answers a list');
   });
 
-  it('accepts whatever has an order, and convicts what a single change broke', () => {
+  it('accepts whatever has an order, and convicts what a single change broke', async () => {
     let convicted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(listExecutions(6), fc.nat(), fc.nat(3), fc.nat(6), (operations, at, how, where) => {
         const changed = asSet(mutateGrowth(operations, at, how, where));
         const outcome = checkSet(changed).outcome;

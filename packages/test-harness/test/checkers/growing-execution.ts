@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Json, Operation } from '../../src/index.ts';
 import { append, failed, ok, read, unknown } from './call.ts';
 

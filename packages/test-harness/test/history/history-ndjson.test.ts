@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatHistory, type HistoryEvent, pairEvents, parseHistory } from '../../src/index.ts';
 
@@ -14,10 +14,10 @@ describe('a history as NDJSON', () => {
     );
   });
 
-  it('comes back as it was', () => {
+  it('comes back as it was', async () => {
     const value = fc.jsonValue({ maxDepth: 2 }).map((one) => JSON.parse(JSON.stringify(one)));
     const call = fc.tuple(fc.nat(4), fc.constantFrom('ok', 'fail', 'info'), fc.string(), value, value);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(call), (calls) => {
         const events = calls.flatMap(([process, type, key, input, output], index): HistoryEvent[] => [
           { process, type: 'invoke', op: 'put', key, value: input, time: index },
