@@ -1,6 +1,7 @@
 import type { CollectionCallOptions, ReadOptions } from './call-options.ts';
 import type { BatchWrite, Condition } from './entries/batch-write.ts';
 import type { Entry } from './entries/entry.ts';
+import type { deleteEntry, Updated } from './entries/entry-change.ts';
 import type { IncrementOptions } from './entries/increment-bounds.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import type { AddOptions } from './entries/new-key.ts';
@@ -36,14 +37,14 @@ export interface Collection<Value = unknown, Key = string, Input = Value> {
   /** An absent key is no failure. @throws {ConditionError} */
   delete(key: Key, options?: Options<Condition>): Promise<void>;
   /**
-   * Replaces a value by what `change` returns, and deletes the key for `undefined`. Resolves with the value as it is stored.
-   * The expiry stays, unless an option says otherwise. `change` runs again after a conflict.
+   * Replaces a value by what `change` returns, and deletes the key for `deleteEntry`. Resolves with the value as it is stored.
+   * `undefined` leaves an absent key absent, and is refused for an entry that exists. The expiry stays, unless an option says otherwise. `change` runs again after a conflict.
    */
-  update<Next extends Value | undefined>(
+  update<Next extends Value | typeof deleteEntry | undefined>(
     key: Key,
     change: (value: Value | undefined) => Next | Promise<Next>,
     options?: Options<ExpiryOptions>,
-  ): Promise<Next>;
+  ): Promise<Updated<Next>>;
   /**
    * Adds to a number, from 0 for an absent key, exactly once. `ttlMs` and `expiresAt` apply when the key is created.
    *
@@ -71,11 +72,11 @@ export interface Collection<Value = unknown, Key = string, Input = Value> {
 /** The `update` of a collection, for a function that returns the input of a schema. */
 export interface InputUpdate<Value, Key, Input> {
   // Without `NoInfer`, the values of `tx.in(db.collection(name))` would get the type `undefined`.
-  update<Next extends NoInfer<Input> | undefined>(
+  update<Next extends NoInfer<Input> | typeof deleteEntry | undefined>(
     key: Key,
     change: (value: NoInfer<Value> | undefined) => Next | Promise<Next>,
     options?: Options<ExpiryOptions>,
-  ): Promise<NoInfer<Value> | (Next & undefined)>;
+  ): Promise<NoInfer<Value> | (Updated<Next> & undefined)>;
 }
 
 /** The calls on ranges, for bounds that are only the first parts of a typed tuple. */
@@ -115,13 +116,16 @@ export interface KeylessWrites<Value, Key, Input> {
   /** Stores a value, exactly once, under a new key that sorts by time: a UUIDv7. Resolves with the key. */
   add(value: Input, options?: Options<AddOptions>): Promise<Key>;
   /**
-   * Replaces every value by what `change` returns, as `update` does, in small transactions beside other writers. `undefined` leaves an entry as it is.
+   * Replaces every value by what `change` returns, as `update` does, in small transactions beside other writers. `undefined` leaves an entry as it is, and `deleteEntry` deletes it.
    * The database keeps under `name` how far the rewrite has come, so each entry is changed once, however often the call is made or interrupted.
    * `Old` is the type of the values as they are stored now.
    */
   rewrite<Old = Value>(
     name: string,
-    change: (value: Old, key: Key) => Value | Input | undefined | Promise<Value | Input | undefined>,
+    change: (
+      value: Old,
+      key: Key,
+    ) => Value | Input | typeof deleteEntry | undefined | Promise<Value | Input | typeof deleteEntry | undefined>,
     options?: RewriteOptions,
   ): Promise<RewriteResult>;
 }

@@ -5,7 +5,14 @@ import { checkOptions, checkRange, invalid, refuseStaleness, shown } from './cal
 import { writeKeepingExpiry } from './entries/collection-batch.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
 import type { Entry } from './entries/entry.ts';
-import { checkStep, type EntryChange, incrementing, updating } from './entries/entry-change.ts';
+import {
+  checkStep,
+  type deleteEntry,
+  type EntryChange,
+  incrementing,
+  type Updated,
+  updating,
+} from './entries/entry-change.ts';
 import { boundsOf, type IncrementOptions, incrementOptions } from './entries/increment-bounds.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { type AddOptions, addOptions, newKey } from './entries/new-key.ts';
@@ -248,15 +255,15 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     return key;
   }
 
-  /** Replaces a value by what `change` returns, and deletes the key for `undefined`. The expiry stays, unless an option says otherwise. */
-  update<Next extends Input | Value | undefined>(
+  /** Replaces a value by what `change` returns, and deletes the key for `deleteEntry`. `undefined` is refused unless the key is absent. The expiry stays, unless an option says otherwise. */
+  update<Next extends Input | Value | typeof deleteEntry | undefined>(
     key: Key,
     change: (value: Value | undefined) => Next | Promise<Next>,
     options?: ExpiryOptions,
-  ): Promise<Value | (Next & undefined)> {
-    const prepare = () => {
+  ): Promise<Value | (Updated<Next> & undefined)> {
+    const prepare = (storedKey: Uint8Array) => {
       checkOptions('update', options, expiryOptions);
-      return updating(this.#shape, change, expiryOfWrite('update', options));
+      return updating(this.#shape, storedKey, change, expiryOfWrite('update', options));
     };
     return this.#change('update', key, prepare, (storedKey, value) => this.#shape.decode(storedKey, value));
   }

@@ -24,6 +24,7 @@ export type { Home } from './entries/collection-home.ts';
 export { CollectionShape } from './entries/collection-shape.ts';
 export { ConditionError } from './entries/condition-error.ts';
 export type { Entry } from './entries/entry.ts';
+export { deleteEntry } from './entries/entry-change.ts';
 export { listCollections, listIndexedCollections } from './entries/entry-ranges.ts';
 export { BoundsError, type IncrementOptions } from './entries/increment-bounds.ts';
 export type { EntryRange, KeyRange } from './entries/key-range.ts';

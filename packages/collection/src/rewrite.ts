@@ -9,6 +9,7 @@ import { type BytePair, type EntryAccess, TransactionError } from '@flotilla/txn
 import { contentOf, entryValue } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown } from './call-options.ts';
 import type { CollectionShape } from './entries/collection-shape.ts';
+import { deleteEntry } from './entries/entry-change.ts';
 import { withExpiry } from './entries/write-expiry.ts';
 import type { IndexWorkOptions } from './indexes/index-calls.ts';
 import type { IndexDependencies } from './indexes/index-dependencies.ts';
@@ -141,7 +142,7 @@ class Rewrite<Value, Key> {
     let after: string | undefined;
     for await (const pair of reader.scanPairs({ ...whole, start }, this.#size)) {
       const value = await this.#rewritten(pair);
-      if (value !== undefined) {
+      if (value !== pair.value) {
         entries.write(pair.key, value);
         changed += 1;
       }
@@ -156,26 +157,29 @@ class Rewrite<Value, Key> {
     return record;
   }
 
-  /** An entry's next stored value; `undefined` if it stays as it is. */
+  /** An entry's next stored value: the present one if the entry stays as it is, and `undefined` if it is deleted. */
   async #rewritten(pair: BytePair): Promise<Uint8Array | undefined> {
     const shape = this.#shape;
     const stored = () => shape.decode(pair.key, pair.value);
     const given = stored();
     const next = await this.#change(given, shape.keyOf(pair.key));
+    if (next === deleteEntry) return undefined;
     if (next === undefined) {
       // A forgotten `return` would finish the rewrite without a change, and use its name up. A program's own codec need not decode twice alike.
-      if (shape.hasOwnCodec || isDeepStrictEqual(given, stored())) return undefined;
+      if (shape.hasOwnCodec || isDeepStrictEqual(given, stored())) return pair.value;
       throw invalid(
         `rewrite of ${shape.describe(pair.key)}: the function has changed its argument and returned undefined; return the new value`,
       );
     }
-    const content = await shape.revisedContent(next, stored).catch((error: unknown) => {
-      if (!(error instanceof TransactionError)) throw error;
-      const { cause, code, issues, message } = error;
-      throw new TransactionError(code, `rewrite of ${shape.describe(pair.key)}: ${message}`, { cause, issues });
-    });
+    const content = await shape
+      .revisedContent(next, { call: 'rewrite', key: pair.key, stored: pair.value })
+      .catch((error: unknown) => {
+        if (!(error instanceof TransactionError)) throw error;
+        const { cause, code, issues, message } = error;
+        throw new TransactionError(code, `rewrite of ${shape.describe(pair.key)}: ${message}`, { cause, issues });
+      });
     const value = withExpiry(content, { keeps: true }, pair.value);
-    return compareKeys(value, pair.value) === 0 ? undefined : value;
+    return compareKeys(value, pair.value) === 0 ? pair.value : value;
   }
 
   #shrink(): void {

@@ -219,17 +219,17 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
   }
 
   /** This is not `async`, for the same reason as `put`. */
-  update<Next extends Value | undefined>(
+  update<Result>(
     key: Key,
-    change: (value: Value | undefined) => Next | Promise<Next>,
+    change: (value: Value | undefined) => unknown,
     options?: Options & ExpiryOptions,
-  ): Promise<Next> {
+  ): Promise<Result> {
     try {
       checkOptions('update', options, known.update);
-      const update = updating(this.#shape, change, expiryOfWrite('update', options));
       const storedKey = this.#shape.storedKey(key);
+      const update = updating(this.#shape, storedKey, change, expiryOfWrite('update', options));
       return this.#change(storedKey, update, options).then(
-        ({ value }) => (value && this.#shape.decode(storedKey, value)) as Next,
+        ({ value }) => (value && this.#shape.decode(storedKey, value)) as Result,
       );
     } catch (error) {
       return Promise.reject(error);

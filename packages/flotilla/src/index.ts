@@ -42,6 +42,7 @@ export {
   type CollectionView,
   ConditionError,
   DuplicateError,
+  deleteEntry,
   type Entry,
   type EntryRange,
   type ExpiryOptions,

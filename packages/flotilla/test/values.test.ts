@@ -1,7 +1,7 @@
 import { deserialize, serialize } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { structuredText } from '@flotilla/transaction';
-import { afterAll, beforeAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
 import * as z from 'zod';
 import { type Database, open, type Snapshot, type Transaction, TransactionError } from '../src/index.ts';
 import { FlotillaKeyv } from '../src/keyv.ts';
@@ -112,6 +112,8 @@ test("a program's codec is used by every call, and its failures are named", asyn
   await expect(wrong.put('a', '')).rejects.toThrow('encode must return a string or bytes');
 });
 
+const converts = (place: string) => `${place}: the schema converts this part`;
+
 test('an update applies defaults and trimming but no conversion a second time, and resolves with what is stored', async () => {
   const schema = z.object({
     price: z.number().transform((euros) => euros * 100),
@@ -120,18 +122,21 @@ test('an update applies defaults and trimming but no conversion a second time, a
   });
   const items = db.collection('items', { values: schema });
   type Item = z.output<typeof schema>;
-  expect(await items.update('a', () => ({ price: 5, name: ' rope' }))).toEqual({ price: 500, name: 'rope', sold: 0 });
+  await expect(items.update('a', () => ({ price: 5, name: ' rope' }))).rejects.toThrow(converts('value.price'));
+  await items.put('a', { price: 5, name: ' rope' });
   expect(await items.update('a', (old) => ({ ...(old as Item), sold: 1 }))).toMatchObject({ price: 500, sold: 1 });
-  const raise = (old: Item | undefined) => Object.assign(old as Item, { price: 600, name: 'line ' });
-  await db.transaction((tx) => tx.in(items).update('a', raise));
-  expect(await items.get('a')).toEqual({ price: 600, name: 'line', sold: 1 });
+  const change = (part: Partial<Item>) => (old: Item | undefined) => Object.assign(old as Item, part);
+  await db.transaction((tx) => tx.in(items).update('a', change({ name: 'line ' })));
+  await expect(items.update('a', change({ price: 600 }))).rejects.toThrow(converts('value.price'));
+  await expect(items.patch('a', { increment: { price: 1 } })).rejects.toThrow(converts('value.price'));
+  expect(await items.get('a')).toEqual({ price: 500, name: 'line', sold: 1 });
   await expect(items.update('a', (old) => ({ ...(old as Item), sold: -1 }))).rejects.toThrow('value.sold');
   expectTypeOf(await items.get('a')).toEqualTypeOf<Item | undefined>();
   const hashed = z.object({ password: z.string().transform((text) => `hash(${text})`), logins: z.number() });
   const accounts = db.collection('accounts', { values: hashed });
   await accounts.put('a', { password: 'one', logins: 0 });
   expect(await accounts.update('a', (old) => ({ ...old!, logins: 1 }))).toEqual({ password: 'hash(one)', logins: 1 });
-  expect(await accounts.update('a', (old) => ({ ...old!, password: 'two' }))).toMatchObject({ password: 'hash(two)' });
+  await expect(accounts.update('a', (old) => ({ ...old!, password: 'two' }))).rejects.toThrow('updateSchema');
   await items.put('b', { price: 1, name: 'without sold' });
   await db.transaction(async (tx) => tx.in(items).put('b', { price: 1, name: 'without sold' }));
   expectTypeOf(db.collection<Item>('items', { values: schema }).put)
@@ -151,8 +156,8 @@ test('an update does not transform elements that it has only moved, and advises 
     'a',
     [...'abc'].map((code) => ({ code, uses: 0 })),
   );
-  const moved = await lists.update('a', (old) => [...old!.slice(1), { code: 'd' }].map((one) => ({ ...one, uses: 1 })));
-  expect(moved.map(({ code }) => code)).toEqual(['hash(b)', 'hash(c)', 'hash(d)']);
+  const moved = await lists.update('a', (old) => old!.slice(1).map((one) => ({ ...one, uses: 1 })));
+  expect(moved.map(({ code }) => code)).toEqual(['hash(b)', 'hash(c)']);
   const price = z
     .number()
     .max(500)
@@ -169,22 +174,18 @@ test('an update does not transform the stored elements of a Map or a Set again',
   const schema = z.object({ prices: z.map(hashed, z.object({ cents })), codes: z.set(hashed), fees: z.set(cents) });
   const shops = db.collection('shops', { values: 'structured', schema });
   await shops.put('a', { prices: new Map([['rope', { cents: 2 }]]), codes: new Set(['x']), fees: new Set([1]) });
-  await shops.update('a', (old) => {
-    old!.prices.get('hash(rope)')!.cents += 1;
-    return { prices: old!.prices.set('sail', { cents: 700 }), codes: old!.codes.add('y'), fees: old!.fees.add(7) };
-  });
-  expect(await shops.get('a')).toEqual({
-    prices: new Map(Object.entries({ 'hash(rope)': { cents: 201 }, 'hash(sail)': { cents: 700 } })),
-    codes: new Set(['hash(x)', 'hash(y)']),
-    fees: new Set([100, 7]),
-  });
+  const stored = await shops.get('a');
+  expect(await shops.update('a', (old) => old)).toEqual(stored);
+  await expect(shops.update('a', (old) => ({ ...old!, fees: old!.fees.add(7) }))).rejects.toThrow(
+    converts('value.fees[1]'),
+  );
 });
 
 test('an update does not guess about a number where the schema refuses its own output for another field', async () => {
   const pairs = db.collection('pairs', { values: z.object({ capped: z.number().max(500).pipe(cents), free: cents }) });
   await pairs.put('a', { capped: 3, free: 2 });
-  expect(await pairs.update('a', (old) => ({ ...old!, capped: old!.capped + 1 }))).toEqual({ capped: 301, free: 200 });
-  await expect(pairs.update('a', (old) => ({ ...old!, free: 201 }))).rejects.toThrow('value.free: the schema changes');
+  await expect(pairs.update('a', (old) => ({ ...old!, capped: 301 }))).rejects.toThrow(converts('value.capped'));
+  await expect(pairs.update('a', (old) => ({ ...old!, free: 201 }))).rejects.toThrow(converts('value.free'));
 });
 
 test('an update is refused where the schema would move or rename converted numbers', async () => {
@@ -194,11 +195,9 @@ test('an update is refused where the schema would move or rename converted numbe
   await orders.put('a', [{ name: 'rope', price: 2 }]);
   const sail = { name: 'sail', price: 900 };
   await expect(orders.update('a', (old) => [sail, ...old!])).rejects.toThrow('the schema moves');
-  expect(await orders.update('a', (old) => [...old!, sail])).toEqual([{ name: 'rope', price: 200 }, sail]);
   const prices = db.collection('renamed', { values: z.record(z.string().toLowerCase(), cents) });
   await prices.put('a', { Rope: 2 });
   await expect(prices.update('a', (old) => ({ ...old, Sail: 300 }))).rejects.toThrow('value.sail');
-  expect(await prices.update('a', (old) => ({ ...old, sail: 300 }))).toEqual({ rope: 200, sail: 300 });
 });
 
 test('an update renews a time that the schema sets', async () => {
@@ -243,25 +242,32 @@ test('an update never adds the time to a stored time again', async () => {
   for (step of [0, 1]) expect(await leases.update('a', (old) => old)).toEqual({ end: 1.7e12 + 5 });
 });
 
-function updateWarnings(): string[] {
-  const warnings: string[] = [];
-  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((text) => void warnings.push(String(text)));
-  onTestFinished(() => spy.mockRestore());
-  return warnings;
-}
+test('a converting schema without an updateSchema refuses an increment, also of an absent key', async () => {
+  const sums = db.collection('converted', { values: z.number().pipe(cents) });
+  await expect(sums.increment('a')).rejects.toThrow(converts('value'));
+  await sums.put('a', 2);
+  await expect(sums.increment('a')).rejects.toThrow(converts('value'));
+  expect(await sums.get('a')).toBe(200);
+});
 
-test('a schema that converts values warns once of the missing updateSchema, and one that tidies does not', async () => {
-  const warnings = updateWarnings();
-  const tidy = db.collection('tidy', { values: z.object({ name: z.string().trim(), sold: z.number().default(0) }) });
-  await tidy.put('a', { name: 'a' });
-  await tidy.update('a', () => ({ name: ' b ' }));
-  for (let round = 0; round < 3; round += 1)
-    await db.collection('warned', { values: z.number().pipe(cents) }).increment('a');
-  expect(warnings).toEqual([expect.stringMatching(/'warned'.*updateSchema/)]);
+test('put refuses a value that was read, if the schema would convert it again', async () => {
+  const values = z.object({ price: cents, name: z.string().trim() });
+  const items = db.collection('read-and-put', { values, updateSchema: z.object({ price: z.int(), name: z.string() }) });
+  await items.put('a', { price: 12, name: 'rope' });
+  const item = Object.assign((await items.get('a'))!, { name: 'line' });
+  for (const write of [
+    () => items.put('a', item),
+    () => items.batch([{ type: 'put', key: 'b', value: item }]),
+    () => db.transaction(async (tx) => tx.in(items).put('a', (await tx.in(items).getEntry('a'))!.value)),
+  ])
+    await expect(write()).rejects.toThrow('value.price: this value was read');
+  expect(await items.getMany(['a', 'b'])).toEqual([{ price: 1200, name: 'rope' }, undefined]);
+  const tidy = db.collection('read-and-put', { values: values.extend({ price: z.number() }) });
+  await tidy.put('a', Object.assign((await tidy.get('a'))!, { name: ' line ' }));
+  expect(await items.get('a')).toEqual({ price: 1200, name: 'line' });
 });
 
 test('an updateSchema alone checks the results of update and increment, once each', async () => {
-  const warnings = updateWarnings();
   let runs = 0;
   const items = db.collection('explicit', {
     values: z.object({ price: z.string().transform((euros) => Number(euros) * 100), run: z.number().default(0) }),
@@ -278,7 +284,6 @@ test('an updateSchema alone checks the results of update and increment, once eac
   await expect(stock.increment('a', -1)).rejects.toMatchObject({ issues: [{ code: 'too_small' }] });
   await expect(db.transaction((tx) => tx.in(stock).increment('a', -1))).rejects.toThrow('value:');
   await stock.put('a', -1);
-  expect(warnings).toEqual([]);
   // @ts-expect-error Its output is no value of the collection.
   db.collection('explicit', { values: z.number(), updateSchema: z.string() });
   expect(() => db.collection('explicit', { updateSchema: {} as never })).toThrow('updateSchema: must be');
@@ -293,12 +298,11 @@ test('an update is refused where it would leave a computed field stale, or trans
   await expect(lines.update('a', (old) => ({ ...old!, count: 3 }))).rejects.toThrow(
     'value.total: the schema moves or computes',
   );
-  const right = { price: 200, count: 3, code: 'hash(x, 1)', total: 600 };
-  expect(await lines.update('a', (old) => ({ ...old!, count: 3, total: 600 }))).toEqual(right);
+  const right = { price: 200, count: 1, code: 'hash(x, 1)', total: 200 };
   expect(await lines.update('a', (old) => old)).toEqual(right);
   const fees = db.collection('fees', { values: z.array(cents).transform((all) => all.filter((fee) => fee > 0)) });
   await fees.put('a', [1]);
-  await expect(fees.update('a', (old) => [...old!, 0])).rejects.toThrow('adds or drops elements');
+  await expect(fees.update('a', (old) => [...old!, 0])).rejects.toThrow(converts('value'));
   expect(await fees.get('a')).toEqual([100]);
 });
 

@@ -60,6 +60,7 @@ export {
   ConditionError,
   DuplicateError,
   decodeTuple,
+  deleteEntry,
   encodeTuple,
   fieldOfText,
   fieldsOfTexts,

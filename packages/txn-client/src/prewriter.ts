@@ -4,6 +4,7 @@ import { compareKeys } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { isOverloaded } from '@flotilla/runtime/internal';
 import { laterOf, leaderTimestamp, timestampAfter } from '@flotilla/txn-format';
+import { isUnknownForm } from '@flotilla/txn-format/internal';
 import { maxBatchItems, maxWideItems } from './batching.ts';
 import type { CallTime } from './call-time.ts';
 import { liesIn } from './checked-reads.ts';
@@ -241,9 +242,10 @@ export class Prewriter {
       if (response.errors.length > 0) {
         const mayHaveLocks = this.#mayHaveLocksBeside(items);
         const [{ refusedPatch }] = response.errors as readonly [kvrpcpb.KeyError];
-        const refusal = response.needsLocks
-          ? new PatchesLeftError()
-          : refusedPatch && this.#plan.patches?.errorOf(refusedPatch);
+        const refusal =
+          response.needsLocks || isUnknownForm(refusedPatch)
+            ? new PatchesLeftError()
+            : refusedPatch && this.#plan.patches?.errorOf(refusedPatch);
         if (refusal !== undefined) throw this.#giveUp(refusal, mayHaveLocks);
         const locks = this.#locksIn(response.errors, mayHaveLocks);
         if (!locks.every(([{ lockVersion }]) => resolver.hasEnded(lockVersion))) return { open, locks, mayHaveLocks };

@@ -2,8 +2,17 @@ export { physicalMsIn, physicalPartOf } from '@flotilla/protocol/internal';
 export { fieldsOfBounds, incremented } from './entry-rules.ts';
 export { contentStartOf, hasTimeToLive, maxContentBytes } from './entry-value.ts';
 export { holdsKey, holdsRange } from './key-encoding.ts';
-export { applyPatch, isPatchPath, type Patch, type PatchRefusal, type Sum } from './patches/patch.ts';
-export { packPatches, patchStored, type SentPatch, unpackPatches } from './patches/stored-patch.ts';
+export {
+  isNumberText,
+  isRounded,
+  mayHaveNumberText,
+  type NumberText,
+  numberTextOf,
+  parseKeepingNumbers,
+  roundingReason,
+} from './patches/number-text.ts';
+export { absentReason, applyPatch, isPatchPath, type Patch, type PatchRefusal, type Sum } from './patches/patch.ts';
+export { isUnknownForm, packPatches, patchStored, type SentPatch, unpackPatches } from './patches/stored-patch.ts';
 export { type Condition, ConditionBudget, decodeCondition, encodeCondition } from './rows/condition.ts';
 export { matcherOf, valueMatcherOf } from './rows/matcher.ts';
 export { packPairs, unpackPairs } from './rows/packed-pairs.ts';

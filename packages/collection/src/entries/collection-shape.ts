@@ -1,11 +1,19 @@
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import { copyToBuffer } from '@flotilla/runtime';
+import { utf8TextFrom } from '@flotilla/runtime/internal';
 import type { BytePair, ByteRange } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { expiryOf, maxCollectionNameLength, numberIn } from '@flotilla/txn-format';
-import { contentStartOf, maxContentBytes as maxValueBytes } from '@flotilla/txn-format/internal';
+import {
+  contentStartOf,
+  maxContentBytes as maxValueBytes,
+  mayHaveNumberText,
+  parseKeepingNumbers,
+} from '@flotilla/txn-format/internal';
 import { checkOptions, invalid, shown, shownOwnKey } from '../call-options.ts';
+import { withStoredDigits } from '../values/stored-digits.ts';
 import { decodeTupleFrom, encodeTupleBehind } from '../values/tuple-key.ts';
+import { type ChangeCall, withUnknownFields } from '../values/unknown-fields.ts';
 import {
   bytesOfText,
   type ContentCodec,
@@ -15,8 +23,9 @@ import {
   textOf,
   type ValueKind,
 } from '../values/value-codec.ts';
-import { revisedOutput } from '../values/value-revision.ts';
-import { isSchema, outputOf, type ValueSchema } from '../values/value-schema.ts';
+import { copyOf } from '../values/value-parts.ts';
+import { outputOfRead, revisedOutput, withUnnamedParts } from '../values/value-revision.ts';
+import { isSchema, outputOf, type SchemaResult, type ValueSchema } from '../values/value-schema.ts';
 import type { Entry } from './entry.ts';
 import type { Bound, KeyRange } from './key-range.ts';
 import { compared, equalParts, type Span, spanOfParts, warnIfDisjoint, warnIfOutside } from './part-bounds.ts';
@@ -36,6 +45,16 @@ export type CollectionOptions = {
   /** `'text'` unless given. */
   readonly keys?: 'text' | 'bytes' | 'tuple' | undefined;
 };
+
+/** The change of which a value is the result. */
+export interface Revision {
+  readonly call: ChangeCall;
+  /** The key and the value of the entry as they are stored. An absent entry has no value. */
+  readonly key: Uint8Array;
+  readonly stored: Uint8Array | undefined;
+  /** Applies the same change to another copy of the stored value, which only a patch can do. */
+  readonly repeat?: (before: unknown) => unknown;
+}
 
 /** A range of stored keys that has an end. */
 export interface StoredRange extends ByteRange {
@@ -62,6 +81,9 @@ const keyCodecs = {
 } as const;
 
 type Content = string | Uint8Array;
+
+/** The values that were read under a schema, with the names of their collections. They are the schema's output, and no input. */
+const readValues = new WeakMap<object, string>();
 
 /** With the longest name this stays below the limit of a transactional key. */
 const maxKeyBytes = 7 * 1024;
@@ -148,20 +170,39 @@ export class CollectionShape<Value, Key> {
     return content instanceof Promise ? content.then((late) => withExpiry(late, expiry)) : withExpiry(content, expiry);
   }
 
-  /** Checks and encodes a value. Only an asynchronous schema gives a promise. */
+  /** Checks and encodes a value. Only an asynchronous schema, or one that changes a value which was read, gives a promise. */
   content(value: unknown): Content | Promise<Content> {
     if (this.#schema === undefined) return this.#encode(value);
-    const result = this.#schema['~standard'].validate(value);
-    if (!('then' in result)) return this.#encode(outputOf(result));
-    return Promise.resolve(result).then((late) => this.#encode(outputOf(late)));
+    const schema = this.#schema;
+    const encode = (result: SchemaResult<unknown>): Content | Promise<Content> => {
+      if (readValues.get(value as object) !== this.name) return this.#encode(outputOf(result));
+      const output = outputOfRead(schema, value, outputOf(result));
+      return output instanceof Promise ? output.then((late) => this.#encode(late)) : this.#encode(output);
+    };
+    const result = schema['~standard'].validate(value);
+    return 'then' in result ? Promise.resolve(result).then(encode) : encode(result);
   }
 
-  /** As `content`, for the result of `update` or `increment`. `stored` gives the value that it was made from, if there was one. */
-  async revisedContent(value: unknown, stored: (() => unknown) | undefined): Promise<Content> {
-    if (this.#updateSchema !== undefined)
-      return this.#encode(outputOf(await this.#updateSchema['~standard'].validate(value)));
-    if (this.#schema === undefined || stored === undefined) return this.content(value);
-    return this.#encode(await revisedOutput(this.name, this.#schema, stored(), value));
+  /** As `content`, for a value that a change has made. What the change has left alone stays as it is stored. */
+  async revisedContent(value: unknown, { call, key, repeat, stored }: Revision): Promise<Content> {
+    const schema = this.#updateSchema ?? this.#schema;
+    let result = value;
+    if (schema !== undefined) {
+      // The change may have altered the value that it was given.
+      const before = stored && this.decode(key, stored);
+      const output =
+        this.#updateSchema === undefined
+          ? await revisedOutput(schema, before, value)
+          : outputOf(await schema['~standard'].validate(copyOf(value)));
+      const versions = { stored: before, given: value, output };
+      if (call === 'patch' && stored !== undefined) versions.output = await withUnnamedParts(schema, versions);
+      result = stored === undefined ? output : await withUnknownFields(schema, call, versions);
+    }
+    const text = stored && this.#values.isAsIndexed && utf8TextFrom(stored, contentStartOf(stored));
+    if (!text || !mayHaveNumberText(text)) return this.#encode(result);
+    const exact = parseKeepingNumbers(text);
+    const digits = { value: repeat === undefined ? exact : repeat(exact), isInPlace: repeat !== undefined };
+    return this.#encode(withStoredDigits(result, digits, this.hasJsonValues));
   }
 
   /** Encodes what is no value of the collection, but travels in the format of its values. */
@@ -222,7 +263,7 @@ export class CollectionShape<Value, Key> {
 
   /** The value of a pair, which may have been decoded already. */
   valueIn({ decoded, key, value }: DecodedPair): Value {
-    return decoded === undefined ? this.decode(key, value) : (decoded as Value);
+    return decoded === undefined ? this.decode(key, value) : (this.#noteRead(decoded) as Value);
   }
 
   /** A stored value, if the collection reads it as its indexes do, so that one decoding serves both. Otherwise `undefined`. */
@@ -236,7 +277,7 @@ export class CollectionShape<Value, Key> {
 
   decodeContent(storedKey: Uint8Array, content: Uint8Array, from = 0): Value {
     try {
-      return this.#values.decode(content, from) as Value;
+      return this.#noteRead(this.#values.decode(content, from)) as Value;
     } catch (error) {
       throw this.#unreadable(storedKey, error);
     }
@@ -267,6 +308,11 @@ export class CollectionShape<Value, Key> {
     const entry = { key: this.keyOf(key), value: this.valueIn(pair), version };
     const expiresAtMs = expiryOf(value);
     return expiresAtMs === undefined ? entry : { ...entry, expiresAt: new Date(expiresAtMs) };
+  }
+
+  #noteRead(value: unknown): unknown {
+    if (this.#schema !== undefined && typeof value === 'object' && value !== null) readValues.set(value, this.name);
+    return value;
   }
 
   #unreadable(storedKey: Uint8Array, error: unknown): Error {

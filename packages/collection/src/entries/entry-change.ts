@@ -9,22 +9,32 @@ import type { CollectionShape } from './collection-shape.ts';
 import { refusalError } from './increment-bounds.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
+/** What the function of `update` or `rewrite` returns to delete the entry. All copies of the package have the same symbol. */
+// The type is branded, because the compiler widens a unique symbol that an async function returns.
+export const deleteEntry = Symbol.for('flotilla.deleteEntry') as symbol & { readonly '~deletesEntry': true };
+
+/** What `update` resolves with after its function has returned `Next`. */
+export type Updated<Next> = Next extends symbol ? undefined : Next;
+
 /** Makes a key's next stored value from its present entry; `undefined` deletes the key. It may be called several times. */
 export type EntryChange = (present: BytePair | undefined) => Promise<Uint8Array | undefined> | Uint8Array | undefined;
 
 /** The change of `update`. @throws {TransactionError} with code `invalidArgument` for what is no function. */
 export function updating<Value, Key>(
   shape: CollectionShape<Value, Key>,
+  key: Uint8Array,
   change: (value: Value | undefined) => unknown,
   expiry: WriteExpiry,
 ): EntryChange {
   if (typeof change !== 'function') throw invalid(`update: expected a function, got ${shown(change)}`);
   return async (present) => {
-    const read = () => present && shape.decode(present.key, present.value);
-    const next = await change(read());
-    if (next === undefined) return undefined;
-    // Read again, because the function may have changed its argument.
-    const content = await shape.revisedContent(next, present && read);
+    const next = await change(present && shape.decode(key, present.value));
+    if (next === deleteEntry || (next === undefined && present === undefined)) return undefined;
+    if (next === undefined) {
+      const advice = "return the new value, or deleteEntry (which 'flotilla' exports) to delete the entry";
+      throw invalid(`update of ${shape.describe(key)}: the function has returned undefined; ${advice}`);
+    }
+    const content = await shape.revisedContent(next, { call: 'update', key, stored: present?.value });
     return withExpiry(content, expiry, present?.value);
   };
 }
@@ -41,7 +51,9 @@ export function incrementing<Value, Key>(
     const before = present === undefined ? 0 : (shape.numberIn(present.key, present.value) ?? null);
     const { refusal, value: sum } = incremented(before, by, bounds);
     if (refusal !== undefined) throw refusalError('increment', shape.describe(key), refusal);
-    const content = shape.hasPlainNumbers ? String(sum) : await shape.revisedContent(sum, () => before);
+    const content = shape.hasPlainNumbers
+      ? String(sum)
+      : await shape.revisedContent(sum, { call: 'update', key, stored: present?.value });
     return withExpiry(content, expiry, present?.value);
   };
 }

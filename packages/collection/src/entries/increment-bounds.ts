@@ -1,6 +1,6 @@
 import type { kvrpcpb } from '@flotilla/protocol';
 import { TransactionError } from '@flotilla/txn-client';
-import type { PatchRefusal } from '@flotilla/txn-format/internal';
+import { absentReason, type PatchRefusal } from '@flotilla/txn-format/internal';
 import { invalid, shown } from '../call-options.ts';
 import { type ExpiryOptions, expiryOptions } from './write-expiry.ts';
 
@@ -43,6 +43,10 @@ export class BoundsError extends TransactionError {
 export function refusalError(call: 'patch' | 'increment', place: string, refusal: PatchRefusal): TransactionError {
   const { beyond, path, reason } = refusal;
   if (beyond !== undefined) return new BoundsError(place, beyond.value, beyond.by, beyond, { call, path });
+  if (reason === absentReason) {
+    const advice = 'to create the entry, give the patch an initial value, such as initial: {}';
+    return new TransactionError('notFound', `patch: ${place} is absent or has expired; ${advice}`);
+  }
   return invalid(call === 'patch' ? `patch: ${place}: ${reason}` : `increment: ${reason}`);
 }
 

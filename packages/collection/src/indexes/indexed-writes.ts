@@ -5,6 +5,7 @@ import { kvrpcpb } from '@flotilla/protocol';
 import type { CallTime } from '@flotilla/txn-client';
 import { TransactionError, toTransactionError } from '@flotilla/txn-client';
 import type { Decision } from '@flotilla/txn-format';
+import { isUnknownForm } from '@flotilla/txn-format/internal';
 import { type EntryWrite, type WrittenEntry, writeEntry } from '../entries/entry-calls.ts';
 import type { EntryChange } from '../entries/entry-change.ts';
 import type { LeftEntry } from '../entries/update-lines.ts';
@@ -24,7 +25,7 @@ type Way =
  *
  * - `indexes`: the leader has told of indexes that the client did not know.
  * - `obstacle`: a lock, a taken unique field or a changed entry was in the way, the rows were too much work for the leader, or the leader's
- *   release knows no bounds of increments, or no patches.
+ *   release knows no bounds of increments, or not this form of patches.
  */
 type Setback = 'indexes' | 'obstacle';
 
@@ -81,7 +82,11 @@ export function writeAnyEntry(
 
 /** Only a leader that knows no bounds looks at the condition beside them: see `fieldsOfBounds`. */
 function needsTransaction({ bounds }: EntryWrite, { answer }: WrittenEntry): boolean {
-  return answer.needsTransaction === true || (bounds !== undefined && answer.isConditionFailed);
+  return (
+    answer.needsTransaction === true ||
+    isUnknownForm(answer.refusedPatch) ||
+    (bounds !== undefined && answer.isConditionFailed)
+  );
 }
 
 /** Changes an entry in a transaction, and resolves with the stored value beside the outcome. */

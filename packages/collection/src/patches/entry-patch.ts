@@ -21,7 +21,8 @@ export function entryPatch<Value, Key>(
   const errorOf = (refusal: PatchRefusal) => refusalError('patch', shape.describe(key), refusal);
   if (shape.patchedBy === 'client') return { encoded: undefined, apply: applying(shape, key, patch, expiry), errorOf };
   checkBigints(shape, patch);
-  const sent: SentPatch = expiry.keeps ? patch : { ...patch, replacesExpiry: true };
+  const { initial, remove, set, sums } = patch;
+  const sent: SentPatch = { amounts: sums, set, remove, initial, ...(!expiry.keeps && { replacesExpiry: true }) };
   const encoded = withExpiry(shape.uncheckedContent(sent), expiry);
   const apply: KeyPatch['apply'] = (present, checksBounds) => {
     const { refusal, value } = patchStored(present, encoded, checksBounds);
@@ -46,7 +47,7 @@ function checkBigints<Value, Key>(shape: CollectionShape<Value, Key>, { sums }: 
   }
 }
 
-/** Applies a patch to the decoded value, and stores the result as `update` does. */
+/** Applies a patch to the decoded value, and has the collection check and encode the result. */
 function applying<Value, Key>(
   shape: CollectionShape<Value, Key>,
   key: Uint8Array,
@@ -55,9 +56,13 @@ function applying<Value, Key>(
 ): KeyPatch['apply'] {
   const patch = copyOf(given);
   return async (present, checksBounds) => {
-    const read = present && (() => shape.decode(key, present));
-    const { refusal, value } = applyPatch(read?.(), copyOf(patch) as Patch, checksBounds);
-    if (refusal !== undefined) throw refusalError('patch', shape.describe(key), refusal);
-    return withExpiry(await shape.revisedContent(value, read), expiry, present);
+    const patched = (before: unknown): unknown => {
+      const { refusal, value } = applyPatch(before, copyOf(patch) as Patch, checksBounds);
+      if (refusal !== undefined) throw refusalError('patch', shape.describe(key), refusal);
+      return value;
+    };
+    const value = patched(present && shape.decode(key, present));
+    const content = await shape.revisedContent(value, { call: 'patch', key, stored: present, repeat: patched });
+    return withExpiry(content, expiry, present);
   };
 }

@@ -75,7 +75,7 @@ export interface Patch<Value = unknown> {
   readonly min?: number | bigint | Amounts<FieldsOf<Value>> | undefined;
   /** The patch is refused if a sum would be greater than this. */
   readonly max?: number | bigint | Amounts<FieldsOf<Value>> | undefined;
-  /** The value to which the patch is applied if the key is absent; `{}` unless given, or 0 for a plain number. */
+  /** The value to which the patch is applied if the key is absent. Without it, only a patch with `increment` creates an entry, from `{}` or 0. */
   readonly initial?: Value | undefined;
 }
 
@@ -85,6 +85,7 @@ export interface PatchCall<Value, Key> {
    * Changes fields of the key's newest value, exactly once, and resolves with the new value. `ttlMs` and `expiresAt` apply when the key is created.
    *
    * @throws {BoundsError} if a sum would lie beyond `min` or `max`.
+   * @throws {TransactionError} with code `notFound` if the key is absent, and the patch has neither `increment` nor `initial`.
    */
   patch<Same = Value>(
     key: Key,

@@ -5,6 +5,9 @@ import { isOfBuiltIn, isPlainArray, isPlainObject, pathOf, strayKeyOf } from './
 /** The way to a part of a value. */
 export type Path = readonly PropertyKey[];
 
+/** What `choose` returns for a field that the result is to lack. */
+export const leftOut: unique symbol = Symbol('leftOut');
+
 /** Walks a value and the schema's output for it side by side, and has `choose` decide on each part in which they cannot be followed further. */
 export function merged(
   path: Path,
@@ -15,7 +18,8 @@ export function merged(
   if (before === after) return choose(path, before, after);
   if (isPlainObject(before) && isPlainObject(after)) {
     const partOf = (name: string) => merged([...path, name], before[name], after[name], choose);
-    return Object.fromEntries(Object.keys(after).map((name) => [name, partOf(name)]));
+    const fields = Object.keys(after).map((name) => [name, partOf(name)] as const);
+    return Object.fromEntries(fields.filter(([, part]) => part !== leftOut));
   }
   const isSameKind = types.isMap(before) === types.isMap(after);
   const given = elementsOf(before);
@@ -45,6 +49,11 @@ export function storedPartsOf(stored: unknown): (path: Path, part: unknown) => b
   };
 }
 
+/** A field of an object; `undefined` for any other value, and for what the object only inherits. */
+export function fieldOf(value: unknown, name: string): unknown {
+  return isPlainObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+}
+
 /** The part at a path; `undefined` if the value has none there. */
 export function partAt(value: unknown, path: Path): unknown {
   return path.reduce((part, step) => (part as Record<PropertyKey, unknown> | undefined)?.[step], value);
@@ -63,7 +72,7 @@ export function elementsOf(value: unknown, like?: unknown): unknown[] | undefine
 }
 
 /** The inverse of `elementsOf`, for a container of the kind of `like`. */
-function withElements(like: unknown, elements: unknown[]): unknown {
+export function withElements(like: unknown, elements: unknown[]): unknown {
   if (types.isSet(like)) return new Set(elements);
   if (!types.isMap(like)) return elements;
   return new Map((elements as { key: unknown; value: unknown }[]).map(({ key, value }) => [key, value]));

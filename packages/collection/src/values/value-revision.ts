@@ -1,18 +1,18 @@
-// What `update` stores in a collection that has a schema and no `updateSchema`. These rules exist only so that programs written for 0.4 keep
-// their results. Do not extend them: `updateSchema` is the answer to every further case.
+// What a change stores in a collection that has a schema and no `updateSchema`.
 //
 // A standard schema cannot check without transforming. So it runs on its own output, which tells its transforms apart. One that leaves its own
-// output alone (a default, trimming) is applied. One that changes its output again (euros to cents, a hash) is applied only
-// to a changed part that is no number. A new number is usually computed from the stored one, whereas a new password must never be stored as it is.
-// Further runs find the cases in which a part's output depends on other parts. Those are refused.
+// output alone (a default, trimming) is applied, and so is a clock. One that changes its output again (euros to cents, a hash) is a conversion.
+// A part that the change has left alone is not converted again. Nobody can tell whether a changed part is converted already, so that is refused,
+// and so are the cases in which a part's output depends on other parts. Do not extend these rules: `updateSchema` is the answer to further cases.
 import { isDeepStrictEqual, types } from 'node:util';
 import type { SchemaIssue } from '@flotilla/txn-client';
-import { invalid, shown } from '../call-options.ts';
+import { invalid } from '../call-options.ts';
 import { pathOf } from './value-flaw.ts';
-import { copyOf, elementsOf, merged, opened, type Path, partAt, storedPartsOf } from './value-parts.ts';
+import { copyOf, leftOut, merged, opened, type Path, partAt, storedPartsOf } from './value-parts.ts';
 import { outputOf, type SchemaResult, stepsOf, type ValueSchema } from './value-schema.ts';
 
-const remedy = 'give the collection an updateSchema, or write the entry with put';
+const remedy =
+  'give the collection an updateSchema, which describes values as they are stored, or write the entry with put';
 
 /** A part of the function's result that the schema changes, and would change again. */
 interface ConvertedPart {
@@ -24,16 +24,8 @@ interface ConvertedPart {
 /** Two times that differ by less than this share, which is half an hour, may be two readings of a clock. */
 const sameMoment = 1e-6;
 
-/** A program may open one collection with many copies of a schema, or many collections with one schema. */
-const warned = { collections: new Set<string>(), schemas: new WeakSet<ValueSchema>() };
-
 /** @throws {TransactionError} with code `invalidArgument` if the schema refuses the value, or no right value can be told. */
-export async function revisedOutput(
-  collection: string,
-  schema: ValueSchema,
-  stored: unknown,
-  given: unknown,
-): Promise<unknown> {
+export async function revisedOutput(schema: ValueSchema, stored: unknown, given: unknown): Promise<unknown> {
   const first = await schema['~standard'].validate(copyOf(given));
   const once = outputOf(first, first.issues && hintAt(first.issues, stored, given));
   if (isDeepStrictEqual(once, given)) return once;
@@ -45,10 +37,9 @@ export async function revisedOutput(
     converted.push({ path, before, after });
     return before;
   });
+  if (converted.length === 0) return once;
   const old = opened(stored);
   const ofStored = await trial(schema, stored);
-  if (converted.length > 0 || ofStored.changesPart) warnOnce(collection, schema);
-  if (converted.length === 0) return once;
   const withNewTimes = merged([], given, once, (_, before, after) => (mayBeClock(before, after) ? after : before));
   const hasTimes = converted.some(({ after, before }) => mayBeClock(before, after));
   const ofTimes = hasTimes ? await trial(schema, withNewTimes) : undefined;
@@ -78,19 +69,53 @@ export async function revisedOutput(
       if (isStale && isDeepStrictEqual(opened(before), partAt(old, path))) throw undecidable(path, 'moves or computes');
       return false;
     }
-    const isRefusedAgain = second.refuses(path);
-    if (isNumber(after) && typeof before === typeof after) {
-      if (!second.isValid && !isRefusedAgain) throw undecidable(path, 'changes');
-      return false;
-    }
-    if (isNumber(after) && before === undefined && second.isValid) throw undecidable(path, 'adds or renames');
-    const isResized = elementsOf(before) !== undefined && elementsOf(after) !== undefined;
-    if (isResized && !isRefusedAgain && partAt(old, path) !== undefined)
-      throw undecidable(path, 'adds or drops elements of');
-    return true;
+    // A default, or an input of a type that no stored part has, is certainly not converted yet.
+    if (before === undefined ? !second.isValid : second.refuses(path) && kindOf(before) !== kindOf(after)) return true;
+    throw undecidable(path, 'converts');
   };
   const kept = new Set(converted.filter((part) => !isApplied(part)).map(({ path }) => pathOf(path)));
   return merged([], given, once, (path, before, after) => (kept.has(pathOf(path)) ? before : after));
+}
+
+/**
+ * A schema's output for a patched value, without what the schema would also do to the value as it is stored: a default, trimming or a
+ * fallback in a field that the patch has not named. What the schema works out from the patched fields or from a clock stays.
+ */
+export async function withUnnamedParts(
+  schema: ValueSchema,
+  { given, output, stored }: Readonly<Record<'stored' | 'given' | 'output', unknown>>,
+): Promise<unknown> {
+  if (isDeepStrictEqual(given, output)) return output;
+  const [old, wanted] = [opened(stored), opened(given)];
+  const ofStored = await trial(schema, stored);
+  const isUnasked = (path: Path, after: unknown): boolean => {
+    const before = partAt(wanted, path);
+    return ofStored.gives(path, after) && !mayBeClock(before, after) && isDeepStrictEqual(before, partAt(old, path));
+  };
+  return merged([], given, output, (path, before, after) => {
+    if (isDeepStrictEqual(before, after) || !isUnasked(path, after)) return after;
+    return before === undefined && typeof path.at(-1) === 'string' ? leftOut : before;
+  });
+}
+
+/**
+ * A schema's output for a value that was read from the collection, and so has been through the schema. Only a doubt gives a promise.
+ *
+ * @throws {TransactionError} with code `invalidArgument` if the schema converts a part again.
+ */
+export function outputOfRead(schema: ValueSchema, read: unknown, output: unknown): unknown {
+  const changed: ConvertedPart[] = [];
+  merged([], read, output, (path, before, after) => {
+    const isChanged = before !== undefined && !isDeepStrictEqual(before, after);
+    if (isChanged && !mayBeClock(before, after)) changed.push({ path, before, after });
+  });
+  if (changed.length === 0) return output;
+  return trial(schema, output).then((second) => {
+    const again = second.isValid && changed.find(({ after, path }) => !second.gives(path, after));
+    if (!again) return output;
+    const cause = 'this value was read from the collection, and the schema would convert this part a second time';
+    throw invalid(`value${pathOf(again.path)}: ${cause}; change the entry with update, or give put a new value`);
+  });
 }
 
 /** Advice for a refusal of a part that the function has only taken over from the stored value. */
@@ -108,14 +133,8 @@ async function trial(schema: ValueSchema, value: unknown) {
   const result = await run().catch((): SchemaResult<unknown> => ({ issues: [{ message: '' }] }));
   const output = result.issues === undefined ? opened(result.value) : undefined;
   const refused = result.issues?.map(stepsOf) ?? [];
-  let changesPart = false;
-  merged([], opened(value), output, (_, before, after) => {
-    changesPart ||= before !== undefined && after !== undefined && !isDeepStrictEqual(before, after);
-  });
   return {
     isValid: result.issues === undefined,
-    /** Whether the schema has changed a part, and has not only added or dropped some. */
-    changesPart,
     at: (path: Path) => partAt(output, path),
     gives: (path: Path, part: unknown) =>
       result.issues === undefined && isDeepStrictEqual(opened(part), partAt(output, path)),
@@ -124,16 +143,12 @@ async function trial(schema: ValueSchema, value: unknown) {
 }
 
 function undecidable(path: Path, action: string): Error {
-  const cause = `the schema ${action} this part and also converts values, so update cannot tell what to store`;
+  const cause = `the schema ${action} this part and would change its own output again, so a change of the entry cannot tell what to store`;
   return invalid(`value${pathOf(path)}: ${cause}; ${remedy}`);
 }
 
-function warnOnce(collection: string, schema: ValueSchema): void {
-  if (warned.collections.has(collection) || warned.schemas.has(schema)) return;
-  warned.collections.add(collection);
-  warned.schemas.add(schema);
-  const text = `The schema of collection ${shown(collection)} converts values, so update and increment have to infer which conversions to apply. Give the collection the option updateSchema: a schema for values as they are stored.`;
-  process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_UPDATE_SCHEMA' });
+function kindOf(part: unknown): string {
+  return Object.prototype.toString.call(part);
 }
 
 /** Whether a part looks like a time, and the schema is likely to take it in the place of what it was made from. */

@@ -2,6 +2,7 @@
 import { types } from 'node:util';
 import type { kvrpcpb } from '@flotilla/protocol';
 import { isFieldPath, namesOf } from '../rows/row-work.ts';
+import { isNumberText } from './number-text.ts';
 
 /** An amount that is added to the number at a path, with the bounds of the result. The empty path is the value itself. */
 export interface Sum {
@@ -16,7 +17,7 @@ export interface Patch {
   readonly sums: readonly Sum[];
   readonly set?: Readonly<Record<string, unknown>> | undefined;
   readonly remove?: readonly string[] | undefined;
-  /** The value that is changed in the place of an absent one. Without it, that is 0 for a sum of the value itself, and otherwise `{}`. */
+  /** The value that is changed in the place of an absent one. Without it, only a patch with sums creates an entry, from 0 or `{}`. */
   readonly initial?: unknown;
 }
 
@@ -29,6 +30,9 @@ export type Patched<Value> =
   | { readonly value?: undefined; readonly refusal: PatchRefusal };
 
 type Holder = Record<string, unknown>;
+
+/** The reason for which a patch that creates no entry is refused. */
+export const absentReason = 'the key is absent or has expired';
 
 const position = /^(0|[1-9]\d*)$/;
 
@@ -44,6 +48,7 @@ export function isPatchPath(path: unknown): path is string {
 export function applyPatch(present: unknown, patch: Patch, checksBounds = true): Patched<unknown> {
   const { initial, remove, set, sums } = patch;
   const start = present === undefined ? initial : present;
+  if (start === undefined && sums.length === 0) return refused(absentReason);
   if (sums[0]?.path === '') return summed(start, sums[0], checksBounds);
   const value = start === undefined ? {} : start;
   if (!hasFields(value)) return refused("the key's value has no fields");
@@ -76,7 +81,7 @@ export function refused(reason: string, path = ''): Patched<never> {
 
 function summed(found: unknown, { by, max, min, path }: Sum, checksBounds: boolean): Patched<number | bigint> {
   const zero = typeof by === 'bigint' ? 0n : 0;
-  const before = (found === undefined ? zero : found) as number;
+  const before = (found === undefined ? zero : isNumberText(found) ? Number(found.rawJSON) : found) as number;
   if (typeof before !== typeof by || Number.isNaN(before))
     return refused(`${path === '' ? "the key's value" : fieldText(path)} is not a ${typeof by}`, path);
   const sum = before + (by as number);
@@ -84,7 +89,8 @@ function summed(found: unknown, { by, max, min, path }: Sum, checksBounds: boole
     const bounds = { min: Number(min ?? Number.NEGATIVE_INFINITY), max: Number(max ?? Number.POSITIVE_INFINITY) };
     return { refusal: { reason: '', path, beyond: { value: Number(before), by: Number(by), ...bounds } } };
   }
-  if (typeof by === 'bigint' || Math.abs(sum) <= Number.MAX_SAFE_INTEGER) return { value: sum };
+  if (typeof by === 'bigint' || Math.max(Math.abs(before), Math.abs(sum)) <= Number.MAX_SAFE_INTEGER)
+    return { value: sum };
   const what = path === '' ? 'the sum' : `the sum in ${fieldText(path)}`;
   return refused(`${what} would lie beyond ±(2^53 − 1), where numbers are not exact`, path);
 }
@@ -127,7 +133,7 @@ function hasFields(value: unknown): value is Holder {
   if (typeof value !== 'object' || value === null) return false;
   if (Object.getPrototypeOf(value) === Object.prototype) return true;
   const isCollection = types.isMap(value) || types.isSet(value) || ArrayBuffer.isView(value);
-  return !(isCollection || types.isDate(value) || types.isRegExp(value));
+  return !(isCollection || types.isDate(value) || types.isRegExp(value) || isNumberText(value));
 }
 
 function fieldTextUpTo(names: readonly string[], at: number): string {

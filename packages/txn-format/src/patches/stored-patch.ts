@@ -1,14 +1,20 @@
 // A patch on its way to a leader has the form of a value (`entry-value.ts`). The header has the expiry of a new entry. The content is a
 // `SentPatch`, as JSON or as a structured value, and the result is stored in the same format.
 //
+// Release 0.8 calls the `amounts` of a patch `sums`. Its clients expect every patch to create an absent entry, and a patch of that form still
+// does. Its leaders would do the same and round numbers, so they must not apply the present form. They refuse it as malformed, and the client
+// then applies the patch itself.
+//
 // A mutation has all patches of its key, each behind its length in 4 bytes.
 import { utf8TextFrom } from '@flotilla/runtime/internal';
 import { contentStartOf, maxContentBytes, withContent } from '../entry-value.ts';
 import { decodeStructured, isStructured, structuredContent } from '../structured-content.ts';
-import { applyPatch, isPatchPath, type Patch, type Patched, refused, type Sum } from './patch.ts';
+import { isNumberText, isRounded, type NumberText, parseKeepingNumbers, roundingReason } from './number-text.ts';
+import { applyPatch, isPatchPath, type Patch, type Patched, type PatchRefusal, refused, type Sum } from './patch.ts';
 
 /** A patch as it is sent. */
-export interface SentPatch extends Patch {
+export interface SentPatch extends Omit<Patch, 'sums'> {
+  readonly amounts: Patch['sums'];
   /** Whether an entry that exists gets the expiry of the header too. */
   readonly replacesExpiry?: true | undefined;
 }
@@ -16,20 +22,31 @@ export interface SentPatch extends Patch {
 const lengthBytes = 4;
 const malformed = refused('the patch is malformed');
 
+type ReceivedPatch = Patch & Pick<SentPatch, 'replacesExpiry'>;
+
+/** Whether a leader has refused a patch only because it does not know its form. */
+export function isUnknownForm(refusal: PatchRefusal | undefined): boolean {
+  return refusal !== undefined && refusal.reason === malformed.refusal?.reason;
+}
+
 /** The value that a patch makes of a stored value, which is `undefined` for an absent entry. A time to live is yet to become an expiry. */
 export function patchStored(live: Uint8Array | undefined, sent: Uint8Array, checksBounds = true): Patched<Uint8Array> {
   const isWide = isStructured(sent, contentStartOf(sent));
-  const patch = decoded(sent)?.value;
-  if (!isSentPatch(patch, isWide)) return malformed;
+  const patch = received(decoded(sent, JSON.parse)?.value);
+  if (!isWellFormed(patch, isWide)) return malformed;
   if (live !== undefined && !isWide && isStructured(live, contentStartOf(live)))
     return refused("the stored value is no JSON; open the collection with values: 'structured'");
-  const present = live && decoded(live);
+  const present = live && decoded(live, parseKeepingNumbers);
   if (live !== undefined && present === undefined) return refused('the stored value is neither JSON nor structured');
   const outcome = applyPatch(present?.value, patch, checksBounds);
   if (outcome.refusal !== undefined) return outcome;
+  const wasJson = live !== undefined && !isStructured(live, contentStartOf(live));
   let content: string | Uint8Array;
   try {
-    content = isWide ? structuredContent(outcome.value) : JSON.stringify(outcome.value);
+    const rounded: NumberText[] = [];
+    const result = isWide && wasJson ? withNumbers(outcome.value, rounded) : outcome.value;
+    if (rounded[0] !== undefined) return refused(roundingReason(rounded[0]));
+    content = isWide ? structuredContent(result) : JSON.stringify(result);
   } catch {
     return refused('the value is nested too deeply, or too large');
   }
@@ -60,18 +77,35 @@ export function* unpackPatches(packed: Uint8Array): Generator<Uint8Array> {
   } while (at < bytes.length);
 }
 
-function decoded(stored: Uint8Array): { readonly value: unknown } | undefined {
+function decoded(stored: Uint8Array, parse: (text: string) => unknown): { readonly value: unknown } | undefined {
   const from = contentStartOf(stored);
   try {
     if (isStructured(stored, from)) return { value: decodeStructured(stored.subarray(from)) };
-    return { value: JSON.parse(utf8TextFrom(stored, from) ?? '') };
+    return { value: parse(utf8TextFrom(stored, from) ?? '') };
   } catch {
     return undefined;
   }
 }
 
-function isSentPatch(given: unknown, isWide: boolean): given is SentPatch {
-  const { remove = [], set = {}, sums } = (given ?? {}) as Partial<SentPatch>;
+/** Puts numbers in the place of their texts, in the value itself. Those that lose digits are added to `rounded`. */
+function withNumbers(part: unknown, rounded: NumberText[]): unknown {
+  if (isNumberText(part)) {
+    if (isRounded(part)) rounded.push(part);
+    return Number(part.rawJSON);
+  }
+  if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) return part;
+  for (const [name, field] of Object.entries(part)) Reflect.set(part, name, withNumbers(field, rounded));
+  return part;
+}
+
+function received(given: unknown): Partial<Record<keyof ReceivedPatch, unknown>> {
+  const { amounts, initial, remove, replacesExpiry, set, sums } = (given ?? {}) as Partial<SentPatch & Patch>;
+  const createsEntry = initial === undefined && sums?.length === 0;
+  return { sums: amounts ?? sums, set, remove, initial: createsEntry ? {} : initial, replacesExpiry };
+}
+
+function isWellFormed(given: object, isWide: boolean): given is ReceivedPatch {
+  const { remove = [], set = {}, sums } = given as Partial<Patch>;
   if (!Array.isArray(sums) || !Array.isArray(remove) || typeof set !== 'object' || set === null) return false;
   const isAmount = (one: unknown): boolean => Number.isFinite(one) || (isWide && typeof one === 'bigint');
   const isSum = (sum: Sum | null | undefined): boolean =>

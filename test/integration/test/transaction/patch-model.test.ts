@@ -51,7 +51,7 @@ function drawChange(random: Random): Change {
   const chosen = (...wanted: number[]) => lots.filter(([, lot]) => wanted.includes(lot)).map(([path]) => path);
   const numbers = (some: string[]) => Object.fromEntries(some.map((path) => [path, random.integer(-3, 6)]));
   const min = chosen(0, 1).length > 0 && random.fraction() < 0.3 ? 0 : undefined;
-  const initial = random.fraction() < 0.5 ? drawFlat(random) : undefined;
+  const initial = random.fraction() < 0.5 ? drawFlat(random) : chosen(0, 1).length > 0 ? undefined : {};
   return { increment: numbers(chosen(0, 1)), set: numbers(chosen(2)), remove: chosen(3), min, initial };
 }
 

@@ -424,9 +424,9 @@ describe.each(['one region', 'two regions'] as const)('in %s', (layout) => {
     const { begin, db } = await start(cluster);
     await cluster.run(totalsOf(db).createIndex('code', { on: 'code', unique: true }));
     const [early, twice, handing] = [await begin(), await begin(), await begin()];
-    early.totals.patch('b', { set: { code: 'x' } });
+    early.totals.patch('b', { set: { code: 'x' }, initial: { cents: 0 } });
     await cluster.run(totalsOf(db).patch('all', { set: { code: 'x' } }));
-    for (const key of ['c', 'd']) twice.totals.patch(key, { set: { code: 'y' } });
+    for (const key of ['c', 'd']) twice.totals.patch(key, { set: { code: 'y' }, initial: { cents: 0 } });
     handing.totals.patch('all', { remove: ['code'] });
     handing.totals.put('e', { cents: 1, code: 'x' });
     expect([await early.commit(), await twice.commit(), await handing.commit()]).toEqual([

@@ -49,5 +49,9 @@ export function patchCounterIn(caller: Caller, counters: TransactionCollection<n
 }
 
 function patchTo(value: Item): Patch<Item> {
-  return { set: { ...value }, remove: optionalFields.filter((field) => value[field] === undefined) };
+  return {
+    set: { ...value },
+    remove: optionalFields.filter((field) => value[field] === undefined),
+    initial: {} as Item,
+  };
 }

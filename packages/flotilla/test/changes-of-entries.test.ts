@@ -1,0 +1,190 @@
+// What `update`, `patch` and `rewrite` leave alone.
+import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest';
+import * as z from 'zod';
+import { type Database, deleteEntry, open } from '../src/index.ts';
+
+let db: Database;
+beforeAll(async () => {
+  db = await open();
+});
+afterAll(() => db.close());
+
+// biome-ignore lint/suspicious/noExplicitAny: the tests write values of several releases
+type Any = any;
+type Handle = Database.Collection<Any>;
+
+const ways = {
+  single: {
+    update: (of: Handle, key: string, change: (old: Any) => unknown) => of.update(key, change),
+    patch: (of: Handle, key: string, patch: Any): Promise<unknown> => of.patch(key, patch),
+  },
+  transaction: {
+    update: (of: Handle, key: string, change: (old: Any) => unknown) =>
+      db.transaction((tx) => tx.in(of).update(key, change)),
+    patch: (of: Handle, key: string, patch: Any): Promise<unknown> =>
+      db.transaction(async (tx) => tx.in(of).patch(key, patch)),
+  },
+};
+
+const Line = z.object({ sku: z.string(), unit: z.string().optional(), count: z.number() });
+const Order = z.object({
+  views: z.number(),
+  note: z.string().optional(),
+  to: z.object({ city: z.string() }),
+  lines: z.array(Line),
+});
+const [rope, sail] = [
+  { sku: 'rope', unit: 'm', count: 1, discount: 5 },
+  { sku: 'sail', unit: 'm', count: 1, discount: 7 },
+] as const;
+const order = { views: 0, currency: 'USD', note: 'n', to: { city: 'Oslo', zip: '0150' }, lines: [rope, sail] };
+
+describe.each(Object.entries(ways))('as a %s', (way, { patch, update }) => {
+  test('update deletes only for deleteEntry', async () => {
+    const users: Handle = db.collection(`users ${way}`);
+    await users.put('ada', { n: 1 });
+    await expect(update(users, 'ada', (user) => void user.n++)).rejects.toMatchObject({
+      code: 'invalidArgument',
+      message: expect.stringContaining('deleteEntry'),
+    });
+    expect(await users.get('ada')).toEqual({ n: 1 });
+    for (const result of [deleteEntry, deleteEntry, undefined]) {
+      expect(await update(users, 'ada', async () => result)).toBeUndefined();
+      expect(await users.has('ada')).toBe(false);
+    }
+  });
+
+  test.each([{}, { schema: z.any() }, { values: 'structured' }])(
+    'only increment and initial let a patch create an entry, with %o',
+    async (options) => {
+      const sessions: Handle = db.collection(`sessions ${way}`, options as object);
+      await sessions.clear();
+      await sessions.put('expired', { user: 'ada' }, { expiresAt: new Date(0) });
+      for (const key of ['absent', 'expired']) {
+        for (const refused of [{ set: { seenAt: 1 } }, { remove: ['user'] }, { increment: {}, set: { seenAt: 1 } }])
+          await expect(patch(sessions, key, refused)).rejects.toMatchObject({ code: 'notFound' });
+      }
+      expect(await sessions.count()).toBe(0);
+      await patch(sessions, 'absent', { set: { seenAt: 1 }, initial: {} });
+      await patch(sessions, 'expired', { increment: { n: 1 } });
+      expect(await sessions.getMany(['absent', 'expired'])).toEqual([{ seenAt: 1 }, { n: 1 }]);
+    },
+  );
+
+  test.each([{ schema: Order }, { updateSchema: Order }, { schema: Order, values: 'structured' }])(
+    'the fields of a later release stay (%#)',
+    async (options) => {
+      const name = `orders ${way}`;
+      const earlier: Handle = db.collection(name, options as object);
+      const later: Handle = db.collection(name, { values: options.values ?? 'json' } as object);
+      const after = async (change: object | ((old: Any) => unknown)) => {
+        await later.put('a', order);
+        await (typeof change === 'function' ? update(earlier, 'a', change as Any) : patch(earlier, 'a', change));
+        return later.get('a');
+      };
+      const withLines = (...lines: object[]) => ({ ...order, lines });
+      const rebuilt = (old: Any) => Order.parse(old);
+      const oar = { sku: 'oar', count: 1 };
+      expect(await after({ increment: { 'lines.1.count': 1 } })).toEqual(withLines(rope, { ...sail, count: 2 }));
+      expect(await after({ set: { 'to.city': 'Bergen' } })).toEqual({ ...order, to: { city: 'Bergen', zip: '0150' } });
+      expect(await after({ set: { to: { city: 'Bergen' } } })).toEqual({ ...order, to: { city: 'Bergen' } });
+      expect(await after({ remove: ['currency'] })).toEqual({ ...order, currency: undefined });
+      expect(await after((old) => ({ ...old, views: 1 }))).toEqual({ ...order, views: 1 });
+      expect(await after(rebuilt)).toEqual(order);
+      expect(await after(({ note: _, ...old }) => old)).toEqual({ ...order, note: undefined });
+      expect(await after((old) => ({ ...old, currency: undefined }))).toEqual({ ...order, currency: undefined });
+      // What the schema has not checked never gets a new value.
+      expect(await after((old) => ({ ...old, currency: 'EUR', isAdmin: true }))).toEqual(order);
+      for (const linesOf of [(old: Any) => old.lines, (old: Any) => rebuilt(old).lines]) {
+        const changed = (change: (lines: Any[]) => unknown) =>
+          after((old) => ({ ...old, lines: change(linesOf(old)) }));
+        expect(await changed((lines) => lines.toReversed())).toEqual(withLines(sail, rope));
+        expect(await changed((lines) => [oar, lines[1]])).toEqual(withLines(oar, sail));
+        expect(await changed((lines) => [{ ...lines[1], count: 3 }])).toEqual(withLines({ ...sail, count: 3 }));
+      }
+      const doubtful = (old: Any) => ({ ...old, lines: [{ sku: 'oar', unit: 'm', count: 1 }, sail] });
+      await expect(after(doubtful)).rejects.toThrow('value.lines[0]: update cannot tell');
+    },
+  );
+
+  test('a patch takes no default, trimming or fallback into a field that it does not name', async () => {
+    const schema = z
+      .object({
+        n: z.number(),
+        name: z.string().trim(),
+        state: z.enum(['open']).catch('open'),
+        tag: z.string().default(''),
+      })
+      .transform((item) => ({ ...item, double: 2 * item.n }));
+    const items: Handle = db.collection(`tidied ${way}`, { schema } as object);
+    await db.collection(items.name).put('a', { n: 1, name: ' a', state: 'parked', double: 2 });
+    await patch(items, 'a', { increment: { n: 1 } });
+    expect(await items.get('a')).toEqual({ n: 2, name: ' a', state: 'parked', double: 4 });
+    await patch(items, 'a', { set: { name: ' b' } });
+    expect(await items.get('a')).toMatchObject({ name: 'b' });
+  });
+
+  test.each([{}, { schema: z.object({ likes: z.number(), author: z.number() }) }])(
+    'numbers keep their digits (%#)',
+    async (options) => {
+      const posts: Handle = db.collection(`posts ${way}`, options as object);
+      const texts = db.collection(posts.name, { values: 'text' });
+      const [first, second] = ['1500000000000000121', '1500000000000000122'];
+      const textWith = (likes: number) =>
+        `{"likes":${likes},"author":${first},"far":1e400,"price":12.50,"seen":[${second},${first},-0]}`;
+      await texts.put('a', textWith(0));
+      await patch(posts, 'a', { increment: { likes: 1 } });
+      await update(posts, 'a', (post) => ({ ...post, likes: post.likes + 1 }));
+      expect(await texts.get('a')).toBe(textWith(2));
+      await expect(patch(posts, 'a', { increment: { author: -1.5e18 } })).rejects.toThrow('not exact');
+      const wide: Handle = db.collection(posts.name, { values: 'structured' });
+      await expect(patch(wide, 'a', { increment: { likes: 1 } })).rejects.toThrow('would round');
+      await expect(update(wide, 'a', (post) => post)).rejects.toThrow('would round');
+      await patch(posts, 'a', { set: { author: Number(first) } });
+      expect(await texts.get('a')).toContain('"author":1500000000000000000,');
+    },
+  );
+
+  test('a long integer that has moved keeps its digits, unless it could be another', async () => {
+    const posts: Handle = db.collection(`moved ${way}`);
+    const texts = db.collection(posts.name, { values: 'text' });
+    await texts.put('a', '{"by":9007199254740993,"seen":[1500000000000000121,1500000000000000122]}');
+    await expect(update(posts, 'a', ({ seen }) => ({ seen: seen.slice(1) }))).rejects.toThrow('several long integers');
+    await update(posts, 'a', ({ by, seen }) => ({ author: by, seen: [0, ...seen] }));
+    expect(await texts.get('a')).toBe('{"author":9007199254740993,"seen":[0,1500000000000000121,1500000000000000122]}');
+  });
+});
+
+test('an update drops the fields of the variant that it leaves', async () => {
+  const schema = z.union([
+    z.object({ kind: z.literal('card'), pan: z.string() }),
+    z.object({ kind: z.literal('cash') }),
+  ]);
+  const payments = db.collection('payments', { schema });
+  await db.collection('payments').put('a', { kind: 'card', pan: '4242', currency: 'USD' });
+  expect(await payments.update('a', (old) => ({ ...old, kind: 'cash' as const }))).toEqual({
+    kind: 'cash',
+    currency: 'USD',
+  });
+});
+
+test('a rewrite drops the fields and entries that its function drops, and no others', async () => {
+  const items = db.collection('rewritten', { schema: z.object({ n: z.number() }) });
+  for (const n of [1, 2]) await db.collection('rewritten').put(`${n}`, { n, old: true, later: true });
+  const result = await items.rewrite<{ n: number; old: true }>('strip', ({ old: _, ...item }) =>
+    item.n === 2 ? deleteEntry : item,
+  );
+  expect(result).toEqual({ read: 2, changed: 2 });
+  expect(await items.getMany(['1', '2'])).toEqual([{ n: 1, later: true }, undefined]);
+});
+
+test('the type of an update has undefined in the place of deleteEntry', async () => {
+  const counts = db.collection<number>('typed');
+  expectTypeOf(await counts.update('a', (n = 0) => n + 1)).toEqualTypeOf<number>();
+  expectTypeOf(await counts.update('a', (n = 0) => (n > 1 ? n - 1 : deleteEntry))).toEqualTypeOf<number | undefined>();
+  expectTypeOf(await counts.update('a', async () => deleteEntry)).toEqualTypeOf<undefined>();
+  const inside = await db.transaction((tx) => tx.in(counts).update('a', () => deleteEntry));
+  expectTypeOf(inside).toEqualTypeOf<number | undefined>();
+  // @ts-expect-error No other symbol deletes.
+  await expect(counts.update('a', () => Symbol('deleteEntry'))).rejects.toThrow('a symbol');
+});
