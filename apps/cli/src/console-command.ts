@@ -32,7 +32,7 @@ export const serveConsole: Command<ConsoleArguments> = async (context, { port = 
 };
 
 function explainListening(cause: unknown): never {
-  if (!(cause instanceof Error) || !hasCode(cause, 'addressInUse', 'permissionDenied')) throw cause;
+  if (!Error.isError(cause) || !hasCode(cause, 'addressInUse', 'permissionDenied')) throw cause;
   const code = hasCode(cause, 'addressInUse') ? exitCode.portInUse : exitCode.notPermitted;
   throw new CommandError(cause.message, code, { cause, hint: 'without --port, a free port is taken' });
 }

@@ -81,7 +81,7 @@ export function describeFailure(error: unknown, isOnDirectory = false): FailureR
       hint: 'run flotilla restore again with the same file',
     };
   }
-  if (!(error instanceof Error)) return { message: String(error), exitCode: exitCode.internal };
+  if (!Error.isError(error)) return { message: String(error), exitCode: exitCode.internal };
   if (error.name === 'BackupError') {
     const { code, hint, message } = error as BackupError;
     return { message, exitCode: exitCodeOfBackupError[code] ?? exitCode.internal, hint };
@@ -98,12 +98,12 @@ export function describeFailure(error: unknown, isOnDirectory = false): FailureR
 function isDenied(error: Error): boolean {
   const code = codeOf(error);
   if (code === 'denied' || code === 'permissionDenied' || code === 'unauthenticated') return true;
-  return error.cause instanceof Error && isDenied(error.cause);
+  return Error.isError(error.cause) && isDenied(error.cause);
 }
 
 /** Whether a put that failed is worth repeating. Only what the cluster refuses for good is not. */
 export function classifyPutFailure(error: unknown): FailureKind {
-  const code = error instanceof Error ? codeOf(error) : undefined;
+  const code = Error.isError(error) ? codeOf(error) : undefined;
   // A collection reports a missing right as `rejected`, with the denial as its cause.
   if (code === 'denied' || (code === 'rejected' && isDenied(error as Error))) return { type: 'denied' };
   const isFinal = code === 'invalidArgument' || code === 'rejected' || code === 'duplicate';
@@ -115,7 +115,7 @@ function withCauses(error: Error): string {
   let message = error.message;
   // An error of the scheduler's client has put its cause into plain words.
   const causeOf = ({ cause, name }: Error): unknown => (name === 'SchedulerError' ? undefined : cause);
-  for (let cause = causeOf(error); cause instanceof Error; cause = causeOf(cause)) {
+  for (let cause = causeOf(error); Error.isError(cause); cause = causeOf(cause)) {
     if (!message.includes(cause.message)) message += `: ${cause.message}`;
   }
   return message;

@@ -120,7 +120,7 @@ async function run(): Promise<number> {
     const failure = describeFailure(error, isOnDirectory);
     terminal.writeError(`${terminal.style('error', 'red', 'error:')} ${failure.message}\n`);
     if (failure.hint !== undefined) terminal.writeError(`${terminal.style('error', 'dim', failure.hint)}\n`);
-    if (failure.exitCode === exitCode.internal && error instanceof Error && error.stack !== undefined) {
+    if (failure.exitCode === exitCode.internal && Error.isError(error) && error.stack !== undefined) {
       terminal.writeError(`${error.stack}\n`);
     }
     return failure.exitCode;

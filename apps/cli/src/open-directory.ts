@@ -88,7 +88,7 @@ function notPermitted(path: string): CommandError {
 
 /** Errors are told apart by their codes, because the console has its own copies of the classes. */
 function explained(cause: unknown, path: string): unknown {
-  if (!(cause instanceof Error)) return cause;
+  if (!Error.isError(cause)) return cause;
   if (hasCode(cause, 'engineLocked')) {
     return new CommandError(`${path} is in use by a process that does not share it`, exitCode.notDone, {
       cause,

@@ -1,4 +1,5 @@
 import { parseDuration, parseTime } from '@flotilla/runtime';
+import { isBuiltInError } from '@flotilla/runtime/internal';
 import { InvalidArgumentError, Option } from 'commander';
 
 /** A time that was given as a duration ago. */
@@ -19,7 +20,7 @@ export function atOption(purpose: string, nowMs: () => number): Option {
       const [time, agoMs] = [parseTime(text, nowMs()), parseDuration(text)];
       return agoMs === undefined ? time : new TimeAgo(time, agoMs);
     } catch (error) {
-      throw error instanceof RangeError ? new InvalidArgumentError(error.message) : error;
+      throw isBuiltInError(error, 'RangeError') ? new InvalidArgumentError(error.message) : error;
     }
   });
 }

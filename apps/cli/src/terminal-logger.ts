@@ -29,7 +29,7 @@ export function createTerminalLogger(terminal: Terminal, fields: LogFields = {})
 }
 
 function fieldText(value: unknown): string {
-  if (value instanceof Error) return JSON.stringify(value.message);
+  if (Error.isError(value)) return JSON.stringify(value.message);
   return (
     JSON.stringify(value, (_name, part: unknown) => (typeof part === 'bigint' ? String(part) : part)) ?? 'undefined'
   );

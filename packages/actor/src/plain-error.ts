@@ -8,7 +8,7 @@ export interface PlainError {
 
 /** Flattens whatever was thrown. */
 export function flattenError(thrown: unknown): PlainError {
-  if (!(thrown instanceof Error)) return { name: 'Error', message: String(thrown), stack: undefined, code: undefined };
+  if (!Error.isError(thrown)) return { name: 'Error', message: String(thrown), stack: undefined, code: undefined };
   const code = 'code' in thrown && typeof thrown.code === 'string' ? thrown.code : undefined;
   return { name: thrown.name, message: thrown.message, stack: thrown.stack, code };
 }

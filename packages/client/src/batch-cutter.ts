@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import type { Timers } from '@flotilla/runtime';
 import { InvalidArgumentError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
@@ -74,7 +75,7 @@ async function* readInput<Item>(
     while (!isOver) {
       try {
         const next = iterator.next();
-        if (next instanceof Promise && (await isSlow(next, lingerMs, timers))) yield { type: 'pause' };
+        if (types.isPromise(next) && (await isSlow(next, lingerMs, timers))) yield { type: 'pause' };
         const result = await next;
         isOver = result.done === true;
         yield result.done === true ? { type: 'end' } : { type: 'write', write: toWrite(result.value) };

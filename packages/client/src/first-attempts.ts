@@ -4,8 +4,10 @@
 //
 // The fast path decides nothing but success. An attempt that fails, takes long, is cancelled or meets `close` is handed over to the
 // general path, as that path's own first attempt. So both paths have one set of rules on what may be repeated.
+
 import { kvrpcpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import { assert, DeadlineQueue, onceAborted, type QueuedDeadline, type Runtime } from '@flotilla/runtime';
+import { isAbortSignal } from '@flotilla/runtime/internal';
 import type { Admission } from './admission/admission.ts';
 import { type AttemptLimits, toMaxWaitField, toWaitField, withinLimits } from './attempt-limits.ts';
 import type { RawClientConfig } from './config.ts';
@@ -86,7 +88,7 @@ export class FirstAttempts {
     const startMs = runtime.clock.monotonicMs();
     const { signal, sinceMs = startMs, timeoutMs = config.requestTimeoutMs } = options;
     // The general path refuses a signal that has aborted, or is none, before anything is sent.
-    if (signal !== undefined && (!(signal instanceof AbortSignal) || signal.aborted)) return undefined;
+    if (signal !== undefined && (!isAbortSignal(signal) || signal.aborted)) return undefined;
     // The queue has to hand an attempt over before the call's time has ended.
     const hasTime = typeof timeoutMs === 'number' && timeoutMs - (startMs - sinceMs) >= this.#waitMs;
     if (!hasTime || (readPreference === 'any' && !isWrite)) return undefined;

@@ -135,6 +135,6 @@ export function endedStream(end: Exclude<StreamEvent<never>, { type: 'message' }
 }
 
 function refusalOf(error: unknown): Extract<AttemptOutcome<never>, { type: 'refused' | 'broken' }> {
-  const isInvalid = error instanceof Error && hasCode(error, 'invalidArgument');
+  const isInvalid = Error.isError(error) && hasCode(error, 'invalidArgument');
   return isInvalid ? { type: 'refused', isInvalid, cause: error } : { type: 'broken', cause: error };
 }

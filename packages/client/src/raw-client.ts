@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import type { flotillapb } from '@flotilla/protocol';
 import { copyBytes, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
 import type { Items } from './batch-cutter.ts';
@@ -253,6 +254,6 @@ function concurrencyOf(batch: BatchOptions, otherwise: number): number {
 }
 
 function checkSize(field: string, bytes: Uint8Array, limit: number): void {
-  if (!(bytes instanceof Uint8Array)) throw new InvalidArgumentError(`${field}: must be a Uint8Array`);
+  if (!types.isUint8Array(bytes)) throw new InvalidArgumentError(`${field}: must be a Uint8Array`);
   if (bytes.length > limit) throw new InvalidArgumentError(`${field}: ${bytes.length} bytes, the limit is ${limit}`);
 }

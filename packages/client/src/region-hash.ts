@@ -38,5 +38,5 @@ export async function fetchRegionHash(
   if (outcome.type === 'answered') return { type: 'answered', response: outcome.response };
   if (deadline.ended !== undefined) throw deadline.ended;
   const { cause } = outcome;
-  return { type: 'silent', reason: cause instanceof Error ? cause.message : String(cause) };
+  return { type: 'silent', reason: Error.isError(cause) ? cause.message : String(cause) };
 }

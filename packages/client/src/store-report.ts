@@ -57,7 +57,7 @@ export async function askStores<Request, Response>(
         // What one store does not tell this caller, none does.
         if (refusal instanceof DeniedError) throw refusal;
         const { cause } = outcome;
-        const reason = cause instanceof Error ? cause.message : String(cause);
+        const reason = Error.isError(cause) ? cause.message : String(cause);
         return { type: 'silent', store, reason, isUnsupported: refusal !== undefined };
       }),
     );

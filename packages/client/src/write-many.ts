@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { keyText } from '@flotilla/region';
 import { runBounded, type Timers } from '@flotilla/runtime';
 import { type CutBatch, cutBatches, type Items } from './batch-cutter.ts';
@@ -41,8 +42,8 @@ export async function writeMany<Item>(
   let succeeded = 0;
   let begun = 0;
   const cut =
-    Array.isArray(items) || items instanceof Set
-      ? cutBatches(takeNow(items, toWrite), (write) => write, config, timers)
+    Array.isArray(items) || types.isSet(items)
+      ? cutBatches(takeNow(items as Iterable<Item>, toWrite), (write) => write, config, timers)
       : cutBatches(items, toWrite, config, timers);
   const batches = keepKeyOrder(cut, () => failures.length > 0);
   await runBounded(batches, options.concurrency, async ({ first, writes, invalid, end }) => {

@@ -1,5 +1,6 @@
-import { inspect } from 'node:util';
+import { inspect, types } from 'node:util';
 import { type KnownOptions, rangeFlawOf } from '@flotilla/runtime';
+import { isAbortSignal } from '@flotilla/runtime/internal';
 import { checkMs, TransactionError } from '@flotilla/txn-client';
 import { readableTextOf, tuplePartsOf, tupleTextOf } from '@flotilla/txn-format';
 
@@ -46,14 +47,14 @@ export function shown(value: unknown): string {
 
 /** A key as an error message shows it. The command opens every collection with keys of bytes, so those are shown as the text or tuple that they are. */
 export function shownOwnKey(key: unknown): string {
-  if (!(key instanceof Uint8Array)) return shown(key);
+  if (!types.isUint8Array(key)) return shown(key);
   return shown(readableTextOf(key) ?? (tupleTextOf(key) === undefined ? key : tuplePartsOf(key)));
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for what is no object of options, and for an unknown option, by its name. */
 export function checkOptions(call: string, options: unknown, known: object): void {
   if (options === undefined) return;
-  const isOther = Array.isArray(options) || ArrayBuffer.isView(options) || options instanceof AbortSignal;
+  const isOther = Array.isArray(options) || ArrayBuffer.isView(options) || isAbortSignal(options);
   if (typeof options !== 'object' || options === null || isOther) {
     throw invalid(`${call}: expected an object of options, got ${shown(options)}`);
   }
@@ -67,7 +68,7 @@ export function checkOptions(call: string, options: unknown, known: object): voi
   }
   const { maxStaleMs, signal, timeoutMs } = given;
   checkMs('maxStaleMs', maxStaleMs as number | undefined);
-  if (signal !== undefined && !(signal instanceof AbortSignal)) throw invalid('signal: must be an AbortSignal');
+  if (signal !== undefined && !isAbortSignal(signal)) throw invalid('signal: must be an AbortSignal');
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
     throw invalid(`timeoutMs: must be a number above 0, got ${shown(timeoutMs)}`);
   }

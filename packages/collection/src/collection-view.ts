@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { type CallPlans, observeAs, observed, observeMethods, subjectOf } from '@flotilla/client/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { BytePair, ByteRange, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
@@ -144,7 +145,7 @@ export class CollectionView<Value, Key = string> {
     const aggregation = new Aggregation(this.#shape, range);
     const check = checkOfKeys(this.#shape, range);
     const coming = this.#reader();
-    await aggregateRange(coming instanceof Promise ? await coming : coming, stored, aggregation);
+    await aggregateRange(types.isPromise(coming) ? await coming : coming, stored, aggregation);
     if (check !== undefined) await check(aggregation.totals.count > 0);
     return aggregation;
   }
@@ -155,7 +156,7 @@ export class CollectionView<Value, Key = string> {
     const stored = [...keys].map((key) => this.#shape.storedKey(key));
     const reader = this.#reader(stored);
     // Not awaited unless it has to be: the read sees the transaction's writes as they are at the call.
-    return reader instanceof Promise ? reader.then((ready) => ready.readPairs(stored)) : reader.readPairs(stored);
+    return types.isPromise(reader) ? reader.then((ready) => ready.readPairs(stored)) : reader.readPairs(stored);
   }
 
   #walk<Item>(
@@ -185,7 +186,7 @@ export async function* itemsOf<Item>(
   itemOf: (pair: BytePair) => Item,
 ): AsyncGenerator<Item> {
   const coming = reader();
-  const runs = selectedRuns(coming instanceof Promise ? await coming : coming, range, selector, limit);
+  const runs = selectedRuns(types.isPromise(coming) ? await coming : coming, range, selector, limit);
   for await (const run of runs) for (const pair of run) yield itemOf(pair);
 }
 

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { type CallPlans, currentCall, during, observed, observeMethods, subjectOf } from '@flotilla/client/internal';
 import { type CallKind, weightOf, weightOfRange } from '@flotilla/client/routing';
 import { kvrpcpb } from '@flotilla/protocol';
@@ -157,7 +158,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
         return expiry.keeps ? this.#putKeepingExpiry(write, options) : this.#write(write, options);
       };
       const stored = this.#shape.storedValue(value, expiry);
-      return (stored instanceof Promise ? stored.then(send) : send(stored)).then(versionOf);
+      return (types.isPromise(stored) ? stored.then(send) : send(stored)).then(versionOf);
     } catch (error) {
       return Promise.reject(error);
     }

@@ -22,7 +22,7 @@ const diskFullText = /no space left on device|disk quota exceeded|not enough spa
 export function toEngineError(thrown: unknown, what: string, path: string | undefined): EngineError {
   if (thrown instanceof EngineError) return thrown;
   let code: EngineErrorCode | undefined;
-  for (let error = thrown; error instanceof Error; error = error.cause) {
+  for (let error = thrown; Error.isError(error); error = error.cause) {
     if (diskFullText.test(error.message)) code = 'diskFull';
     else {
       const level: unknown = 'code' in error ? error.code : undefined;
@@ -30,10 +30,10 @@ export function toEngineError(thrown: unknown, what: string, path: string | unde
       code = known ?? (error === thrown ? undefined : 'engineIo');
     }
   }
-  const reason = thrown instanceof Error ? innermost(thrown).message : String(thrown);
+  const reason = Error.isError(thrown) ? innermost(thrown).message : String(thrown);
   return new EngineError(code ?? 'engineIo', `${what} failed: ${reason}`, path, { cause: thrown });
 }
 
 function innermost(error: Error): Error {
-  return error.cause instanceof Error ? innermost(error.cause) : error;
+  return Error.isError(error.cause) ? innermost(error.cause) : error;
 }

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { raft_serverpb } from '@flotilla/protocol';
 import { assert } from '@flotilla/runtime';
 import { CorruptedRecordError, type RecordDamage } from './corrupted-record-error.ts';
@@ -159,7 +160,7 @@ export class RaftLogStore {
     place: Pick<RecordDamage, 'kind' | 'regionId' | 'index'>,
   ): Uint8Array {
     const payload = openRecord(key, record);
-    if (payload instanceof Uint8Array) return payload;
+    if (types.isUint8Array(payload)) return payload;
     throw new CorruptedRecordError(this.engine.path, { ...place, ...payload });
   }
 

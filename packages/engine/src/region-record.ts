@@ -1,5 +1,6 @@
 // Records of the kv database that belong to the store and its regions: protobuf behind a checksum, as in the raft database. They
 // are written together with the data they speak of, in one batch.
+import { types } from 'node:util';
 import { metapb, raft_serverpb } from '@flotilla/protocol';
 import { CorruptedRecordError, type RecordKind } from './corrupted-record-error.ts';
 import type { EngineReader, WriteBatch } from './engine.ts';
@@ -69,7 +70,7 @@ function read<Value>(
   const record = reader.getSync(key);
   if (record === undefined) return undefined;
   const payload = openRecord(key, record);
-  if (payload instanceof Uint8Array) return decode(payload);
+  if (types.isUint8Array(payload)) return decode(payload);
   throw new CorruptedRecordError(reader.path, { ...place, index: undefined, ...payload });
 }
 

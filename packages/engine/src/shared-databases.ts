@@ -3,7 +3,9 @@
 //
 // Which thread is the host stands in memory that threads inherit from the one that starts them. So when this module is loaded, it makes
 // that memory, listens for threads that end, and joins the addon gate, which threads inherit in the same way.
+
 import { createHash } from 'node:crypto';
+import { types } from 'node:util';
 import {
   BroadcastChannel,
   getEnvironmentData,
@@ -31,7 +33,7 @@ joinAddonGate();
 
 function sharedTable(): SharedArrayBuffer {
   const inherited: unknown = getEnvironmentData(environmentKey);
-  if (inherited instanceof SharedArrayBuffer) return inherited;
+  if (types.isSharedArrayBuffer(inherited)) return inherited;
   const created = new SharedArrayBuffer(places * 12);
   setEnvironmentData(environmentKey, created as unknown as string);
   return created;

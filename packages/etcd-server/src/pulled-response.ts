@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import type { PulledResponse } from '@flotilla/rpc/server';
 import { etcdError } from './etcd-error.ts';
 
@@ -20,7 +21,7 @@ export async function pullPieces(response: PulledResponse, take: (piece: Uint8Ar
 export async function allPieces(
   response: Uint8Array | readonly Uint8Array[] | PulledResponse,
 ): Promise<readonly Uint8Array[]> {
-  if (!('next' in response)) return response instanceof Uint8Array ? [response] : response;
+  if (!('next' in response)) return types.isUint8Array(response) ? [response] : response;
   const pieces: Uint8Array[] = [];
   if (await pullPieces(response, (piece) => pieces.push(piece))) return pieces;
   throw etcdError('noLeader');

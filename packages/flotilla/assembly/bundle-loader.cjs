@@ -20,6 +20,11 @@ const usesCache = isPlainNode && !process.env.NODE_DISABLE_COMPILE_CACHE;
 /** How a `require` says that it cannot load an ES module. The second is Node 20's under a loader hook. */
 const refusalsOfModules = ['ERR_REQUIRE_ESM', 'ERR_VM_MODULE_LINK_FAILURE'];
 
+// Jest's jsdom environment hides these globals of Node, which the bundles and LevelDB's and gRPC's libraries need.
+for (const name of ['TextDecoder', 'TextEncoder', 'clearImmediate', 'setImmediate', 'structuredClone']) {
+  globalThis[name] ??= runInThisContext(name);
+}
+
 /** Invariant: all entries of a process get their bundles in the same way, so that each class exists once. */
 module.exports = function loadEntry(bundle, requireModule) {
   if (usesCache) return load(bundle);

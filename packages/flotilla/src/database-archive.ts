@@ -10,6 +10,7 @@ import { CancelledError } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
 import type { PreparedDirectory } from '@flotilla/embedded/archived';
 import { createSystemRuntime, hasCode, optionCheck, parseDuration, silentLogger } from '@flotilla/runtime';
+import { isUrl } from '@flotilla/runtime/internal';
 import type { ArchiveOptions } from './archive-options.ts';
 import { warnOfRestoreNote, warnOfRestoreWait } from './restore-warnings.ts';
 
@@ -33,9 +34,9 @@ export function archiveOf(
   timeoutMs: number,
 ): DatabaseArchive {
   if (directory === undefined) throw new TypeError("archive needs a directory, as in open('./data', { archive })");
-  const options: ArchiveOptions = typeof archive === 'string' || archive instanceof URL ? { url: archive } : archive;
+  const options: ArchiveOptions = typeof archive === 'string' || isUrl(archive) ? { url: archive } : archive;
   const { interval, keep, keyFile, restore, takeOver, url } = options ?? {};
-  if (typeof url !== 'string' && !(url instanceof URL)) {
+  if (typeof url !== 'string' && !isUrl(url)) {
     throw new TypeError("archive must be a directory, 's3://bucket/prefix', or { url } with one of them");
   }
   checkOptions(options);

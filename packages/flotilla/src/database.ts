@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import type { BackupSize } from '@flotilla/client';
 import { namingCaller, observeAs, observeMethods, type RawClient } from '@flotilla/client/internal';
 import type {
@@ -460,7 +461,7 @@ function byteRangeOf(range: ScanRange<TextOrBytes>): Omit<ScanRange<Uint8Array>,
 
 /** @throws {TypeError} for what is neither text nor bytes, and for text that is not well formed. */
 function bytesOf(content: TextOrBytes): Uint8Array {
-  if (content instanceof Uint8Array) return content;
+  if (types.isUint8Array(content)) return content;
   if (typeof content !== 'string') throw new TypeError(`expected a string or bytes, got ${typeof content}`);
   const bytes = utf8BytesOf(content);
   if (bytes === undefined) throw new TypeError('the text holds half of a surrogate pair');

@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url';
+import { isUrl } from '@flotilla/runtime/internal';
 
 /**
  * The path that the first argument of `open` names; `undefined` for a database in memory.
@@ -13,7 +14,7 @@ export function directoryOf(given: string | URL | undefined): string | undefined
 }
 
 function pathOf(given: string | URL): string {
-  if (given instanceof URL) {
+  if (isUrl(given)) {
     if (given.protocol === 'file:') return fileURLToPath(given);
     throw new TypeError(
       `the directory must be a path or a file: URL, got a ${given.protocol} URL; connect reaches a cluster`,

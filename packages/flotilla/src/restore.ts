@@ -1,5 +1,6 @@
 import { CancelledError } from '@flotilla/client';
 import { createSystemRuntime, optionCheck, parseDuration, parseTime, silentLogger } from '@flotilla/runtime';
+import { isUrl } from '@flotilla/runtime/internal';
 import { directoryOf } from './directory-argument.ts';
 import { warnOfRestoreNote, warnOfRestoreWait } from './restore-warnings.ts';
 
@@ -60,7 +61,7 @@ export async function restore(
 ): Promise<RestoreResult> {
   checkOptions(options);
   const { at, keyFile, onProgress, signal: caller, trial: isTrial = false } = options;
-  if (typeof source !== 'string' && !(source instanceof URL)) {
+  if (typeof source !== 'string' && !isUrl(source)) {
     throw new TypeError("the source must be a path or a URL, as in restore('s3://bucket/shop', './data')");
   }
   const path = directoryOf(directory);

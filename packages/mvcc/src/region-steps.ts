@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { RequestKind } from '@flotilla/raftstore';
 import { assert, type Runtime } from '@flotilla/runtime';
@@ -196,12 +197,12 @@ export class RegionSteps {
     if (entered.type === 'refused') return refuse(entered.error);
     change.whenEntered?.();
     const preparing = this.prepared(context, entered);
-    const prepared = preparing instanceof Promise ? await preparing : preparing;
+    const prepared = types.isPromise(preparing) ? await preparing : preparing;
     if (prepared.type === 'refused') return refuse(prepared.error);
     const latched = this.latches.acquire(recordLatch === undefined ? keys : [...keys, recordLatch]);
-    const queuedAtMs = latched instanceof Promise ? this.runtime.clock.monotonicMs() : undefined;
+    const queuedAtMs = types.isPromise(latched) ? this.runtime.clock.monotonicMs() : undefined;
     if (queuedAtMs !== undefined) noteWait(context);
-    const held = latched instanceof Promise ? await latched : latched;
+    const held = types.isPromise(latched) ? await latched : latched;
     let settled: Promise<void> | undefined;
     try {
       if (queuedAtMs !== undefined && this.#hasCallerGone(context, queuedAtMs)) return refuse(callerHasGone);

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { DamageError } from '@flotilla/engine';
 import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
@@ -124,8 +125,8 @@ export class SnapshotReads {
       seen = steps.storage.view(context);
     }
     const prepared = steps.prepared(context, seen);
-    if (prepared instanceof Promise) await prepared;
-    const view = prepared instanceof Promise ? this.#view(context) : steps.withSafePoint(prepared);
+    if (types.isPromise(prepared)) await prepared;
+    const view = types.isPromise(prepared) ? this.#view(context) : steps.withSafePoint(prepared);
     if (view.type === 'refused') return refusal(view.error);
     const wait = new CommitWait(steps, context);
     const getting = gets.length === 0 ? undefined : this.#getAll(reads, view.value, wait);

@@ -16,7 +16,7 @@ const cures: readonly (readonly [RegExp, string])[] = [
 /** The remedy for a file system error, preceded by a semicolon. Empty if no remedy is known. */
 export function cureOf(cause: unknown): string {
   const texts: string[] = [];
-  for (let error = cause; error instanceof Error; error = error.cause) {
+  for (let error = cause; Error.isError(error); error = error.cause) {
     texts.push(String((error as NodeJS.ErrnoException).code), error.message);
   }
   const cure = cures.find(([pattern]) => texts.some((text) => pattern.test(text)))?.[1];

@@ -34,7 +34,7 @@ export function meaningOf<Code extends string>(
   meanings: Readonly<Record<string, Code>>,
 ): Code | 'internal' {
   let code: Code | 'internal' = 'internal';
-  for (let error = cause; error instanceof Error; error = error.cause) {
+  for (let error = cause; Error.isError(error); error = error.cause) {
     const key = isFileFailure(error) ? 'fileFailure' : (error as { readonly code?: string }).code;
     code = meanings[key ?? ''] ?? code;
   }
@@ -43,5 +43,5 @@ export function meaningOf<Code extends string>(
 
 /** The message of an error, or a description of any other thrown value. */
 export function reasonOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message : String(cause);
+  return Error.isError(cause) ? cause.message : String(cause);
 }

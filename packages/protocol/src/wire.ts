@@ -168,11 +168,12 @@ function emptyScratch(): Writer {
 
 /** Decodes all of `bytes`; every failure becomes a `WireError` that names the message. */
 export function decodeWhole<T, Whole>(codec: Codec<T, Whole>, name: string, bytes: Uint8Array): Whole {
-  const reader = Reader.create(bytes);
+  // `create` refuses a Uint8Array of another realm.
+  const reader = Buffer.isBuffer(bytes) ? Reader.create(bytes) : new Reader(bytes);
   try {
     return codec.decodeFrom(reader, reader.len);
   } catch (cause) {
-    throw new WireError(`${name}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+    throw new WireError(`${name}: ${Error.isError(cause) ? cause.message : String(cause)}`, { cause });
   }
 }
 

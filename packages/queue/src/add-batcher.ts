@@ -123,7 +123,7 @@ export class AddBatcher {
   }
 
   #failUpTo(arrivedAtMs: number, error: TransactionError): void {
-    const reason = error.cause instanceof Error ? ` (${error.cause.message})` : '';
+    const reason = Error.isError(error.cause) ? ` (${error.cause.message})` : '';
     const text = `the job was not added: it waited behind earlier jobs, for which the database was unavailable${reason}`;
     const failure = new TransactionError('unavailable', text, { cause: error });
     for (let first = this.#line.oldest?.item; first !== undefined; first = this.#line.oldest?.item) {

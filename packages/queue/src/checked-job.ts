@@ -46,7 +46,7 @@ export function checkedJob(
     trace: currentCall()?.traceParent,
   };
   const encoded = shape.content(value);
-  if (!(encoded instanceof Promise)) return { content: Buffer.from(encoded), ...job };
+  if (!types.isPromise(encoded)) return { content: Buffer.from(encoded), ...job };
   const content = encoded.then((late) => Buffer.from(late));
   // A transaction that is rolled back never asks.
   content.catch(() => {});

@@ -20,7 +20,7 @@ export class StallWatch {
       if (this.#silentMs < limits.stallMs) return;
       this.#silentMs = 0;
       const cause = this.#cause;
-      const reason = cause instanceof Error ? cause.message : 'the database answers too slowly';
+      const reason = Error.isError(cause) ? cause.message : 'the database answers too slowly';
       const text = `for ${limits.stallMs / 1_000} s the worker has tried in vain to ${what}: ${reason}`;
       report(new TransactionError('unavailable', text, { cause }));
     });

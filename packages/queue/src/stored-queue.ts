@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import {
   callOptions,
   checkOptions,
@@ -87,7 +88,7 @@ export class StoredQueue<Value> implements Queue<Value> {
     const job = checkedJob(this.#store.shape, value, options);
     const { signal, timeoutMs } = options ?? {};
     // A value that its schema refuses, and a job that may be rejected, must not fail the jobs that would share their transaction.
-    const { length } = job.content instanceof Promise ? await job.content : job.content;
+    const { length } = types.isPromise(job.content) ? await job.content : job.content;
     // A fence holds for a whole transaction too.
     if (signal === undefined && timeoutMs === undefined && job.ifExists !== 'reject' && !isBehindFence())
       return this.#batcher.add(job, length);

@@ -29,12 +29,12 @@ export class RaftStoreError extends CodedError<RaftStoreErrorCode> {
 /** Names what stopped a store: a full disk, a disk that fails, a damaged record, or a defect. */
 export function toStoreError(what: string, cause: unknown): RaftStoreError {
   if (cause instanceof RaftStoreError) return cause;
-  const detail = cause instanceof Error ? cause.message : String(cause);
+  const detail = Error.isError(cause) ? cause.message : String(cause);
   return new RaftStoreError(classify(cause), `${what}: ${detail}`, { cause });
 }
 
 function classify(cause: unknown): RaftStoreErrorCode {
-  for (let error: unknown = cause; error instanceof Error; error = error.cause) {
+  for (let error: unknown = cause; Error.isError(error); error = error.cause) {
     const code = (error as { code?: unknown }).code;
     if (code === 'noSpace' || code === 'diskFull' || code === 'ENOSPC' || /no space left/i.test(error.message)) {
       return 'diskFull';

@@ -87,7 +87,7 @@ export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
         onRegionResult(result);
       },
       onFailure: ({ task, code, cause }) => {
-        const message = cause instanceof Error ? cause.message : String(cause ?? code);
+        const message = Error.isError(cause) ? cause.message : String(cause ?? code);
         if (code !== 'workerClosed') onRegionTaskEnd(task, message);
         onRegionResult({
           type: 'failed',
@@ -126,7 +126,7 @@ export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
       name: 'split-check',
       onResult: onSplitCheckResult,
       onFailure: ({ task, code, cause }) => {
-        const message = cause instanceof Error ? cause.message : String(cause ?? code);
+        const message = Error.isError(cause) ? cause.message : String(cause ?? code);
         const { regionId, mode } = task;
         onSplitCheckResult({ type: 'failed', regionId, mode, code: codeOf(cause) ?? code, message });
       },
@@ -136,6 +136,6 @@ export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
 }
 
 function codeOf(cause: unknown): string | undefined {
-  const code = cause instanceof Error ? (cause as { code?: unknown }).code : undefined;
+  const code = Error.isError(cause) ? (cause as { code?: unknown }).code : undefined;
   return typeof code === 'string' ? code : undefined;
 }

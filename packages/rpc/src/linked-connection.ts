@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { Deadline, directWay, type Runtime, untilAborted } from '@flotilla/runtime';
+import { isBuiltInError } from '@flotilla/runtime/internal';
 import { dial, handshakeMs } from '@flotilla/security';
 import { onRetired } from '@flotilla/security/internal';
 
@@ -77,6 +78,6 @@ export async function openLinked<Made>(options: LinkedOptions, handshake: Handsh
 
 /** The failure of a name with several addresses has no message of its own. */
 function refuse(address: string, cause: Error): never {
-  const reasons = cause instanceof AggregateError ? cause.errors : [cause];
+  const reasons = isBuiltInError(cause, 'AggregateError') ? cause.errors : [cause];
   throw new Error(`cannot connect to ${address}: ${reasons.map(({ message }) => message).join(', ')}`, { cause });
 }

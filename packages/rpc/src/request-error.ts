@@ -61,7 +61,7 @@ export function statusOf(error: unknown): CallStatus {
     const { code, message, metadata, trailers } = error;
     return { code: statusOfCode[code], details: message, ...(metadata && { metadata }), ...(trailers && { trailers }) };
   }
-  if (error instanceof Error && hasCode(error, 'engineCorrupted'))
+  if (Error.isError(error) && hasCode(error, 'engineCorrupted'))
     return { code: status.DATA_LOSS, details: error.message };
   const code = (error as { readonly code?: unknown } | null)?.code;
   return { code: status.INTERNAL, details: typeof code === 'string' ? `internal error: ${code}` : 'internal error' };

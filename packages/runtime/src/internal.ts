@@ -9,6 +9,7 @@ export { LateTicks } from './late-ticks.ts';
 export { Line, type Link } from './line.ts';
 export type { AskConnection } from './links.ts';
 export { asOverloaded, inheritOverload, isOverloaded, type Overload, textOfRepetitionFailure } from './overload.ts';
+export { isAbortSignal, isBuiltInError, isPlainObject, isUrl, viewInThisRealm } from './realms.ts';
 export { followWaits, noteWait } from './request-waits.ts';
 export { StandardLog } from './standard-log.ts';
 export { utf8TextFrom } from './utf8-text.ts';

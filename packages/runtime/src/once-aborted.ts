@@ -11,9 +11,13 @@ export function isUsableSignal(signal: AbortSignal | undefined): boolean {
  */
 export function onceAborted(signal: AbortSignal | undefined, listener: () => void): void {
   if (signal === undefined) return;
-  // Node would refuse the signal of a polyfill.
-  if (signal instanceof EventTarget) setMaxListeners(0, signal);
+  if (isOfNode(signal)) setMaxListeners(0, signal);
   signal.addEventListener('abort', listener, { once: true });
+}
+
+/** Node refuses the signal of a polyfill or a DOM in `setMaxListeners`. It marks the classes of its own targets with this symbol. */
+function isOfNode(signal: AbortSignal): boolean {
+  return Symbol.for('nodejs.event_target') in Object(signal.constructor);
 }
 
 const joined = new WeakMap<AbortSignal, { readonly listeners: Set<() => void>; readonly callAll: () => void }>();

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util';
+import { isAbortSignal } from './realms.ts';
 
 /** The names of all options of a call. The compiler refuses a list that lacks one, or has one too many. */
 export type KnownOptions<Options> = { readonly [Name in keyof Options]-?: true };
@@ -53,5 +54,5 @@ function wrongKindOf(options: unknown): string | undefined {
   if (typeof options !== 'object') return `a ${typeof options}`;
   if (Array.isArray(options)) return 'an array';
   if (ArrayBuffer.isView(options)) return 'bytes';
-  return options instanceof AbortSignal ? 'an AbortSignal' : undefined;
+  return isAbortSignal(options) ? 'an AbortSignal' : undefined;
 }

@@ -7,7 +7,7 @@ export interface Overload {
 
 /** Whether an error tells of a refusal for overload. */
 export function isOverloaded(error: unknown): error is Error & Overload {
-  return error instanceof Error && (error as Partial<Overload>).reason === 'overloaded';
+  return Error.isError(error) && (error as Partial<Overload>).reason === 'overloaded';
 }
 
 /** The message of a repetition's failure, for the error of a write whose outcome is unknown. A refusal's own says that nothing was applied. */

@@ -1,3 +1,6 @@
+import { types } from 'node:util';
+import { isPlainObject } from './realms.ts';
+
 /** A copy of bytes, of the same class: a `Buffer` for a `Buffer`, and a plain `Uint8Array` otherwise. */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
   return Buffer.isBuffer(bytes) ? copyToBuffer(bytes) : new Uint8Array(bytes);
@@ -16,10 +19,9 @@ export function copyToBuffer(bytes: Uint8Array): Buffer {
  */
 export function withOwnBytes<Message>(message: Message): Message {
   if (typeof message !== 'object' || message === null) return message;
-  if (message instanceof Uint8Array) return copyBytes(message) as Message;
+  if (types.isUint8Array(message)) return copyBytes(message) as Message;
   if (Array.isArray(message)) return message.map(withOwnBytes) as Message;
-  const prototype: unknown = Object.getPrototypeOf(message);
-  if (prototype !== Object.prototype && prototype !== null) return message;
+  if (!isPlainObject(message as unknown)) return message;
   const copy = { ...message };
   for (const name in copy) {
     const field = copy[name];

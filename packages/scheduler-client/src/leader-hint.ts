@@ -18,7 +18,7 @@ export interface MemberRefusal {
 
 /** Reads the refusal out of an error, or out of its cause; undefined when the call failed in another way. */
 export function memberRefusal(error: unknown): MemberRefusal | undefined {
-  if (!(error instanceof Error)) return undefined;
+  if (!Error.isError(error)) return undefined;
   // The trailers are those of a server that may be anything.
   const leader = (error as Partial<StatusError>).trailers?.[refusalKey];
   if (typeof leader !== 'string') return error.cause === undefined ? undefined : memberRefusal(error.cause);

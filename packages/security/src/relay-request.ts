@@ -41,7 +41,7 @@ export function readOpening(socket: Socket, opening: Uint8Array, count: number):
     let bytes = Buffer.alloc(0);
     const end = (outcome: Error | string[]): void => {
       socket.off('readable', read).off('error', end).off('close', onClose).off('end', onClose);
-      if (outcome instanceof Error) reject(outcome);
+      if (Error.isError(outcome)) reject(outcome);
       else resolve(outcome);
     };
     const onClose = (): void => end(new Error('the connection was ended'));

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { types } from 'node:util';
 import { createHttp1Server, type ListenAddress, parseListenAddress } from '@flotilla/rpc';
 import { openListeningPort } from '@flotilla/rpc/server';
 import type { Certificates, Runtime } from '@flotilla/runtime';
@@ -160,7 +161,7 @@ function textOfBytes(isShown: (key: Uint8Array) => boolean): (name: string, valu
   const textOf = (key: Buffer): string => (isShown(key) ? key.toString('hex') : 'hidden');
   return (_name, value) => {
     if (typeof value === 'bigint') return value.toString();
-    if (value instanceof Uint8Array) return textOf(Buffer.from(value));
+    if (types.isUint8Array(value)) return textOf(Buffer.from(value));
     // JSON.stringify calls a Buffer's own toJSON before it asks us.
     const { type, data } = (value ?? {}) as { readonly type?: unknown; readonly data?: unknown };
     return type === 'Buffer' && Array.isArray(data) ? textOf(Buffer.from(data)) : value;

@@ -276,7 +276,7 @@ export class Claim {
       const lockWaitMs = Math.max(1, Math.floor(Math.min(waitMs / 2, mostLockWaitMs)));
       const question = { open, number, waitMs, lockWaitMs, overrulesAfterMs };
       const answer = await this.#ask(stay, question, time).catch(toTransactionError);
-      if (answer instanceof Error) {
+      if (Error.isError(answer)) {
         if (answer.code !== 'rejected' && answer.code !== 'invalidArgument') throw time.explain(answer);
         // A store of release 0.6 refuses a claim of anything that its user may not write.
         return this.#wanted.dropReads() ? [] : 'local';

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { RegionRefusalError } from '@flotilla/client';
 import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
@@ -67,7 +68,7 @@ export class Committer {
     const { earlierLocks, mutations, start } = this.#plan;
     const maxItems = batchLimitOf(mutations, this.#deps.clusterVersion);
     const batching = requests.batchByRegion(mutations, sizeOf, time, maxItems);
-    const groups = batching instanceof Promise ? await batching : batching;
+    const groups = types.isPromise(batching) ? await batching : batching;
     this.#groups = groups;
     const facts = { checker: this.#checkerOf(groups), requests: groups.length };
     const { after, isAsync, mayCommitAtOnce } = commitWayOf(this.#plan, facts, this.#deps);
@@ -188,7 +189,7 @@ export class Committer {
   async findOut(cause: unknown, time: CallTime, primary = this.#plan.primary): Promise<void> {
     // A refused presumption may be the answer to a repetition, and tells a caller nothing.
     const reason =
-      cause instanceof Error && !(cause instanceof PresumptionError) ? ` (${textOfRepetitionFailure(cause)})` : '';
+      Error.isError(cause) && !(cause instanceof PresumptionError) ? ` (${textOfRepetitionFailure(cause)})` : '';
     let fate: TransactionFate;
     try {
       fate = await this.#askForFate(primary, time);

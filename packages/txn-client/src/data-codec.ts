@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { isReservedKey } from '@flotilla/region';
 import { copyToBuffer, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
 import { TransactionConfigError } from './config.ts';
@@ -53,7 +54,7 @@ export function toBytes(field: string, data: DataInput): Uint8Array {
     if (bytes !== undefined) return bytes;
     throw new TransactionError('invalidArgument', `${field}: has half of a surrogate pair, which UTF-8 cannot hold`);
   }
-  if (data instanceof Uint8Array) return copyToBuffer(data);
+  if (types.isUint8Array(data)) return copyToBuffer(data);
   throw new TransactionError('invalidArgument', `${field}: must be text or bytes, got ${typeof data}`);
 }
 

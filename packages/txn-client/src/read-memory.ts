@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { isEntryKey, keyText } from '@flotilla/region';
 import type { BytePair } from './byte-pair.ts';
 
@@ -41,7 +42,7 @@ export class ReadMemory {
     const name = keyText(key);
     const pair = this.#ahead.get(name);
     this.#ahead.delete(name);
-    if (pair !== undefined && !(pair instanceof Promise)) this.addFound(pair);
+    if (pair !== undefined && !types.isPromise(pair)) this.addFound(pair);
     return pair;
   }
 

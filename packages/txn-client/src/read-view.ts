@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { compareKeys, keyText, prefixEnd, successorOf } from '@flotilla/region';
 import { optionCheck, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
 import { type Condition, matcherOf, type Totals } from '@flotilla/txn-format/internal';
@@ -79,7 +80,7 @@ export const maxReadsUnderWay = 256;
 type Known = PairAhead | undefined | 'unread';
 
 function isAtHand(known: Known): known is BytePair | undefined {
-  return known !== 'unread' && !(known instanceof Promise);
+  return known !== 'unread' && !types.isPromise(known);
 }
 
 /** Reads a snapshot together with the reader's own writes. */

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { currentCall, during } from '@flotilla/client/internal';
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isReservedKey, keyBefore } from '@flotilla/region';
@@ -285,7 +286,7 @@ export class SnapshotReader {
   /** @deprecated Use `memory.takeAhead`. Kept for programs written against 0.6. */
   takeFollowed(key: Uint8Array): BytePair | undefined {
     const pair = this.memory.takeAhead(key);
-    return pair instanceof Promise ? undefined : pair;
+    return types.isPromise(pair) ? undefined : pair;
   }
 
   /** The first `limit` pairs of a range, if they have come with the timestamp and are all that a `scan` for so many would give. */

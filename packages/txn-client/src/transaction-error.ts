@@ -124,7 +124,7 @@ export class IndexMismatchError extends TransactionError {
 /** A failure of a call to the cluster as users of transactions are told it. */
 export function toTransactionError(error: unknown): TransactionError {
   if (error instanceof TransactionError) return error;
-  const message = error instanceof Error ? error.message : String(error);
+  const message = Error.isError(error) ? error.message : String(error);
   return new TransactionError(codeOf(error), message, { cause: error });
 }
 

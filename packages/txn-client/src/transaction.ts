@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { during } from '@flotilla/client/internal';
 import { keyText } from '@flotilla/region';
 import { type CloseOptions, optionCheck } from '@flotilla/runtime';
@@ -282,7 +283,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** Keeps the order of writes while a value is still being checked. A refusal reaches the next read, and the commit. */
   #writeInTurn(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined, name?: string): void {
-    if (this.#run.open.writing === undefined && !(value instanceof Promise)) {
+    if (this.#run.open.writing === undefined && !types.isPromise(value)) {
       this.#writeStored(key, value, name);
       return;
     }

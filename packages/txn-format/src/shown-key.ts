@@ -1,4 +1,5 @@
 // Keys as their users wrote them, for tables, messages and pages. No text from here has a character that a terminal would interpret.
+import { types } from 'node:util';
 import {
   collectionOfIndexRange,
   hasPrefix,
@@ -117,7 +118,7 @@ function fieldsOfRow(key: Uint8Array, collection: string): IndexPart[] {
 }
 
 function textOfPart(part: IndexPart): string {
-  if (part instanceof Date) return String(part.toJSON());
+  if (types.isDate(part)) return String(part.toJSON());
   if (typeof part === 'string') return JSON.stringify(part).replace(unreadable, escapedInJson);
   if (typeof part === 'bigint') return `${part}n`;
   return typeof part === 'object' ? hexOf(part) : String(part);

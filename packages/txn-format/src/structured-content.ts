@@ -3,6 +3,7 @@
 //
 //   1 Date    2, 3 bigint    64–86 typed arrays    258 Set    259 Map    21066 RegExp    (a Buffer is a byte string without a tag)
 import { copyToBuffer } from '@flotilla/runtime';
+import { viewInThisRealm } from '@flotilla/runtime/internal';
 import { type DecodeOptions, type EncodeOptions, Token, Tokenizer, Type } from 'cborg';
 import { decode, encode, TAG_DATE_EPOCH, uint8ArrayEncoder } from 'cborg/extended';
 
@@ -52,5 +53,5 @@ export function structuredContent(value: unknown): Uint8Array {
 /** The value in content for which `isStructured` holds. @throws {Error} for malformed CBOR. */
 export function decodeStructured(content: Uint8Array): unknown {
   const cbor = content.subarray(structuredMark.length);
-  return decode(cbor, { ...decoding, tokenizer: new BufferTokenizer(cbor, decoding) });
+  return decode(viewInThisRealm(cbor), { ...decoding, tokenizer: new BufferTokenizer(cbor, decoding) });
 }

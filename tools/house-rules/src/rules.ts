@@ -9,6 +9,7 @@ import { namesRule } from './names.ts';
 import { oldFormsRule } from './old-forms.ts';
 import { pausesRule } from './pauses.ts';
 import { platformsRule } from './platforms.ts';
+import { realmsRule } from './realms.ts';
 import { seamsRule } from './seams.ts';
 import { timestampsRule } from './timestamps.ts';
 import type { Rule } from './tree.ts';
@@ -22,6 +23,7 @@ export const rules: readonly Rule[] = [
   oldFormsRule,
   docCommentsRule,
   seamsRule,
+  realmsRule,
   timestampsRule,
   pausesRule,
   platformsRule,

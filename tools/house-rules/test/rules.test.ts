@@ -300,6 +300,18 @@ describe('timestamps', () => {
   });
 });
 
+describe('realms', () => {
+  it.each(['Uint8Array', 'Float64Array', 'Date', 'Map', 'Promise', 'Error', 'RangeError', 'AbortSignal', 'URL'])(
+    'refuses instanceof %s',
+    (name) => expect(check('realms', [source(`\nif (a instanceof ${name}) b();\n`)])).toMatchObject([{ line: 2 }]),
+  );
+
+  it("accepts the product's own classes, and comments", () => {
+    const lines = ['a instanceof TransactionError', 'a instanceof SetAside', '// a instanceof Error'];
+    expect(check('realms', [source(lines.join('\n'))])).toEqual([]);
+  });
+});
+
 describe('pauses', () => {
   const linesOf = (text: string, path?: string) => check('pauses', [source(text, path)]).map(({ line }) => line);
 

@@ -5,7 +5,7 @@
 //   structured   whether marks such as {"$date": …} count, so that a JSON document needs no escaping
 //
 // Without `--typed`, a line whose `key` and `value` are base64 has `tuple` and `document` beside them, for reading only.
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepStrictEqual, types } from 'node:util';
 import { utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
 import { decodeTuple, encodeTuple, structuredText, tupleTextOf } from '@flotilla/transaction';
 import { decodedContent, encodeStructured, isStructured } from '@flotilla/transaction/internal';
@@ -82,7 +82,7 @@ function keyOf(json: unknown): Uint8Array {
   const key = valueOfTypedJson(json);
   if (Array.isArray(key)) return encodeTuple('key', key);
   const bytes = typeof key === 'string' ? utf8BytesOf(key) : key;
-  if (bytes instanceof Uint8Array) return bytes;
+  if (types.isUint8Array(bytes)) return bytes;
   throw new Error('"key" must be a well-formed string, an array for a tuple, or {"$bytes": …}');
 }
 

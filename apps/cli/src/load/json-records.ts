@@ -1,3 +1,4 @@
+import { isBuiltInError } from '@flotilla/runtime/internal';
 import type { InputRecord } from './input-record.ts';
 import {
   fromTexts,
@@ -147,7 +148,7 @@ export async function* readJsonDocument(
       }
     }
   } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
+    if (!isBuiltInError(error, 'SyntaxError')) throw error;
     yield record(malformed(`not valid JSON: ${error.message}`));
     return;
   }
@@ -187,7 +188,7 @@ async function beginsWithRecord(
       }
     }
   } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
+    if (!isBuiltInError(error, 'SyntaxError')) throw error;
     return cutter.isObject && cutter.isFollowed;
   }
   // A record that is cut off must not be stored as far as it goes.

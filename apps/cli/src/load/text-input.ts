@@ -1,3 +1,4 @@
+import { isBuiltInError } from '@flotilla/runtime/internal';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import type { LoadInput } from './load-input.ts';
@@ -88,7 +89,7 @@ async function* decode(chunks: AsyncIterable<Uint8Array>, encoding: string, name
     for await (const chunk of chunks) yield Buffer.from(decoder.decode(chunk, { stream: true }));
     yield Buffer.from(decoder.decode());
   } catch (cause) {
-    if (!(cause instanceof TypeError)) throw cause;
+    if (!isBuiltInError(cause, 'TypeError')) throw cause;
     throw new CommandError(`${name} is not valid ${encoding.toUpperCase()}`, badData, { cause });
   }
 }

@@ -47,7 +47,7 @@ export function manualRefusalOf(
 
 /** An error and its causes, from the outermost on. */
 export function causesOf(error: unknown): Error[] {
-  return error instanceof Error ? [error, ...causesOf(error.cause)] : [];
+  return Error.isError(error) ? [error, ...causesOf(error.cause)] : [];
 }
 
 /** The files of a store that has lost entries are whole, so `flotilla check` cannot help: the directory is out of date. */

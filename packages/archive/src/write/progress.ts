@@ -47,7 +47,7 @@ export class Progress {
   }
 
   fail(task: Task, cause: unknown): void {
-    const error = cause instanceof Error ? cause : new Error(String(cause));
+    const error = Error.isError(cause) ? cause : new Error(String(cause));
     const nowMs = this.#clock.monotonicMs();
     if (task !== 'retention') this.failedMs = nowMs;
     this.#failures.set(task, { task, error, sinceMs: this.#failures.get(task)?.sinceMs ?? nowMs });

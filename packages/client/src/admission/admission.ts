@@ -14,7 +14,7 @@
 
 import { keyText } from '@flotilla/region';
 import { assert, type TimerHandle } from '@flotilla/runtime';
-import { Line } from '@flotilla/runtime/internal';
+import { isAbortSignal, Line } from '@flotilla/runtime/internal';
 import { during } from '../observe/call-record.ts';
 import type { RegionCallOptions } from '../region-request.ts';
 import { AdmittedCall } from './admitted-call.ts';
@@ -241,7 +241,7 @@ export class Admission {
   #mayWait(limits: RegionCallOptions | undefined): boolean {
     const { signal, timeoutMs = this.#options.timeoutMs } = limits ?? {};
     if (this.#isClosed || typeof timeoutMs !== 'number' || !(timeoutMs > 0)) return false;
-    return signal === undefined || (signal instanceof AbortSignal && !signal.aborted);
+    return signal === undefined || (isAbortSignal(signal) && !signal.aborted);
   }
 
   #perform<Result>(call: AdmittedCall, kind: CallKind, work: (call: AdmittedCall) => Promise<Result>): Promise<Result> {

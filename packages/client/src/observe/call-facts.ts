@@ -1,4 +1,4 @@
-import { inspect } from 'node:util';
+import { inspect, types } from 'node:util';
 import type { CallPlan } from './call-plan.ts';
 
 /** A call that has ended, as `onSlowCall` hears of it. Its span has the same facts. */
@@ -63,7 +63,7 @@ export function dataOf(plan: CallPlan, args: readonly unknown[], recorded: Recor
 }
 
 function isRange(given: unknown): given is Readonly<Record<string, unknown>> {
-  const isKey = Array.isArray(given) || given instanceof Uint8Array || given instanceof Date;
+  const isKey = Array.isArray(given) || types.isUint8Array(given) || types.isDate(given);
   return typeof given === 'object' && given !== null && !isKey;
 }
 

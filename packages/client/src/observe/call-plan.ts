@@ -45,7 +45,7 @@ export interface Operation {
 
 /** The code of an error, or the name of one without. Messages may hold keys. */
 export function errorTypeOf(error: unknown): string {
-  if (!(error instanceof Error)) return 'unknown';
+  if (!Error.isError(error)) return 'unknown';
   const { code } = error as { readonly code?: unknown };
   return typeof code === 'string' ? code : error.name;
 }

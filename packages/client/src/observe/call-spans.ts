@@ -137,7 +137,7 @@ export function endSpan(span: Span, failure: { readonly error: unknown } | undef
   if (failure !== undefined) {
     const { error } = failure;
     const type = errorTypeOf(error);
-    span.setStatus({ code: errorStatus, message: showsMessage && error instanceof Error ? error.message : type });
+    span.setStatus({ code: errorStatus, message: showsMessage && Error.isError(error) ? error.message : type });
     span.setAttribute('error.type', type);
   }
   span.end();

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import type { BytePair, EntryAccess } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { checkOptions, invalid, shown } from '../call-options.ts';
@@ -31,7 +32,7 @@ export function storedWrites<Value, Key>(
   const stored = Array.from(writes, (write, at) => {
     try {
       const one = storedWrite(shape, write);
-      if (!(one instanceof Promise)) return one;
+      if (!types.isPromise(one)) return one;
       isLate = true;
       return one.catch((error: TransactionError) => refusalAt(at, error));
     } catch (error) {
@@ -57,7 +58,7 @@ function storedWrite<Value, Key>(
   const expiry = expiryOfWrite('put', write);
   const value = shape.storedValue(write.value, expiry);
   const withValue = (bytes: Uint8Array) => ({ key, ifVersion, value: bytes, keepsExpiry: expiry.keeps });
-  return value instanceof Promise ? value.then(withValue) : withValue(value);
+  return types.isPromise(value) ? value.then(withValue) : withValue(value);
 }
 
 function refusalAt(at: number, { cause, issues, message }: TransactionError): Promise<never> {

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import { copyToBuffer } from '@flotilla/runtime';
 import { utf8TextFrom } from '@flotilla/runtime/internal';
@@ -167,7 +168,7 @@ export class CollectionShape<Value, Key> {
   /** Copies the value at once, unless its schema is asynchronous. */
   storedValue(value: unknown, expiry: WriteExpiry): Uint8Array | Promise<Uint8Array> {
     const content = this.content(value);
-    return content instanceof Promise ? content.then((late) => withExpiry(late, expiry)) : withExpiry(content, expiry);
+    return types.isPromise(content) ? content.then((late) => withExpiry(late, expiry)) : withExpiry(content, expiry);
   }
 
   /** Checks and encodes a value. Only an asynchronous schema, or one that changes a value which was read, gives a promise. */

@@ -7,7 +7,7 @@ export function mismatchIn(error: unknown): string | undefined {
   if (error instanceof IndexMismatchError) return error.collection;
   // After a lost answer the refusal is only the cause of another outcome.
   if (error instanceof TransactionError && error.code !== 'invalidArgument') return undefined;
-  for (let cause = error, depth = 0; cause instanceof Error && depth < 4; cause = cause.cause, depth += 1) {
+  for (let cause = error, depth = 0; Error.isError(cause) && depth < 4; cause = cause.cause, depth += 1) {
     const refusal = (cause as { readonly regionError?: errorpb.Error }).regionError?.invalidRequest;
     if (refusal?.field === mismatchField) return refusal.reason;
   }

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { endsAfter, indexCatalogKey, indexRowsPrefix, keyText, prefixEnd } from '@flotilla/region';
 import { collectionOfEntry } from '@flotilla/region/internal';
@@ -184,7 +185,7 @@ export class IndexKeeper implements IndexUpkeep {
         }
         const source = { read: readerOver(entries, basis, time), presumptions: basis.presumptions };
         const rows = rowWrites(changesOf(indexes, entries, former), source);
-        return { schemaVersion, entries, rows: rows instanceof Promise ? await rows : rows };
+        return { schemaVersion, entries, rows: types.isPromise(rows) ? await rows : rows };
       } catch (error) {
         if (!(error instanceof TransactionError && ['duplicate', 'invalidArgument'].includes(error.code))) throw error;
         // No store has seen this write, and so none has told that the index in its way is gone.

@@ -1,5 +1,6 @@
 // A typed day may stand for a Date or a string, and typed digits for a number or a bigint. A range of an index has bounds of one type, so
 // the entries at both ends of the index decide.
+import { types } from 'node:util';
 import { decodedContent, valueAt } from '@flotilla/txn-format';
 import { fieldsOfTexts } from '../indexes/field-text.ts';
 import type { IndexInfo, IndexPart } from '../indexes/index-calls.ts';
@@ -20,7 +21,7 @@ export async function boundOfTexts(
     if (stored.length === 0) return field;
     if (/^-?\d+$/.test(text) && stored.every((one) => typeof one === 'bigint')) return BigInt(text);
     if (!looksLikeTime(text)) return field;
-    if (stored.every((one) => one instanceof Date)) return dateOfText(text);
+    if (stored.every((one) => types.isDate(one))) return dateOfText(text);
     if (!stored.every(isUtcText)) return field;
     const date = dateOfText(text);
     return exactSpellingsOf(date).find((one) => one.length === stored[0]?.length) ?? date.toISOString();

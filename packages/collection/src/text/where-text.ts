@@ -1,4 +1,5 @@
 // Conditions as people type them into a tool.
+import { types } from 'node:util';
 import { invalid, shown } from '../call-options.ts';
 import { fieldOfText } from '../indexes/field-text.ts';
 import type { IndexPart } from '../indexes/index-calls.ts';
@@ -94,7 +95,7 @@ function fencesOf(field: IndexPart): unknown[] {
   if (typeof field === 'number') return [gte(-Infinity), lte(Infinity)];
   if (typeof field === 'bigint') return [gt(Infinity), lt(false)];
   if (typeof field === 'boolean') return [oneOf([false, true])];
-  return [field instanceof Date ? gte(earliest) : lt('')];
+  return [types.isDate(field) ? gte(earliest) : lt('')];
 }
 
 /** Strings in UTC have the order of their times, except that `12:00Z` comes after `12:00:30Z`. So the limit's own beginnings are named. */

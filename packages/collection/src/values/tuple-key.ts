@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { toBytes } from '@flotilla/txn-client';
 import { fitsTuple } from '@flotilla/txn-format';
 import { tupleBehind, tuplePartsFrom } from '@flotilla/txn-format/internal';
@@ -47,7 +48,7 @@ function checkPart(field: string, part: unknown): void {
     if (fitsTuple(part)) return;
     throw invalid(`${field}: a bigint may have up to 255 bytes`);
   }
-  if (typeof part === 'boolean' || part instanceof Uint8Array) return;
+  if (typeof part === 'boolean' || types.isUint8Array(part)) return;
   throw invalid(
     `${field}: must be a string, a number other than NaN, a bigint, a boolean or bytes; got ${shown(part)}`,
   );

@@ -1,6 +1,10 @@
 // Finds the part of a value that a format would change or drop, so that a write can be refused with that part's path.
+
 import { isDeepStrictEqual, types } from 'node:util';
+import { isBuiltInError, isPlainObject } from '@flotilla/runtime/internal';
 import { invalid } from '../call-options.ts';
+
+export { isPlainObject };
 
 /** What a format keeps beside plain objects and arrays. */
 export interface ValueFormat {
@@ -46,18 +50,10 @@ export function encodeExactly<Content>(
     const path = pathOf(flaw.steps.slice(0, maxShownSteps)) + (flaw.steps.length > maxShownSteps ? '…' : '');
     throw invalid(`value${path}: ${flaw.what} cannot be stored as ${format.name}${format.advice ?? ''}`);
   } catch (error) {
-    throw error instanceof RangeError
+    throw isBuiltInError(error, 'RangeError')
       ? invalid(`value: is nested too deeply, or too large, for ${format.name}`)
       : error;
   }
-}
-
-/** Whether a value is an object of no class. Each realm has an `Object.prototype` of its own, so that is not compared. */
-export function isPlainObject(value: unknown): value is Record<string, unknown> {
-  if (typeof value !== 'object' || value === null) return false;
-  const prototype: object | null = Object.getPrototypeOf(value);
-  if (prototype === null || prototype === Object.prototype) return true;
-  return Object.getPrototypeOf(prototype) === null && Object.keys(prototype).length === 0;
 }
 
 /** Whether a value is an array of no subclass. The `Array.prototype` of every realm is an array itself, unlike that of a subclass. */

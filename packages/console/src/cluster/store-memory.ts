@@ -100,7 +100,7 @@ export class StoreMemory {
       return;
     }
     const { cause } = outcome;
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = Error.isError(cause) ? cause.message : String(cause);
     // A store of an earlier version lives, and has no history to tell.
     const silence =
       outcome.type === 'refused'

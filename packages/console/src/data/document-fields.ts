@@ -1,7 +1,9 @@
 // A document is a value that is an object, as JSON or structured. Its fields are shown and typed as a type and a text.
 // Invariants: writing a field as it was shown gives the same field, and writing one field changes no other.
+
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
+import { isPlainObject } from '@flotilla/runtime/internal';
 import { decodedContent, encodeStructured, isStructured, textOfValue } from '@flotilla/transaction/internal';
 import { contentOfText, dateOfIso, needsQuotes, valueOfText } from '@flotilla/transaction/internal/text';
 import type { FieldText, FieldView } from '../api/data.ts';
@@ -22,7 +24,7 @@ const unprintable = /[^\P{Cc}\t\n]|\p{Cs}|\p{Bidi_Control}/u;
 /** The fields of a document in their order; `undefined` for any other content. */
 export function fieldsOf(content: Uint8Array): FieldView[] | undefined {
   const document = decodedContent(content);
-  if (!isDocument(document)) return undefined;
+  if (!isPlainObject(document)) return undefined;
   if (isStructured(content)) {
     return Object.entries(document).map(([name, field]) => viewOf(name, field, () => textOfValue(field)));
   }
@@ -56,10 +58,6 @@ export function withField(content: Uint8Array, name: string, field: FieldText | 
   if (field === null) members.delete(name);
   else members.set(name, jsonFieldOf(field));
   return contentOfText(jsonOfMembers(members), 'json');
-}
-
-function isDocument(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
 function viewOf(name: string, field: unknown, notation: () => string): FieldView {

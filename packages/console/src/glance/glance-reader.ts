@@ -173,7 +173,7 @@ export class GlanceReader {
       this.#lastRegions = regions;
       return undefined;
     } catch (error) {
-      return error instanceof Error ? error.message : String(error);
+      return Error.isError(error) ? error.message : String(error);
     }
   }
 

@@ -26,7 +26,7 @@ export function failureOf(error: unknown): RequestFailure {
     const message = error.issues.map((issue) => `${issue.path.join('.') || 'body'}: ${issue.message}`).join('; ');
     return { statusCode: 400, message };
   }
-  if (!(error instanceof Error)) return { statusCode: 500, message: String(error) };
+  if (!Error.isError(error)) return { statusCode: 500, message: String(error) };
   const { code, statusCode } = error as Error & { readonly code?: unknown; readonly statusCode?: unknown };
   // Errors of the HTTP server itself, such as a body that is no JSON.
   if (typeof statusCode === 'number') return { statusCode, message: error.message };
@@ -36,5 +36,5 @@ export function failureOf(error: unknown): RequestFailure {
 /** The message of an error, worded for a reader who does not know the internal calls. */
 export function reasonOf(error: unknown): string {
   if (isSchedulerError(error, 'unavailable')) return 'the scheduler does not answer';
-  return error instanceof Error ? error.message : String(error);
+  return Error.isError(error) ? error.message : String(error);
 }

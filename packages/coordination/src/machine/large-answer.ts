@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
 import type { MachineSubscription } from '@flotilla/raftstore';
 import { leaseIdPieces, leaseKeyPieces } from './lease-pieces.ts';
@@ -58,7 +59,7 @@ export class LargeAnswer implements MachineSubscription {
     if (this.#pinned >= this.#store.compactRevision) return;
     for (let position = 0; this.#pieces !== undefined && position < this.#pieces.length; position += 1) {
       const piece = this.#pieces[position] as Piece;
-      if (piece instanceof Uint8Array) continue;
+      if (types.isUint8Array(piece)) continue;
       this.#pieces[position] = piece.read();
       yield;
     }
@@ -67,9 +68,9 @@ export class LargeAnswer implements MachineSubscription {
 
   async #nextPiece(): Promise<Uint8Array | undefined> {
     const coming = this.#pieces?.at(-1);
-    if (coming !== undefined && !(coming instanceof Uint8Array)) await this.#turns.next();
+    if (coming !== undefined && !types.isUint8Array(coming)) await this.#turns.next();
     const piece = this.#pieces?.pop();
-    return piece === undefined || piece instanceof Uint8Array ? piece : piece.read();
+    return piece === undefined || types.isUint8Array(piece) ? piece : piece.read();
   }
 
   /** A compaction beyond the revision ends the selection, since changes that it needs may be purged. */

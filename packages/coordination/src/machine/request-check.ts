@@ -1,4 +1,5 @@
 import { etcdserverpb, Reader, WireError } from '@flotilla/protocol';
+import { isBuiltInError } from '@flotilla/runtime/internal';
 import { isInTextRange, type KeyText, type TextRange, textOf, textRangeOf } from './key-index.ts';
 import { MachineError } from './machine-error.ts';
 
@@ -114,7 +115,8 @@ export function isReadOnlyTransaction(bytes: Uint8Array): boolean {
     checkTransactionDepth(Reader.create(bytes), bytes.length, 1);
     return isReadOnly(etcdserverpb.TxnRequest.decode(bytes));
   } catch (error) {
-    if (error instanceof MachineError || error instanceof WireError || error instanceof RangeError) return false;
+    if (error instanceof MachineError || error instanceof WireError || isBuiltInError(error, 'RangeError'))
+      return false;
     throw error;
   }
 }

@@ -1,4 +1,5 @@
 // Responses that may be large are encoded in pieces, a step's work each. A stored record is an encoded `KeyValue`, and is not decoded.
+import { types } from 'node:util';
 import { etcdserverpb, mvccpb, Writer } from '@flotilla/protocol';
 import { assert } from '@flotilla/runtime';
 import type { MvccStore } from './mvcc-store.ts';
@@ -97,7 +98,7 @@ export function* joinPieces(pieces: readonly Piece[], meter: StepMeter): Steps<U
   const whole = Buffer.allocUnsafe(lengthOf(pieces));
   let end = 0;
   for (const piece of pieces) {
-    const isRead = piece instanceof Uint8Array;
+    const isRead = types.isUint8Array(piece);
     whole.set(isRead ? piece : piece.read(), end);
     end += piece.length;
     if (meter.spend(isRead ? weights.visit + piece.length / 4 : piece.weight)) yield;

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { etcdserverpb } from '@flotilla/protocol';
 import type { MachineSubscription } from '@flotilla/raftstore';
 import type { MvccStore } from './mvcc-store.ts';
@@ -52,7 +53,7 @@ export class WatchSubscription implements MachineSubscription {
       const { revision } = this.#host.store();
       if (this.#place.revision <= revision) {
         const made = this.group.pieceFrom(this.#place);
-        const piece = made instanceof Promise ? await made : made;
+        const piece = types.isPromise(made) ? await made : made;
         if (generation !== this.#host.generation() || this.#isClosed) continue;
         this.#place = piece.next;
         if (piece.bytes === undefined) continue;

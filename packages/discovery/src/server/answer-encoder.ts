@@ -1,4 +1,5 @@
 import { STATUS_CODES } from 'node:http';
+import { types } from 'node:util';
 import type { Clock } from '@flotilla/runtime';
 import type { Answer } from '../wire/answer.ts';
 
@@ -19,7 +20,7 @@ export class AnswerEncoder {
   }
 
   encode({ status, body }: Answer): Buffer {
-    if (body instanceof Uint8Array) {
+    if (types.isUint8Array(body)) {
       if (this.#shared?.body !== body) {
         this.#shared = { body, bytes: Buffer.concat([Buffer.from(this.#head(status, body.length)), body]) };
       }

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from 'node:net';
+import { types } from 'node:util';
 import { createHttp1Server, descriptorBudget } from '@flotilla/rpc';
 import type { Runtime } from '@flotilla/runtime';
 import { SecureConnections } from '@flotilla/security';
@@ -205,7 +206,7 @@ function readBody(request: IncomingMessage, response: ServerResponse, use: (body
 
 function write(response: ServerResponse, { status, body }: Answer): void {
   if (response.destroyed) return;
-  if (typeof body === 'string' || body instanceof Uint8Array) {
+  if (typeof body === 'string' || types.isUint8Array(body)) {
     const length = typeof body === 'string' ? Buffer.byteLength(body) : body.length;
     response.writeHead(status, [...jsonHeaders, 'content-length', String(length)]);
     response.end(body);

@@ -11,7 +11,8 @@ import { asBuffer, type MethodDefinition } from '@flotilla/protocol';
 import { FramedCalls, grpcStatus } from '@flotilla/rpc';
 import { type BoundMethod, createCallProtocol } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
-import { decode, encode } from 'cborg';
+import { viewInThisRealm } from '@flotilla/runtime/internal';
+import { decode as decodeCbor, encode } from 'cborg';
 import { TransportLostError } from './directory-transport.ts';
 import { type Channel, type Greeting, type Identity, maxFrameBytes, type Question } from './question.ts';
 import type { ServedClient } from './served-client.ts';
@@ -21,6 +22,8 @@ const paths = {
   farewell: '/flotilla.SharedDirectory/Farewell',
   ask: '/flotilla.SharedDirectory/Ask',
 } as const;
+
+const decode = (bytes: Uint8Array) => decodeCbor(viewInThisRealm(bytes));
 
 /** Greets the holder at the other end of `socket`; `undefined` if the holder does not take this client. */
 export async function openFramedChannel(

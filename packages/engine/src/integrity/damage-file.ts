@@ -1,7 +1,9 @@
 // The file DAMAGE lists the damage of a database that has not been repaired: a CRC32C as `sealed-record.ts` writes it, then JSON. Keys
 // are in hex, and files are named within the database's directory, which may be moved.
+
 import { rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';
+import { types } from 'node:util';
 import { readIfThereSync, replaceFileDurably, syncDirectory } from '@flotilla/runtime';
 import { openRecord, sealRecord } from '../sealed-record.ts';
 import type { Damage } from './damage.ts';
@@ -20,7 +22,7 @@ export function readDamageFile(paths: DatabasePaths): Damage[] {
   const bytes = readIfThereSync(paths.damage);
   if (bytes === undefined) return [];
   const json = openRecord(sealKey, bytes);
-  if (!(json instanceof Uint8Array)) {
+  if (!types.isUint8Array(json)) {
     return [{ file: paths.damage, reason: 'the list of damaged keys does not match its checksum', range: undefined }];
   }
   return (JSON.parse(Buffer.from(json).toString()) as StoredDamage[]).map(({ file, reason, range }) => ({

@@ -1,5 +1,6 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { types } from 'node:util';
 import { createByteMap } from '../byte-map.ts';
 import { compareBytes, hasEnd } from '../byte-order.ts';
 import { EngineError } from '../engine-error.ts';
@@ -67,10 +68,7 @@ class BrokenSeals {
       put: (key, position, length) => {
         broken.delete(key);
         const parsed = parseRegionKey(key);
-        if (
-          parsed === undefined ||
-          openRecord(key, bytes.subarray(position, position + length)) instanceof Uint8Array
-        ) {
+        if (parsed === undefined || types.isUint8Array(openRecord(key, bytes.subarray(position, position + length)))) {
           return;
         }
         const what = parsed.type === 'logEntry' ? `entry ${parsed.index}` : 'the raft state';

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { types } from 'node:util';
 import { asBuffer, decodeLimited, WireError } from '@flotilla/protocol';
 import { descriptorBudget, type SparePlace } from '@flotilla/rpc';
 import {
@@ -119,7 +120,7 @@ export class GrpcFront {
         this.#sendPulled(stream, response, session).catch(fail);
         return response.length;
       }
-      const pieces = response instanceof Uint8Array ? [response] : response;
+      const pieces = types.isUint8Array(response) ? [response] : response;
       const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
       stream.respond(pieces.map((piece, position) => (position === 0 ? frameOf(piece, length) : asBuffer(piece))));
       this.#meter.sentBytes += length;

@@ -4,6 +4,7 @@ import { type Codec, WireError } from '@flotilla/protocol';
 import { createHttp1Server } from '@flotilla/rpc';
 import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from '@flotilla/rpc/server';
 import { nextTurn, type Runtime } from '@flotilla/runtime';
+import { isBuiltInError } from '@flotilla/runtime/internal';
 import { type AccessList, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
 import { EtcdError, etcdError, type GrpcCode, grpcCode } from '../etcd-error.ts';
 import { allPieces } from '../pulled-response.ts';
@@ -234,7 +235,8 @@ export class HttpFront {
 
   #errorOf(error: unknown): EtcdError {
     if (error instanceof EtcdError) return error;
-    const isWrong = error instanceof JsonMessageError || error instanceof SyntaxError || error instanceof WireError;
+    const isWrong =
+      error instanceof JsonMessageError || isBuiltInError(error, 'SyntaxError') || error instanceof WireError;
     if (isWrong) return new EtcdError(grpcCode.invalidArgument, (error as Error).message);
     this.#runtime.logger.error("a call of etcd's gateway failed", { error });
     return etcdError('stopped');

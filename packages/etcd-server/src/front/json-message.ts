@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import type { Codec, FieldDescription } from '@flotilla/protocol';
 
 /** JSON that is not the message it should be. */
@@ -56,7 +57,7 @@ export function toJson<Message extends object>(codec: Codec<Message>, message: M
 }
 
 function isDefault(value: unknown): boolean {
-  if (value instanceof Uint8Array || Array.isArray(value)) return value.length === 0;
+  if (types.isUint8Array(value) || Array.isArray(value)) return value.length === 0;
   return value === 0 || value === 0n || value === false || value === '';
 }
 
@@ -66,7 +67,7 @@ function valueToJson(field: FieldDescription, value: unknown): unknown {
     const name = Object.entries(field.enum).find(([, number]) => number === value)?.[0];
     return name ?? value;
   }
-  if (value instanceof Uint8Array)
+  if (types.isUint8Array(value))
     return Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('base64');
   return field.type === 'int64' || field.type === 'uint64' ? String(value) : value;
 }

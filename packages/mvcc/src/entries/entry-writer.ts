@@ -154,7 +154,7 @@ export class EntryWriter {
     const { regionError, responses } = await this.#step(page, writes[0]?.schemaVersion ? 'one' : 'each');
     if (regionError !== undefined) return [create({ regionError })];
     assert(responses.length > 0, "a step decides its page's first removal");
-    for (const response of responses) if (response instanceof Error) throw response;
+    for (const response of responses) if (Error.isError(response)) throw response;
     return responses as Response[];
   }
 
@@ -253,7 +253,7 @@ export class EntryWriter {
       for (const [at, write] of writes.entries()) {
         const response = regionError === undefined ? responses[at] : create({ regionError });
         if (response === undefined) undecided.push(write);
-        else if (response instanceof Error) write.reject(response);
+        else if (Error.isError(response)) write.reject(response);
         else this.#answer(group, write, response);
       }
       this.#enqueue(group, undecided, true);
@@ -323,7 +323,7 @@ export class EntryWriter {
         return step.decide(write, timestamps[at] ?? timestamps[0]);
       } catch (error) {
         // A damaged key fails its own write, and not its neighbours'.
-        if (scope.changes.list.length > before || !(error instanceof Error)) throw error;
+        if (scope.changes.list.length > before || !Error.isError(error)) throw error;
         return error;
       }
     };
@@ -333,7 +333,7 @@ export class EntryWriter {
       const response = decide(write, responses.length);
       if (response === undefined) break;
       responses.push(response);
-      if (response instanceof Error || response.regionError !== undefined) break;
+      if (Error.isError(response) || response.regionError !== undefined) break;
     }
     return responses;
   }

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Clock } from '@flotilla/runtime';
@@ -212,7 +213,7 @@ export async function findChange(
     await walk.load();
     for (let found = walk.take(); found !== undefined; found = walk.take()) {
       const checking = check(found);
-      const error = checking instanceof Promise ? await checkWithNeighbours(checking) : checking;
+      const error = types.isPromise(checking) ? await checkWithNeighbours(checking) : checking;
       if (error !== undefined) return error;
     }
   }

@@ -35,7 +35,7 @@ export class PurgeRuns {
       this.#outcomes.set(id, { isDone: true, failure: '' });
       wiring.host.logger.info('erased data were purged from the files');
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = Error.isError(error) ? error.message : String(error);
       this.#outcomes.set(id, { isDone: false, failure: signal.aborted ? 'the store has stopped' : reason });
     }
     for (const old of [...this.#outcomes.keys()].slice(0, -keptOutcomes)) this.#outcomes.delete(old);

@@ -132,7 +132,7 @@ export class RegionTaskHandler implements TaskHandler<RegionTask, RegionTaskResu
     } catch (error) {
       // Whatever keeps the files from being read, others are to be had from the leader.
       const code = error instanceof SnapshotError ? error.code : 'filesMissing';
-      const message = error instanceof Error ? error.message : String(error);
+      const message = Error.isError(error) ? error.message : String(error);
       emit({ type: 'damaged', regionId, index, term, code, message });
       return;
     }

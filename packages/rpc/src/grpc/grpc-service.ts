@@ -57,7 +57,7 @@ export function decodeRequest<Request>(decode: (bytes: Buffer) => Request, bytes
   try {
     return decodeLimited(decode, bytes, maxParts);
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = Error.isError(cause) ? cause.message : String(cause);
     throw new RequestError('invalidArgument', `malformed message: ${reason}`, { cause });
   }
 }

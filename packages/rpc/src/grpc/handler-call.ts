@@ -242,5 +242,5 @@ function decode({ requestDeserialize }: Definition, bytes: Buffer): unknown {
 }
 
 function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return Error.isError(error) ? error.message : String(error);
 }

@@ -1,4 +1,5 @@
 import { gunzipSync, inflateSync } from 'node:zlib';
+import { isBuiltInError } from '@flotilla/runtime/internal';
 import type { Http2Stream } from '../http2/http2-stream.ts';
 import { FrameError, FrameReader, isCompressed } from './grpc-message.ts';
 import { grpcStatus } from './grpc-status.ts';
@@ -66,7 +67,7 @@ export class RequestMessages {
     try {
       return decompress(message, { maxOutputLength: this.#maxBytes });
     } catch (error) {
-      if (error instanceof RangeError) throw this.#tooLarge('more');
+      if (isBuiltInError(error, 'RangeError')) throw this.#tooLarge('more');
       throw new UnreadableRequest(grpcStatus.INTERNAL, 'grpc: failed to decompress the received message');
     }
   }

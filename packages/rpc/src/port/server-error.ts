@@ -20,8 +20,7 @@ export class ServerError extends CodedError<ServerErrorCode> {
 
 /** Turns what listening on `address` failed with into a typed error. */
 export function listenError(address: string, cause: unknown): ServerError {
-  const text =
-    cause instanceof Error ? `${(cause as NodeJS.ErrnoException).code ?? ''} ${cause.message}` : String(cause);
+  const text = Error.isError(cause) ? `${(cause as NodeJS.ErrnoException).code ?? ''} ${cause.message}` : String(cause);
   if (text.includes('EADDRINUSE')) {
     return new ServerError('addressInUse', `cannot listen on ${address}: the address is in use`, { cause });
   }

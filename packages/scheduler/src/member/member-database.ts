@@ -44,7 +44,7 @@ export async function deleteMemberDatabase(path: string): Promise<void> {
 
 /** Names the damaged file and its fault, for readers who may not be allowed to see keys. */
 export function damageWithoutKeys(cause: Error): string {
-  for (let error: unknown = cause; error instanceof Error; error = error.cause) {
+  for (let error: unknown = cause; Error.isError(error); error = error.cause) {
     const [first] = error instanceof DamageError ? error.damage : [];
     if (first !== undefined) return `${first.file} is damaged: ${first.reason}`;
   }

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import type { MethodDefinition } from '@flotilla/protocol';
 import { RequestError, type SparePlace, statusOf } from '@flotilla/rpc';
 import { headersOf } from '@flotilla/rpc/internal/server';
@@ -163,7 +164,7 @@ export class CallGuard {
 function withoutKeys(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
   // `value` has already been through `toJSON`, which turns a Buffer into a list of its bytes.
   const field = this[name];
-  if (field instanceof Uint8Array) return field.length === 0 ? undefined : hashOfKey(field);
+  if (types.isUint8Array(field)) return field.length === 0 ? undefined : hashOfKey(field);
   if (typeof value === 'bigint') return String(value);
   return value === 0 || value === '' || (Array.isArray(value) && value.length === 0) ? undefined : value;
 }

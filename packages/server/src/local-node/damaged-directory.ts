@@ -31,7 +31,7 @@ export function nameDamage(error: unknown, directory: string): unknown {
 
 function damageIn(error: unknown, directory: string): readonly Damage[] | undefined {
   let found: Damage | undefined;
-  for (let cause = error; cause instanceof Error; cause = cause.cause) {
+  for (let cause = error; Error.isError(cause); cause = cause.cause) {
     if (cause instanceof DamageError) return cause.damage;
     const { code = '', message, path } = cause as NodeJS.ErrnoException;
     const part = partOfCode[code];

@@ -119,7 +119,7 @@ function closing(): RequestError {
 /** Throws the status for a snapshot that the store does not take, by the error's stable code. */
 function refuseSnapshot(error: unknown): never {
   const code = (error as { readonly code?: unknown } | null)?.code;
-  const message = error instanceof Error ? error.message : String(error);
+  const message = Error.isError(error) ? error.message : String(error);
   if (code === 'tooManySnapshots' || code === 'diskFull')
     throw new RequestError('resourceExhausted', message, { cause: error });
   if (code === 'malformedSnapshot') throw new RequestError('invalidArgument', message, { cause: error });

@@ -50,7 +50,7 @@ export async function sendSnapshot(
     if (error instanceof SnapshotSendError) throw error;
     if (deadline.endedBy === 'timeout') throw deadline.ended;
     const code = signal.aborted ? 'aborted' : 'rejected';
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = Error.isError(error) ? error.message : String(error);
     throw new SnapshotSendError(code, `store ${storeId} did not take the snapshot: ${reason}`, { cause: error });
   } finally {
     connection?.close();

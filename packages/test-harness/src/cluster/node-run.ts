@@ -1,6 +1,7 @@
 import type { LocalStream } from '@flotilla/client';
 import type { RaftStoreError, Transport } from '@flotilla/raftstore';
 import { InvariantError } from '@flotilla/runtime';
+import { isBuiltInError } from '@flotilla/runtime/internal';
 import { demandOf } from '@flotilla/server/internal';
 import type { LocalStoreCalls } from '@flotilla/server/local-store';
 
@@ -111,5 +112,5 @@ export class NodeRun {
 
 /** A store refuses bad input with errors of its own, so the language's errors show a mistake in the store. */
 function isMistake(error: unknown): error is Error {
-  return error instanceof InvariantError || error instanceof TypeError || error instanceof RangeError;
+  return error instanceof InvariantError || isBuiltInError(error, 'TypeError') || isBuiltInError(error, 'RangeError');
 }

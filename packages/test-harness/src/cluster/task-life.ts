@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { never } from './node-run.ts';
 
 /** The fault for one attempt at a task: after a number of calls to its dependencies, the handler dies or hangs. */
@@ -41,7 +42,7 @@ export class TaskLife {
   }
 
   #guardResult(result: unknown): unknown {
-    if (result instanceof Promise) return this.#guardPromise(result);
+    if (types.isPromise(result)) return this.#guardPromise(result);
     if (isIterable(result)) return this.#guardItems(result);
     return isResource(result) ? this.guard(result) : result;
   }

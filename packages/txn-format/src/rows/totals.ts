@@ -1,4 +1,5 @@
 // The totals of some entries. Partial totals travel as a JSON list of `GroupState`.
+import { types } from 'node:util';
 import { reservedStart } from '@flotilla/region';
 import { contentStartOf } from '../entry-value.ts';
 import {
@@ -212,7 +213,7 @@ function fieldOf(found: unknown): RowField {
 }
 
 function sizeOf(field: RowField): number {
-  return typeof field === 'string' || field instanceof Uint8Array ? Buffer.byteLength(field) : 0;
+  return typeof field === 'string' || types.isUint8Array(field) ? Buffer.byteLength(field) : 0;
 }
 
 function oneForEach<Item>({ length }: readonly unknown[], item: RecordRule<Item>): RecordRule<readonly Item[]> {

@@ -159,7 +159,7 @@ export class LeaseRenewer {
     lease.failuresInARow += 1;
     // Between half of it and the whole, so that those who were cut off together do not come back together.
     const retryInMs = waitMs * (1 - runtime.random.fraction() / 2);
-    const message = error instanceof Error ? error.message : String(error);
+    const message = Error.isError(error) ? error.message : String(error);
     emit({ type: 'retrying', sessionId: lease.sessionId, code, message, retryInMs });
     this.#arm(lease, retryInMs);
   }
