@@ -3,7 +3,6 @@ import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type Plugin } from 'vitest/config';
 
-const asyncStorages = fileURLToPath(new URL('tools/dev/src/async-storages.mjs', import.meta.url));
 const busyLoops = fileURLToPath(new URL('tools/dev/src/busy-loops.mjs', import.meta.url));
 const failureReporter = fileURLToPath(new URL('tools/dev/src/failure-reporter.mjs', import.meta.url));
 const platformSkips = fileURLToPath(new URL('tools/dev/src/platform-skips.mjs', import.meta.url));
@@ -53,7 +52,6 @@ export default defineConfig({
     ],
     setupFiles: [
       propertySeed,
-      asyncStorages,
       ...(process.platform === 'linux' ? [] : [platformSkips]),
       ...(process.env['FLOTILLA_BUSY_LOOPS'] === undefined ? [] : [busyLoops]),
     ],

@@ -1,7 +1,7 @@
 # docker build -f apps/deploy/Dockerfile -t flotilla .
 # The first stage packs the package; what runs has the package alone, and needs no network but the cluster's.
 # Node is pinned, so that an image gets only a version on which the tests have run.
-ARG NODE_VERSION=24.16.0
+ARG NODE_VERSION=26.15.1
 
 FROM node:${NODE_VERSION}-slim AS pack
 WORKDIR /source

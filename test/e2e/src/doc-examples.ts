@@ -1,9 +1,9 @@
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { mkdir, mkdtemp, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { promisify, stripVTControlCharacters } from 'node:util';
 import { installedPackage } from './installed-package.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -18,14 +18,27 @@ const compilerOptions = {
   rootDir: '.',
 };
 
-/** Every example of code in the manual or a README, by its page and its place in that page, such as `README.md 1`. */
-export function docExamples(): Map<string, string> {
-  const pages = execFileSync('git', ['ls-files', '*.md', ':!test/'], { cwd: root, encoding: 'utf8' })
-    .trim()
-    .split('\n');
+/** The first pages tell their readers to run the examples with Node alone, so no compiler may help these. */
+const pastedAsItIs = /^(packages\/flotilla\/)?(README|docs\/getting-started)\.md /;
+
+const git = (...args: readonly string[]) => execFileSync('git', args, { cwd: root, encoding: 'utf8' });
+
+/** Whether the history of the checkout has a commit, which that of a shallow clone may lack. */
+export function hasCommit(commit: string): boolean {
+  return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status === 0;
+}
+
+/**
+ * Every example of code in the manual or a README, by its page and its place in that page, such as `README.md 1`. The pages are those of
+ * `commit`, or else of the checkout. The changelog shows only single lines.
+ */
+export function docExamples(commit?: string): Map<string, string> {
+  const files = commit === undefined ? git('ls-files') : git('ls-tree', '-r', '--name-only', commit);
+  const pages = files.split('\n').filter((file) => file.endsWith('.md') && !/^test\/|changelog\.md$/i.test(file));
   return new Map(
     pages.flatMap((page) => {
-      const text = readFileSync(join(root, page), 'utf8').replaceAll('\r\n', '\n');
+      const saved = commit === undefined ? readFileSync(join(root, page), 'utf8') : git('show', `${commit}:${page}`);
+      const text = saved.replaceAll('\r\n', '\n');
       const blocks = [...text.matchAll(/^```(?:ts|js)\n([\s\S]*?)^```/gm)];
       return blocks.map(([, code = ''], index) => [`${page} ${index + 1}`, code] as const);
     }),
@@ -57,4 +70,17 @@ export async function compileExamples(
     (error: Error & { stdout?: string }) => error.stdout || error.message,
   );
   return { project, complaints };
+}
+
+/** Runs an example that is compiled in `project`, with the cluster at `address` in the place of the manual's. Resolves with what it prints. */
+export async function runExample(project: string, name: string, address: string): Promise<string> {
+  const [source, output] = [join(project, folderOf(name)), join(project, 'out', folderOf(name))];
+  const code = await readFile(
+    pastedAsItIs.test(name) ? join(source, 'program.ts') : join(output, 'program.js'),
+    'utf8',
+  );
+  const program = join(output, 'hello.mjs');
+  await writeFile(program, code.replaceAll('127.0.0.1:7400', address));
+  const { stdout } = await promisify(execFile)(process.execPath, [program], { cwd: source });
+  return stripVTControlCharacters(stdout);
 }

@@ -1,17 +1,11 @@
-import { execFile } from 'node:child_process';
-import { readFile, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { promisify, stripVTControlCharacters } from 'node:util';
+import { rm } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
-import { compileExamples, docExamples, folderOf } from '../src/doc-examples.ts';
+import { compileExamples, docExamples, runExample } from '../src/doc-examples.ts';
 
 // The examples in the manual and the READMEs that do something by themselves are run. `examples-compile.test.ts` checks the types of all.
 
-const run = promisify(execFile);
 const minute = 60_000;
-/** The first pages tell their readers to run the examples with Node alone, so no compiler may help these. */
-const pastedAsItIs = /^(packages\/flotilla\/)?(README|docs\/getting-started)\.md /;
 
 /** What programs print, by the page and the example's place in it. */
 const outputs: Readonly<Record<string, string>> = {
@@ -95,14 +89,8 @@ test(
     try {
       const printed: Record<string, string> = {};
       // One at a time: started together, the programs take the cores from the node whose answers they wait for.
-      for (const name of Object.keys(outputs)) {
-        const folder = join(project, 'out', folderOf(name));
-        const program = join(folder, 'hello.mjs');
-        const code = pastedAsItIs.test(name) ? examples.get(name)! : await readFile(join(folder, 'program.js'), 'utf8');
-        await writeFile(program, code.replaceAll('127.0.0.1:7400', cluster.schedulerAddress));
-        const { stdout } = await run(process.execPath, [program], { cwd: join(project, folderOf(name)) });
-        printed[name] = stripVTControlCharacters(stdout);
-      }
+      for (const name of Object.keys(outputs))
+        printed[name] = await runExample(project, name, cluster.schedulerAddress);
       expect(printed).toEqual(outputs);
     } finally {
       await cluster.close();

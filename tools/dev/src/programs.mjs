@@ -6,17 +6,15 @@ import { promisify } from 'node:util';
 import { findKept, keep } from './user-cache.mjs';
 
 const programs = [
-  { spec: 'nodejs=24', isNode: true, use: 'the main job on Node 24' },
-  { spec: 'nodejs', isNode: true, use: 'the main job on the newest Node' },
-  { spec: 'seaweedfs', isNode: false, use: 'the archive in S3' },
-  { spec: 'kubernetes-helm', isNode: false, use: "the chart's values" },
+  { spec: 'seaweedfs', use: 'the archive in S3' },
+  { spec: 'kubernetes-helm', use: "the chart's values" },
 ];
 /** Each package stands for its newest version, so it is fetched again after this time. */
 const freshDays = 7;
 
 /** @param {string} spec */
 function nameOf(spec) {
-  return `${spec.replace('=', '-')}-${process.platform}-${process.arch}`;
+  return `${spec}-${process.platform}-${process.arch}`;
 }
 
 /** Fetches what is missing or old, one package after the other, since micromamba locks its own cache. An old copy serves if that fails. */
@@ -42,16 +40,8 @@ export async function fetchPrograms() {
   }
 }
 
-/** Puts the fetched programs at the end of the `PATH`, and the versions of Node into `FLOTILLA_OTHER_NODES` unless that is set. */
+/** Puts the fetched programs at the end of the `PATH`. */
 export function useKeptPrograms() {
-  /** @param {boolean} wantsNodes */
-  const foldersOf = (wantsNodes) =>
-    programs
-      .filter(({ isNode }) => isNode === wantsNodes)
-      .flatMap(({ spec }) => findKept(nameOf(spec))?.folder ?? [])
-      .map((folder) => join(folder, 'bin'));
-  process.env['PATH'] = [process.env['PATH'], ...foldersOf(false)].join(delimiter);
-  process.env['FLOTILLA_OTHER_NODES'] ??= foldersOf(true)
-    .map((folder) => join(folder, 'node'))
-    .join(delimiter);
+  const folders = programs.flatMap(({ spec }) => findKept(nameOf(spec))?.folder ?? []);
+  process.env['PATH'] = [process.env['PATH'], ...folders.map((folder) => join(folder, 'bin'))].join(delimiter);
 }

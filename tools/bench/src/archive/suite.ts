@@ -54,8 +54,8 @@ export async function runArchiveSuite(print: (line: string) => void, args: reado
 function peerSystems(parts: ClusterBenchParts, peers: string | undefined): ArchivingSystem[] {
   const folders = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '');
   const command = folders.map((folder) => join(folder, 'litestream')).find((path) => existsSync(path));
-  if (command === undefined || Number.parseInt(process.versions.node, 10) < 22) {
-    parts.note("Litestream is left out, because it needs conda-forge's litestream on the PATH, and Node 22 for SQLite");
+  if (command === undefined) {
+    parts.note("Litestream is left out, because it needs conda-forge's litestream on the PATH");
     return [];
   }
   const project = peers ?? installPeers(parts, { 'better-sqlite3': '13.2.0' });

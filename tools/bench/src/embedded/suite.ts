@@ -49,8 +49,6 @@ const rows: readonly Row[] = [
 /** The part of each goal that collections are to reach. */
 const collectionShare = 0.7;
 const peerVersions = { lmdb: '3.5.9', '@deno/kv': '0.14.0', 'better-sqlite3': '13.2.0' };
-/** better-sqlite3 13 brings its binaries along, and crashes an older Node. */
-const sqliteNodeVersion = 22;
 /** Lets a store end its trailing writes before the next one is measured. */
 const settleMs = 100;
 
@@ -64,8 +62,7 @@ export async function runEmbeddedSuite(print: (line: string) => void, args: read
   await runInWorkshop(async (parts) => {
     const { directory } = parts.workshop;
     const project = options.peers ?? installPeers(parts, peerVersions);
-    const hasSqlite = project !== 'none' && Number.parseInt(process.versions.node, 10) >= sqliteNodeVersion;
-    if (project !== 'none' && !hasSqlite) parts.note(`SQLite is left out, because it needs Node ${sqliteNodeVersion}`);
+    const hasSqlite = project !== 'none';
     const large = {
       ...options,
       directory: join(directory, 'users'),

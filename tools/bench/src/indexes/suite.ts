@@ -28,8 +28,6 @@ type Costs = readonly number[];
 type BuildCosts = readonly (readonly number[])[];
 type Print = (line: string) => void;
 
-/** better-sqlite3 13 brings its binaries along, and crashes an older Node. */
-const sqliteNodeVersion = 22;
 const entriesPerBatch = 500;
 const entriesPerPage = 20;
 /** Lets a store end its trailing writes before the next one is measured. */
@@ -48,9 +46,7 @@ export async function runIndexesSuite(print: Print, args: readonly string[]): Pr
   const options = optionsOf(args);
   await runInWorkshop(async (parts) => {
     const { directory } = parts.workshop;
-    const canRunSqlite = Number.parseInt(process.versions.node, 10) >= sqliteNodeVersion;
-    if (!canRunSqlite) parts.note(`SQLite is left out, because it needs Node ${sqliteNodeVersion}`);
-    const project = canRunSqlite ? (options.peers ?? installPeers(parts, { 'better-sqlite3': '13.2.0' })) : 'none';
+    const project = options.peers ?? installPeers(parts, { 'better-sqlite3': '13.2.0' });
     let opened = 0;
     const nextPath = () => join(directory, `table-${opened++}`);
     const openOwn = () => openIndexedCollection(nextPath());

@@ -43,9 +43,6 @@ export const nodeCount = 3;
 
 const driverProgram = fileURLToPath(new URL('../../dist/orders/driver-main.js', import.meta.url));
 
-/** better-sqlite3 13 brings its binaries along, and crashes an older Node. */
-const sqliteNodeVersion = 22;
-
 /** Starts the systems that this machine can run, and loads them side by side. `postgres` is the directory of PostgreSQL's programs. */
 export async function startSystems(
   options: OrdersOptions,
@@ -59,8 +56,7 @@ export async function startSystems(
   const lackOf = (name: OrdersSystemName): string | undefined => {
     if (!needsPeers(name)) return undefined;
     if (project === 'none') return 'its library';
-    if (name !== 'sqlite') return postgres === undefined ? "PostgreSQL's programs" : undefined;
-    return Number.parseInt(process.versions.node, 10) < sqliteNodeVersion ? `Node ${sqliteNodeVersion}` : undefined;
+    return name !== 'sqlite' && postgres === undefined ? "PostgreSQL's programs" : undefined;
   };
   const siteOf = async (name: OrdersSystemName): Promise<Site> => {
     if (name === 'nodes') return startNodes(workshop, options.regionBytes);

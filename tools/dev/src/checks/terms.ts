@@ -35,8 +35,6 @@ export type Lane = 'certain' | 'alone' | 'quiet' | 'cluster' | 'shared' | 'backg
 /** A run of Node in the root of the checkout. */
 export interface Program {
   readonly args: readonly string[];
-  /** Another `node` than the present one. */
-  readonly node?: string | undefined;
   /** Changes to the environment; `undefined` removes a variable. */
   readonly environment?: Readonly<Record<string, string | undefined>> | undefined;
 }

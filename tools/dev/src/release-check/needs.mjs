@@ -44,13 +44,6 @@ export function browser() {
   return isThere ? [] : fromDebian('chromium', 'chromium');
 }
 
-export function otherNodes() {
-  const nodes = (process.env['FLOTILLA_OTHER_NODES'] ?? '').split(delimiter).filter(Boolean);
-  const way = 'micromamba create -p DIR -c conda-forge nodejs=24, and set FLOTILLA_OTHER_NODES=DIR/bin/node';
-  if (nodes.length === 0) return [`another version of Node: ${way}`];
-  return nodes.filter((node) => !existsSync(node)).map((node) => `${node}, which FLOTILLA_OTHER_NODES names: ${way}`);
-}
-
 /** What it takes to mount file systems of one's own, and to stop them. */
 export function ownFileSystems() {
   if (process.platform !== 'linux') return ['Linux'];

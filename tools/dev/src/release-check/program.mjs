@@ -20,10 +20,10 @@ const drainMs = 5_000;
  * @param {{ root: string, nice: number, stop: AbortSignal, onLine: (line: string) => void }} options
  * @returns {Promise<JobEnd>}
  */
-export async function runProgram({ args, node = process.execPath, environment }, { root, nice, stop, onLine }) {
+export async function runProgram({ args, environment }, { root, nice, stop, onLine }) {
   if (!existsSync(node)) return { status: null, description: `there is no program ${node}` };
   const env = quietNx({ ...process.env, ...environment, NO_COLOR: '1' });
-  const child = spawn(node, [keeper, String(nice), ...args], { cwd: root, env, detached: true });
+  const child = spawn(process.execPath, [keeper, String(nice), ...args], { cwd: root, env, detached: true });
   const release = () => child.stdin.destroy();
   stop.addEventListener('abort', release);
   /** @type {string[]} */

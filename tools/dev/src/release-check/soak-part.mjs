@@ -1,7 +1,7 @@
 // @ts-check
 /** @import { Part, Verdict } from '../checks/terms.ts' */
 import { tierPart } from '../tiers/tier-part.mjs';
-import { browser, fromCondaForge, fromDebian, helm, otherNodes, ownFileSystems } from './needs.mjs';
+import { browser, fromCondaForge, fromDebian, helm, ownFileSystems } from './needs.mjs';
 
 const tier = tierPart('soak');
 
@@ -22,7 +22,6 @@ export const soakPart = {
     tier.jobs(...args).map((job) => ({ ...job, judge: (end) => (job.judge?.(end) ?? []).map(strictly) })),
   // Without one of these, tests would skip themselves.
   lacks: () => [
-    ...otherNodes(),
     ...fromCondaForge('seaweedfs', 'weed'),
     ...helm(),
     ...fromDebian('etcd-server etcd-client', 'etcd', 'etcdctl'),

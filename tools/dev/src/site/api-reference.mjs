@@ -22,8 +22,8 @@ export function writeApiReference(output, { allEntries }) {
     .map(([name, entry]) => writeModule(modules, name.replace('.', 'flotilla'), join(home, entry.default)));
   const compilerOptions = {
     module: 'nodenext',
-    target: 'es2022',
-    lib: ['es2023', 'esnext.disposable'],
+    target: 'esnext',
+    lib: ['esnext'],
     types: ['node'],
     strict: true,
     skipLibCheck: true,

@@ -4,8 +4,8 @@
 /** @import { Lane } from '../checks/terms.ts' */
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
-import { bin, root, runToEnd } from '../setup.mjs';
+import { join } from 'node:path';
+import { bin, root } from '../setup.mjs';
 import { endToEndProject, groupOf, laneOf, simulationFlags } from './groups.mjs';
 
 /** @typedef {'quick' | 'thorough' | 'soak'} Tier */
@@ -15,7 +15,7 @@ import { endToEndProject, groupOf, laneOf, simulationFlags } from './groups.mjs'
  * @property {string} name
  * @property {Lane} lane
  * @property {string} file
- * @property {{ nodeFlags?: string[] | undefined, node?: string, launcher?: string, environment?: Record<string, string> }} settings
+ * @property {{ nodeFlags?: string[] | undefined, launcher?: string, environment?: Record<string, string> }} settings
  */
 
 /**
@@ -54,7 +54,7 @@ export function checksOf(tier, sources) {
     tier === 'quick'
       ? [fileCheck('main-job', 'cluster', mainJob)]
       : [...apart.filter(({ file }) => files.includes(file)), ...harm(tier)];
-  return [...staticChecks(), ...grouped, ...others, ...mainJobOnOtherNodes()];
+  return [...staticChecks(), ...grouped, ...others];
 }
 
 /**
@@ -157,15 +157,4 @@ function harm(tier) {
     program('damaged-files', 'quiet', 'damage/main', ...damage),
     ...(hasSignals ? withSignals : []),
   ];
-}
-
-/** The package is installed and does its main job with each `node` of `FLOTILLA_OTHER_NODES`, and the npm beside it. */
-function mainJobOnOtherNodes() {
-  const nodes = (process.env['FLOTILLA_OTHER_NODES'] ?? '').split(delimiter).filter(Boolean);
-  return nodes.map((node) => {
-    const version = runToEnd(node, ['--version'], { quiet: true }).stdout?.trim() || node;
-    const environment = { PATH: `${dirname(node)}${delimiter}${process.env['PATH']}` };
-    const check = fileCheck('main-job-on-other-nodes', 'cluster', mainJob, { node, environment });
-    return { ...check, name: `main-job-on-other-nodes ${version}` };
-  });
 }

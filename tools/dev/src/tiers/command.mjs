@@ -135,9 +135,9 @@ function interruption() {
  * @param {AbortSignal} stop
  * @returns {Promise<JobEnd>}
  */
-function runOpenly({ args, node = process.execPath, environment }, root, stop) {
+function runOpenly({ args, environment }, root, stop) {
   const env = quietNx({ ...process.env, ...environment });
-  const child = spawn(node, args, { cwd: root, env, stdio: ['ignore', 'inherit', 'inherit'] });
+  const child = spawn(process.execPath, args, { cwd: root, env, stdio: ['ignore', 'inherit', 'inherit'] });
   const kill = () => child.kill();
   stop.addEventListener('abort', kill);
   /** @type {Promise<JobEnd>} */

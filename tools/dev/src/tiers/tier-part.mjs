@@ -106,7 +106,7 @@ function projectOf(file) {
  */
 function filesJob(tier, batch) {
   const { lane, file, settings } = /** @type {FileCheck} */ (batch[0]);
-  const { nodeFlags = [], node, launcher, environment } = settings;
+  const { nodeFlags = [], launcher, environment } = settings;
   const project = projectOf(file);
   const reports = newReportsFolder();
   // With its cache, vitest would order the files by their times in the last run.
@@ -115,13 +115,12 @@ function filesJob(tier, batch) {
   return {
     checks: batch.map(({ name }) => name),
     lane,
-    node,
     args: [...(launcher === undefined ? [bin('vitest'), 'run'] : [launcher]), ...flags, ...files],
     environment: {
       ...environmentOf(tier),
       ...environment,
       FLOTILLA_TEST_REPORTS: reports,
-      FLOTILLA_SHARED_INSTALLATION: node === undefined ? installation : undefined,
+      FLOTILLA_SHARED_INSTALLATION: installation,
     },
     repeat: (check) => repeatCommand(tier, check),
     judge: (end) => judgeFiles(batch, takeTestReports(reports), end),
@@ -156,7 +155,7 @@ function programJob(tier, { name, lane, args, writesSummary = false, takesSeed =
 }
 
 /**
- * What tests and `vitest.config.ts` read. Node 20 takes three times as long to start with further certificate authorities, and of the
+ * What tests and `vitest.config.ts` read. Node starts more slowly with further certificate authorities, and of the
  * thousands of processes only npm needs them.
  * @param {Tier} tier
  */
