@@ -100,6 +100,74 @@ test.each([
   expect(await values()).toEqual([0, 0]);
 });
 
+type Program = ReturnType<Awaited<ReturnType<typeof start>>['programOf']>;
+type Tx = Awaited<ReturnType<Program['db']['begin']>>;
+
+const anything = { '~standard': { validate: (value: unknown) => ({ value: value as number }) } };
+
+/** What an aborted transaction that had locked `orders/a` does next, after a waiter has written `orders/0`, `orders/a` and `users/b`. */
+const lastCalls: Record<string, (tx: Pick<Tx, 'in'>, program: Program) => unknown> = {
+  'puts a key that comes before the locked one': (tx, { orders }) => tx.in(orders).put('0', 1),
+  'puts a key of another region': (tx, { users }) => tx.in(users).put('b', 1),
+  'locks another key': (tx, { users }) => tx.in(users).getForUpdate('b'),
+  'patches the key': (tx, { orders }) => tx.in(orders).patch('a', { increment: 1 }),
+  'patches the key under a schema': (tx, { db }) =>
+    tx.in(db.collection('orders', { values: anything })).patch('a', { increment: 1 }),
+};
+
+test.each(Object.entries(lastCalls))('an aborted transaction that %s hears of the abort', async (_, lastCall) => {
+  const { abortFirst, cluster, holder, values, writer } = await start();
+  const overwrite = () => Promise.all([writer.orders.put('0', 7), writer.orders.put('a', 7), writer.users.put('b', 7)]);
+  for (const isByHand of [false, true]) {
+    const pause = Promise.withResolvers<void>();
+    let runs = 0;
+    const body = async (tx: Pick<Tx, 'in'>) => {
+      runs += 1;
+      await tx.in(holder.orders).getForUpdate('a');
+      await pause.promise;
+      await lastCall(tx, holder);
+    };
+    const byHand = async () => {
+      await using tx = await holder.db.begin();
+      await body(tx);
+      await tx.commit();
+    };
+    const running = isByHand ? byHand() : holder.db.transaction(body);
+    await cluster.sleep(100);
+    await abortFirst();
+    await cluster.run(overwrite());
+    pause.resolve();
+    await expect(cluster.run(running)).rejects.toMatchObject(aborted);
+    expect([runs, await values()]).toEqual([1, [7, 7]]);
+  }
+});
+
+test.each([
+  ['would commit', false, 2],
+  ['would commit, and has further attempts', false, 5],
+  ['loses to a waiter', true, 2],
+  ['loses to a waiter, and has further attempts', true, 5],
+])('a quick run whose claim is aborted fails if it %s', async (_, loses, attempts) => {
+  const { abortFirst, cluster, holder, values, writer } = await start();
+  const [claimed, pause] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  let runs = 0;
+  const body = async (tx: Pick<Tx, 'in'>) => {
+    runs += 1;
+    await tx.in(holder.orders).get('a');
+    if (runs === 1) await writer.orders.put('a', 5);
+    else claimed.resolve();
+    if (runs > 1) await pause.promise;
+    tx.in(holder.orders).put('a', 1);
+  };
+  const running = holder.db.transaction(body, { attempts });
+  await cluster.run(claimed.promise);
+  expect(await abortFirst()).toMatchObject({ outcome: 'claimEnded' });
+  if (loses) await cluster.run(writer.orders.put('a', 5));
+  pause.resolve();
+  await expect(cluster.run(running)).rejects.toMatchObject(aborted);
+  expect([runs, await values()]).toEqual([2, [5, 0]]);
+});
+
 test.each([
   ['all its keys are locked', 'KvCommit', 256, 0, 'committed'],
   ['one prewrite is missing', 'KvPrewrite', 256, 1, 'aborted'],
