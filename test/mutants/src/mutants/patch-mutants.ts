@@ -63,4 +63,18 @@ export const patchMutants: readonly Mutant[] = [
     profile: 'scenes',
     edits: [{ module: commit, find: 'this.#applied === undefined', replace: 'true' }],
   },
+  {
+    id: 'commit-waits-for-its-own-lock',
+    description: 'a commit that has learned of an index reads a key which it has prewritten, and waits for that lock',
+    profile: 'scenes',
+    edits: [{ module: 'txn-client/snapshot-reader', find: 'this.#ownLocks = own;', replace: '' }],
+  },
+  {
+    id: 'lost-refusal-taken-for-conflict',
+    description: 'a transaction that cannot run again is undone if the refusal that tells of an index was lost once',
+    profile: 'scenes',
+    edits: [
+      { module: 'txn-client/committer', find: '!this.#plan.givesWay && asksForAnotherTry(error)', replace: 'false' },
+    ],
+  },
 ];

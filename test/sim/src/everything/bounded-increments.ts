@@ -29,7 +29,7 @@ export function incrementWithinBounds(caller: Caller, key: string): Promise<unkn
   const intent = { kind: 'bounded increment', footprint: [place] };
   if (boundsRandom.fraction() < 0.1) {
     return caller.call({ ...intent, takesLocks: true }, (beginRun) =>
-      client.database.transaction((tx) => add(tx.in(counters), beginRun)),
+      caller.transact((tx) => add(tx.in(counters), beginRun)),
     );
   }
   return caller.call({ ...intent, view: { type: 'key' }, takesLocks: !scene.leadersKnowBounds }, (beginRun) =>

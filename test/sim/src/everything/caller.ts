@@ -1,6 +1,6 @@
 import type { Random, Timers } from '@flotilla/runtime';
 import type { IndexingClient, QueryableCollection } from '@flotilla/transaction';
-import type { ChangeCalls, QueueCalls } from '@flotilla/transaction/internal';
+import type { ChangeCalls, JoinCalls, QueueCalls } from '@flotilla/transaction/internal';
 import { oneOf } from '../draws.ts';
 import { type IndexModel, indexModelsOf, userOf } from '../index-models.ts';
 import { type ConditionModel, drawCondition } from './conditions.ts';
@@ -26,6 +26,9 @@ export interface Intent extends Pick<Call, 'kind' | 'footprint'> {
   readonly takesLocks?: boolean;
   readonly needs?: readonly Need[];
 }
+
+/** The isolation level of a transaction. */
+export type Isolation = 'snapshot' | 'serializable';
 
 /** What most calls need. */
 export const usualNeeds: readonly Need[] = ['calm', 'scheduler', 'leaders'];
@@ -75,6 +78,8 @@ export class Caller {
   /** Draws which writes are patches. */
   readonly patchesRandom: Random;
   readonly items: QueryableCollection<Item>;
+  /** Draws how transactions are run. */
+  readonly #transactionsRandom: Random;
   #team = 0;
 
   constructor(scene: Scene, client: Client, random: Random) {
@@ -84,6 +89,7 @@ export class Caller {
     this.boundsRandom = random.fork('bounds');
     this.conditionsRandom = random.fork('conditions');
     this.patchesRandom = random.fork('patches');
+    this.#transactionsRandom = random.fork('transactions');
     this.items = client.database.collection<Item>('items') as QueryableCollection<Item>;
   }
 
@@ -95,6 +101,19 @@ export class Caller {
   /** Whether a write is a patch, as half of them are in a seed with the feature `patches`. */
   usesPatch(): boolean {
     return this.scene.plan.features.has('patches') && this.patchesRandom.fraction() < 0.5;
+  }
+
+  drawIsolation(): Isolation {
+    return oneOf(this.#transactionsRandom, ['snapshot', 'serializable']);
+  }
+
+  /** Runs a closure at a drawn level, unless one is given. Some closures must not run again, and their commits take other ways for that. */
+  transact<Result>(
+    body: (tx: JoinCalls, isSerializable: boolean) => Promise<Result>,
+    isolation: Isolation = this.drawIsolation(),
+  ): Promise<Result> {
+    const attempts = this.#transactionsRandom.fraction() < 0.15 ? 1 : undefined;
+    return this.client.database.transaction((tx) => body(tx, isolation === 'serializable'), { attempts, isolation });
   }
 
   /** The `where` of a call, if it gets one: as an option, and as the checker knows it. */

@@ -30,7 +30,7 @@ export function patchCounter(caller: Caller, key: string): Promise<unknown> {
   const intent = { kind: 'patch of a counter', footprint: [place], takesLocks: true };
   if (caller.patchesRandom.fraction() < 0.7) {
     return caller.call(intent, (beginRun) =>
-      database.transaction(async (tx) => patchCounterIn(caller, tx.in(counters), key, beginRun())),
+      caller.transact(async (tx) => patchCounterIn(caller, tx.in(counters), key, beginRun())),
     );
   }
   const by = caller.scene.nextId();

@@ -19,9 +19,9 @@ export const queueCalls: Record<(typeof queueKinds)[number], (caller: Caller, ke
     }),
   'job in a transaction': (caller, key) =>
     caller.call(transacting(caller, 'job in a transaction', ['queue']), (beginRun) =>
-      caller.client.database.transaction(async (tx) => {
+      caller.transact(async (tx, isSerializable) => {
         const [run, id] = [beginRun(), `job ${caller.scene.nextId()}`];
-        await readAndWrite(caller, tx, key, run);
+        await readAndWrite(caller, tx, key, run, isSerializable);
         run.jobs.push(id);
         tx.in(tasksOf(caller)).add({ key }, { id });
       }),

@@ -118,7 +118,7 @@ export const readCalls: Record<(typeof readKinds)[number], (caller: Caller, key:
   },
   'reading transaction': (caller, key) =>
     caller.call({ kind: 'reading transaction', footprint: ['items'] }, (beginRun) =>
-      caller.client.database.transaction((tx) => readSome(caller, tx.in(caller.items) as Items, key, beginRun())),
+      caller.transact((tx) => readSome(caller, tx.in(caller.items) as Items, key, beginRun())),
     ),
 };
 

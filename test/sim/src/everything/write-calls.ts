@@ -74,26 +74,25 @@ export const writeCalls: Record<(typeof writeKinds)[number], (caller: Caller, ke
     }),
   transaction: (caller, key) =>
     caller.call(transacting(caller, 'transaction'), (beginRun) =>
-      caller.client.database.transaction((tx) => readAndWrite(caller, tx, key, beginRun())),
+      caller.transact((tx) => readAndWrite(caller, tx, key, beginRun(), false), 'snapshot'),
     ),
   'serializable transaction': (caller, key) =>
     caller.call(transacting(caller, 'serializable transaction'), (beginRun) =>
-      caller.client.database.transaction((tx) => readAndWrite(caller, tx, key, beginRun(), true), {
-        isolation: 'serializable',
-      }),
+      caller.transact((tx) => readAndWrite(caller, tx, key, beginRun(), true), 'serializable'),
     ),
   'locking transaction': (caller, key) =>
     caller.call(transacting(caller, 'locking transaction'), (beginRun) =>
-      caller.client.database.transaction(async (tx) => {
+      caller.transact(async (tx, isSerializable) => {
         const [run, items] = [beginRun(), tx.in(caller.items)];
         run.read(keysQuery([key]), shownValues([key], [await items.getForUpdate(key)]), true);
-        await readAndWrite(caller, tx, caller.drawKey(), run);
+        await readAndWrite(caller, tx, caller.drawKey(), run, isSerializable);
       }),
     ),
   'manual transaction': (caller, key) =>
     caller.call(transacting(caller, 'manual transaction'), async (beginRun) => {
-      await using tx = await caller.client.database.begin();
-      await readAndWrite(caller, tx, key, beginRun());
+      const isolation = caller.drawIsolation();
+      await using tx = await caller.client.database.begin({ isolation });
+      await readAndWrite(caller, tx, key, beginRun(), isolation === 'serializable');
       if (caller.random.fraction() < 0.8) return await tx.commit();
       // Only the last run of a call may commit.
       beginRun();
@@ -131,7 +130,7 @@ export async function readAndWrite(
   tx: JoinCalls,
   key: string,
   run: Run,
-  isSerializable = false,
+  isSerializable: boolean,
 ): Promise<void> {
   const { client, random } = caller;
   const items = tx.in(caller.items);

@@ -14,6 +14,7 @@ import {
 } from './index-scenes.ts';
 import { formerVotersCutOff } from './joint-scene.ts';
 import { campaignAfterAbandonedTransfer, restartAfterShorterLog } from './leader-scenes.ts';
+import { newcomersWithoutIndexes } from './newcomer-scene.ts';
 import { openingsAloneAndServed } from './openings-scene.ts';
 import { indexFromBuildToRemoval } from './page-scenes.ts';
 import { totalsOfLongPasses } from './pass-scene.ts';
@@ -43,6 +44,7 @@ export const scenes: readonly Scene[] = [
   racingPatches,
   totalsOfLongPasses,
   racingCheckedCommits,
+  newcomersWithoutIndexes,
 ];
 
 /** The scene that a seed of the profile `scenes` plays. */
