@@ -19,6 +19,8 @@ export type KeptSchemaVersions = ReadonlyMap<string, bigint>;
 export interface OwnWrites {
   readonly byKey: ReadonlyMap<string, { readonly key: Uint8Array; readonly value: Uint8Array | undefined }>;
   set(key: Uint8Array, value: Uint8Array | undefined): void;
+  /** @throws {TransactionError} with code `transactionTooLarge` unless so many more keys and bytes fit. */
+  checkRoom(keys: number, bytes: number): void;
 }
 
 /** The states that a transaction presumes in the place of reading them. See `presumptions.ts`. */

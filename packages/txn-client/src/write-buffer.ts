@@ -72,6 +72,13 @@ export class WriteBuffer {
     if (before === undefined) this.#sorted?.add(name);
   }
 
+  /** For writes that are still being made. @throws {TransactionError} with code `transactionTooLarge` unless so many more keys and bytes fit. */
+  checkRoom(keys: number, bytes: number): void {
+    const { maxTransactionBytes, maxTransactionKeys } = this.#limits;
+    if (this.#writes.size + keys > maxTransactionKeys || this.#bytes + bytes > maxTransactionBytes)
+      throw tooManyWrites(this.#limits);
+  }
+
   /** Takes back the write of the key with this `keyText`. No scan may be under way. */
   forget(name: string): void {
     const write = this.#writes.get(name);
@@ -93,7 +100,7 @@ export class WriteBuffer {
 /** The error of a write for which its transaction has no room. */
 export function tooManyWrites({ maxTransactionBytes, maxTransactionKeys }: Limits): TransactionError {
   const limits = `${maxTransactionKeys} keys and ${maxTransactionBytes} bytes`;
-  const text = `a transaction writes at most ${limits}; write in several transactions, or with putMany of the raw client`;
+  const text = `a transaction writes at most ${limits}, with its patched values and the rows of indexes; write in several transactions, or with putMany of the raw client`;
   return new TransactionError('transactionTooLarge', text);
 }
 

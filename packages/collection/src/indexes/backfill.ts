@@ -12,7 +12,7 @@ import {
 import type { ConfinedTransaction } from './confined-collection.ts';
 import { DuplicateError } from './duplicate-error.ts';
 import { checkRows } from './index-row.ts';
-import { rowWrites } from './row-writes.ts';
+import { IndexChanges, rowWrites } from './row-writes.ts';
 
 /** What the entries of a step tell besides their rows. */
 export interface Finding {
@@ -68,12 +68,13 @@ export async function leftStep(tx: ConfinedTransaction, rows: IndexRows, entryKe
 /** An entry whose fields keep changing has its row from its writer, and would keep the backfill in conflict unless the step `readsRows`. */
 async function writesOf(tx: ConfinedTransaction, rows: IndexRows, wanted: readonly Row[], readsRows: boolean) {
   const stored = readsRows ? await tx.readPairs(wanted.map(({ key }) => key)) : [];
-  const changes = wanted.map((row, at) => {
+  const changes = new IndexChanges(rows);
+  for (const [at, row] of wanted.entries()) {
     const value = stored[at]?.value;
-    return { before: value === undefined ? [] : [{ ...row, value }], after: [row] };
-  });
+    changes.add({ before: value === undefined ? [] : [{ ...row, value }], after: [row] });
+  }
   const read = (keys: readonly Uint8Array[]) => tx.readPairs(keys);
-  return rowWrites([{ rows, changes }], { read, presumptions: readsRows ? undefined : tx.presumedRows });
+  return rowWrites([changes], { read, presumptions: readsRows ? undefined : tx.presumedRows });
 }
 
 async function readRows(

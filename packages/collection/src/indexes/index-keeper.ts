@@ -17,15 +17,16 @@ import {
   clusterKeyOf,
   decodeCatalog,
   type IndexCatalog,
+  type IndexedEntry,
   IndexRows,
   indexedEntry,
-  type RowChange,
   withFixedExpiry,
 } from '@flotilla/txn-format';
 import { hasTimeToLive } from '@flotilla/txn-format/internal';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { freshReader } from '../entries/timed-call.ts';
-import { type IndexChanges, type ReadPairs, rowWrites } from './row-writes.ts';
+import { EntryChanges, type RowCount } from './entry-changes.ts';
+import { type ReadPairs, rowWrites } from './row-writes.ts';
 import type { KnownIndex } from './unique-lookup.ts';
 
 /** The indexes of a collection as a client has last read them. */
@@ -39,9 +40,8 @@ interface Kept {
   newPutsNeeded: number;
 }
 
-/** For each index, the rows of an entry; `undefined` for an absent entry. */
-type EntryRows = RowChange['before'][] | undefined;
-
+/** The refusals that an index can cause. */
+const refusalsByIndexes = ['duplicate', 'invalidArgument', 'transactionTooLarge'];
 const newPutsAfterOverwrite = 3;
 /** A leader is not asked for the rows of a value whose bytes, once for each index, are more than this. It might refuse the work. */
 const maxLeaderBytes = 256 * 1024;
@@ -74,8 +74,11 @@ export class IndexKeeper implements IndexUpkeep {
   /** The most rows that a stored entry has in the known indexes. */
   rowCountOf(pair: BytePair): number {
     let count = 0;
-    for (const rows of this.#keptFor(pair.key)?.indexes ?? [])
-      count += rows.eachAt < 0 ? 1 : rows.rowsOf(indexedEntry(pair)).length;
+    let entry: IndexedEntry | undefined;
+    for (const rows of this.#keptFor(pair.key)?.indexes ?? []) {
+      if (rows.eachAt >= 0) entry ??= indexedEntry(pair);
+      count += rows.eachAt < 0 ? 1 : rows.rowsOf(entry).length;
+    }
     return count;
   }
 
@@ -136,7 +139,9 @@ export class IndexKeeper implements IndexUpkeep {
     }
     if (byCollection.size === 0) return undefined;
     const basis = basisOf();
-    const planning = [...byCollection].map(([name, own]) => this.#plan(name, own, basis, time));
+    const count: RowCount = { keys: 0, bytes: 0 };
+    const changesIn = (indexes: readonly IndexRows[]) => new EntryChanges(indexes, writes, count);
+    const planning = [...byCollection].map(([name, own]) => this.#plan(name, own, changesIn, basis, time));
     return Promise.all(planning).then((plans) => {
       const schemaVersions = new Map<string, bigint>();
       for (const { entries, schemaVersion, rows } of plans) {
@@ -168,46 +173,40 @@ export class IndexKeeper implements IndexUpkeep {
   }
 
   /** The writes to one collection with their rows. */
-  async #plan(collection: string, own: readonly BufferedWrite[], basis: CommitBasis, time: CallTime) {
+  async #plan(
+    collection: string,
+    own: readonly BufferedWrite[],
+    changesIn: (indexes: readonly IndexRows[]) => EntryChanges,
+    basis: CommitBasis,
+    time: CallTime,
+  ) {
     while (true) {
       const { schemaVersion = 0n, indexes = [] } = this.#kept.get(collection) ?? {};
+      const changes = changesIn(indexes);
       try {
-        const { former, unknown } = this.#knownRows(indexes, own, basis);
-        let entries = own;
-        if (unknown.length > 0 || own.some(({ value }) => value && hasTimeToLive(value))) {
-          const take = (at: number, pair: BytePair | undefined): void => {
-            former[at] = rowsIn(indexes, pair);
-          };
-          [entries] = await Promise.all([
-            this.#withExpiries(own, time),
-            this.#readFormer(own, unknown, take, basis, time),
-          ]);
-        }
+        const entries = await this.#addChanges(changes, own, basis, time);
         const source = { read: readerOver(entries, basis, time), presumptions: basis.presumptions };
-        const rows = rowWrites(changesOf(indexes, entries, former), source);
+        const rows = rowWrites(changes.indexes, source);
         return { schemaVersion, entries, rows: types.isPromise(rows) ? await rows : rows };
       } catch (error) {
-        if (!(error instanceof TransactionError && ['duplicate', 'invalidArgument'].includes(error.code))) throw error;
+        if (!(error instanceof TransactionError && refusalsByIndexes.includes(error.code))) throw error;
         // No store has seen this write, and so none has told that the index in its way is gone.
         await this.#read(collection, time.renewed());
         if (this.#kept.get(collection)?.schemaVersion === schemaVersion) throw error;
+        changes.discard();
       }
     }
   }
 
-  /** The rows of the entries that the writes replace, as far as those were found or can be presumed, and the positions of the other writes. */
-  #knownRows(
-    indexes: readonly IndexRows[],
-    own: readonly BufferedWrite[],
-    { foundEntry, mayHaveFound, presumptions }: CommitBasis,
-  ) {
+  /** The entries that the writes replace, as far as those were found or can be presumed, and the positions of the other writes. */
+  #knownEntries(own: readonly BufferedWrite[], { foundEntry, mayHaveFound, presumptions }: CommitBasis) {
     const unknown: number[] = [];
     let expectsNew: boolean | undefined;
-    const former = own.map(({ key, value }, at): EntryRows => {
+    const former = own.map(({ key, value }, at): BytePair | undefined => {
       const presumed = presumptions?.get(key);
-      if (presumed !== undefined) return rowsIn(indexes, presumed.pair);
+      if (presumed !== undefined) return presumed.pair;
       const found = foundEntry?.(key);
-      if (found !== undefined) return rowsIn(indexes, found);
+      if (found !== undefined) return found;
       expectsNew ??= this.expectsNewEntry(key);
       const seemsNew = value !== undefined && expectsNew && mayHaveFound?.(key) !== true;
       if (presumptions !== undefined && seemsNew) presumptions.add(key, undefined);
@@ -217,25 +216,41 @@ export class IndexKeeper implements IndexUpkeep {
     return { former, unknown };
   }
 
-  /** Reads the entries that the writes at some positions replace. That goes in parts, because the entries may be large. */
-  async #readFormer(
+  /**
+   * Adds the change that each write makes, and resolves with the writes as they are to be stored. The former entries are read in parts and not
+   * kept, because they may be large.
+   */
+  async #addChanges(
+    changes: EntryChanges,
     own: readonly BufferedWrite[],
-    positions: readonly number[],
-    take: (at: number, pair: BytePair | undefined) => void,
     basis: CommitBasis,
     time: CallTime,
-  ): Promise<void> {
+  ): Promise<readonly BufferedWrite[]> {
+    const { former, unknown } = this.#knownEntries(own, basis);
+    const expiring = this.#withExpiries(own, time);
+    let next = 0;
+    const addUpTo = (end: number, entries: readonly BufferedWrite[]): void => {
+      for (; next < end; next += 1) {
+        const { key, value } = entries[next] as BufferedWrite;
+        changes.add(former[next], value && { key, value });
+        former[next] = undefined;
+      }
+    };
     let arePutsNew: boolean | undefined;
-    for (let from = 0; from < positions.length; from += maxReadsUnderWay) {
-      const part = positions.slice(from, from + maxReadsUnderWay);
+    for (let from = 0; from < unknown.length; from += maxReadsUnderWay) {
+      const part = unknown.slice(from, from + maxReadsUnderWay);
       const keys = part.map((at) => (own[at] as BufferedWrite).key);
-      const pairs = await readStored(basis, keys, time);
-      part.forEach((at, place) => {
-        take(at, pairs[place]);
+      const [entries, pairs] = await Promise.all([expiring, readStored(basis, keys, time)]);
+      for (const [place, at] of part.entries()) {
+        former[at] = pairs[place];
         if (own[at]?.value !== undefined) arePutsNew = arePutsNew !== false && pairs[place] === undefined;
-      });
+        addUpTo(at + 1, entries);
+      }
     }
     if (arePutsNew !== undefined) this.noteFormer((own[0] as BufferedWrite).key, arePutsNew);
+    const entries = await expiring;
+    addUpTo(own.length, entries);
+    return entries;
   }
 
   /** Turns times to live into expiries here, by a leader's clock, because an entry's rows have to know its expiry. */
@@ -245,23 +260,6 @@ export class IndexKeeper implements IndexUpkeep {
     const nowMs = await this.leaderTimeMs(mortal.key, time);
     return own.map(({ key, value }) => ({ key, value: value && withFixedExpiry(value, nowMs) }));
   }
-}
-
-function rowsIn(indexes: readonly IndexRows[], pair: BytePair | undefined): EntryRows {
-  const entry = pair && indexedEntry(pair);
-  return entry && indexes.map((rows) => rows.rowsOf(entry));
-}
-
-function changesOf(
-  indexes: readonly IndexRows[],
-  entries: readonly BufferedWrite[],
-  former: readonly EntryRows[],
-): IndexChanges[] {
-  const present = entries.map(({ key, value }) => rowsIn(indexes, value && { key, value }));
-  return indexes.map((rows, place) => ({
-    rows,
-    changes: present.map((after, at) => ({ before: former[at]?.[place] ?? [], after: after?.[place] ?? [] })),
-  }));
 }
 
 /** Only a reader that a program has supplied can lack `getPairs`. */

@@ -19,12 +19,18 @@ interface Table {
   readonly places: KeyTextMap<readonly string[]>;
   /** A place is the row's key. In a unique index the entry's key follows, since two entries may share a row until the commit refuses that. */
   readonly rows: KeyTextMap<Row>;
+  /** The lengths of all places. */
+  bytes: number;
 }
 
 /** For each transaction, by the `keyText` of an index's prefix. */
 const tables = new WeakMap<WriteBuffer, Map<string, Table>>();
 
-/** `undefined` where the reader has written nothing to the collection. */
+/**
+ * `undefined` where the reader has written nothing to the collection.
+ *
+ * @throws {TransactionError} with code `transactionTooLarge` if the transaction has no room for the rows of its entries.
+ */
 export function ownRowsOf(writes: WriteBuffer | undefined, index: IndexRows): OwnRows | undefined {
   if (writes === undefined || writes.size === 0) return undefined;
   const table = updatedTable(writes, index);
@@ -39,6 +45,7 @@ function updatedTable(writes: WriteBuffer, index: IndexRows): Table {
   const ofTransaction = tables.get(writes) ?? new Map<string, Table>();
   const table = ofTransaction.get(keyText(index.prefix)) ?? {
     length: 0,
+    bytes: 0,
     places: createKeyTextMap(),
     rows: createKeyTextMap(),
   };
@@ -47,14 +54,19 @@ function updatedTable(writes: WriteBuffer, index: IndexRows): Table {
   for (const name of new Set(writes.journal.slice(table.length))) {
     const write = name.startsWith(prefix) ? writes.byKey.get(name) : undefined;
     if (write === undefined) continue;
-    for (const former of table.places.get(name) ?? []) table.rows.delete(former);
+    for (const former of table.places.get(name) ?? []) {
+      table.rows.delete(former);
+      table.bytes -= former.length;
+    }
     const places: string[] = [];
     for (const row of index.rowsOf(write.value && indexedEntry({ key: write.key, value: write.value }))) {
       const place = keyText(row.key) + (index.index.unique ? `\0${name}` : '');
       places.push(place);
       table.rows.set(place, row);
+      table.bytes += place.length;
     }
     table.places.set(name, places);
+    writes.checkRoom(table.rows.size, table.bytes);
   }
   table.length = writes.journal.length;
   return table;

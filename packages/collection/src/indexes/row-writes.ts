@@ -25,31 +25,46 @@ export interface RowSource {
   readonly presumptions?: Pick<PresumedStates, 'add'> | undefined;
 }
 
-/** The changes of different entries in one index. */
-export interface IndexChanges {
+/** The rows that the changes of different entries remove from one index, or add to it. No row is kept that stays as it is. */
+export class IndexChanges implements ChangedRows {
   readonly rows: IndexRows;
-  readonly changes: readonly RowChange[];
+  readonly removed: Row[] = [];
+  readonly added: Row[] = [];
+  /** In a unique index, the rows that the entries had at the places which they change. */
+  readonly former: Row[] = [];
+
+  constructor(rows: IndexRows) {
+    this.rows = rows;
+  }
+
+  /** Takes the change of an entry, and returns the rows in which it differs. @throws {TransactionError} with code `invalidArgument` if those break a limit. */
+  add(change: RowChange): ChangedRows {
+    const changed: ChangedRows = { removed: [], added: [] };
+    addChangedRows(changed, this.rows, change);
+    if (changed.added.length > 0) checkRows(this.rows, change.after);
+    this.removed.push(...changed.removed);
+    this.added.push(...changed.added);
+    if (this.rows.index.unique && change.before.length > 0) {
+      const names = new Set([...changed.removed, ...changed.added].map(({ name }) => name));
+      this.former.push(...change.before.filter(({ name }) => names.has(name)));
+    }
+    return changed;
+  }
 }
 
 /**
  * The writes of rows for changes in some indexes. Only a unique index may have to read.
  *
- * @throws {TransactionError} with code `duplicate`, or `invalidArgument` for an entry whose rows break a limit.
+ * @throws {TransactionError} with code `duplicate`.
  */
 export function rowWrites(
   indexes: readonly IndexChanges[],
   source: RowSource,
 ): BufferedWrite[] | Promise<BufferedWrite[]> {
   const writes: BufferedWrite[] = [];
-  const unique: (IndexChanges & ChangedRows)[] = [];
-  for (const { changes, rows } of indexes) {
-    const changed: IndexChanges & ChangedRows = { changes, rows, removed: [], added: [] };
-    for (const change of changes) {
-      const addedBefore = changed.added.length;
-      addChangedRows(changed, rows, change);
-      if (changed.added.length > addedBefore) checkRows(rows, change.after);
-    }
-    if (rows.index.unique) unique.push(changed);
+  const unique: IndexChanges[] = [];
+  for (const changed of indexes) {
+    if (changed.rows.index.unique) unique.push(changed);
     else {
       for (const { key } of changed.removed) writes.push({ key, value: undefined });
       for (const row of changed.added) writes.push(row);
@@ -61,11 +76,11 @@ export function rowWrites(
 
 /** The writes for a unique index. */
 async function checkedWrites(
-  { added, changes, removed, rows }: IndexChanges & ChangedRows,
+  { added, former, removed, rows }: IndexChanges,
   source: RowSource,
 ): Promise<BufferedWrite[]> {
   const touched = added.concat(removed);
-  const presumed = presumedRows(touched, changes, source);
+  const presumed = presumedRows(touched, former, source);
   // New entries with different fields, as in a backfill, need no decision.
   if (presumed?.size === 0 && new Set(added.map(({ name }) => name)).size === added.length) return added;
   const stored = presumed ?? (await storedRows(rows, touched, source));
@@ -84,12 +99,10 @@ async function storedRows(rows: IndexRows, touched: readonly Row[], { read }: Ro
 /** `undefined` where the rows have to be read. Nobody can guess at which of its two places a row with a variant lies. */
 function presumedRows(
   touched: readonly Row[],
-  changes: readonly RowChange[],
+  former: readonly Row[],
   { presumptions }: RowSource,
 ): StoredRows | undefined {
   if (presumptions === undefined) return undefined;
-  const former: Row[] = [];
-  for (const { before } of changes) for (const row of before) former.push(row);
   const isOdd = ({ value, variant }: Row) => variant !== '' || value.length > maxPresumedValueBytes;
   if (touched.some(isOdd) || former.some(isOdd)) return undefined;
   const stored = new Map(former.map(({ name, value }) => [name, value]));
