@@ -6,7 +6,7 @@ import type { FenceHolder, SnapshotReader } from '@flotilla/txn-client';
 import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
 import type { Collection } from './collection-calls.ts';
 import { CollectionView, TransactionCollection } from './collection-view.ts';
-import { type Home, shapeOf } from './entries/collection-home.ts';
+import { type Home, shapeOf, uniquenessOf } from './entries/collection-home.ts';
 import type { Entry } from './entries/entry.ts';
 import { writeFencesOf } from './entries/write-fence.ts';
 import type { DeclaredView, Declaring } from './indexes/declared-indexes.ts';
@@ -117,11 +117,14 @@ export class DatabaseTransaction<Data> extends ClientTransaction<Data> implement
     const joinable = target as Partial<Joinable<unknown>> | undefined;
     if (joinable?.[joinTransaction] !== undefined) return joinable[joinTransaction](this);
     const collection = target as Collection<Value, Key, Input>;
+    const uniqueness = uniquenessOf(collection);
+    const check = uniqueness && (() => uniqueness.check(this.#time()));
     const view = new TransactionCollection(
       shapeOf<Value, Key>(collection, this.#home),
       this.entries(),
       this.#pendingUpdates,
       this.#runtime,
+      check && (() => uniqueness?.isEnforced || this.beforeCommit(check)),
     );
     this.#views.set(target, observed(view, subjectOf(collection)));
     return view;

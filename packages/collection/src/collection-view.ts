@@ -196,6 +196,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   readonly #writer: EntryAccess;
   readonly #updates: () => PendingUpdates;
   readonly #runtime: Runtime;
+  readonly #noteValue: (() => void) | undefined;
 
   static {
     type Others = keyof CollectionView<unknown> | 'increment' | 'update';
@@ -205,18 +206,20 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     );
   }
 
-  /** For `tx.in`. */
+  /** For `tx.in`. `noteValue` hears of each call that may store a value. */
   constructor(
     shape: CollectionShape<Value, Key>,
     writer: EntryAccess,
     updates: () => PendingUpdates,
     runtime: Runtime,
+    noteValue?: () => void,
   ) {
     super(shape, (keys) => writer.reader(keys ?? shape.prefix));
     this.#shape = shape;
     this.#writer = writer;
     this.#updates = updates;
     this.#runtime = runtime;
+    this.#noteValue = noteValue;
   }
 
   /** Reads a key and keeps others from writing it until the transaction ends. */
@@ -244,6 +247,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     const storedKey = this.#writableKey('put', key);
     const expiry = expiryOfWrite('put', options);
     const stored = this.#shape.storedValue(value, expiry);
+    this.#noteValue?.();
     if (expiry.keeps) writeKeepingExpiry(this.#writer, storedKey, stored);
     else this.#writer.write(storedKey, stored);
   }
@@ -288,6 +292,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     const storedKey = this.#writableKey('patch', key);
     if (this.#writer.patch === undefined) throw invalid('patch: this transaction takes no patches');
     this.#writer.patch(storedKey, entryPatch(this.#shape, storedKey, patch, options));
+    this.#noteValue?.();
   }
 
   /** Deletes a key when the transaction commits. */
@@ -313,6 +318,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     try {
       const storedKey = this.#shape.storedKey(key);
       const change = prepare(storedKey);
+      this.#noteValue?.();
       const run = async (): Promise<Result> => {
         const [present] = await (await this.#writer.reader([storedKey])).readPairs([storedKey]);
         const value = await change(present);

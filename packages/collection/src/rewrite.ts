@@ -5,7 +5,7 @@
 // The record is stored like an entry, as JSON: { after: the last key in base64, read, changed, isFinished }. It stays after the end.
 import { isDeepStrictEqual } from 'node:util';
 import { compareKeys, rewriteKey, successorOf } from '@flotilla/region';
-import { type BytePair, type EntryAccess, TransactionError } from '@flotilla/txn-client';
+import { type BytePair, CallTime, type EntryAccess, TransactionError } from '@flotilla/txn-client';
 import { contentOf, entryValue } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown } from './call-options.ts';
 import type { CollectionShape } from './entries/collection-shape.ts';
@@ -39,13 +39,14 @@ const passingCodes = new Set(['outcomeUnknown', 'conflict', 'deadlock', 'lockTim
 /** So many of them in a row, while nobody moves the record, end the call. */
 const maxFailures = 3;
 
-/** See `KeylessWrites.rewrite`. */
+/** See `KeylessWrites.rewrite`. `checkWrites` may refuse a rewrite that has work left. */
 export async function rewriteEntries<Value, Key>(
   deps: IndexDependencies,
   shape: CollectionShape<Value, Key>,
   name: string,
   change: (value: Value, key: Key) => unknown,
   options: RewriteOptions = {},
+  checkWrites: (time: CallTime) => Promise<void>,
 ): Promise<RewriteResult> {
   if (typeof name !== 'string' || name === '' || name.length > maxNameLength) {
     throw invalid(
@@ -55,7 +56,7 @@ export async function rewriteEntries<Value, Key>(
   bytesOfText('name', name);
   if (typeof change !== 'function') throw invalid(`rewrite: expected a function, got ${shown(change)}`);
   checkOptions('rewrite', options, workOptions);
-  return new Rewrite(deps, shape, name, change, options).run();
+  return new Rewrite(deps, shape, name, change, options).run(checkWrites);
 }
 
 class Rewrite<Value, Key> {
@@ -86,11 +87,12 @@ class Rewrite<Value, Key> {
     this.#recordKey = rewriteKey(shape.name, name);
   }
 
-  async run(): Promise<RewriteResult> {
+  async run(checkWrites: (time: CallTime) => Promise<void>): Promise<RewriteResult> {
     const { signal, timeoutMs } = this.#options;
     const reader = await this.#deps.snapshotReader({ signal, timeoutMs });
     this.#note(this.#recordIn(await reader.readPairs([this.#recordKey])));
     if (!this.#record.isFinished) {
+      await checkWrites(new CallTime(this.#deps, { signal, timeoutMs }));
       const report = await reporterOf(this.#deps, this.#shape as CollectionShape<unknown, unknown>, this.#options);
       while (!this.#record.isFinished) {
         report(this.#record.read);

@@ -45,6 +45,7 @@ import type { ExpiryOptions } from './entries/write-expiry.ts';
 import { expiryOfWrite, expiryOptions, withExpiry } from './entries/write-expiry.ts';
 import { Clearing, clearSelectorOf } from './indexes/clearing.ts';
 import type { EnsureIndexesOptions, IndexDeclarations } from './indexes/declared-indexes.ts';
+import { DeclaredUniqueness } from './indexes/declared-uniqueness.ts';
 import type { IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions, QueryableIndex } from './indexes/index-calls.ts';
 import { checkIndex } from './indexes/index-check.ts';
 import { ClearableIndexView } from './indexes/index-clear.ts';
@@ -88,6 +89,7 @@ const known = {
 export class RoutedCollection<Value, Key> implements QueryableCollection<Value, Key> {
   readonly name: string;
   readonly #declared: IndexDeclarations | undefined;
+  readonly #uniqueness: DeclaredUniqueness | undefined;
   readonly #shape: CollectionShape<Value, Key>;
   readonly #deps: CollectionDependencies;
   readonly #lacksWriteId = (): boolean => !this.#deps.leaderTimestamps.hasWriteId;
@@ -105,7 +107,8 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     this.#shape = shape;
     this.#deps = deps;
     this.#declared = indexes === undefined ? undefined : checkedDeclarations(shape, indexes);
-    registerCollection(this, shape, deps.home);
+    this.#uniqueness = this.#declared && new DeclaredUniqueness(shape.name, this.#declared, deps.indexes);
+    registerCollection(this, shape, deps.home, this.#uniqueness);
     checkKindsWith(shape, deps);
   }
 
@@ -244,6 +247,8 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     const reads = stored.some(({ ifVersion, keepsExpiry }) => ifVersion !== undefined || keepsExpiry);
     const { committed } = await (reads ? this.#deps.transact : this.#deps.transactWithoutSnapshot)(
       async (tx) => {
+        if (bytes > 0 && this.#uniqueness?.isEnforced === false)
+          await this.#checkUniqueness(new CallTime(this.#deps, options));
         await applyBatch(tx.entries(), this.#shape, stored);
         return tx;
       },
@@ -311,7 +316,14 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     change: (value: Old, key: Key) => unknown,
     options?: RewriteOptions,
   ): Promise<RewriteResult> {
-    return rewriteEntries(this.#deps, this.#shape, name, change as (value: unknown, key: Key) => unknown, options);
+    return rewriteEntries(
+      this.#deps,
+      this.#shape,
+      name,
+      change as (value: unknown, key: Key) => unknown,
+      options,
+      (time) => this.#checkUniqueness(time),
+    );
   }
 
   watch(
@@ -432,13 +444,23 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
 
   #send(write: EntryWrite, options: Options | undefined): Promise<WrittenEntry> {
     const deps = this.#deps;
+    const storesValue = write.op !== EntryOp.DeleteEntry && write.op !== EntryOp.TouchEntry;
     return admit(
       deps,
       options,
       weightOf(1, write.value?.length),
-      (time) => withinTime(deps, time, () => writeAnyEntry(deps, write, time)),
+      (time) =>
+        withinTime(deps, time, () =>
+          storesValue && this.#uniqueness?.isEnforced === false
+            ? this.#uniqueness.check(time).then(() => writeAnyEntry(deps, write, time))
+            : writeAnyEntry(deps, write, time),
+        ),
       { line: 'writes', key: () => clusterKeyOf(write.key), needsScheduler: this.#lacksWriteId },
     );
+  }
+
+  async #checkUniqueness(time: CallTime): Promise<void> {
+    await withinTime(this.#deps, time, async () => this.#uniqueness?.check(time));
   }
 
   #putKeepingExpiry(
@@ -478,6 +500,7 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
           throw error.code === 'cancelled' ? error : new TransactionError('lockTimeout', error.message);
         });
       const rest = timeoutMs === undefined ? new CallTime(this.#deps, options) : time;
+      if (this.#uniqueness?.isEnforced === false) await this.#checkUniqueness(rest);
       return await this.#swap(key, change, place, rest);
     } finally {
       place.leave();

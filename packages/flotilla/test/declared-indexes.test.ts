@@ -56,7 +56,7 @@ function hearWarnings(): () => string[] {
 
 test('ensureIndexes builds the missing indexes, and leaves the others', async () => {
   const messages = messagesOf('ensured');
-  await messages.put(['a', 1], { channel: 'a', seq: 1 });
+  await db.collection('ensured', { keys: 'tuple' }).put(['a', 1], { channel: 'a', seq: 1 });
   await messages.createIndex('thread', indexes.thread);
   await messages.createIndex('other', { on: 'channel' });
   const built = new Set<string>();
@@ -77,8 +77,51 @@ test('ensureIndexes builds nothing if a stored index differs, and tells of dupli
   );
   expect(await messages.indexes()).toHaveLength(1);
   await messages.dropIndex('sku');
-  for (const seq of [1, 2]) await messages.put(['a', seq], { channel: 'a', seq, lines: [{ sku: 7 }] });
+  const plain = db.collection('differing', { keys: 'tuple' });
+  for (const seq of [1, 2]) await plain.put(['a', seq], { channel: 'a', seq, lines: [{ sku: 7 }] });
   await expect(messages.ensureIndexes()).rejects.toBeInstanceOf(DuplicateError);
+});
+
+test('a handle stores no value until its declared unique indexes are ready', async () => {
+  const email = { on: 'email', unique: true } as const;
+  const users = db.collection<{ email: string }>('unique', { indexes: { email } });
+  const plain = db.collection('unique');
+  const value = { email: 'ada@example.org' };
+  await plain.put('ada', value);
+  await plain.put('eve', { email: 'eve@example.org' });
+  const writes = [
+    () => users.put('eve', value),
+    () => users.put('eve', value, { keepTtl: true }),
+    () => users.add(value),
+    () => users.update('eve', () => value),
+    () => users.patch('eve', { set: value }),
+    () => users.batch([{ type: 'put', key: 'eve', value }]),
+    () => users.rewrite('same', () => value),
+    () => db.transaction(async (tx) => tx.in(users).put('eve', value)),
+    () => db.transaction(async (tx) => tx.in(users).patch('eve', { set: value })),
+    () => db.transaction(async (tx) => void tx.in(users).update('eve', () => value)),
+  ];
+  const expectAll = async (error: object) => {
+    for (const write of writes) await expect(write()).rejects.toMatchObject(error);
+  };
+  await expectAll(refusal('await ensureIndexes()'));
+  await users.delete('bob');
+  await users.batch([{ type: 'delete', key: 'bob' }]);
+  await db.collection('unique', { indexes: { email: { on: 'email' } } }).put('bob', {});
+  await plain.createIndex('email', { on: 'email' });
+  await expectAll(refusal('exists as'));
+  await plain.createIndex('other name', email);
+  await expectAll({ code: 'duplicate' });
+  await plain.dropIndex('other name');
+  await plain.dropIndex('email');
+  await expectAll(refusal('does not exist'));
+  const stop = new AbortController();
+  await expect(users.ensureIndexes({ signal: stop.signal, onProgress: () => stop.abort() })).rejects.toThrow();
+  // The database finishes the build by itself, at any moment.
+  await expect(users.put('eve', value)).rejects.toMatchObject({ code: expect.stringMatching(/unavailable|duplicate/) });
+  await users.ensureIndexes();
+  await users.put('bob', { email: 'bob@example.org' });
+  expect(await users.by('email').count()).toBe(3);
 });
 
 test('a wrong declaration is refused at once', async () => {

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Database, open, type WholeIndexOptions } from '../src/index.ts';
 
 interface Issue {
@@ -105,38 +105,31 @@ test('null is a field only with nulls', async () => {
   await expect(work.count(['ada', null])).rejects.toMatchObject(refusal('only a field with nulls: true holds null'));
 });
 
-test('a build warns of arrays in a field without each, and so does a check', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  const issues = db.collection('silent');
-  await issues.createIndex('early', { on: 'lines.sku' });
-  await issues.put('a', { tags: ['bug'], lines: [{ sku: 'x' }] });
-  await issues.createIndex('first', { on: 'tags.0' });
-  const { warnings } = await issues.createIndex('byTag', { on: 'tags' });
-  expect(warnings).toEqual([expect.stringContaining("{ path: 'tags', each: true }")]);
-  expect(await issues.createIndex('byTag', { on: 'tags' })).toMatchObject({ warnings });
-  expect(warn.mock.calls).toEqual([[warnings?.[0], { type: 'FlotillaWarning', code: 'FLOTILLA_INDEX_ARRAYS' }]]);
-  expect((await issues.checkIndex('early')).warnings).toEqual([expect.stringContaining("'lines.sku'")]);
-});
-
-test('a build warns of an array at a path of where, and of elements that are objects', async () => {
-  const orders = db.collection('unmatched');
-  await orders.put('a', { state: 'open', tags: ['rush', null], lines: [{ sku: 'x' }] });
-  const warningsOf = async (name: string, options: WholeIndexOptions) => {
-    const { warnings } = await orders.createIndex(name, { ...options, onWarning() {} });
-    expect((await orders.checkIndex(name)).warnings).toEqual(warnings);
-    return warnings;
-  };
-  expect(await warningsOf('rush', { on: 'state', where: { tags: 'rush' } })).toEqual([
-    expect.stringContaining("in the field 'tags', because where compares the whole field"),
-  ]);
-  expect(await warningsOf('lines', { on: { path: 'lines', each: true } })).toEqual([
-    expect.stringContaining("the elements of the field 'lines' that are objects"),
-  ]);
-  expect(await warningsOf('sku', { on: { path: 'lines.sku', each: true } })).toBeUndefined();
-  expect(await warningsOf('tags', { on: { path: 'tags', each: true } })).toBeUndefined();
-  expect(await warningsOf('untagged', { on: 'state', where: { tags: null } })).toBeUndefined();
-  expect(await warningsOf('closed', { on: 'state', where: { tags: 'rush', state: 'closed' } })).toBeUndefined();
+test.each<[WholeIndexOptions, string | undefined]>([
+  [{ on: 'tags' }, "{ path: 'tags', each: true }"],
+  [{ on: ['state', 'lines.sku'], unique: true }, "{ path: 'lines.sku', each: true }"],
+  [{ on: 'state', where: { tags: 'rush' } }, "in the field 'tags', because where compares the whole field"],
+  [{ on: { path: 'lines', each: true } }, "the elements of the field 'lines' that are objects"],
+  [{ on: 'tags.0' }, undefined],
+  [{ on: { path: 'lines.sku', each: true } }, undefined],
+  [{ on: { path: 'tags', each: true } }, undefined],
+  [{ on: 'state', where: { tags: null } }, undefined],
+  [{ on: 'state', where: { tags: 'rush', state: 'closed' } }, undefined],
+])('a build and a write are refused if lookups would miss elements: %j', async (options, message) => {
+  const orders = db.collection(`elements ${JSON.stringify(options)}`);
+  const order = { state: 'open', tags: ['rush', null], lines: [{ sku: 'x' }] };
+  const check = async (call: Promise<unknown>) =>
+    message === undefined ? call : expect(call).rejects.toMatchObject(refusal(message));
+  await orders.put('a', order);
+  await check(orders.createIndex('built', options));
+  expect(await orders.indexes()).toHaveLength(message === undefined ? 1 : 0);
+  await orders.put('a', {});
+  await orders.createIndex('kept', options);
+  await check(orders.put('a', order));
+  await check(orders.patch('a', { set: order }));
+  await check(db.transaction(async (tx) => tx.in(orders).patch('a', { set: order })));
+  await check(orders.batch([{ type: 'put', key: 'a', value: order }]));
+  expect(await orders.get('a')).toEqual(message === undefined ? order : {});
 });
 
 test('a wrong definition does not compile, or is refused with its cause', async () => {

@@ -41,7 +41,7 @@ function modelRows(value: Value, kinds: readonly Kind[]): string[] {
   let rows = [''];
   for (const kind of kinds) {
     const found = value[kind.path] ?? null;
-    const elements = !Array.isArray(found) ? [found] : !kind.each ? [] : found.length === 0 ? [null] : found;
+    const elements = !Array.isArray(found) ? [found] : found.length === 0 ? [null] : found;
     const ranks = new Set(elements.filter((one) => one !== null || kind.nulls).map((one) => rankOf(one, kind)));
     rows = rows.flatMap((row) => [...ranks].map((rank) => `${row}${rank},`));
   }
@@ -77,7 +77,7 @@ test('every combination of kinds follows a model, with own writes and after thei
     // A plain index takes half of a surrogate pair for U+FFFD in its order.
     fc.pre(isPartial || kinds.some((kind) => Object.values(kind).includes(true)));
     const values = db.collection(`model ${run++}`, { values: isJson ? 'json' : 'structured' });
-    const options = { on: kinds, unique, where: isPartial ? { live: null } : undefined, onWarning() {} };
+    const options = { on: kinds, unique, where: isPartial ? { live: null } : undefined };
     const rowsIn = (entries: ReadonlyMap<string, Value>) =>
       [...entries]
         .filter(([, { live }]) => !isPartial || live === undefined)
@@ -86,7 +86,13 @@ test('every combination of kinds follows a model, with own writes and after thei
     const [first] = kinds as [Kind];
     await values.createIndex('kept', options);
     let model = new Map<string, Value>();
-    for (const [writes, low, high, reverse] of rounds) {
+    // Only a field with `each` takes an array.
+    const fitted = (value: Value): Value => {
+      const flat = kinds.filter(({ each, path }) => !each && Array.isArray(value[path]));
+      return { ...value, ...Object.fromEntries(flat.map(({ path }) => [path, (value[path] as Field[])[0] ?? null])) };
+    };
+    for (const [drawn, low, high, reverse] of rounds) {
+      const writes = drawn.map(([key, value]) => [key, value && fitted(value)] as const);
       const compare = async (index: Index<unknown, string, never>, entries: ReadonlyMap<string, Value>) => {
         const ranges: [object, (row: string) => boolean][] = [[{}, () => true]];
         if (first.nulls || (low !== null && high !== null)) {

@@ -3,9 +3,9 @@ export { fieldsOfBounds, incremented } from './entry-rules.ts';
 export { contentStartOf, hasTimeToLive, maxContentBytes } from './entry-value.ts';
 export { holdsKey, holdsRange } from './key-encoding.ts';
 export {
+  hasNumberText,
   isNumberText,
   isRounded,
-  mayHaveNumberText,
   type NumberText,
   numberTextOf,
   parseKeepingNumbers,

@@ -68,8 +68,7 @@ export const listIndexes: Command<InCollection> = async (context, args) => {
 
 /** `index create NAME`. */
 export const createIndex: Command<OneIndex & IndexFlags> = async (context, args) => {
-  const warnings: string[] = [];
-  const definition = { ...indexOptionsOf(args), onWarning: (text: string) => warnings.push(text) };
+  const definition = indexOptionsOf(args);
   const index = await withClient(context, (client, limits) =>
     withProgress(context, (onProgress) =>
       client.collection(args.in).createIndex(args.name, { ...definition, ...limits, onProgress }),
@@ -82,7 +81,6 @@ export const createIndex: Command<OneIndex & IndexFlags> = async (context, args)
       hint: '`flotilla index list` shows how far it has come',
     });
   });
-  warn(context, warnings);
   return printResult(context, indexAsJson(index), `index ${args.name} of ${args.in} is ready\n`);
 };
 

@@ -99,9 +99,8 @@ test('describes the other kinds of index, and pages by them', async () => {
     })),
   );
   await notes.createIndex('tags', { on: { path: 'tags', each: true, nulls: true }, where: { id: null } });
-  await notes.createIndex('flat', { on: 'tags', where: { id: null }, onWarning() {} });
   expect(await get('/indexes', { in: 'notes' })).toMatchObject({
-    indexes: [{ text: 'tags (each, nulls) where id = null' }, { warnings: [expect.stringContaining('each: true')] }],
+    indexes: [{ text: 'tags (each, nulls) where id = null' }],
   });
   const lookUp = (fields: string[], last: string[] = []) =>
     get('', { in: 'notes', index: 'tags', fields: JSON.stringify(fields), last: JSON.stringify(last) });

@@ -83,6 +83,5 @@ test('the commands create, list, read and check the other kinds of index', async
   expect(JSON.parse(await run('index create big --on rank --where id=7n --json')).where).toEqual({ id: '7n' });
   expect(await run('index create x --on rank --each tags', 64)).toContain('--each names "tags", which is no field');
   expect(await run('index create x --on rank --where gone', 64)).toContain('--where expects path=value');
-  for (const line of ['index create flat --on tags', 'index list', 'index check flat'])
-    expect(await run(line)).toContain("warning: Index 'flat' of collection 'issues' leaves out");
+  expect(await run('index create flat --on tags', 65)).toContain("index 'flat' cannot hold an array");
 });

@@ -1,4 +1,5 @@
 // Which database a collection belongs to, so that a transaction of another one can refuse it.
+import type { CallTime } from '@flotilla/txn-client';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from './collection-shape.ts';
 
@@ -9,15 +10,31 @@ export interface Home {
   readonly soleStore: object | undefined;
 }
 
-const made = new WeakMap<object, { readonly shape: unknown; readonly home: Home }>();
+/** What has to hold before a handle stores a value: the unique indexes that it declares are ready. */
+export interface Uniqueness {
+  /** Whether that is known without a request. */
+  readonly isEnforced: boolean;
+  check(time: CallTime): Promise<void>;
+}
+
+const made = new WeakMap<
+  object,
+  { readonly shape: unknown; readonly home: Home; readonly uniqueness: Uniqueness | undefined }
+>();
 
 /** Notes a collection that a client has made. */
 export function registerCollection<Value, Key>(
   collection: object,
   shape: CollectionShape<Value, Key>,
   home: Home,
+  uniqueness: Uniqueness | undefined,
 ): void {
-  made.set(collection, { shape, home });
+  made.set(collection, { shape, home, uniqueness });
+}
+
+/** The check of a collection's declared indexes, if it declares any. */
+export function uniquenessOf(collection: object): Uniqueness | undefined {
+  return made.get(collection)?.uniqueness;
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for what is no collection of the database `home`. */

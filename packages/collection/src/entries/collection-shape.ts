@@ -7,8 +7,8 @@ import { TransactionError } from '@flotilla/txn-client';
 import { expiryOf, maxCollectionNameLength, numberIn } from '@flotilla/txn-format';
 import {
   contentStartOf,
+  hasNumberText,
   maxContentBytes as maxValueBytes,
-  mayHaveNumberText,
   parseKeepingNumbers,
 } from '@flotilla/txn-format/internal';
 import { checkOptions, invalid, shown, shownOwnKey } from '../call-options.ts';
@@ -178,7 +178,7 @@ export class CollectionShape<Value, Key> {
     const encode = (result: SchemaResult<unknown>): Content | Promise<Content> => {
       if (readValues.get(value as object) !== this.name) return this.#encode(outputOf(result));
       const output = outputOfRead(schema, value, outputOf(result));
-      return output instanceof Promise ? output.then((late) => this.#encode(late)) : this.#encode(output);
+      return types.isPromise(output) ? output.then((late) => this.#encode(late)) : this.#encode(output);
     };
     const result = schema['~standard'].validate(value);
     return 'then' in result ? Promise.resolve(result).then(encode) : encode(result);
@@ -200,7 +200,7 @@ export class CollectionShape<Value, Key> {
       result = stored === undefined ? output : await withUnknownFields(schema, call, versions);
     }
     const text = stored && this.#values.isAsIndexed && utf8TextFrom(stored, contentStartOf(stored));
-    if (!text || !mayHaveNumberText(text)) return this.#encode(result);
+    if (!text || !hasNumberText(text)) return this.#encode(result);
     const exact = parseKeepingNumbers(text);
     const digits = { value: repeat === undefined ? exact : repeat(exact), isInPlace: repeat !== undefined };
     return this.#encode(withStoredDigits(result, digits, this.hasJsonValues));

@@ -9,8 +9,10 @@ import type { CollectionShape } from './collection-shape.ts';
 import { refusalError } from './increment-bounds.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
-/** What the function of `update` or `rewrite` returns to delete the entry. All copies of the package have the same symbol. */
-// The type is branded, because the compiler widens a unique symbol that an async function returns.
+/**
+ * What the function of `update` or `rewrite` returns to delete the entry. All copies of the package have the same symbol. Its type is branded,
+ * because the compiler widens a unique symbol that an async function returns.
+ */
 export const deleteEntry = Symbol.for('flotilla.deleteEntry') as symbol & { readonly '~deletesEntry': true };
 
 /** What `update` resolves with after its function has returned `Next`. */

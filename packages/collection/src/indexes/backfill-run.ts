@@ -61,12 +61,11 @@ export async function fillRun(
     for (const { value } of left ?? []) run.leave(rows.entryKeyOf(value));
     if (left === undefined || !(await goesOn())) isWhole = false;
   });
-  return isWhole ? { next, arrayFields: run.arrayFields, left: [...run.left].sort().map(keyOfText) } : undefined;
+  return isWhole ? { next, left: [...run.left].sort().map(keyOfText) } : undefined;
 }
 
 /** The rows of a run's entries. */
 class Run {
-  readonly arrayFields = new Set<number>();
   /** By their `keyText`. */
   readonly left = new Set<string>();
   entries = 0;
@@ -83,10 +82,10 @@ class Run {
     const rows = this.#rows;
     const entry = indexedEntry(pair);
     const own = rows.rowsOf(entry);
-    for (const at of rows.arrayFieldsOf(entry)) this.arrayFields.add(at);
+    const isRefused = rows.flawOf(own) !== undefined || rows.arrayFieldsOf(entry).length > 0;
     this.entries += 1;
     // A row with a variant may belong at its spare key.
-    if (rows.flawOf(own) !== undefined || (rows.index.unique && own.some(({ variant }) => variant !== ''))) {
+    if (isRefused || (rows.index.unique && own.some(({ variant }) => variant !== ''))) {
       this.bytes += bytesPerRow + pair.key.length;
       this.leave(pair.key);
       return;

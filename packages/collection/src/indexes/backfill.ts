@@ -11,15 +11,13 @@ import {
 } from '@flotilla/txn-format';
 import type { ConfinedTransaction } from './confined-collection.ts';
 import { DuplicateError } from './duplicate-error.ts';
-import { checkRows } from './index-row.ts';
+import { checkRows, rowsToWrite } from './index-row.ts';
 import { IndexChanges, rowWrites } from './row-writes.ts';
 
 /** What the entries of a step tell besides their rows. */
 export interface Finding {
   /** `undefined` behind the last entry. */
   readonly next: Backfill | undefined;
-  /** As `StoredIndex.arrayFields`. */
-  readonly arrayFields: ReadonlySet<number>;
 }
 
 /** What a step of a backfill has found. */
@@ -40,8 +38,8 @@ export async function backfillStep(
   limit: number,
 ): Promise<BackfillStep> {
   try {
-    const { arrayFields, next, wanted } = await readRows(tx, rows, from, limit);
-    return { type: 'rows', writes: await writesOf(tx, rows, wanted, tx.attempt > 1), next, arrayFields };
+    const { next, wanted } = await readRows(tx, rows, from, limit);
+    return { type: 'rows', writes: await writesOf(tx, rows, wanted, tx.attempt > 1), next };
   } catch (error) {
     return { type: 'failure', failure: failureOf(rows.index, error) };
   }
@@ -54,7 +52,7 @@ export async function leftStep(tx: ConfinedTransaction, rows: IndexRows, entryKe
     let examined = 0;
     for (const pair of await tx.readPairs(entryKeys)) {
       if (wanted.length >= rowsPerEntry * entryKeys.length) break;
-      const own = rows.rowsOf(pair && indexedEntry(pair));
+      const own = pair === undefined ? [] : rowsToWrite(rows, indexedEntry(pair));
       checkRows(rows, own);
       wanted.push(...own);
       examined += 1;
@@ -83,15 +81,12 @@ async function readRows(
   from: Backfill | undefined,
   limit: number,
 ): Promise<Finding & { readonly wanted: readonly Row[] }> {
-  const arrayFields = new Set<number>();
   const wanted: Row[] = [];
   let read = 0;
   let bytes = 0;
   for await (const run of tx.scanEntries(from?.after, limit)) {
     for (const pair of run) {
-      const entry = indexedEntry(pair);
-      const own = rows.rowsOf(entry);
-      for (const at of rows.arrayFieldsOf(entry)) arrayFields.add(at);
+      const own = rowsToWrite(rows, indexedEntry(pair));
       checkRows(rows, own);
       read += 1;
       bytes += pair.value.length;
@@ -101,10 +96,10 @@ async function readRows(
       }
       if (read < limit && wanted.length < rowsPerEntry * limit && bytes < maxStepBytes) continue;
       const entries = (from?.entries ?? 0) + read;
-      return { wanted, arrayFields, next: { indexId: rows.index.id, after: tx.cursorAt(pair.key), entries } };
+      return { wanted, next: { indexId: rows.index.id, after: tx.cursorAt(pair.key), entries } };
     }
   }
-  return { wanted, arrayFields, next: undefined };
+  return { wanted, next: undefined };
 }
 
 /** Throws an error again unless it shows that the entries do not fit the index. */

@@ -13,7 +13,7 @@ export interface IndexDeclarations<Value = unknown> {
 }
 
 /** The options of `ensureIndexes`. `timeoutMs` is the time of each step. */
-export interface EnsureIndexesOptions extends CollectionCallOptions, Pick<IndexOptions, 'onWarning'> {
+export interface EnsureIndexesOptions extends CollectionCallOptions {
   readonly onProgress?: ((progress: IndexProgress & { readonly index: string }) => void) | undefined;
 }
 

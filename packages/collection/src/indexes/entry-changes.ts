@@ -1,6 +1,7 @@
 // A small entry may have thousands of rows. So the rows of a transaction are counted while they are made, entry by entry and index by index.
 import type { BytePair, OwnWrites } from '@flotilla/txn-client';
 import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
+import { rowsToWrite } from './index-row.ts';
 import { IndexChanges } from './row-writes.ts';
 
 /** The rows that a commit has made, in all its collections, and has not yet added to its writes. */
@@ -33,7 +34,10 @@ export class EntryChanges {
     const [before, after] = [former && indexedEntry(former), next && indexedEntry(next)];
     for (const changes of this.indexes) {
       const { rows } = changes;
-      const { added, removed } = changes.add({ before: rows.rowsOf(before), after: rows.rowsOf(after) });
+      const { added, removed } = changes.add({
+        before: rows.rowsOf(before),
+        after: after === undefined ? [] : rowsToWrite(rows, after),
+      });
       for (const row of removed) this.#count(rows, row, 0);
       for (const row of added) this.#count(rows, row, row.value.length);
       this.#writes.checkRoom(this.#total.keys, this.#total.bytes);

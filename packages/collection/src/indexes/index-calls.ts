@@ -56,8 +56,6 @@ export interface IndexOptions<Value = unknown> extends IndexWorkOptions {
   readonly unique?: boolean | undefined;
   /** Indexes only the entries whose fields equal these values, such as `{ deletedAt: null }`. */
   readonly where?: IndexWhere<Value> | undefined;
-  /** Hears, in the place of a warning of the process, that the build has found arrays or objects that give no row. */
-  readonly onWarning?: ((text: string) => void) | undefined;
 }
 
 /** An index of a collection. */
@@ -73,7 +71,7 @@ export interface IndexInfo {
   readonly state: 'building' | 'ready';
   /** While the index is being built: the entries that the build has read. */
   readonly done?: number;
-  /** Names each field in which the build has found arrays or objects that give no row. */
+  /** Names each field in which a build by release 0.8 or earlier has found arrays or objects that give no row. */
   readonly warnings?: readonly string[];
 }
 

@@ -92,25 +92,22 @@ export function indexAsJson(info: IndexInfo): Omit<IndexInfo, 'where'> & { reado
   return { ...rest, where: Object.fromEntries(texts) };
 }
 
-/** The warnings about these positions of an index, which are those of `StoredIndex.arrayFields`. */
-export function arrayWarnings(
-  collection: string,
-  { kind, name, on }: StoredIndex,
-  positions: readonly number[],
-): string[] {
-  const leavesOut = `Index ${shown(name)} of collection ${shown(collection)} leaves out`;
-  return positions.map((at) => {
-    const path = shown(on[at] ?? kind?.where[at - on.length]?.path);
-    if (kind?.fields[at]?.each === true) {
-      const advice = `To index a field of these objects, drop the index and create it with a path such as ${shown(`${on[at]}.id`)}.`;
-      return `${leavesOut} the elements of the field ${path} that are objects or arrays. ${advice}`;
-    }
-    const finding = `${leavesOut} the entries that have an array or a Set in the field ${path}`;
-    const remedy = `drop the index and create it with { path: ${path}, each: true }, which one field of an index can have`;
-    return at < on.length
-      ? `${finding}. To index the elements, ${remedy}.`
-      : `${finding}, because where compares the whole field. To look up by an element, ${remedy}.`;
-  });
+/** Why an index cannot hold what an entry has at one of the positions of `StoredIndex.arrayFields`, and what to do. */
+export function arrayFlaw({ kind, name, on }: StoredIndex, at: number): string {
+  const path = shown(on[at] ?? kind?.where[at - on.length]?.path);
+  const index = `index ${shown(name)}`;
+  if (kind?.fields[at]?.each === true) {
+    const remedy = `use an index with a path such as ${shown(`${on[at]}.id`)} in its place`;
+    return `${index} cannot hold the elements of the field ${path} that are objects or arrays; ${remedy}`;
+  }
+  const cause = at < on.length ? '' : ', because where compares the whole field';
+  const remedy = `use an index with { path: ${path}, each: true } in its place`;
+  return `${index} cannot hold an array or a Set in the field ${path}${cause}; ${remedy}`;
+}
+
+/** The warnings about the entries that a release up to 0.8 has left out of an index. */
+export function arrayWarnings(collection: string, index: StoredIndex, positions: readonly number[]): string[] {
+  return positions.map((at) => `Lookups miss entries of collection ${shown(collection)}: ${arrayFlaw(index, at)}.`);
 }
 
 function namesOf(kind: FieldKind): (keyof FieldKind)[] {

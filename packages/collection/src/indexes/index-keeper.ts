@@ -20,6 +20,7 @@ import {
   type IndexedEntry,
   IndexRows,
   indexedEntry,
+  type StoredIndex,
   withFixedExpiry,
 } from '@flotilla/txn-format';
 import { hasTimeToLive } from '@flotilla/txn-format/internal';
@@ -38,10 +39,13 @@ interface Kept {
   readonly last: Uint8Array;
   /** How many more writes have to find their entries new before the client presumes that again. */
   newPutsNeeded: number;
+  /** As the catalog has them. An index becomes ready without a new schema version. */
+  stored: readonly StoredIndex[];
 }
 
 /** The refusals that an index can cause. */
 const refusalsByIndexes = ['duplicate', 'invalidArgument', 'transactionTooLarge'];
+const noIndexes: readonly StoredIndex[] = [];
 const newPutsAfterOverwrite = 3;
 /** A leader is not asked for the rows of a value whose bytes, once for each index, are more than this. It might refuse the work. */
 const maxLeaderBytes = 256 * 1024;
@@ -112,21 +116,43 @@ export class IndexKeeper implements IndexUpkeep {
     if (kept !== undefined) kept.newPutsNeeded = isNew ? Math.max(0, kept.newPutsNeeded - 1) : newPutsAfterOverwrite;
   }
 
+  /** The indexes of a collection as the client has last read them. */
+  storedIndexesOf(collection: string): readonly StoredIndex[] {
+    return this.#kept.get(collection)?.stored ?? noIndexes;
+  }
+
+  /** Reads the catalog of a collection, and takes it in. */
+  async readCatalog(collection: string, time: CallTime): Promise<IndexCatalog> {
+    const reader = await freshReader(this.#deps(), time);
+    const catalog = decodeCatalog(await reader.get(indexCatalogKey(collection), time));
+    this.note(collection, catalog);
+    return catalog;
+  }
+
   /** Takes in a catalog that was just read. */
   note(collection: string, { generation, indexes }: IndexCatalog): void {
+    const kept = this.#kept.get(collection);
     if (indexes.length === 0) this.#kept.delete(collection);
-    else if (this.#kept.get(collection)?.schemaVersion !== BigInt(generation)) {
+    else if (kept?.schemaVersion === BigInt(generation)) kept.stored = indexes;
+    else {
       const rows = indexes.map((index) => new IndexRows(collection, index));
       const first = clusterKeyOf(indexCatalogKey(collection));
       const last = clusterKeyOf(prefixEnd(indexRowsPrefix(collection)));
-      this.#kept.set(collection, { schemaVersion: BigInt(generation), indexes: rows, first, last, newPutsNeeded: 0 });
+      this.#kept.set(collection, {
+        schemaVersion: BigInt(generation),
+        indexes: rows,
+        first,
+        last,
+        newPutsNeeded: 0,
+        stored: indexes,
+      });
     }
   }
 
   async learnFrom(error: unknown, time: CallTime): Promise<boolean> {
     if (error instanceof PresumptionError && error.key !== undefined) this.noteFormer(error.key, false);
     const collection = mismatchIn(error);
-    if (collection !== undefined) await this.#read(collection, time);
+    if (collection !== undefined) await this.readCatalog(collection, time);
     return collection !== undefined;
   }
 
@@ -167,11 +193,6 @@ export class IndexKeeper implements IndexUpkeep {
     return this.#kept.size === 0 ? undefined : this.#kept.get(collectionOfEntry(key) ?? '');
   }
 
-  async #read(collection: string, time: CallTime): Promise<void> {
-    const reader = await freshReader(this.#deps(), time);
-    this.note(collection, decodeCatalog(await reader.get(indexCatalogKey(collection), time)));
-  }
-
   /** The writes to one collection with their rows. */
   async #plan(
     collection: string,
@@ -191,7 +212,7 @@ export class IndexKeeper implements IndexUpkeep {
       } catch (error) {
         if (!(error instanceof TransactionError && refusalsByIndexes.includes(error.code))) throw error;
         // No store has seen this write, and so none has told that the index in its way is gone.
-        await this.#read(collection, time.renewed());
+        await this.readCatalog(collection, time.renewed());
         if (this.#kept.get(collection)?.schemaVersion === schemaVersion) throw error;
         changes.discard();
       }

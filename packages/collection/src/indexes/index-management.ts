@@ -61,10 +61,7 @@ export async function createIndex(
   const built = catalog.indexes.find((one) => one.id === id);
   if (built?.isReady !== true) throw failureOf(catalog, new IndexRows(shape.name, index as StoredIndex));
   report('all');
-  const info = infoOf(shape, built, undefined);
-  const { onWarning = warnOfArrays } = options;
-  for (const text of info.warnings ?? []) onWarning(text);
-  return info;
+  return infoOf(shape, built, undefined);
 }
 
 /**
@@ -96,12 +93,10 @@ export async function ensureIndexes(
   declared: IndexDeclarations | undefined,
   options: EnsureIndexesOptions = {},
 ): Promise<IndexInfo[]> {
-  checkOptions('ensureIndexes', options, { ...workOptions, onWarning: true });
-  const { onProgress, onWarning, signal, timeoutMs } = options;
-  for (const [name, given] of Object.entries({ onProgress, onWarning })) {
-    if (given !== undefined && typeof given !== 'function')
-      throw invalid(`${name}: must be a function, got ${shown(given)}`);
-  }
+  checkOptions('ensureIndexes', options, workOptions);
+  const { onProgress, signal, timeoutMs } = options;
+  if (onProgress !== undefined && typeof onProgress !== 'function')
+    throw invalid(`onProgress: must be a function, got ${shown(onProgress)}`);
   if (declared === undefined)
     throw invalid(`ensureIndexes: collection ${shown(shape.name)} was opened without the option indexes`);
   const { catalog } = await new CallersChange(deps, shape.name, { signal, timeoutMs }).read();
@@ -123,7 +118,7 @@ export async function ensureIndexes(
   const infos: IndexInfo[] = [];
   for (const { declaration, name, stored } of plans) {
     const report = onProgress && ((progress: IndexProgress) => onProgress({ index: name, ...progress }));
-    const work = { ...declaration, onProgress: report, onWarning, signal, timeoutMs };
+    const work = { ...declaration, onProgress: report, signal, timeoutMs };
     infos.push(stored?.isReady ? infoOf(shape, stored, undefined) : await createIndex(deps, shape, name, work));
   }
   return infos;
@@ -232,19 +227,13 @@ function checkRoom({ dropped, indexes }: IndexCatalog): void {
 
 function definitionOf(shape: Shape, name: string, options: IndexOptions): Definition {
   checkIndexName(name);
-  checkOptions('createIndex', options, { ...workOptions, on: true, unique: true, where: true, onWarning: true });
+  checkOptions('createIndex', options, { ...workOptions, on: true, unique: true, where: true });
   const definition = definitionIn(options ?? {});
-  const { onWarning = warnOfArrays } = options;
-  if (typeof onWarning !== 'function') throw invalid(`onWarning: must be a function, got ${shown(onWarning)}`);
   if (shape.hasOwnCodec) {
     const reason = 'every program that writes the collection has to read the fields, and only this one has the codec';
     throw invalid(`createIndex: an index needs JSON or structured values, because ${reason}`);
   }
   return { name, ...definition, keys: shape.keyKind };
-}
-
-function warnOfArrays(text: string): void {
-  process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_INDEX_ARRAYS' });
 }
 
 /** @throws {TransactionError} with code `invalidArgument` if the index of that name is another one. */

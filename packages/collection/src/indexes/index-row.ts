@@ -1,8 +1,17 @@
 // What a client adds to `IndexRows`: the errors for fields and entries that an index cannot hold.
-import { decodedContent, type IndexRows, isIndexPart, type Row, type RowField, valueAt } from '@flotilla/txn-format';
+import {
+  decodedContent,
+  type IndexedEntry,
+  type IndexRows,
+  isIndexPart,
+  type Row,
+  type RowField,
+  valueAt,
+} from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import { CollectionShape } from '../entries/collection-shape.ts';
 import type { IndexPart } from './index-calls.ts';
+import { arrayFlaw } from './index-definition.ts';
 
 /** The fields at these paths of a value that was read as bytes; `undefined` if it lacks one. */
 export function indexFieldsOf(on: readonly string[], content: Uint8Array): IndexPart[] | undefined {
@@ -29,6 +38,13 @@ export function checkRows(rows: IndexRows, ofEntry: readonly Row[]): void {
   const flaw = rows.flawOf(ofEntry);
   if (flaw === undefined) return;
   throw invalid(`${shapeOf(rows).describe(rows.entryKeyOf((ofEntry[0] as Row).value))}: ${flaw}`);
+}
+
+/** The rows of an entry that is written. @throws {TransactionError} with code `invalidArgument` if lookups would miss its elements. */
+export function rowsToWrite(rows: IndexRows, entry: IndexedEntry): Row[] {
+  const positions = rows.arrayFieldsOf(entry);
+  if (positions.length === 0) return rows.rowsOf(entry);
+  throw invalid(`${shapeOf(rows).describe(entry.key)}: ${arrayFlaw(rows.index, positions[0] as number)}`);
 }
 
 /** Shows keys as the creator of an index has them. */

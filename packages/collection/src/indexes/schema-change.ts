@@ -282,9 +282,7 @@ export class SchemaChangeRunner {
 function progressOf({ catalog }: SchemaState, { id }: StoredIndex, found: Finding): Outcome {
   const index = catalog.indexes.find((one) => one.id === id) as StoredIndex;
   const change = found.next === undefined ? { runner: 0, backfill: undefined } : { backfill: found.next };
-  const arrayFields = [...new Set([...(index.arrayFields ?? []), ...found.arrayFields])].sort((a, b) => a - b);
-  const hasNewArrays = arrayFields.length > (index.arrayFields?.length ?? 0);
-  if (found.next !== undefined && !hasNewArrays) return { change };
-  const built = { ...index, isReady: found.next === undefined, ...(hasNewArrays && { arrayFields }) };
+  if (found.next !== undefined) return { change };
+  const built = { ...index, isReady: true };
   return { catalog: { ...catalog, indexes: catalog.indexes.map((one) => (one === index ? built : one)) }, change };
 }

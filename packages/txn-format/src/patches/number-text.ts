@@ -17,17 +17,17 @@ interface SourceAccess {
 
 const json = JSON as unknown as SourceAccess;
 
-/** Finds each number whose text JavaScript would change, and some others. A reviver takes several times as long as this test. */
+/** Finds each number whose text JavaScript would change, and some others. A reviver takes several times as long as a plain parse. */
 const unusualNumber = /(?:^|[:,[])\s*(?:-0|-?(?:[\d.]{16,}|[\d.]+[eE][-+]?\d+|\d+\.\d*0|0\.0{6}\d+))(?:[\s,\]}]|$)/;
 
-/** Whether a JSON text may have a number that JavaScript would write differently. */
-export function mayHaveNumberText(text: string): boolean {
-  return unusualNumber.test(text);
+/** False for a JSON text whose numbers JavaScript would all write as they are, and so for each text that JavaScript has written. */
+export function hasNumberText(text: string): boolean {
+  return unusualNumber.test(text) && JSON.stringify(JSON.parse(text)) !== text;
 }
 
 /** As `JSON.parse`, with a `NumberText` for each number that JavaScript would write differently. */
 export function parseKeepingNumbers(text: string): unknown {
-  if (!mayHaveNumberText(text)) return JSON.parse(text);
+  if (!hasNumberText(text)) return JSON.parse(text);
   return json.parse(text, (_, value, { source = '' }) =>
     typeof value === 'number' && String(value) !== source ? json.rawJSON(source) : value,
   );

@@ -33,7 +33,7 @@ export interface RestoreCounts {
   deleted: number;
   /** Entries whose expiry has passed since. */
   expired: number;
-  /** Entries that a unique index has refused, and unique indexes that the entries do not allow. */
+  /** Entries that an index has refused, and indexes that the entries do not allow. */
   refused: number;
   indexes: number;
 }
@@ -45,6 +45,11 @@ const pagesAtOnce = 4;
 const leastTimeoutMs = 120_000;
 const maxAttempts = 10;
 const maxShownRefusals = 10;
+
+/** Whether entries and an index do not go together: by a duplicate, or by a field that the index cannot hold. */
+function isMisfit(error: unknown): boolean {
+  return hasCode(error, 'duplicate') || hasCode(error, 'invalidArgument');
+}
 
 /** One run of the restore of a collection. */
 export class CollectionRestore {
@@ -154,7 +159,7 @@ export class CollectionRestore {
       this.counts.written += written;
       this.counts.kept += entries.length - written;
     } catch (error) {
-      if (!hasCode(error, 'duplicate')) throw error;
+      if (!isMisfit(error)) throw error;
       if (entries.length === 1) return this.#refuse(error);
       const half = Math.ceil(entries.length / 2);
       await this.#add(entries.slice(0, half));
@@ -165,17 +170,16 @@ export class CollectionRestore {
   async #build({ keys, name, options }: SavedCollection['indexes'][number], total: number): Promise<void> {
     let done = 0;
     // The bar measures its fraction in bytes, for which entries stand here.
-    using display = new ProgressDisplay(this.#context, () => ({ records: done, bytes: done, totalBytes: total }));
+    using _display = new ProgressDisplay(this.#context, () => ({ records: done, bytes: done, totalBytes: total }));
     const collection = this.#client.collection(this.#plan.target, { keys: keys as 'text' });
     try {
       const onProgress = (progress: { readonly done: number }): void => {
         done = progress.done;
       };
-      const onWarning = (text: string): void => display.note(`warning: ${text}`);
-      await collection.createIndex(name, { ...options, ...this.#limits, onProgress, onWarning });
+      await collection.createIndex(name, { ...options, ...this.#limits, onProgress });
       this.counts.indexes += 1;
     } catch (error) {
-      if (!hasCode(error, 'duplicate')) throw error;
+      if (!isMisfit(error)) throw error;
       this.#refuse(error);
     }
   }
