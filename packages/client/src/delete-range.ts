@@ -1,16 +1,17 @@
-import { optionCheck, runBounded } from '@flotilla/runtime';
+import { runBounded } from '@flotilla/runtime';
 import { BatchIncompleteError, InvalidArgumentError } from './client-error.ts';
+import { optionCheck } from './option-check.ts';
 import type { RawCallOptions } from './raw-options.ts';
 import type { ScanOptions } from './raw-scan.ts';
 import type { Pair, ScanRange } from './scan-range.ts';
 
 /** The keys that `deleteRange` removes. */
 export interface DeletedRange {
-  /** The first key, included; empty or left out for the very first. */
+  /** The first key, included; left out for the very first. */
   readonly start?: Uint8Array | undefined;
-  /** Where the range ends, excluded; empty or left out for the end of all keys. */
+  /** Where the range ends, excluded; left out for the end of all keys. */
   readonly end?: Uint8Array | undefined;
-  /** Has to be true for a range without any bound, so that an empty variable cannot delete every key. */
+  /** Has to be true for a range without any bound, or with one that is empty or `undefined`, so that an empty variable cannot delete every key. */
   readonly all?: boolean | undefined;
 }
 
@@ -49,9 +50,15 @@ export async function deleteRange(
 ): Promise<number> {
   checkRange(range);
   checkOptions(options);
-  const { all, end, start } = range;
+  const { all, end, start } = range ?? {};
   if (all !== true && (start?.length ?? 0) === 0 && (end?.length ?? 0) === 0) {
     throw new InvalidArgumentError('deleteRange: the range has no bounds; pass `all: true` to delete every key');
+  }
+  const missing = (['start', 'end'] as const).find((name) => name in range && !range[name]?.length);
+  if (all !== true && missing !== undefined) {
+    throw new InvalidArgumentError(
+      `deleteRange: ${missing} is undefined or empty, which may delete more than was meant; leave it out, or pass \`all: true\``,
+    );
   }
   const { columnFamily, onProgress, signal, timeoutMs } = options;
   const pages = client.scanPages({ start, end }, { columnFamily, signal, timeoutMs, keysOnly: true, forDelete: true });

@@ -19,6 +19,7 @@ export {
   oneRow,
   subjectOf,
 } from './observe/observed-methods.ts';
+export { optionCheck } from './option-check.ts';
 export type { RawClient } from './raw-client.ts';
 export { firstChoice } from './region-cache.ts';
 export { askStores } from './store-report.ts';

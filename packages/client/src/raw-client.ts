@@ -10,7 +10,7 @@ import type { ClusterCut } from './cut-reader.ts';
 import { type DeletedRange, type DeleteRangeOptions, deleteRange } from './delete-range.ts';
 import { type KeyOperation, KeyRequest, keyResultOf } from './key-request.ts';
 import { KeySpace } from './key-space.ts';
-import { type BatchOptions, checkOptionsOf, type RawCallOptions } from './raw-options.ts';
+import { type BatchOptions, checkOptionsOf, type RawCallOptions, scanBounds } from './raw-options.ts';
 import { type ScanOptions, scanPages } from './raw-scan.ts';
 import { RegionBatcher, type Write } from './region-batch.ts';
 import { fetchRegionHash, type RegionHashReport } from './region-hash.ts';
@@ -126,7 +126,7 @@ class RoutingRawClient implements RawClient {
       if (options !== undefined) checkOptionsOf[name](options);
       const key = this.#inner(userKey);
       const own = name === 'put' ? this.#ownValue(value as Uint8Array) : undefined;
-      return this.#send(new KeyRequest(name, key, options?.columnFamily, own), options ?? undefined);
+      return this.#send(new KeyRequest(name, key, options?.columnFamily, own), options);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -142,12 +142,11 @@ class RoutingRawClient implements RawClient {
 
   /** Not a generator, which would look at the bounds only when its first page is asked for. */
   scanPages(range?: ScanRange, options: ScanOptions = {}): AsyncGenerator<Pair[]> {
-    const flaw = rangeFlawOf(range);
+    const flaw = rangeFlawOf(range, scanBounds);
     if (flaw !== undefined) throw new InvalidArgumentError(`scan: ${flaw}`);
-    checkOptionsOf.scanRange(range);
     checkOptionsOf.scan(options);
     const { start, end, limit, reverse } = range ?? {};
-    return this.#pages(withOwnBytes({ start, end, limit, reverse }), options ?? {});
+    return this.#pages(withOwnBytes({ start, end, limit, reverse }), options);
   }
 
   async *#pages(range: ScanRange, options: ScanOptions): AsyncGenerator<Pair[]> {
@@ -185,12 +184,12 @@ class RoutingRawClient implements RawClient {
     return deleteRange(this, range, options);
   }
 
-  storeReports(options: CallOptions = {}): Promise<readonly StoreReport[]> {
+  async storeReports(options: CallOptions = {}): Promise<readonly StoreReport[]> {
     checkOptionsOf.storeReports(options);
     return fetchStoreReports(this.#parts, options);
   }
 
-  regionHash(
+  async regionHash(
     storeId: number,
     request: flotillapb.RegionHashRequest,
     options: CallOptions = {},
@@ -199,7 +198,7 @@ class RoutingRawClient implements RawClient {
     return fetchRegionHash(this.#parts, storeId, request, options);
   }
 
-  takeCut(options: CallOptions = {}): Promise<ClusterCut> {
+  async takeCut(options: CallOptions = {}): Promise<ClusterCut> {
     checkOptionsOf.takeCut(options);
     return takeClusterCut(this.#parts, options);
   }

@@ -1,5 +1,6 @@
-import { optionCheck } from '@flotilla/runtime';
+import type { KnownOptions } from '@flotilla/runtime';
 import type { CallOptions } from './call-deadline.ts';
+import { optionCheck } from './option-check.ts';
 import type { ScanOptions } from './raw-scan.ts';
 import type { ScanRange } from './scan-range.ts';
 
@@ -23,12 +24,17 @@ const call = { signal: true, timeoutMs: true } as const;
 const raw = { ...call, columnFamily: true } as const;
 const batch = { ...raw, concurrency: true, areRecords: true, onProgress: true } as const;
 
+const useCollection = 'Raw keys have no expiry and no versions; the keys of db.collection(name) have both.';
+const ofCollections = { ttlMs: useCollection, expiresAt: useCollection, ifVersion: useCollection };
+
+/** The names of `ScanRange`. */
+export const scanBounds: KnownOptions<ScanRange> = { start: true, end: true, limit: true, reverse: true };
+
 /** The checks of the options of a raw client's calls. */
 export const checkOptionsOf = {
   get: optionCheck<RawCallOptions>('get', raw),
-  put: optionCheck<RawCallOptions>('put', raw),
-  delete: optionCheck<RawCallOptions>('delete', raw),
-  scanRange: optionCheck<ScanRange>('scan', { start: true, end: true, limit: true, reverse: true }),
+  put: optionCheck<RawCallOptions>('put', raw, { forNames: ofCollections }),
+  delete: optionCheck<RawCallOptions>('delete', raw, { forNames: ofCollections }),
   scan: optionCheck<ScanOptions>('scan', { ...raw, keysOnly: true, forDelete: true }),
   getMany: optionCheck<BatchOptions>('getMany', batch),
   putMany: optionCheck<BatchOptions>('putMany', batch),

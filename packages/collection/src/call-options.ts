@@ -1,6 +1,6 @@
 import { inspect, types } from 'node:util';
 import { type KnownOptions, rangeFlawOf } from '@flotilla/runtime';
-import { isAbortSignal } from '@flotilla/runtime/internal';
+import { isAbortSignal, optionsFlawOf } from '@flotilla/runtime/internal';
 import { checkMs, TransactionError } from '@flotilla/txn-client';
 import { readableTextOf, tuplePartsOf, tupleTextOf } from '@flotilla/txn-format';
 
@@ -54,45 +54,38 @@ export function shownOwnKey(key: unknown): string {
 /** @throws {TransactionError} with code `invalidArgument` for what is no object of options, and for an unknown option, by its name. */
 export function checkOptions(call: string, options: unknown, known: object): void {
   if (options === undefined) return;
-  const isOther = Array.isArray(options) || ArrayBuffer.isView(options) || isAbortSignal(options);
-  if (typeof options !== 'object' || options === null || isOther) {
-    throw invalid(`${call}: expected an object of options, got ${shown(options)}`);
-  }
-  const given = options as Readonly<Record<string, unknown>>;
-  for (const name in given) {
-    if (Object.hasOwn(known, name) || given[name] === undefined) continue;
-    const names = Object.keys(known).sort().join(', ');
-    throw invalid(
-      `${call}: unknown option ${shown(name)}; ${names === '' ? 'the call takes no options' : `the options are ${names}`}`,
-    );
-  }
-  const { maxStaleMs, signal, timeoutMs } = given;
-  checkMs('maxStaleMs', maxStaleMs as number | undefined);
+  const flaw = optionsFlawOf(options, known);
+  if (flaw !== undefined) throw invalid(`${call}: ${flaw}`);
+  checkLimits(options as ReadOptions);
+}
+
+function checkLimits({ maxStaleMs, signal, timeoutMs }: ReadOptions): void {
+  checkMs('maxStaleMs', maxStaleMs);
   if (signal !== undefined && !isAbortSignal(signal)) throw invalid('signal: must be an AbortSignal');
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
     throw invalid(`timeoutMs: must be a number above 0, got ${shown(timeoutMs)}`);
   }
 }
 
-/** The reads of a transaction or a snapshot ignore further arguments. One that asks for another snapshot is a mistake. */
-export function refuseStaleness(call: string, options: unknown): void {
-  if ((options as ReadOptions | null | undefined)?.maxStaleMs === undefined) return;
-  throw invalid(`${call}: maxStaleMs does not apply within a transaction or a snapshot; db.snapshot takes it`);
+const viewAdvice = {
+  forNames: {
+    maxStaleMs: 'maxStaleMs does not apply within a transaction or a snapshot; db.snapshot takes it',
+    signal: 'Give it to the transaction or the snapshot.',
+    timeoutMs: 'Give it to the transaction or the snapshot.',
+  },
+};
+
+/** The reads of a transaction or a snapshot take no options. */
+export function refuseOptions(call: string, options: unknown): void {
+  const flaw = optionsFlawOf(options, {}, viewAdvice);
+  if (flaw !== undefined) throw invalid(`${call}: ${flaw}`);
 }
 
 /** As `checkOptions`, for the bounds of a range. What would select everything by mistake is refused too. */
 export function checkRange(call: string, range: unknown, known: object): void {
   const flaw = rangeFlawOf(range, known);
   if (flaw !== undefined) throw invalid(`${call}: ${flaw}`);
-  checkOptions(call, range, known);
-}
-
-/** A plain copy of a range with the names in `known`. A spread alone would lose the getters of a class. */
-export function copyOfRange(range: object, known: object): object {
-  const given = range as Readonly<Record<string, unknown>>;
-  const copy = { ...given };
-  for (const name in known) if (name in given && typeof given[name] !== 'function') copy[name] = given[name];
-  return copy;
+  if (range !== undefined) checkLimits(range as ReadOptions);
 }
 
 /** A time to live in whole milliseconds. @throws {TransactionError} with code `invalidArgument`. */

@@ -50,7 +50,7 @@ export interface Collection<Value = unknown, Key = string, Input = Value> {
    *
    * @throws {BoundsError} if the sum would lie beyond `min` or `max`.
    */
-  increment(key: Key, by?: number, options?: Options<IncrementOptions>): Promise<number>;
+  increment(key: Key, ...step: [] | [by: number, options?: Options<IncrementOptions> | undefined]): Promise<number>;
   /** Sets a new expiry; resolves with whether the key exists. */
   touch(key: Key, ttlMs: number, options?: Options): Promise<boolean>;
   /** Applies all writes or none, and resolves with their version. @throws {ConditionError} */
@@ -61,7 +61,7 @@ export interface Collection<Value = unknown, Key = string, Input = Value> {
   keys(range?: Reading<EntryRange<Key>>, options?: Reading): AsyncGenerator<Key>;
   count(range?: Reading<KeyRange<Key>>, options?: Reading): Promise<number>;
   /** Deletes a range piece by piece, and resolves with the number of keys. After a failure another call removes the rest. */
-  clear(range?: Options<KeyRange<Key>>, options?: Options): Promise<number>;
+  clear(...args: [] | [range: Options<KeyRange<Key>>, options?: Options | undefined]): Promise<number>;
   /** The changes of a range or a key, in the order of their versions, each exactly once. */
   watch(
     range?: (KeyRange<Key> | { readonly key: Key }) & WatchOptions,
@@ -84,7 +84,7 @@ export interface PartialTupleCalls<Value, Key> {
   scan(range?: Reading<EntryRange<Bound<Key>>>, options?: Reading): AsyncGenerator<Entry<Value, Key>>;
   keys(range?: Reading<EntryRange<Bound<Key>>>, options?: Reading): AsyncGenerator<Key>;
   count(range?: Reading<KeyRange<Bound<Key>>>, options?: Reading): Promise<number>;
-  clear(range?: Options<KeyRange<Bound<Key>>>, options?: Options): Promise<number>;
+  clear(...args: [] | [range: Options<KeyRange<Bound<Key>>>, options?: Options | undefined]): Promise<number>;
   watch(
     range?: (KeyRange<Bound<Key>> | { readonly key: Key }) & WatchOptions,
     options?: WatchOptions,
@@ -164,7 +164,9 @@ export interface WhereCalls<Value, Key> {
     options?: Reading,
   ): Promise<Page<Value, Key>>;
   count<Same = Value>(range?: Reading<KeyRange<Bound<Key>> & WhereOption<Same>>, options?: Reading): Promise<number>;
-  clear<Same = Value>(range?: Options<KeyRange<Bound<Key>> & WhereOption<Same>>, options?: Options): Promise<number>;
+  clear<Same = Value>(
+    ...args: [] | [range: Options<KeyRange<Bound<Key>> & WhereOption<Same>>, options?: Options | undefined]
+  ): Promise<number>;
 }
 
 /** A collection with all calls, which programs know as `Database.Collection`. A new call belongs here, and gets no new name of a type. */

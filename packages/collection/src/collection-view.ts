@@ -2,15 +2,16 @@ import { types } from 'node:util';
 import { type CallPlans, observeAs, observed, observeMethods, subjectOf } from '@flotilla/client/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { BytePair, ByteRange, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
-import { checkOptions, checkRange, invalid, refuseStaleness, shown } from './call-options.ts';
+import { checkOptions, checkRange, invalid, refuseOptions, shown } from './call-options.ts';
 import { writeKeepingExpiry } from './entries/collection-batch.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
 import type { Entry } from './entries/entry.ts';
 import {
-  checkStep,
   type deleteEntry,
   type EntryChange,
   incrementing,
+  type Step,
+  stepIn,
   type Updated,
   updating,
 } from './entries/entry-change.ts';
@@ -55,27 +56,27 @@ export class CollectionView<Value, Key = string> {
 
   get(key: Key): Promise<Value | undefined>;
   async get(key: Key, options?: unknown): Promise<Value | undefined> {
-    refuseStaleness('get', options);
+    refuseOptions('get', options);
     const [pair] = await this.#read([key]);
     return pair && this.#shape.decode(pair.key, pair.value);
   }
 
   has(key: Key): Promise<boolean>;
   async has(key: Key, options?: unknown): Promise<boolean> {
-    refuseStaleness('has', options);
+    refuseOptions('has', options);
     return (await this.#read([key]))[0] !== undefined;
   }
 
   getMany(keys: readonly Key[]): Promise<(Value | undefined)[]>;
   async getMany(keys: readonly Key[], options?: unknown): Promise<(Value | undefined)[]> {
-    refuseStaleness('getMany', options);
+    refuseOptions('getMany', options);
     return (await this.#read(keys)).map((pair) => pair && this.#shape.decode(pair.key, pair.value));
   }
 
   /** A transaction's own write has an empty version. */
   getEntry(key: Key): Promise<Entry<Value, Key> | undefined>;
   async getEntry(key: Key, options?: unknown): Promise<Entry<Value, Key> | undefined> {
-    refuseStaleness('getEntry', options);
+    refuseOptions('getEntry', options);
     const [pair] = await this.#read([key]);
     return pair && this.#shape.entryOf(pair);
   }
@@ -99,7 +100,7 @@ export class CollectionView<Value, Key = string> {
   ): Promise<Page<Value, Key>>;
   page(range?: KeyRange<Bound<Key>> & PageOptions<Value, Key>): Promise<Page<Value, Key>>;
   async page(range: KeyRange<Bound<Key>> & PageOptions<Value, Key> = {}, options?: unknown): Promise<Page<Value, Key>> {
-    refuseStaleness('page', options);
+    refuseOptions('page', options);
     checkRange('page', range, { ...scanOptions, ...pageOptions });
     const shape = this.#shape;
     const pager = new Pager(range);
@@ -139,7 +140,7 @@ export class CollectionView<Value, Key = string> {
   }
 
   async #aggregate(call: string, range: KeyRange<Bound<Key>>, known: object, options: unknown): Promise<Aggregation> {
-    refuseStaleness(call, options);
+    refuseOptions(call, options);
     checkRange(call, range, { ...boundOptions, ...known });
     const stored = this.#shape.storedRange(range);
     const aggregation = new Aggregation(this.#shape, range);
@@ -167,7 +168,7 @@ export class CollectionView<Value, Key = string> {
   ): AsyncGenerator<Item> {
     const reader = this.#reader;
     return preparedNow(() => {
-      refuseStaleness(call, options);
+      refuseOptions(call, options);
       checkRange(call, range, scanOptions);
       const limit = checkedLimit(range);
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
@@ -274,10 +275,11 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   }
 
   /** Adds to a number, from 0 for an absent key. Like any write of a transaction, it conflicts with other writes of the key. @throws {BoundsError} */
-  increment(key: Key, by = 1, options?: IncrementOptions): Promise<number> {
+  increment(key: Key, ...args: Step<IncrementOptions>): Promise<number> {
+    const [, options] = args;
     const prepare = (storedKey: Uint8Array) => {
       checkOptions('increment', options, incrementOptions);
-      checkStep(by);
+      const by = stepIn(args);
       return incrementing(this.#shape, storedKey, by, boundsOf(options), expiryOfWrite('increment', options));
     };
     return this.#change('increment', key, prepare, (storedKey, value) => this.#shape.numberIn(storedKey, value));

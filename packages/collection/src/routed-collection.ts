@@ -23,14 +23,14 @@ import type { CollectionDependencies } from './collection-dependencies.ts';
 import { itemsOf, scanOptions } from './collection-view.ts';
 import { admittedItems } from './entries/admitted-items.ts';
 import type { BatchWrite, Condition } from './entries/batch-write.ts';
-import { emptyBoundOf, warnOfClear } from './entries/clear-warning.ts';
+import { checkClearRange, refuseBound } from './entries/clear-range.ts';
 import { applyBatch, checkCondition, storedWrites } from './entries/collection-batch.ts';
 import { registerCollection } from './entries/collection-home.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
 import { ConditionError } from './entries/condition-error.ts';
 import type { Entry } from './entries/entry.ts';
 import { type EntryWrite, readEntry, type WrittenEntry } from './entries/entry-calls.ts';
-import { checkStep, type EntryChange, incrementing, keepingExpiry, updating } from './entries/entry-change.ts';
+import { type EntryChange, incrementing, keepingExpiry, type Step, stepIn, updating } from './entries/entry-change.ts';
 import { scanEntries, visitEntries } from './entries/entry-ranges.ts';
 import { BoundsError, boundsOf, type IncrementOptions, incrementOptions } from './entries/increment-bounds.ts';
 import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
@@ -80,7 +80,6 @@ const known = {
   page: { ...readOptions, ...scanOptions, ...pageOptions },
   count: { ...readOptions, ...boundOptions, ...whereOption },
   aggregate: { ...readOptions, ...boundOptions, ...aggregateOptions },
-  clear: { ...callOptions, ...boundOptions, ...whereOption },
   watch: { ...callOptions, after: true, initial: true, previous: true },
   watched: { ...callOptions, ...boundOptions, key: true, initial: true, previous: true },
 };
@@ -183,9 +182,10 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     await this.#write({ op: EntryOp.DeleteEntry, key: this.#shape.storedKey(key) }, options);
   }
 
-  async increment(key: Key, by = 1, options?: Options & IncrementOptions): Promise<number> {
+  async increment(key: Key, ...args: Step<Options & IncrementOptions>): Promise<number> {
+    const [, options] = args;
     checkOptions('increment', options, known.increment);
-    checkStep(by);
+    const by = stepIn(args);
     const bounds = boundsOf(options);
     const storedKey = this.#shape.storedKey(key);
     const expiry = expiryOfWrite('increment', options);
@@ -289,21 +289,19 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
     return (await this.#aggregate(range, options)).result();
   }
 
-  async clear(...args: [range?: Options & KeyRange<Bound<Key>>, options?: Options]): Promise<number> {
+  async clear(...args: [range?: Options & KeyRange<Bound<Key>>, options?: Options | undefined]): Promise<number> {
     const [range = {}, options] = args;
-    checkRange('clear', range, known.clear);
+    if (args.length > 0) checkClearRange(args[0], 'part');
     checkOptions('clear', options, callOptions);
     const { signal, timeoutMs } = { signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const limits = { signal, timeoutMs };
-    const stored = this.#shape.storedRange(range);
+    const stored = this.#shape.storedRange(range, false, refuseBound);
     const where = clearSelectorOf(this.#shape, range);
     const check = checkOfKeys(this.#shape, range, limits);
     const refuseMisfit = misfitCheckOfKeys(this.#shape, range, stored);
-    const empty = args.length === 0 ? undefined : emptyBoundOf(args[0]);
     return admit(this.#deps, limits, weightOfRange(undefined), async () => {
       if (refuseMisfit !== undefined) await refuseMisfit(await this.#deps.snapshotReader(limits));
-      if (empty !== undefined) await warnOfClear(this.#deps, this.name, empty, limits);
-      // Afterwards the entries that tell of a wrong limit are gone.
+      // What is left to warn of deletes nothing.
       if (check !== undefined) await check(false);
       const clearing = await Clearing.begin(this.#deps, where, limits);
       await clearing.clearRange(stored);

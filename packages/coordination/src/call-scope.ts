@@ -35,3 +35,6 @@ export function callScope(
 export function callsWithin({ limitMs, signal }: Deadline): CallOptions & { readonly signal: AbortSignal } {
   return { signal, timeoutMs: limitMs > 0 && Number.isFinite(limitMs) ? limitMs : undefined };
 }
+
+/** The names of `ScopeOptions`. */
+export const scopeOptions = { signal: true, timeoutMs: true } as const;

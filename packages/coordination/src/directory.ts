@@ -7,12 +7,14 @@ export {
   CoordinationError,
   ValidationError,
 } from './coordination-error.ts';
+export { optionCheck } from './option-check.ts';
 export { createMemberPicker, LoadBalanceStrategy } from './registry/balancer/balancing-strategy.ts';
 export type { Member, MemberPicker } from './registry/balancer/member.ts';
 export type { ServiceChannel } from './registry/balancer/service-channel.ts';
 export { ServiceChannels } from './registry/balancer/service-channels.ts';
 export { WeightedPicker } from './registry/balancer/weighted-picker.ts';
 export type { InstanceFeed, InstanceFeeds } from './registry/instance-feed.ts';
+export { checkOptionsOf as checkRegistryOptionsOf } from './registry/registry-checks.ts';
 export type {
   ConnectionOptions,
   DiscoverOptions,

@@ -4,8 +4,8 @@ export interface ArchiveOptions {
   readonly url: string | URL;
   /** How far back every moment can be restored, such as `'12h'`. Defaults to `'7d'`. */
   readonly keep?: string | undefined;
-  /** A file of at least 32 random bytes, with which the archive is encrypted. No restore is possible without it. */
-  readonly keyFile?: string | undefined;
+  /** A file of at least 32 random bytes, with which the archive is encrypted. No restore is possible without it. `undefined` is refused. */
+  readonly keyFile?: string;
   /** The least time between two uploads, from `'100ms'` to `'5m'`. A lost machine takes the writes of this time along. Defaults to `'1s'`. */
   readonly interval?: string | undefined;
   /**

@@ -7,7 +7,8 @@ import {
   InvalidArgumentError,
 } from '@flotilla/client';
 import type { RawClient } from '@flotilla/client/internal';
-import { isStream, optionCheck, writeWholeFile } from '@flotilla/runtime';
+import { optionCheck } from '@flotilla/client/internal';
+import { isStream, writeWholeFile } from '@flotilla/runtime';
 import { OperatorClient } from '@flotilla/scheduler-client';
 import { type ClusterAccess, linkedRuntime } from './cluster-access.ts';
 import { retryableIfUnreached } from './unreached-scheduler.ts';

@@ -21,6 +21,7 @@ export interface ConnectOptions extends NameOption, ObserveOptions, WaitOption {
   readonly signal?: AbortSignal | undefined;
 }
 
+const defaultAddress = '127.0.0.1:7400';
 const checkOptions = optionCheck<ConnectOptions>('connect', {
   name: true,
   certs: true,
@@ -32,15 +33,21 @@ const checkOptions = optionCheck<ConnectOptions>('connect', {
 });
 
 /**
- * Connects to a cluster by the address of its scheduler, `host:port`, or by several of them.
+ * Connects to a cluster by the address of its scheduler, `host:port`, or by several of them. Without an argument that is `127.0.0.1:7400`.
  *
  * @throws {SchedulerError} with code `unavailable` when none of them answers in time, `denied` when one of the two does not know the other.
+ * @throws {TypeError} for an address that is `undefined`, and for an unknown option.
  * @throws {CertificateError} when the certificates cannot be used.
  */
 export async function connect(
-  address: string | readonly string[] = '127.0.0.1:7400',
-  options: ConnectOptions = {},
+  ...args: [] | [address: string | readonly string[], options?: ConnectOptions | undefined]
 ): Promise<Database> {
+  const [address, options = {}] = args.length === 0 ? [defaultAddress] : args;
+  if (typeof address !== 'string' && !Array.isArray(address)) {
+    throw new TypeError(
+      `the address must be a string or an array, as in connect('${defaultAddress}', options); got ${typeof address}`,
+    );
+  }
   checkOptions(options);
   checkName(options);
   const { certs, maxWaitMs, user } = options;

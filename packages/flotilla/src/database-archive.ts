@@ -42,7 +42,10 @@ export function archiveOf(
   checkOptions(options);
   const keepMs = durationOf(keep, "archive.keep must be a duration such as '12h' or '7d'") ?? defaultKeepMs;
   const intervalMs = durationOf(interval, "archive.interval must be a duration such as '10s'");
-  if (keyFile !== undefined && typeof keyFile !== 'string') throw new TypeError('archive.keyFile must be a path');
+  if ('keyFile' in options && typeof keyFile !== 'string')
+    throw new TypeError(
+      `archive.keyFile must be a path, got ${typeof keyFile}; leave it out for an archive in the clear`,
+    );
   if (restore !== undefined && restore !== 'ifEmpty') throw new TypeError("archive.restore must be 'ifEmpty'");
   if (takeOver !== undefined && typeof takeOver !== 'string')
     throw new TypeError(

@@ -10,7 +10,7 @@ import type {
   ServiceRegistry,
 } from '@flotilla/coordination';
 import { prefixEnd } from '@flotilla/region';
-import { type CloseOptions, optionCheck, rangeFlawOf, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
+import { type CloseOptions, type KnownOptions, rangeFlawOf, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
 import { type CloseWaits, type Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
 import type {
   BeginOptions,
@@ -68,8 +68,8 @@ export interface Pair<Content> {
 
 /** Which pairs a scan gives; all of them unless something is said. */
 export interface ScanRange<Content> {
-  /** Selects the keys that begin with this prefix. */
-  readonly prefix?: Content | undefined;
+  /** Selects the keys that begin with this prefix. `undefined` is refused. */
+  readonly prefix?: Content;
   /** The first key, included. */
   readonly start?: Content | undefined;
   /** Where the range ends, excluded. */
@@ -80,15 +80,14 @@ export interface ScanRange<Content> {
   readonly reverse?: boolean | undefined;
 }
 
-const checkRange = optionCheck<ScanRange<TextOrBytes>>('scan', {
+const scanBounds: KnownOptions<ScanRange<TextOrBytes>> = {
   prefix: true,
   start: true,
   end: true,
   limit: true,
   reverse: true,
-});
+};
 const checkCloseOptions = closeOptionCheck('close');
-const checkElectionOptions = optionCheck<object>('election', {});
 
 /** The shares of a close's time. The workers come first and leave 1.4 s, and the node or the holder of a shared directory gets the rest. */
 const releasing = { reserveMs: 900, leastMs: 500 };
@@ -185,7 +184,7 @@ export class Database implements AsyncDisposable {
     if (parts.closeWaits) closeWaitsOf.set(this, { runtime: parts.cluster.runtime, waits: parts.closeWaits });
     this.bytes = {
       get: (key, options) => parts.client.get(bytesOf(key), options),
-      scan: (range, options) => parts.client.scan(byteRangeOf(range ?? {}), options),
+      scan: (range, options) => parts.client.scan(byteRangeOf(range), options),
       transaction: (body, options) => this.#transactBytes().transaction(observer.closure(body), options),
       begin: (options) => this.#transactBytes().begin(options).then(observer.own),
       snapshot: (options) => this.#transactBytes().snapshot(options).then(observer.own),
@@ -222,7 +221,8 @@ export class Database implements AsyncDisposable {
   async deletePrefix(prefix: TextOrBytes, options?: DeletePrefixOptions): Promise<number> {
     const start = bytesOf(prefix);
     if (start.length === 0) throw new TypeError('the prefix is empty, and would match every key');
-    return this.#parts.client.deleteRange({ start, end: prefixEnd(start) }, options);
+    const end = prefixEnd(start);
+    return this.#parts.client.deleteRange(end.length === 0 ? { start } : { start, end }, options);
   }
 
   /** Pairs as texts, in the order of their keys' bytes. @throws {NotTextError} at a pair that is none. */
@@ -294,10 +294,8 @@ export class Database implements AsyncDisposable {
   }
 
   /** An election of one leader by name. */
-  election(name: string): Election;
-  election(name: string, options?: unknown): Election {
-    checkElectionOptions(options);
-    return this.coordinator.election(name);
+  election(...args: [name: string]): Election {
+    return this.coordinator.election(...args);
   }
 
   /** Everything that `flotilla/coordination` offers, over this database. */
@@ -446,10 +444,9 @@ export declare namespace Database {
   >;
 }
 
-function byteRangeOf(range: ScanRange<TextOrBytes>): Omit<ScanRange<Uint8Array>, 'prefix'> {
-  const flaw = rangeFlawOf(range);
+function byteRangeOf(range: ScanRange<TextOrBytes> = {}): Omit<ScanRange<Uint8Array>, 'prefix'> {
+  const flaw = rangeFlawOf(range, scanBounds);
   if (flaw !== undefined) throw new TypeError(`scan: ${flaw}`);
-  checkRange(range);
   const { prefix, limit, reverse } = range;
   if (prefix !== undefined && (range.start !== undefined || range.end !== undefined)) {
     throw new TypeError('prefix cannot be combined with start or end');

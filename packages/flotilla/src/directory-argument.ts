@@ -6,8 +6,12 @@ import { isUrl } from '@flotilla/runtime/internal';
  *
  * @throws {TypeError} for what is neither a path nor a `file:` URL.
  */
-export function directoryOf(given: string | URL | undefined): string | undefined {
-  if (given === undefined) return undefined;
+export function directoryOf(given: string | URL): string | undefined {
+  if (given === undefined) {
+    throw new TypeError(
+      "the directory is undefined, as an unset variable is; write open('./data'), or open(':memory:') to keep nothing",
+    );
+  }
   const path = pathOf(given);
   if (path === '') throw new TypeError("the directory is empty; write open('./data'), or open(':memory:')");
   return path === ':memory:' ? undefined : path;

@@ -53,7 +53,7 @@ export class FlotillaKeyv extends EventEmitter {
 
   /** Deletes the keys of the namespace, or all keys without one. */
   async clear(): Promise<void> {
-    await this.#collection.clear(rangeOf(this.namespace));
+    await (this.namespace ? this.#collection.clear(rangeOf(this.namespace)) : this.#collection.clear());
   }
 
   /** The keys and values of a namespace in one snapshot, in the order of the keys. */

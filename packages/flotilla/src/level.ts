@@ -137,10 +137,11 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
     return new LevelSnapshot(options, this.#takeView());
   }
 
-  /** Level's open and empty bounds are meant, and a collection would warn of them. */
+  /** Level's open and empty bounds are meant, and a collection would refuse them. */
   async #clearAll({ end, start }: Bounds): Promise<void> {
     if (end?.length === 0) return;
-    await this.#collection.clear({ ...(start !== undefined && start.length > 0 && { start }), ...(end && { end }) });
+    const range = { ...(start !== undefined && start.length > 0 && { start }), ...(end && { end }) };
+    await (Object.keys(range).length === 0 ? this.#collection.clear() : this.#collection.clear(range));
   }
 
   #takeView(): Promise<LevelView> {

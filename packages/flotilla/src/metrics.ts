@@ -1,7 +1,8 @@
 import { CancelledError, ClosedError, DeadlineExceededError } from '@flotilla/client';
 import type { CallTallies } from '@flotilla/client/internal';
+import { optionCheck } from '@flotilla/client/internal';
 import type { Admission } from '@flotilla/client/routing';
-import { Deadline, optionCheck, type Runtime, untilAborted } from '@flotilla/runtime';
+import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import { registerClientMetrics } from '@flotilla/server/internal/admission-metrics';
 import { joinMetrics } from '@flotilla/server/internal/collector';
 import { registerQueueMetrics } from '@flotilla/server/metrics';

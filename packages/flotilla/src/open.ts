@@ -66,10 +66,13 @@ const checkOptions = optionCheck<OpenOptions>('open', {
  * @throws {NodeError} or {StorageNodeConfigError} of `flotilla/storage-node` instead, with `listen`.
  * @throws {ClientError} `deadlineExceeded` or `cancelled`, with the nodes or the holder that were waited for. Directory and ports are free again then.
  * @throws {FlotillaError} with a code of backups, such as `archiveInUse`, for an `archive` that cannot be used.
- * @throws {TypeError} for an option of a node without `listen`, and for `listen`, `shared` or `archive` without a directory.
+ * @throws {TypeError} for a directory that is `undefined`, for an unknown option, for an option of a node without `listen`, and for `listen`, `shared` or `archive` without a directory.
  */
-export async function open(directory?: string | URL, options: OpenOptions = {}): Promise<Database> {
-  const path = directoryOf(directory);
+export async function open(
+  ...args: [] | [directory: string | URL, options?: OpenOptions | undefined]
+): Promise<Database> {
+  const [, options = {}] = args;
+  const path = args.length === 0 ? undefined : directoryOf(args[0]);
   checkOptions(options);
   const { signal, timeoutMs = 10_000 } = options;
   const database = signal?.aborted ? undefined : await namingCaller(openDatabase(path, options, timeoutMs));
@@ -129,8 +132,6 @@ async function openAs(
 }
 
 function refuseNodeOptions(options: NodeOptions): void {
-  // An array in the place of the options has a method `join`, and was warned of already.
-  if (Array.isArray(options)) return;
   for (const name of Object.keys(needingListen) as (keyof typeof needingListen)[]) {
     if (options[name] === undefined || options[name] === false) continue;
     throw new TypeError(`${name} needs listen, the address of this node, as in { listen: '127.0.0.1:7410' }`);

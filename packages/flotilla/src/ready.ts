@@ -7,8 +7,9 @@ import {
   UnavailableError,
 } from '@flotilla/client';
 import type { RawClient } from '@flotilla/client/internal';
+import { optionCheck } from '@flotilla/client/internal';
 import { metapb } from '@flotilla/protocol';
-import { Deadline, optionCheck, poll, retryPolicies, untilAborted } from '@flotilla/runtime';
+import { Deadline, poll, retryPolicies, untilAborted } from '@flotilla/runtime';
 import {
   gatherToleranceFacts,
   judgeTolerance,

@@ -64,7 +64,7 @@ export async function restore(
   if (typeof source !== 'string' && !isUrl(source)) {
     throw new TypeError("the source must be a path or a URL, as in restore('s3://bucket/shop', './data')");
   }
-  const path = directoryOf(directory);
+  const path = directory === undefined ? undefined : directoryOf(directory);
   if (path === undefined) throw new TypeError("restore needs a directory, as in restore('s3://bucket/shop', './data')");
   if (keyFile !== undefined && typeof keyFile !== 'string') throw new TypeError('keyFile must be a path');
   if (typeof isTrial !== 'boolean') throw new TypeError(`trial must be true or false; got ${typeof isTrial}`);

@@ -138,7 +138,7 @@ test('three founders are ready once they outlast a loss, and then stay so', asyn
 
 test('options that cannot be met are refused, and a closed database is never ready', async () => {
   await expect(open(await temporaryDirectory(), { join: anyPort })).rejects.toThrow('join needs listen');
-  await expect(open(undefined, { listen: anyPort })).rejects.toThrow('listen needs a directory');
+  await expect(open(':memory:', { listen: anyPort })).rejects.toThrow('listen needs a directory');
   const untouched = await temporaryDirectory();
   await expect(open(untouched, { timeoutMs: -1 })).rejects.toThrow(/timeoutMs/i);
   expect(await readdir(untouched)).toEqual([]);

@@ -96,7 +96,7 @@ test('the processes of a shared directory are known by their names', async () =>
 });
 
 test('a name has to be a text', async () => {
-  await expect(open(undefined, { name: 5 as never })).rejects.toThrow('name must be a text');
+  await expect(open(':memory:', { name: 5 as never })).rejects.toThrow('name must be a text');
   await expect(connect('127.0.0.1:1', { name: null as never })).rejects.toThrow('name must be a text');
 });
 

@@ -314,7 +314,7 @@ test.for([
   expect(await users.count()).toBe(before);
 });
 
-test('a field in an array cannot widen a lookup, and an instance with a bound is a range', async () => {
+test('a field in an array cannot widen a lookup, and an instance with a bound is no range', async () => {
   const users = await crew('narrow');
   for (const field of [{}, [], null, undefined, { prefix: '' }])
     await expect(users.by('email').count([field as never])).rejects.toMatchObject({ code: 'invalidArgument' });
@@ -323,5 +323,5 @@ test('a field in an array cannot widen a lookup, and an instance with a bound is
       return 'ada';
     }
   }
-  expect(await keysOf(users.by('email').scan(new From()))).toEqual(['ada']);
+  await expect(keysOf(users.by('email').scan(new From()))).rejects.toThrow('an instance of From; write a plain object');
 });

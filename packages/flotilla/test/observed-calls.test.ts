@@ -6,7 +6,7 @@ import { closedAfterTest, collect, databases, temporaryDirectory, warningsOf } f
 async function reporting(options: OpenOptions = {}) {
   const calls: SlowCall[] = [];
   const db = closedAfterTest(
-    await open(undefined, { slowCallMs: 0, onSlowCall: (call) => calls.push(call), ...options }),
+    await open(':memory:', { slowCallMs: 0, onSlowCall: (call) => calls.push(call), ...options }),
   );
   return { db, calls };
 }
@@ -61,7 +61,7 @@ describe('slow calls', () => {
     [{ recordData: true }, 'recordData must be'],
     [{ tracing: 'no' }, 'tracing must be'],
   ])('%j is refused', async ([options, text]) => {
-    await expect(open(undefined, options)).rejects.toThrow(text);
+    await expect(open(':memory:', options)).rejects.toThrow(text);
     await expect(connect('127.0.0.1:1', options)).rejects.toThrow(text);
   });
 });

@@ -53,6 +53,6 @@ test.each([-1, Number.NaN, '500', null])('a maxWaitMs of %j is refused', async (
     code: 'invalidConfig',
     message: expect.stringContaining('maxWaitMs: must be a number of at least 0'),
   };
-  await expect(open(undefined, { maxWaitMs } as never)).rejects.toMatchObject(refusal);
+  await expect(open(':memory:', { maxWaitMs } as never)).rejects.toMatchObject(refusal);
   await expect(connect('127.0.0.1:1', { maxWaitMs } as never)).rejects.toMatchObject(refusal);
 });

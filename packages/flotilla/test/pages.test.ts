@@ -158,35 +158,3 @@ test('nothing that a request can hold widens equals', async () => {
   }
   await expect(owner.count({ equals: 'ada', prefix: 'a' })).rejects.toMatchObject(refusal('cannot be combined'));
 });
-
-test('an instance with any option of its call is a range, and one with a method of that name is none', async () => {
-  class Limits {
-    readonly timeoutMs = 60_000;
-  }
-  class FromTheStart {
-    readonly initial = true;
-  }
-  class Cancellable {
-    get signal(): AbortSignal {
-      return AbortSignal.abort();
-    }
-  }
-  class Id {
-    get key(): string {
-      return 'ada';
-    }
-    equals(): boolean {
-      return false;
-    }
-  }
-  const owner = notes.by('owner');
-  expect([await notes.count(new Limits()), await owner.count(new Limits())]).toEqual([14, 14]);
-  expect([...(await collect(notes.scan(new Limits()))), ...(await collect(owner.scan(new Limits())))]).toHaveLength(28);
-  expect(await db.queue('idle').failed(new Limits())).toEqual([]);
-  const watch = notes.watch(new FromTheStart());
-  expect((await watch.next()).value).toMatchObject({ key: 'a' });
-  await watch.return?.();
-  await expect(collect(owner.scan(new Cancellable()))).rejects.toMatchObject({ code: 'cancelled' });
-  for (const call of [() => collect(owner.scan(new Id() as never)), () => owner.page(new Id() as never)])
-    await expect(call()).rejects.toMatchObject(refusal('an instance of Id'));
-});

@@ -1,8 +1,6 @@
 import { afterAll, beforeAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import * as z from 'zod';
 import { type Change, type ChangeWithPrevious, type Database, open } from '../src/index.ts';
-import { FlotillaKeyv } from '../src/keyv.ts';
-import { FlotillaLevel } from '../src/level.ts';
 import { collect } from './databases.ts';
 
 let db: Database;
@@ -160,26 +158,6 @@ test('Infinity in after warns exactly where it leaves entries that it was meant 
   await players.by('isFit').page({ after, reverse: true });
   await db.transaction((tx) => collect(tx.in(players).by('best').scan({ after })));
   expect(heard()).toEqual(Array(3).fill(expect.stringContaining('{ gt: value }')));
-});
-
-test('clear warns of an empty bound with a time at which all entries can be read', async () => {
-  const heard = hearWarnings();
-  const notes = db.collection<number>('my notes');
-  for (const range of [undefined, { prefix: undefined }, { prefix: '' }, { start: '' }, { end: undefined }]) {
-    await notes.put('last', 1);
-    expect(await notes.clear(range)).toBe(1);
-    const [, at = ''] = /`flotilla export cleared.ndjson --in 'my notes' --at (\S+)`/.exec(heard().join()) ?? [];
-    expect(await (await db.snapshot({ at })).in(notes).get('last')).toBe(1);
-  }
-  await db.collection('tuples', { keys: 'tuple' }).clear({ prefix: [] });
-  expect(heard()).toEqual([expect.stringContaining('was given prefix: []')]);
-  await notes.clear();
-  await notes.clear({ prefix: 'a', signal: undefined });
-  await new FlotillaKeyv(db, 'keyv').delete('');
-  const level = new FlotillaLevel(db, 'level');
-  for (const range of [{}, { gte: '' }, { lt: '' }, { gt: 'a' }]) await level.clear(range);
-  await level.close();
-  expect(heard()).toEqual([]);
 });
 
 test('a collection has a schema and a typed tuple key together', async () => {

@@ -128,7 +128,7 @@ test('of two that start at once one holds the directory, and an opener without t
   await Promise.all([one.close(), other.close()]);
   closedAfterTest(await open(directory));
   await expect(open(directory, { shared: true, timeoutMs: 50 })).rejects.toMatchObject(locked);
-  await expect(open(undefined, { shared: true })).rejects.toThrow('shared needs a directory');
+  await expect(open(':memory:', { shared: true })).rejects.toThrow('shared needs a directory');
 });
 
 test.skipIf(process.platform === 'win32')(

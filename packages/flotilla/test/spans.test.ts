@@ -5,7 +5,7 @@ import { gte, type OpenOptions, open } from '../src/index.ts';
 import { closedAfterTest, collect, databases } from './databases.ts';
 import { named, recordTraces } from './traces.ts';
 
-const inMemory = async (options?: OpenOptions) => closedAfterTest(await open(undefined, options));
+const inMemory = async (options?: OpenOptions) => closedAfterTest(await open(':memory:', options));
 
 describe.each([databases[0], databases[2]] as typeof databases)('%s', (_name, make) => {
   test('a lookup tells its collection, its index, and the rows that it has examined and returned', async () => {

@@ -27,7 +27,7 @@ test('a database without a network tells the outcome of a write whose time ends 
 });
 
 test("the calls of coordination have the database's timeout", async () => {
-  const db = closedAfterTest(await open(undefined, { timeoutMs: 30 }));
+  const db = closedAfterTest(await open(':memory:', { timeoutMs: 30 }));
   const put = db.coordinator.backend.put({ key: Buffer.from('key'), value: Buffer.from('') });
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 40);
   await expect(put).rejects.toThrow('within 30 ms');

@@ -44,5 +44,7 @@ test('the overdue collection at a start keeps to the lifetime', async () => {
 });
 
 test.each([0, 9_999, Number.NaN, '24h', 1e12])('the lifetime %s is refused', async (lifetime) => {
-  await expect(open(undefined, { versionLifetimeMs: lifetime as number })).rejects.toThrow(/versionLifetimeMs must be/);
+  await expect(open(':memory:', { versionLifetimeMs: lifetime as number })).rejects.toThrow(
+    /versionLifetimeMs must be/,
+  );
 });

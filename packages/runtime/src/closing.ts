@@ -33,7 +33,7 @@ const maxTimerMs = 2 ** 31 - 1;
 
 type World = Pick<Runtime, 'clock' | 'timers'>;
 
-/** Creates the check of a closing call's options. Unknown options give a warning, and unusable values a `TypeError`. */
+/** Creates the check of a closing call's options, which throws a `TypeError`. */
 export function closeOptionCheck(call: string): OptionCheck {
   const checkNames = optionCheck<CloseOptions>(call, { timeoutMs: true, signal: true });
   return (options) => {

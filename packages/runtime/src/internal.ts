@@ -8,6 +8,7 @@ export { removeDrafts } from './durable-files.ts';
 export { LateTicks } from './late-ticks.ts';
 export { Line, type Link } from './line.ts';
 export type { AskConnection } from './links.ts';
+export { type OptionAdvice, optionChecksWith, optionsFlawOf, unknownOption } from './option-check.ts';
 export { asOverloaded, inheritOverload, isOverloaded, type Overload, textOfRepetitionFailure } from './overload.ts';
 export { isAbortSignal, isBuiltInError, isPlainObject, isUrl, viewInThisRealm } from './realms.ts';
 export { followWaits, noteWait } from './request-waits.ts';

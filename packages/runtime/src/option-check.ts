@@ -1,58 +1,90 @@
 import { inspect } from 'node:util';
-import { isAbortSignal } from './realms.ts';
+import { nearestName } from './nearest-name.ts';
+import { isAbortSignal, isPlainObject } from './realms.ts';
 
 /** The names of all options of a call. The compiler refuses a list that lacks one, or has one too many. */
 export type KnownOptions<Options> = { readonly [Name in keyof Options]-?: true };
 
-/** Emits a process warning for each mistake in the options of one call, the first time that the mistake is made. */
+/** Throws for a mistake in the options of one call. */
 export type OptionCheck = (options: unknown) => void;
 
-/** A call reports no more mistakes than this, so that a program which passes data as options fills neither memory nor its log. */
-const maxWarnings = 32;
-/** Longer names are cut to this many characters. */
-const maxNameLength = 64;
-
-/**
- * Creates the check of one call's options, for mistakes that only a compiler would find otherwise: an option that the call does not
- * know, and an argument that is no object of options. The check changes nothing about the call. Its warnings have the type
- * `FlotillaWarning`, and the code `FLOTILLA_UNKNOWN_OPTION` or `FLOTILLA_INVALID_OPTIONS`.
- *
- * @param call The name under which users know the call, such as `locks.acquire`.
- * @param functionAdvice A sentence for those who pass a function in the place of the options.
- */
-export function optionCheck<Options>(call: string, known: KnownOptions<Options>, functionAdvice?: string): OptionCheck {
-  const names = new Set(Object.keys(known));
-  const listing = names.size === 0 ? 'It takes no options.' : `Known options: ${[...names].sort().join(', ')}.`;
-  const reported = new Set<string>();
-  const isFirst = (mistake: string): boolean => {
-    if (reported.size >= maxWarnings || reported.has(mistake)) return false;
-    reported.add(mistake);
-    return true;
-  };
-  const warn = (code: string, text: string): void => process.emitWarning(text, { type: 'FlotillaWarning', code });
-  return (options) => {
-    if (options === undefined || options === null) return;
-    const kind = wrongKindOf(options);
-    if (kind !== undefined) {
-      if (!isFirst(kind)) return;
-      const advice = typeof options === 'function' ? (functionAdvice ?? listing) : listing;
-      warn('FLOTILLA_INVALID_OPTIONS', `${call}() ignores ${kind} in the place of an object of options. ${advice}`);
-      return;
-    }
-    const given = options as Readonly<Record<string, unknown>>;
-    for (const name in given) {
-      if (names.has(name) || given[name] === undefined) continue;
-      const shortName = name.slice(0, maxNameLength);
-      if (!isFirst(`option ${shortName}`)) continue;
-      warn('FLOTILLA_UNKNOWN_OPTION', `${call}() ignores the unknown option ${inspect(shortName)}. ${listing}`);
-    }
-  };
+/** Sentences that tell what to write in the place of a usual mistake. */
+export interface OptionAdvice {
+  /** For a function in the place of the options. */
+  readonly forFunction?: string;
+  /** For options of other calls, by their names. */
+  readonly forNames?: Readonly<Record<string, string>>;
 }
 
-/** What an argument is, unless it is an object whose properties are meant as options. */
-function wrongKindOf(options: unknown): string | undefined {
-  if (typeof options !== 'object') return `a ${typeof options}`;
-  if (Array.isArray(options)) return 'an array';
-  if (ArrayBuffer.isView(options)) return 'bytes';
-  return isAbortSignal(options) ? 'an AbortSignal' : undefined;
+/**
+ * Why an argument must not be taken for the options of a call, whose names are the keys of `known`. Options are absent, or a plain object
+ * without other names. An unknown name whose value is `undefined` asks for nothing, and so is no flaw.
+ */
+export function optionsFlawOf(options: unknown, known: object, advice?: OptionAdvice): string | undefined {
+  if (options === undefined) return undefined;
+  if (!isPlainObject(options)) {
+    const flaw = `expected an object of options, got ${described(options)}`;
+    return typeof options === 'function' && advice?.forFunction ? `${flaw}. ${advice.forFunction}` : flaw;
+  }
+  for (const name in options) {
+    if (!Object.hasOwn(known, name) && options[name] !== undefined) return unknownOption(name, known, advice);
+  }
+  return undefined;
+}
+
+/**
+ * As `optionsFlawOf`, for the bounds of a range. A `prefix` that is missing by mistake would select everybody's keys, and so is a flaw too.
+ */
+export function rangeFlawOf(range: unknown, known: object): string | undefined {
+  const hasPrefix = Object.hasOwn(known, 'prefix');
+  if (isPlainObject(range)) {
+    if (hasPrefix && 'prefix' in range && range['prefix'] === undefined)
+      return 'prefix is undefined, and would select every key; leave prefix out if that is meant';
+  } else if (hasPrefix && typeof range === 'string') {
+    return `expected an object of options, got ${described(range)}; write { prefix: ${described(range)} }`;
+  } else if (isInstance(range)) {
+    return `expected a range such as { prefix }, got ${described(range)}`;
+  }
+  return optionsFlawOf(range, known);
+}
+
+/**
+ * Gives the function by which a package makes the checks of its calls. `errorOf` makes the error by which those calls refuse a bad argument.
+ * `call` is the name under which users know a call, such as `locks.acquire`.
+ */
+export function optionChecksWith(errorOf: (message: string) => Error) {
+  return <Options>(call: string, known: KnownOptions<Options>, advice?: OptionAdvice): OptionCheck =>
+    (options) => {
+      const flaw = optionsFlawOf(options, known, advice);
+      if (flaw !== undefined) throw errorOf(`${call}: ${flaw}`);
+    };
+}
+
+/** Makes the check of a call that refuses a bad argument with a `TypeError`. */
+export const optionCheck = optionChecksWith((message) => new TypeError(message));
+
+/** The complaint about a name that is not among the keys of `known`. */
+export function unknownOption(name: string, known: object, { forNames = {} }: OptionAdvice = {}): string {
+  const names = Object.keys(known).sort();
+  const listing = names.length === 0 ? 'the call takes no options' : `the options are ${names.join(', ')}`;
+  const flaw = `unknown option ${described(name)}; ${listing}`;
+  if (Object.hasOwn(forNames, name)) return `${flaw}. ${forNames[name]}`;
+  const meant = nearestName(name, names);
+  return meant === undefined ? flaw : `${flaw}. Did you mean '${meant}'?`;
+}
+
+function isInstance(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !ArrayBuffer.isView(value);
+}
+
+/** The fields of an instance are not shown, because they may be anybody's data. */
+function described(value: unknown): string {
+  if (typeof value === 'function') return 'a function';
+  if (!isInstance(value))
+    return inspect(value, { depth: 0, maxArrayLength: 8, maxStringLength: 64, breakLength: Number.POSITIVE_INFINITY });
+  if ('then' in value && typeof value.then === 'function') return 'a promise, which has to be awaited';
+  const name = value.constructor?.name;
+  if (isAbortSignal(value)) return 'an AbortSignal; write { signal }';
+  const kind = name === 'Object' ? 'an object that inherits from another' : `an instance of ${name || 'a class'}`;
+  return `${kind}; write a plain object`;
 }

@@ -1,49 +1,50 @@
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { optionCheck } from '../src/index.ts';
+import { runInNewContext } from 'node:vm';
+import { expect, test } from 'vitest';
+import { optionCheck, rangeFlawOf } from '../src/index.ts';
 
-interface Options {
-  readonly limit?: number;
-  readonly signal?: AbortSignal;
-}
+const known = { keyFile: true, limit: true, signal: true, timeoutMs: true, ttlMs: true } as const;
+const check = optionCheck<typeof known>('scan', known, { forFunction: 'Use another call.', forNames: { gt: 'No.' } });
 
-let warnings: string[];
-let check: (options: unknown) => void;
-beforeEach(() => {
-  warnings = [];
-  vi.spyOn(process, 'emitWarning').mockImplementation((text) => void warnings.push(String(text)));
-  check = optionCheck<Options>('scan', { signal: true, limit: true }, 'Use another call.');
-});
-afterEach(() => void vi.restoreAllMocks());
-
-test('says nothing of known, absent and undefined options', () => {
-  for (const options of [undefined, null, {}, { limit: 1 }, { other: undefined }]) check(options);
-  expect(warnings).toEqual([]);
-});
-
-test('names each unknown option once, with the known ones', () => {
-  check({ gte: 'a', limit: 1 });
-  check({ gte: 'b', constructor: 1 });
-  expect(warnings).toEqual([
-    "scan() ignores the unknown option 'gte'. Known options: limit, signal.",
-    "scan() ignores the unknown option 'constructor'. Known options: limit, signal.",
-  ]);
+test('accepts plain objects of any realm, and unknown names that are undefined', () => {
+  for (const options of [undefined, {}, { limit: 1 }, { other: undefined }, Object.create(null)]) check(options);
+  check(runInNewContext('({ limit: 1 })'));
+  expect(() => check(runInNewContext('({ other: 1 })'))).toThrow("unknown option 'other'");
 });
 
 test.each([
-  ['k', 'a string'],
-  [5, 'a number'],
-  [['a', 'b'], 'an array'],
-  [Buffer.from('key'), 'bytes'],
-  [new AbortController().signal, 'an AbortSignal'],
-  [() => {}, 'a function in the place of an object of options. Use another call.'],
-])('warns once of %o in the place of options', (options, text) => {
-  check(options);
-  check(options);
-  expect(warnings).toEqual([expect.stringContaining(`scan() ignores ${text}`)]);
+  ['keyfile', ". Did you mean 'keyFile'?"],
+  ['limti', ". Did you mean 'limit'?"],
+  ['ttl', ". Did you mean 'ttlMs'?"],
+  ['timeout', ". Did you mean 'timeoutMs'?"],
+  ['abortSignal', ". Did you mean 'signal'?"],
+  ['gt', '. No.'],
+  ['constructor', ''],
+])('refuses the option %s', (name, advice) => {
+  expect(() => check({ [name]: 1 })).toThrow(
+    new TypeError(`scan: unknown option '${name}'; the options are keyFile, limit, signal, timeoutMs, ttlMs${advice}`),
+  );
 });
 
-test('limits the number and length of its warnings, and escapes control characters', () => {
-  for (let index = 0; index < 1_000; index += 1) check({ [`\u001b[2J${index}${'x'.repeat(500)}`]: 1 });
-  expect(warnings).toHaveLength(32);
-  expect(warnings.filter((text) => text.length > 200 || text.includes('\u001b'))).toEqual([]);
+test.each([
+  ['k', "'k'"],
+  [5, '5'],
+  [null, 'null'],
+  [['a'], "[ 'a' ]"],
+  [new AbortController().signal, 'an AbortSignal; write { signal }'],
+  [runInNewContext('new Map()'), 'an instance of Map'],
+  [Object.create({ limit: 1 }), 'an object that inherits from another'],
+  [() => {}, 'a function. Use another call.'],
+])('refuses %o in the place of options', (options, text) => {
+  expect(() => check(options)).toThrow(`scan: expected an object of options, got ${text}`);
+});
+
+test('shortens a long name, and escapes control characters', () => {
+  expect(() => check({ [`\u001b[2J${'x'.repeat(100_000)}`]: 1 })).toThrow(/^[ -~]{1,250}$/);
+});
+
+test('a range may lack a prefix, but not have one that is undefined', () => {
+  const bounds = { prefix: true, end: true };
+  for (const range of [undefined, {}, { prefix: '' }, { end: undefined }])
+    expect(rangeFlawOf(range, bounds)).toBe(undefined);
+  expect(rangeFlawOf({ prefix: undefined }, bounds)).toContain('prefix is undefined');
 });

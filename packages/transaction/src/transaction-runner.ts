@@ -5,7 +5,7 @@ import { type CallKind, type ClusterReach, createRouting, type Routing } from '@
 import type { CollectionCalls, ConfinedDependencies, Home } from '@flotilla/collection';
 import { DatabaseSnapshot, DatabaseTransaction } from '@flotilla/collection/internal';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
-import { backoffMs, type CloseOptions, optionCheck, TransientMap } from '@flotilla/runtime';
+import { backoffMs, type CloseOptions, TransientMap } from '@flotilla/runtime';
 import { CloseWaits, Closing } from '@flotilla/runtime/internal';
 import { ClusterVersionTracker, type SchedulerClient } from '@flotilla/scheduler-client';
 import type {
@@ -45,6 +45,7 @@ import {
   TransactionError,
   toTransactionError,
 } from '@flotilla/txn-client';
+import { optionCheck } from '@flotilla/txn-client/internal';
 import { readerAt } from './past-snapshot.ts';
 
 /** The dependencies of a client of transactions. */
@@ -328,12 +329,12 @@ export class TransactionRunner<Data> {
 
   /** A snapshot for the program, which waits for admission. */
   async admittedSnapshot(options: SnapshotOptions = {}): Promise<DatabaseSnapshot<Data>> {
+    checkOptionsOf.snapshot(options);
     return admit(this.deps, options, 1, (time) => this.snapshot(options, time.options.sinceMs), opening);
   }
 
   /** `sinceMs` is when the call's time began to run. A snapshot of the present begins with the scan `first`, if that is given. */
   async snapshot(options: SnapshotOptions = {}, sinceMs?: number, first?: FirstScan): Promise<DatabaseSnapshot<Data>> {
-    checkOptionsOf.snapshot(options);
     const { agoMs, at, maxStaleMs, signal, timeoutMs } = options;
     this.#checkOpen();
     checkMs('timeoutMs', timeoutMs);

@@ -18,6 +18,7 @@ export { admissionErrors } from './admit.ts';
 export { claimIn, yieldToClaim } from './claim-wait.ts';
 export { KeyTurn } from './key-turn.ts';
 export { byTransaction } from './lock-resolver.ts';
+export { optionCheck } from './option-check.ts';
 export type { KeyPatch } from './patch-buffer.ts';
 export { hasFeature } from './required-feature.ts';
 export { withinRowLimits } from './store-passes.ts';

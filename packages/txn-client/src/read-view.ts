@@ -1,12 +1,13 @@
 import { types } from 'node:util';
 import { compareKeys, keyText, prefixEnd, successorOf } from '@flotilla/region';
-import { optionCheck, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
+import { type KnownOptions, rangeFlawOf, runBounded, withOwnBytes } from '@flotilla/runtime';
 import { type Condition, matcherOf, type Totals } from '@flotilla/txn-format/internal';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
 import { MergedScan } from './merged-scan.ts';
+import { optionCheck } from './option-check.ts';
 import type { ByteRange } from './range-scan.ts';
 import type { PairAhead } from './read-memory.ts';
 import type { ReadSet } from './read-set.ts';
@@ -24,7 +25,7 @@ export interface Pair<Data> {
 /** Which pairs a scan passes, and from which side. */
 export interface ScanOptions {
   /** Selects the keys that begin with this prefix, in the place of `start` and `end`. */
-  readonly prefix?: DataInput | undefined;
+  readonly prefix?: DataInput;
   /** The first key, included; the very first unless given. */
   readonly start?: DataInput | undefined;
   /** Where the range ends, excluded; the end of all keys unless given. */
@@ -63,8 +64,8 @@ export interface ViewOptions {
 const checkOptionsOf = {
   get: optionCheck<object>('tx.get', {}),
   getMany: optionCheck<object>('tx.getMany', {}),
-  scan: optionCheck<ScanOptions>('tx.scan', { prefix: true, start: true, end: true, limit: true, reverse: true }),
 };
+const scanOptions: KnownOptions<ScanOptions> = { prefix: true, start: true, end: true, limit: true, reverse: true };
 
 /** Pairs that the first request of a scan asks for, where the caller does not say how many it wants. */
 const firstPagePairs = 64;
@@ -290,11 +291,10 @@ export class ViewReader<Data> implements ReadView<Data> {
 
 /** The options of a scan as they are when it is called. Its generator reads them only when the first pair is asked for. */
 export function ownScanOptions(options: ScanOptions | undefined): ScanOptions {
-  const flaw = rangeFlawOf(options);
+  const flaw = rangeFlawOf(options, scanOptions);
   if (flaw !== undefined) throw new TransactionError('invalidArgument', `scan: ${flaw}`);
-  checkOptionsOf.scan(options);
   const { end, limit, prefix, reverse, start } = options ?? {};
-  return withOwnBytes({ end, limit, prefix, reverse, start });
+  return withOwnBytes({ end, limit, reverse, start, ...(prefix !== undefined && { prefix }) });
 }
 
 function rangeOf({ end, limit, prefix, reverse, start }: ScanOptions): ByteRange {

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { during } from '@flotilla/client/internal';
 import { keyText } from '@flotilla/region';
-import { type CloseOptions, optionCheck } from '@flotilla/runtime';
+import type { CloseOptions } from '@flotilla/runtime';
 import { closeOptionCheck } from '@flotilla/runtime/internal';
 import type { BeginOptions, LockOptions } from './begin-options.ts';
 import type { BytePair } from './byte-pair.ts';
@@ -10,6 +10,7 @@ import type { ClientDependencies } from './client-dependencies.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
 import { LockingReads } from './locking-reads.ts';
+import { optionCheck } from './option-check.ts';
 import type { KeyPatch } from './patch-buffer.ts';
 import { ownScanOptions, type Pair, type ScanOptions } from './read-view.ts';
 import type { EntryAccess, PairReader, Transaction } from './transaction-calls.ts';
@@ -20,9 +21,10 @@ import { type Beginning, TransactionRun } from './transaction-run.ts';
 import { hasEnded } from './transaction-state.ts';
 import { checkKeySize } from './write-buffer.ts';
 
+const expiryAdvice = 'Only the keys of a collection expire; write tx.in(collection).put.';
 const checkOptionsOf = {
   rollback: closeOptionCheck('rollback'),
-  put: optionCheck<object>('tx.put', {}),
+  put: optionCheck<object>('tx.put', {}, { forNames: { ttlMs: expiryAdvice, expiresAt: expiryAdvice } }),
   delete: optionCheck<object>('tx.delete', {}),
   getForUpdate: optionCheck<LockOptions>('tx.getForUpdate', { waitMs: true }),
   getManyForUpdate: optionCheck<LockOptions>('tx.getManyForUpdate', { waitMs: true }),

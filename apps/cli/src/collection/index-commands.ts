@@ -159,7 +159,8 @@ function printEntries(context: CommandContext, args: LookupArguments): Promise<n
     const prefix = await fieldsOfTexts(args.fields, index);
     const start = args.start && (await fieldsOfTexts(args.start, index));
     const end = args.end && (await fieldsOfTexts(args.end, index));
-    const entries = collection.by(args.name).scan({ prefix, start, end, limit, reverse, ...whereOf(args) }, limits);
+    const range = { ...(prefix.length > 0 && { prefix }), start, end, limit, reverse, ...whereOf(args) };
+    const entries = collection.by(args.name).scan(range, limits);
     return printPages(context, args, pairPages(entries));
   });
 }

@@ -29,7 +29,15 @@ import { outputOfRead, revisedOutput, withUnnamedParts } from '../values/value-r
 import { isSchema, outputOf, type SchemaResult, type ValueSchema } from '../values/value-schema.ts';
 import type { Entry } from './entry.ts';
 import type { Bound, KeyRange } from './key-range.ts';
-import { compared, equalParts, type Span, spanOfParts, warnIfDisjoint, warnIfOutside } from './part-bounds.ts';
+import {
+  compared,
+  equalParts,
+  type Span,
+  spanOfParts,
+  warnIfDisjoint,
+  warnIfOutside,
+  warnOfBound,
+} from './part-bounds.ts';
 import { formatVersion } from './version.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
@@ -211,8 +219,8 @@ export class CollectionShape<Value, Key> {
     return this.#encode(value);
   }
 
-  /** The stored keys that lie within all bounds. The start may lie behind the end. */
-  storedRange(range: KeyRange<Bound<Key>>, isReverse = false): StoredRange {
+  /** The stored keys that lie within all bounds. The start may lie behind the end. `warn` hears of a bound that does not do what it seems to. */
+  storedRange(range: KeyRange<Bound<Key>>, isReverse = false, warn = warnOfBound): StoredRange {
     const { after, end, prefix, start } = range;
     const isTuple = this.keyKind === 'tuple';
     const equal = equalParts(range, 'part');
@@ -226,8 +234,8 @@ export class CollectionShape<Value, Key> {
     });
     const keyOf = (name: string, bound: Bound<Key>): Uint8Array => {
       const key = this.storedKey(bound, name);
-      const warn = isTuple || equal !== undefined ? warnIfOutside : warnIfDisjoint;
-      if (first !== undefined) warn(first, name, key, () => `collection ${shown(this.name)}`);
+      const check = isTuple || equal !== undefined ? warnIfOutside : warnIfDisjoint;
+      if (first !== undefined) check(first, name, key, () => `collection ${shown(this.name)}`, warn);
       return key;
     };
     const lows = [within.start];

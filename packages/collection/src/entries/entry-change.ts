@@ -65,7 +65,12 @@ export function keepingExpiry(value: Uint8Array, present: BytePair | undefined):
   return withExpiry(contentOf(value), { keeps: true }, present?.value);
 }
 
-/** @throws {TransactionError} with code `invalidArgument`. */
-export function checkStep(by: number): void {
-  if (!Number.isFinite(by)) throw invalid(`by: must be a finite number, got ${shown(by)}`);
+/** The arguments of `increment` behind the key. */
+export type Step<Options> = [] | [by: number, options?: Options | undefined];
+
+/** What `increment` adds. An amount that is `undefined` by mistake must not count as 1. @throws {TransactionError} with code `invalidArgument`. */
+export function stepIn(args: Step<unknown>): number {
+  const by = args.length === 0 ? 1 : args[0];
+  if (Number.isFinite(by)) return by;
+  throw invalid(`by: must be a finite number, got ${shown(by)}${by === undefined ? '; write 1 to add 1' : ''}`);
 }

@@ -24,10 +24,10 @@ export interface Comparisons<Part> {
 
 /** The keys that lie within all given bounds. A key of text or bytes is one part for `equals`, and takes no comparisons. */
 export interface KeyRange<Key = string> extends Comparisons<TuplePart> {
-  /** The whole first parts. Unlike `prefix`, this is safe for what comes from a request: `undefined`, `{}` and `[]` are refused. */
+  /** The whole first parts. This is safe for what comes from a request: `undefined`, `{}` and `[]` are refused. */
   readonly equals?: Key | TuplePart;
-  /** The keys that begin with this. A tuple matches whole parts. */
-  readonly prefix?: Key | undefined;
+  /** The keys that begin with this. A tuple matches whole parts. `undefined` and `[]` are refused. */
+  readonly prefix?: Key;
   /** The lowest key, included. */
   readonly start?: Key | undefined;
   /** The lowest key, excluded. */

@@ -33,19 +33,16 @@ export function partsIn(argument: unknown): readonly unknown[] {
   return Array.isArray(argument) ? argument : [argument];
 }
 
-/** Whether a range has `equals`, even as `undefined`. A method of that name is no bound. */
-export function hasEquals(range: PartBounds): boolean {
-  return Object.hasOwn(range, 'equals') || ('equals' in range && typeof range.equals !== 'function');
-}
-
 /**
  * The parts that `equals` names; `undefined` for a range without `equals`. `noun` is what errors call a part.
  *
- * @throws {TransactionError} with code `invalidArgument` for an `equals` that would select every entry, and for a `prefix` that is in the way.
+ * @throws {TransactionError} with code `invalidArgument` for an `equals` or a `prefix` that would select every entry, and for a `prefix` that is in the way.
  */
 export function equalParts(range: PartBounds, noun: 'field' | 'part'): readonly unknown[] | undefined {
-  const name = hasEquals(range) ? 'equals' : comparisons.find((one) => range[one] !== undefined);
+  const name = 'equals' in range ? 'equals' : comparisons.find((one) => range[one] !== undefined);
   if (name !== undefined && range.prefix !== undefined) throw invalid(`${name}: cannot be combined with prefix`);
+  if (Array.isArray(range.prefix) && range.prefix.length === 0)
+    throw invalid('prefix: an empty tuple would select every entry; leave prefix out if that is meant');
   if (name !== 'equals') return undefined;
   const parts = partsIn(range.equals);
   if (range.equals !== undefined && parts.length > 0) return parts;
@@ -122,7 +119,7 @@ export function warnIfDisjoint(
   warn(`In a range of ${place()}, ${name} does not begin with the prefix, and so excludes all entries.`);
 }
 
-/** Warns once of a bound that does not do what it seems to. Released programs have such bounds, so the call goes on. */
+/** Warns once of a bound that does not do what it seems to. A read goes on, and `clear` refuses such a bound. */
 export function warnOfBound(text: string): void {
   if (warned.has(text) || warned.size >= maxWarnings) return;
   warned.add(text);

@@ -11,15 +11,16 @@
 import { successorOf } from '@flotilla/region';
 import { type BytePair, type ClientTransaction, type SnapshotReader, TransactionError } from '@flotilla/txn-client';
 import { isUnimplemented } from '@flotilla/txn-client/internal';
-import { encodeCondition } from '@flotilla/txn-format/internal';
-import { type CollectionCallOptions, invalid } from '../call-options.ts';
+import { type Condition, encodeCondition } from '@flotilla/txn-format/internal';
+import { type CollectionCallOptions, shown } from '../call-options.ts';
+import { isEmptyBound, refuseEmpty } from '../entries/clear-range.ts';
 import { type ClearOrder, clearedPages } from '../entries/cleared-pages.ts';
 import type { StoredRange } from '../entries/collection-shape.ts';
 import { scanEntries, visitEntries } from '../entries/entry-ranges.ts';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { freshReader, learnOfPageWrites, withinTime } from '../entries/timed-call.ts';
 import { writeFencesOf } from '../entries/write-fence.ts';
-import { type Selector, selectorOf, type ValueShape } from '../rows/where.ts';
+import { conditionIn, type Selector, selectorOf, type ValueShape } from '../rows/where.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 
 /** An entry for a transaction to look at. One with a `commitTs` has its value, and is to go unless it has changed. */
@@ -36,13 +37,29 @@ const maxPiece = { bytes: 4 * 1024 * 1024, keys: 4_000 };
 /** A request names keys up to this size. */
 const maxNamedBytes = 1024 * 1024;
 
-/** As `selectorOf`. A condition whose paths are missing by mistake must not delete everybody's entries. */
+/** As `selectorOf`. A condition whose paths or limits are missing by mistake must not delete everybody's entries. */
 export function clearSelectorOf(shape: ValueShape, range: object): Selector | undefined {
-  const selector = selectorOf(shape, range);
-  if (selector !== undefined || !('where' in range)) return selector;
-  throw invalid(
-    'clear: got an empty where, which may delete more than was meant; leave it out to delete the whole range',
-  );
+  const condition = conditionIn(shape, range);
+  if (condition !== undefined) refuseEmptyLimits(condition);
+  else if ('where' in range) refuseEmpty('an empty where');
+  return selectorOf(shape, range);
+}
+
+function refuseEmptyLimits(condition: Condition): void {
+  switch (condition.op) {
+    case 'all':
+    case 'any':
+      for (const part of condition.of) refuseEmptyLimits(part);
+      return;
+    case 'not':
+    case 'has':
+      refuseEmptyLimits(condition.of);
+      return;
+    case 'oneOf':
+      return;
+    default:
+      if (isEmptyBound(condition.field)) refuseEmpty(`${condition.op}(${shown(condition.field)}) in where`);
+  }
 }
 
 /** Deletes entries that meet a condition, with their rows, and counts them. */

@@ -90,7 +90,7 @@ type Place<Fields extends Parts, Key> = First<Limits<Fields>> | readonly [...Lim
 
 /** The bounds of `WholeIndexRange`, for an index with these fields. */
 type DeclaredRange<Fields extends Parts, Key> = Selection<Fields> & {
-  readonly prefix?: First<Fields> | Extract<Limit<Fields[0]>, string> | readonly [] | undefined;
+  readonly prefix?: First<Fields> | Extract<Limit<Fields[0]>, string>;
   readonly start?: Place<Fields, Key>;
   readonly after?: Place<Fields, Key>;
   readonly end?: Place<Fields, Key>;

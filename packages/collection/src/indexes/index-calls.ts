@@ -95,10 +95,10 @@ export type WholeIndexBound<Key> = WholeIndexValue | readonly [...(IndexPart | n
 
 /** The entries of an index that lie within all given bounds. `start`, `after` and `end` go by the order of the index, and repeat the fields of `equals`. */
 export interface WholeIndexRange<Key = string> extends Comparisons<IndexPart | null> {
-  /** The whole first fields. Unlike `prefix`, this is safe for what comes from a request: `undefined`, `{}` and `[]` are refused. */
+  /** The whole first fields. This is safe for what comes from a request: `undefined`, `{}` and `[]` are refused. */
   readonly equals?: WholeIndexValue;
   /** The first fields. An array matches whole fields, and a string by itself the beginning of the first field. */
-  readonly prefix?: WholeIndexValue | undefined;
+  readonly prefix?: WholeIndexValue;
   /** The lowest fields, included. */
   readonly start?: WholeIndexBound<Key> | undefined;
   /** The lowest fields, excluded. */
@@ -118,7 +118,7 @@ type IndexBound<Key> = IndexValue | readonly [...IndexPart[], Key];
 
 /** A `WholeIndexRange` whose bounds have no null. */
 export interface IndexRange<Key = string> extends WholeIndexRange<Key> {
-  readonly prefix?: IndexValue | undefined;
+  readonly prefix?: IndexValue;
   readonly start?: IndexBound<Key> | undefined;
   readonly after?: IndexBound<Key> | undefined;
   readonly end?: IndexBound<Key> | undefined;

@@ -6,21 +6,11 @@ import { weightOfRange } from '@flotilla/client/routing';
 import { compareKeys, keyOfText, keyText } from '@flotilla/region';
 import { admit, type BytePair } from '@flotilla/txn-client';
 import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
-import {
-  callOptions,
-  checkOptions,
-  checkRange,
-  copyOfRange,
-  invalid,
-  type CollectionCallOptions as Options,
-  type ReadOptions,
-  shown,
-} from '../call-options.ts';
-import { emptyBoundOf } from '../entries/clear-warning.ts';
-import { boundOptions, type CollectionShape } from '../entries/collection-shape.ts';
+import { callOptions, checkOptions, type CollectionCallOptions as Options, type ReadOptions } from '../call-options.ts';
+import { checkClearRange, refuseBound } from '../entries/clear-range.ts';
+import type { CollectionShape } from '../entries/collection-shape.ts';
 import { indexWrites } from '../observed-calls.ts';
 import { checkOfRows, refuseMisfitOfRows } from '../rows/bound-kinds.ts';
-import { whereOption } from '../rows/where.ts';
 import { Clearing, clearSelectorOf } from './clearing.ts';
 import type { CollectionIndex, WholeIndexRange, WholeIndexValue } from './index-calls.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
@@ -34,7 +24,6 @@ interface Target {
   readonly fields: readonly unknown[];
 }
 
-const clearOptions = { ...callOptions, ...boundOptions, ...whereOption };
 const rowsPerPage = 1_024;
 
 /** An index outside transactions and snapshots. */
@@ -71,7 +60,7 @@ export class ClearableIndexView<Value, Key>
       const rows = await readyIndex(reader, this.#shape.name, this.#name);
       const prefixField = asked === bounds ? 'prefix' : 'equals';
       const range = await rowRange(reader, rows, this.#shape, asked, false, prefixField, refuseBound);
-      await refuseMisfitOfRows(reader, rows, asked, range);
+      await refuseMisfitOfRows(reader, this.#shape, rows, bounds, range);
       await checkOfRows(this.#shape, rows, bounds, prefixField, limits)?.(false);
       const target = { rows, range, fields: wholeFieldsOf(asked) };
       const clearing = await Clearing.begin(this.#deps, where, limits);
@@ -82,22 +71,10 @@ export class ClearableIndexView<Value, Key>
   }
 }
 
-/** A bound that is missing by mistake must not delete everybody's entries. */
 function checkedBounds<Key>(given: unknown): WholeIndexRange<Key> & Options {
-  if (!isRange(given)) return { equals: given as WholeIndexValue };
-  checkRange('clear', given, clearOptions);
-  const bounds: WholeIndexRange<Key> & Options = copyOfRange(given, clearOptions);
-  const names = Object.keys(bounds);
-  // Other calls pass over an unknown name whose value is `undefined`.
-  const unknown = names.find((name) => !Object.hasOwn(clearOptions, name));
-  if (unknown !== undefined) throw invalid(`clear: unknown option ${shown(unknown)}`);
-  const empty = names.length === 0 ? 'an empty range' : emptyBoundOf(bounds);
-  if (empty === undefined) return bounds;
-  throw invalid(`clear: got ${empty}, which may delete more than was meant; clear() takes the whole index`);
-}
-
-function refuseBound(text: string): never {
-  throw invalid(`clear: ${text}`);
+  if (given !== undefined && !isRange(given)) return { equals: given as WholeIndexValue };
+  checkClearRange(given, 'field');
+  return { ...given };
 }
 
 /** Deletes the entries that a page of rows names, as far as they still lie in the range. */

@@ -1,4 +1,5 @@
 // Between the options of `createIndex` and an index as the catalog has it.
+import { isPlainObject } from '@flotilla/runtime/internal';
 import {
   catalogLimits,
   conditionOf,
@@ -10,7 +11,6 @@ import {
   type StoredIndex,
 } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown } from '../call-options.ts';
-import { isPlainObject } from '../values/value-flaw.ts';
 import { textOfField } from './field-text.ts';
 import type { IndexFieldInfo, IndexInfo } from './index-calls.ts';
 

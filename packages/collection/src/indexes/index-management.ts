@@ -1,5 +1,6 @@
 // Creating, listing and dropping the indexes of a collection.
 
+import { isPlainObject } from '@flotilla/runtime/internal';
 import { requireFeature, TransactionError } from '@flotilla/txn-client';
 import { catalogLimits, type IndexCatalog, IndexRows, type SchemaChange, type StoredIndex } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';
@@ -8,7 +9,6 @@ import { visitEntries } from '../entries/entry-ranges.ts';
 import { learnOfPageWrites, withinTime } from '../entries/timed-call.ts';
 import { leasePollMs } from '../lease-watch.ts';
 import { bytesOfText } from '../values/value-codec.ts';
-import { isPlainObject } from '../values/value-flaw.ts';
 import { ConfinedCollection, type SchemaState } from './confined-collection.ts';
 import type { EnsureIndexesOptions, IndexDeclarations } from './declared-indexes.ts';
 import { DuplicateError } from './duplicate-error.ts';

@@ -18,7 +18,7 @@ import {
   warnOfBound,
 } from '../entries/part-bounds.ts';
 import type { KindCheck } from '../rows/bound-kinds.ts';
-import type { WholeIndexRange } from './index-calls.ts';
+import type { WholeIndexRange, WholeIndexValue } from './index-calls.ts';
 import { checkedFields } from './index-row.ts';
 
 /** A range of rows. */
@@ -44,7 +44,7 @@ export function withoutEquals<Key>(range: WholeIndexRange<Key>): WholeIndexRange
   const fields = equalParts(range, 'field');
   if (fields === undefined) return range;
   const { after, end, gt, gte, lt, lte, start } = range;
-  return { after, end, gt, gte, lt, lte, prefix: fields as WholeIndexRange['prefix'], start };
+  return { after, end, gt, gte, lt, lte, prefix: fields as WholeIndexValue, start };
 }
 
 /** The whole first fields in the result of `withoutEquals`. A string by itself is only the beginning of a field. */

@@ -1,19 +1,11 @@
 import { type CallPlans, observeMethods } from '@flotilla/client/internal';
 import { weightOfRange } from '@flotilla/client/routing';
 import { compareKeys, indexCatalogKey, prefixEnd, successorOf } from '@flotilla/region';
-import { rangeFlawOf } from '@flotilla/runtime';
+import { isPlainObject } from '@flotilla/runtime/internal';
 import type { BytePair, FirstScan, PairReader } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, IndexRows, RowSelection } from '@flotilla/txn-format';
-import {
-  checkOptions,
-  checkRange,
-  copyOfRange,
-  invalid,
-  type ReadOptions,
-  shown,
-  throwIfCancelled,
-} from '../call-options.ts';
+import { checkOptions, checkRange, invalid, type ReadOptions, shown, throwIfCancelled } from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
 import type { Entry } from '../entries/entry.ts';
@@ -192,11 +184,14 @@ function scanForEntries(
 /** Stands in for a snapshot that has not begun. Hardly any bound needs one. */
 const noSnapshot = { readPairs: () => Promise.reject(invalid('the bounds need a snapshot')) };
 
-/** The first argument of a call. A field that is `undefined` by mistake must not select everybody's entries. */
+/** The first argument of a call. Fields that are missing by mistake must not select everybody's entries. */
 function givenIn(call: string, args: readonly unknown[]): unknown {
   if (args.length === 0) return {};
-  if (args[0] !== undefined) return args[0];
-  throw invalid(`${call}: expected fields or a range, got undefined; ${call}() and ${call}({}) take the whole index`);
+  const [given] = args;
+  if (given !== undefined && !(Array.isArray(given) && given.length === 0)) return given;
+  throw invalid(
+    `${call}: expected fields or a range, got ${shown(given)}; ${call}() and ${call}({}) take the whole index`,
+  );
 }
 
 /** The lookups of one index, in new snapshots or in that of a transaction. */
@@ -339,9 +334,8 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   #walk<Item>(call: string, args: CallArguments<Options>, itemOf: (pair: FoundEntry) => Item): AsyncGenerator<Item> {
     return preparedNow(() => {
       const given = givenIn(call, args);
-      const known = namesOf(scanOptions, this.#source.options);
       // A copy, because the generator reads its arguments only at its first step.
-      const own = isRange(given) && rangeFlawOf(given, known) === undefined ? copyOfRange(given, known) : given;
+      const own = isPlainObject(given) ? { ...given } : given;
       const items = this.#scan(call, own, args[1], this.#selectorIn(own), itemOf);
       return this.#source.admit === undefined
         ? items
@@ -475,7 +469,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     const names = namesOf(known, this.#source.options);
     if (isRange(given)) checkRange(call, given, names);
     const bounds: WholeIndexScan<Key> & ReadOptions = isRange(given)
-      ? copyOfRange(given, names)
+      ? { ...given }
       : { prefix: partsIn(given) as WholeIndexValue };
     const asked = withoutEquals(bounds);
     checkOptions(call, options, this.#source.options);

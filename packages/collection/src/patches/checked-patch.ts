@@ -1,7 +1,7 @@
 // From the argument of `patch` to a patch as data.
+import { isPlainObject } from '@flotilla/runtime/internal';
 import { isPatchPath, type Patch, type Sum } from '@flotilla/txn-format/internal';
 import { checkOptions, invalid, shown } from '../call-options.ts';
-import { isPlainObject } from '../values/value-flaw.ts';
 
 type Amount = number | bigint;
 

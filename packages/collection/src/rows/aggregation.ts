@@ -1,4 +1,5 @@
 // From the options of `aggregate` to totals, and from those to its result.
+import { isPlainObject } from '@flotilla/runtime/internal';
 import { withinRowLimits } from '@flotilla/txn-client/internal';
 import type { StoredPair } from '@flotilla/txn-format';
 import {
@@ -11,7 +12,6 @@ import {
 } from '@flotilla/txn-format/internal';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
-import { isPlainObject } from '../values/value-flaw.ts';
 import { conditionIn, type ValueShape, whereOption } from './where.ts';
 
 type TotalName = (typeof totalNames)[number];

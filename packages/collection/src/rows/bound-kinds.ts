@@ -10,7 +10,7 @@ import { invalid, type ReadOptions, shown } from '../call-options.ts';
 import { admittedItems } from '../entries/admitted-items.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import type { Comparisons } from '../entries/key-range.ts';
-import { comparisons, hasEquals, isBeyondJson, kindOf, partsIn, warnOfBound } from '../entries/part-bounds.ts';
+import { comparisons, isBeyondJson, kindOf, partsIn, warnOfBound } from '../entries/part-bounds.ts';
 import { conditionIn } from './where.ts';
 
 /** Follows the first read of a call, and warns of bounds of the wrong kind. It never fails the call. */
@@ -112,39 +112,42 @@ export function checkOfRows(
   );
 }
 
-/** The check by which a `clear` of tuple keys refuses a `gt`, `gte`, `lt` or `lte` of the wrong kind. It looks each time. */
+/** The check by which a `clear` of keys refuses a bound, or a limit in `where`, of the wrong kind. It looks each time. */
 export function misfitCheckOfKeys(
   shape: Shape,
   range: Range,
   stored: Span,
 ): ((reader: PairReader) => Promise<void>) | undefined {
-  const ask = shape.keyKind === 'tuple' ? limitQuestion(tupleKeysOf(shape), range) : undefined;
-  return ask && ((reader) => refuseMisfit(reader, ask, stored));
+  const ofBounds = shape.keyKind === 'tuple' ? boundDoubts(tupleKeysOf(shape), range) : [];
+  const questions = limitQuestions([...ofBounds, ...whereDoubts(shape, range)]);
+  return questions.length === 0 ? undefined : (reader) => refuseMisfit(reader, questions, stored);
 }
 
-/** Makes that check for an index. The range is a result of `withoutEquals`, and `stored` are its rows. */
-export async function refuseMisfitOfRows(
+/** Makes that check for a range of an index, whose rows are `stored`. */
+export function refuseMisfitOfRows(
   reader: PairReader,
+  shape: Shape,
   rows: IndexRows,
   range: Range,
   stored: Span,
 ): Promise<void> {
-  const ask = limitQuestion(keysOfRows(rows), range);
-  if (ask !== undefined) await refuseMisfit(reader, ask, stored);
+  const doubts = [...boundDoubts(keysOfRows(rows), range), ...whereDoubts(shape, range)];
+  return refuseMisfit(reader, limitQuestions(doubts), stored);
 }
 
-function limitQuestion(keys: PartedKeys, range: Range): Question | undefined {
-  const { after: _after, end: _end, start: _start, ...limited } = range;
-  return boundDoubts(keys, limited)
-    .find((one) => !one.isEquality)
-    ?.prepare();
+/** First parts of the wrong kind select nothing, and so cannot make a `clear` delete too much. */
+function limitQuestions(doubts: readonly Doubt[]): Question[] {
+  return doubts.filter(({ isEquality }) => !isEquality).map((doubt) => doubt.prepare());
 }
 
 /** Among parts of mixed kinds, all of the limit's kind may be gone. So a range that has nothing to delete is not refused. */
-async function refuseMisfit(reader: PairReader, ask: Question, { end, start }: Span): Promise<void> {
-  const verdict = await askAside(ask, reader);
-  if (typeof verdict !== 'string' || compareKeys(start, end) >= 0) return;
-  if ((await reader.readPage({ start, end, isReverse: false }, 1)).length > 0) throw invalid(`clear: ${verdict}`);
+async function refuseMisfit(reader: PairReader, questions: readonly Question[], { end, start }: Span): Promise<void> {
+  if (compareKeys(start, end) >= 0) return;
+  for (const ask of questions) {
+    const verdict = await askAside(ask, reader);
+    if (typeof verdict !== 'string') continue;
+    if ((await reader.readPage({ start, end, isReverse: false }, 1)).length > 0) throw invalid(`clear: ${verdict}`);
+  }
 }
 
 /** Makes a check follow the first step of a scan. */
@@ -220,7 +223,7 @@ function keysOfRows(rows: IndexRows, isJson = false): PartedKeys {
 }
 
 function boundDoubts(keys: PartedKeys, range: Range, equalsName?: string): Doubt[] {
-  const hasEqual = range.equals !== undefined && hasEquals(range);
+  const hasEqual = range.equals !== undefined;
   const first = hasEqual ? range.equals : range.prefix;
   const equal = first === undefined ? [] : partsIn(first);
   // A string by itself is only the beginning of a field.

@@ -1,5 +1,7 @@
 // From the option `where` to a condition as data.
+
 import { types } from 'node:util';
+import { isPlainObject } from '@flotilla/runtime/internal';
 import { withinRowLimits } from '@flotilla/txn-client/internal';
 import { isIndexPart, type RowField, type StoredPair } from '@flotilla/txn-format';
 import {
@@ -14,7 +16,6 @@ import {
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { kindOf } from '../entries/part-bounds.ts';
-import { isPlainObject } from '../values/value-flaw.ts';
 import { isOperator, type Operator } from './operators.ts';
 
 /** What a condition needs to know of its collection. */

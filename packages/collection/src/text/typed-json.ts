@@ -4,9 +4,10 @@
 //   {"$set": [1]}    {"$map": [["a", 1]]}    {"$regexp": ["a+", "i"]}    {"$Float32Array": [1.5]}
 //
 // An object of the user's that looks like one of these stands inside {"$object": …}.
+
 import { types } from 'node:util';
+import { isPlainObject } from '@flotilla/runtime/internal';
 import { invalid, shown } from '../call-options.ts';
-import { isPlainObject } from '../values/value-flaw.ts';
 import { dateOfIso } from './time-text.ts';
 import { typedArrayOf, typedArrays } from './value-text.ts';
 

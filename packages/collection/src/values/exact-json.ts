@@ -1,4 +1,5 @@
-import { encodeExactly, instanceText, isPlainArray, isPlainObject, type ValueFormat } from './value-flaw.ts';
+import { isPlainObject } from '@flotilla/runtime/internal';
+import { encodeExactly, instanceText, isPlainArray, type ValueFormat } from './value-flaw.ts';
 
 const json: ValueFormat = {
   name: 'JSON',

@@ -1,16 +1,11 @@
 // Which values the format of `txn-format/src/structured-content.ts` keeps, and how they are written.
+
 import buffer from 'node:buffer';
 import { inspect, types } from 'node:util';
+import { isPlainObject } from '@flotilla/runtime/internal';
 import { dateOfSeconds, decodeStructured, isStructured } from '@flotilla/txn-format';
 import { structuredContent } from '@flotilla/txn-format/internal';
-import {
-  encodeExactly,
-  instanceText,
-  isOfBuiltIn,
-  isPlainArray,
-  isPlainObject,
-  type ValueFormat,
-} from './value-flaw.ts';
+import { encodeExactly, instanceText, isOfBuiltIn, isPlainArray, type ValueFormat } from './value-flaw.ts';
 
 const typedArrays = /^((Big)?(Int|Uint)(8|16|32|64)|Uint8Clamped|Float(32|64))Array$/;
 const halfSurrogate = /\p{Surrogate}/u;

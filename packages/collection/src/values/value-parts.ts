@@ -1,6 +1,8 @@
 // Compares a value with a schema's output for it, part by part.
+
 import { isDeepStrictEqual, types } from 'node:util';
-import { isOfBuiltIn, isPlainArray, isPlainObject, pathOf, strayKeyOf } from './value-flaw.ts';
+import { isPlainObject } from '@flotilla/runtime/internal';
+import { isOfBuiltIn, isPlainArray, pathOf, strayKeyOf } from './value-flaw.ts';
 
 /** The way to a part of a value. */
 export type Path = readonly PropertyKey[];

@@ -4,7 +4,7 @@ import { checkRange, invalid, shown } from '../call-options.ts';
 import { type Home, shapeOf } from '../entries/collection-home.ts';
 import { boundOptions, type CollectionShape, type StoredRange } from '../entries/collection-shape.ts';
 import type { Bound, KeyRange } from '../entries/key-range.ts';
-import { comparisons, hasEquals } from '../entries/part-bounds.ts';
+import { comparisons } from '../entries/part-bounds.ts';
 
 /** Stored keys of one of the ranges of `db.changes`. */
 export interface NamedRange extends StoredRange {
@@ -24,7 +24,7 @@ export function storedRangeOf<Value, Key>(
 ): StoredRange {
   if (!('key' in range)) return shape.storedRange(range);
   const given = [range.after, range.end, range.prefix, range.start, ...comparisons.map((name) => range[name])];
-  if (hasEquals(range) || given.some((bound) => bound !== undefined))
+  if ('equals' in range || given.some((bound) => bound !== undefined))
     throw invalid('key: cannot be combined with the bounds of a range');
   const start = shape.storedKey(range.key as Key);
   return { start, end: successorOf(start), isReverse: false };

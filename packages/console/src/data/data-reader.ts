@@ -49,11 +49,11 @@ async function readByIndex(
   selection: EntrySelection,
 ): Promise<Omit<DataPage, 'isEditable'>> {
   const { after, fields, last, reverse } = selection;
-  const { info, prefix } = await lookupOf(collection, index, fields);
+  const { info, range } = await lookupOf(collection, index, fields);
   // With an option such as `each`, an entry does not tell which of its rows the page has ended at.
   const needsCursor = reverse || info?.fields !== undefined;
   const { cursor, entries } = await collection.by(index).page({
-    prefix,
+    ...range,
     reverse,
     ...whereOf(selection),
     cursor: needsCursor ? last[0] : undefined,

@@ -27,11 +27,12 @@ export function whereOf({ where }: EntrySelection) {
   return where.length === 0 ? {} : { where: whereOfTexts(where) };
 }
 
-/** An index, and the prefix that its typed fields make. A single text is the field's beginning. */
+/** An index, and the range that its typed fields make. A single text is the field's beginning. */
 export async function lookupOf(collection: ByteCollection, index: string, fields: readonly string[]) {
   const info = (await collection.indexes()).find(({ name }) => name === index);
   const parts = await fieldsOfTexts(fields, async () => info);
-  return { info, prefix: parts.length === 1 ? parts[0] : parts };
+  const [first] = parts;
+  return { info, range: first === undefined ? {} : { prefix: parts.length === 1 ? first : parts } };
 }
 
 /** The number of all selected entries, on whichever page they are. */
@@ -42,8 +43,8 @@ export async function countEntries(
 ): Promise<number> {
   const { fields, index } = selection;
   if (index === undefined) return collection.count({ prefix: selection.prefix, ...whereOf(selection) }, { signal });
-  const { prefix } = await lookupOf(collection, index, fields);
-  return collection.by(index).count({ prefix, ...whereOf(selection) }, { signal });
+  const { range } = await lookupOf(collection, index, fields);
+  return collection.by(index).count({ ...range, ...whereOf(selection) }, { signal });
 }
 
 /** The `warning` of a page, or nothing. It looks only at entries that the selection lists without its conditions, which the user may read. */
@@ -55,7 +56,7 @@ export async function warningOf(collection: ByteCollection, selection: EntrySele
     scan: (range) =>
       index === undefined
         ? collection.scan({ ...range, prefix })
-        : collection.by(index).scan({ ...range, prefix: lookup?.prefix }),
+        : collection.by(index).scan({ ...range, ...lookup?.range }),
   });
   const warning = misfitOfWhere(
     selection.in,

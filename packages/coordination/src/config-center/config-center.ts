@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { type Clock, optionCheck } from '@flotilla/runtime';
+import type { Clock } from '@flotilla/runtime';
 import type { ZodType } from 'zod';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
@@ -7,6 +7,7 @@ import type { KeyRange, KeyValue } from '../backend/key-value.ts';
 import { stepOptions } from '../backend/step-options.ts';
 import type { RangeRequest } from '../backend/transaction.ts';
 import { ValidationError, withCoordinationErrors } from '../coordination-error.ts';
+import { optionCheck } from '../option-check.ts';
 import { type ConfigCenterConfig, resolveConfigCenterConfig } from './config.ts';
 import { type ConfigDiff, diffVersions } from './config-diff.ts';
 import { ConfigLayout } from './config-layout.ts';
@@ -54,8 +55,16 @@ const call = { signal: true, timeoutMs: true } as const;
 const noted = { ...call, author: true, comment: true } as const;
 const setting = { ...noted, version: true, metadata: true } as const;
 const watching = { fromVersion: true, initial: true, signal: true } as const;
-const watchAdvice = 'A watch calls no function: read its changes with for await.';
+const watchAdvice = { forFunction: 'A watch calls no function: read its changes with for await.' };
 const checkOptionsOf = {
+  operation: optionCheck<Extract<ConfigOperation, { type: 'set' }>>('config.transact: operation', {
+    type: true,
+    key: true,
+    value: true,
+    version: true,
+    metadata: true,
+  }),
+  rule: optionCheck<ConfigSchemaRule>('config.addSchema', { key: true, prefix: true, schema: true, format: true }),
   get: optionCheck<ConfigCallOptions>('config.get', call),
   list: optionCheck<ConfigCallOptions>('config.list', call),
   getVersion: optionCheck<ConfigCallOptions>('config.getVersion', call),
@@ -105,6 +114,7 @@ export class ConfigCenter {
 
   /** Adds a schema that later writes are checked against, if `enableValidation` is set; stored values are not checked. */
   addSchema(rule: ConfigSchemaRule): void {
+    checkOptionsOf.rule(rule);
     const inside = this.#namespace;
     this.#parts.schemas.add(
       rule.key === undefined ? { ...rule, prefix: inside + rule.prefix } : { ...rule, key: inside + rule.key },
@@ -138,9 +148,10 @@ export class ConfigCenter {
 
   /** All values whose keys begin with `prefix`, in key order, and the revision they were read at. */
   async list(
-    prefix = '',
-    options: ConfigCallOptions = {},
+    ...args: [] | [prefix: string, options?: ConfigCallOptions | undefined]
   ): Promise<{ readonly values: readonly ConfigValue[]; readonly version: bigint }> {
+    const [prefix, options = {}] = args.length === 0 ? [''] : args;
+    checkPrefix(prefix);
     checkOptionsOf.list(options);
     const { backend, layout } = this.#parts;
     const { kvs, revision } = await withCoordinationErrors('listing configuration', () =>
@@ -193,6 +204,7 @@ export class ConfigCenter {
     options: ConfigCallOptions & WriteNote = {},
   ): Promise<readonly ConfigValue[]> {
     checkOptionsOf.transact(options);
+    for (const operation of operations) checkOptionsOf.operation(operation);
     return this.#transact(operations, options);
   }
 
@@ -267,6 +279,7 @@ export class ConfigCenter {
 
   /** The changes of all keys that begin with `prefix`; of all there are for an empty one. */
   watchPrefix(prefix: string, options: ConfigWatchOptions = {}): ConfigWatch {
+    checkPrefix(prefix);
     checkOptionsOf.watchPrefix(options);
     return this.#watch(this.#parts.layout.valueRange(this.#namespace + prefix), options);
   }
@@ -367,4 +380,10 @@ function shown(key: string): string {
 function checkText(field: string, text: string): void {
   if (typeof text !== 'string') throw new ValidationError(`${field}: must be a text, got ${typeof text}`);
   if (/\p{Surrogate}/u.test(text)) throw new ValidationError(`${field}: is not well-formed Unicode`);
+}
+
+/** A prefix that is missing by mistake must not select everybody's values. */
+function checkPrefix(prefix: unknown): asserts prefix is string {
+  if (typeof prefix !== 'string')
+    throw new ValidationError(`prefix: must be a string, got ${typeof prefix}; write '' for all keys`);
 }

@@ -1,6 +1,7 @@
-import { assert, optionCheck } from '@flotilla/runtime';
+import { assert } from '@flotilla/runtime';
 import type { ZodType } from 'zod';
 import { ValidationError } from '../coordination-error.ts';
+import { optionCheck } from '../option-check.ts';
 import type { ConfigCallOptions, ConfigSetOptions } from './config-options.ts';
 import { parseConfigValue } from './config-schema.ts';
 import type { ConfigValue } from './config-value.ts';
@@ -28,7 +29,7 @@ export interface TypedConfigWatchOptions {
 const checkWatchOptions = optionCheck<TypedConfigWatchOptions>(
   'config.typed().watch',
   { signal: true, onInvalid: true },
-  'A watch calls no function: read its values with for await.',
+  { forFunction: 'A watch calls no function: read its values with for await.' },
 );
 
 type Follow = (signal: AbortSignal | undefined) => StoredValues;

@@ -1,10 +1,12 @@
-import { optionCheck } from '@flotilla/runtime';
+import { optionChecksWith } from '@flotilla/runtime/internal';
+import { BackendError } from '../backend/backend-error.ts';
 import type { CallOptions, CoordinationBackend, LeaseRequest } from '../backend/coordination-backend.ts';
 import type { DeleteRequest, PutRequest, RangeRequest, TransactionRequest } from '../backend/transaction.ts';
 import type { WatchRequest } from '../backend/watch.ts';
 
 type OptionsOf<Name extends 'leaseStatus' | 'watch'> = NonNullable<Parameters<CoordinationBackend[Name]>[1]>;
 
+const optionCheck = optionChecksWith((message) => new BackendError('invalidArgument', message));
 const call = { signal: true, timeoutMs: true } as const;
 const keys = { key: true, end: true } as const;
 

@@ -6,6 +6,7 @@ import { ConfigCenter, type ConfigCenterOptions } from '../config-center/config-
 import { ClosedError, withCoordinationErrors } from '../coordination-error.ts';
 import { DistributedLock } from '../lock/distributed-lock.ts';
 import { Election } from '../lock/election.ts';
+import { optionCheck } from '../option-check.ts';
 import { createServiceRegistry } from '../registry/backend-service-registry.ts';
 import type { ServiceRegistry } from '../registry/service-registry.ts';
 import { type BackendSessions, sessionsOf } from '../session/backend-sessions.ts';
@@ -13,6 +14,7 @@ import { inBackground } from '../session/session.ts';
 import { type CoordinationConfig, type PartialCoordinationConfig, resolveCoordinationConfig } from './config.ts';
 import { CoordinationCalls } from './coordination-calls.ts';
 import { CoordinationMetrics } from './coordination-metrics.ts';
+import { checkCoordinatorOptions } from './coordinator-checks.ts';
 import { ObservedBackend } from './observed-backend.ts';
 import { observeMethods } from './observed-methods.ts';
 import { type BackendChoice, openBackend } from './open-backend.ts';
@@ -39,6 +41,7 @@ export interface CoordinatorOptions
  * @throws {CoordinationConfigError} with code `invalidConfig`; {CoordinationError} when the backend cannot be opened.
  */
 export async function create(options: CoordinatorOptions = {}): Promise<Coordinator> {
+  checkCoordinatorOptions(options);
   const config = resolveCoordinationConfig(options);
   const runtime = options.runtime ?? systemRuntime(config);
   const opened = await withCoordinationErrors('opening the backend', () => openBackend(config, options, runtime));
@@ -62,6 +65,7 @@ interface CoordinatorParts {
   readonly closeWaits?: CloseWaits | undefined;
 }
 
+const checkElectionOptions = optionCheck<object>('election', {});
 const checkCloseOptions = closeOptionCheck('coordinator.close');
 
 /** Registry, locks and configuration of one backend; made by `create`. */
@@ -154,7 +158,9 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /** An election of one leader by name; it ends with the coordinator. */
-  election(name: string): Election {
+  election(name: string): Election;
+  election(name: string, options?: unknown): Election {
+    checkElectionOptions(options);
     this.#checkOpen();
     const { keyPrefix: _locks, ...times } = this.config.distributedLock;
     const election = new Election(name, { backend: this.backend, runtime: this.#parts.runtime, ...times });

@@ -60,27 +60,19 @@ export class ObservedBackend implements CoordinationBackend {
   }
 
   range(request: RangeRequest, options?: CallOptions): Promise<RangeResult> {
-    checkRequestOf.range(request);
-    const own = withOwnBytes(request);
-    return this.#call('range', options, (each) => this.#backend.range(own, each));
+    return this.#send('range', request, options, (own, each) => this.#backend.range(own, each));
   }
 
   put(request: PutRequest, options?: CallOptions): Promise<PutResult> {
-    checkRequestOf.put(request);
-    const own = withOwnBytes(request);
-    return this.#call('put', options, (each) => this.#backend.put(own, each));
+    return this.#send('put', request, options, (own, each) => this.#backend.put(own, each));
   }
 
   delete(request: DeleteRequest, options?: CallOptions): Promise<DeleteResult> {
-    checkRequestOf.delete(request);
-    const own = withOwnBytes(request);
-    return this.#call('delete', options, (each) => this.#backend.delete(own, each));
+    return this.#send('delete', request, options, (own, each) => this.#backend.delete(own, each));
   }
 
   transact(request: TransactionRequest, options?: CallOptions): Promise<TransactionResult> {
-    checkRequestOf.transact(request);
-    const own = withOwnBytes(request);
-    return this.#call('transact', options, (each) => this.#backend.transact(own, each));
+    return this.#send('transact', request, options, (own, each) => this.#backend.transact(own, each));
   }
 
   compact(revision: bigint, options?: CallOptions): Promise<void> {
@@ -88,8 +80,7 @@ export class ObservedBackend implements CoordinationBackend {
   }
 
   grantLease(request: LeaseRequest, options?: CallOptions): Promise<LeaseGrant> {
-    checkRequestOf.grantLease(request);
-    return this.#call('grantLease', options, (each) => this.#backend.grantLease(request, each));
+    return this.#send('grantLease', request, options, (own, each) => this.#backend.grantLease(own, each));
   }
 
   keepLeaseAlive(leaseId: bigint, options?: CallOptions): Promise<number> {
@@ -130,13 +121,32 @@ export class ObservedBackend implements CoordinationBackend {
     return this.close();
   }
 
+  #send<Request, T>(
+    name: keyof typeof checkRequestOf,
+    request: Request,
+    options: StepOptions | undefined,
+    send: (request: Request, options: CallOptions) => Promise<T>,
+  ): Promise<T> {
+    try {
+      checkRequestOf[name](request);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    const own = withOwnBytes(request);
+    return this.#call(name, options, (each) => send(own, each));
+  }
+
   #call<T>(
     name: keyof typeof checkOptionsOf,
     options: StepOptions | undefined,
     call: (options: CallOptions) => Promise<T>,
   ): Promise<T> {
-    // The options of a step are not the user's, whose own were checked by the whole call.
-    if (options?.wholeMs === undefined) checkOptionsOf[name](options);
+    try {
+      // The options of a step are not the user's, whose own were checked by the whole call.
+      if (options?.wholeMs === undefined) checkOptionsOf[name](options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
     const { clock, observer, retry } = this.#around;
     const { signal, timeoutMs } = options ?? {};
     const operation = `backend.${name}`;

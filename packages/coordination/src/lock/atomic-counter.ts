@@ -1,8 +1,9 @@
 import { assert } from '@flotilla/runtime';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { OperationResult } from '../backend/transaction.ts';
-import { callScope, callsWithin, type ScopeOptions } from '../call-scope.ts';
+import { callScope, callsWithin, type ScopeOptions, scopeOptions } from '../call-scope.ts';
 import { ConflictError, withCoordinationErrors } from '../coordination-error.ts';
+import { optionCheck } from '../option-check.ts';
 import { pauseAfterConflict } from '../persistent-call.ts';
 import { type LineOptions, lineName } from './line-options.ts';
 
@@ -10,6 +11,12 @@ interface Seen {
   readonly value: bigint;
   readonly modRevision: bigint;
 }
+
+const checkOptionsOf = {
+  get: optionCheck<ScopeOptions>('counter.get', scopeOptions),
+  add: optionCheck<ScopeOptions>('counter.add', scopeOptions),
+  compareAndSet: optionCheck<ScopeOptions>('counter.compareAndSet', scopeOptions),
+};
 
 /**
  * A whole number that any number of processes count on. Stored as decimal digits; 0 when it was never set.
@@ -28,11 +35,13 @@ export class AtomicCounter {
   }
 
   async get(options: ScopeOptions = {}): Promise<bigint> {
+    checkOptionsOf.get(options);
     return (await this.#read(options)).value;
   }
 
   /** Adds to the counter, and returns its new value. */
   async add(by: bigint, options: ScopeOptions = {}): Promise<bigint> {
+    checkOptionsOf.add(options);
     const { runtime } = this.#options;
     using scope = callScope(runtime, `counting on ${this.#what}`, options);
     const { signal } = scope;
@@ -52,6 +61,7 @@ export class AtomicCounter {
 
   /** Sets the counter if its value is `expected`; returns whether it was. */
   async compareAndSet(expected: bigint, value: bigint, options: ScopeOptions = {}): Promise<boolean> {
+    checkOptionsOf.compareAndSet(options);
     const { runtime } = this.#options;
     using scope = callScope(runtime, `setting ${this.#what}`, options);
     const { signal } = scope;

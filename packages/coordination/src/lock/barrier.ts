@@ -1,10 +1,16 @@
 import { namingCaller } from '@flotilla/client/internal';
-import type { ScopeOptions } from '../call-scope.ts';
-import { callScope } from '../call-scope.ts';
+import { callScope, type ScopeOptions, scopeOptions } from '../call-scope.ts';
 import { ConflictError, withCoordinationErrors } from '../coordination-error.ts';
+import { optionCheck } from '../option-check.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { awaitChange } from './await-change.ts';
 import { type LineOptions, lineName } from './line-options.ts';
+
+const checkOptionsOf = {
+  hold: optionCheck<ScopeOptions>('barrier.hold', scopeOptions),
+  release: optionCheck<ScopeOptions>('barrier.release', scopeOptions),
+  wait: optionCheck<ScopeOptions>('barrier.wait', scopeOptions),
+};
 
 /**
  * A barrier: while it is up, all callers of `wait` block. It stays up when the process that raised it ends.
@@ -24,6 +30,7 @@ export class Barrier {
 
   /** Raises the barrier. @throws {ConflictError} when it is up. */
   async hold(options: ScopeOptions = {}): Promise<void> {
+    checkOptionsOf.hold(options);
     const key = this.#key;
     const request = {
       compare: [{ key, target: 'createRevision', createRevision: 0n, result: '=' }],
@@ -38,6 +45,7 @@ export class Barrier {
 
   /** Lowers the barrier, which releases all waiters; idempotent. */
   async release(options: ScopeOptions = {}): Promise<void> {
+    checkOptionsOf.release(options);
     const { backend, runtime } = this.#options;
     using scope = callScope(runtime, `taking down ${this.#what}`, options);
     await callPersistently(runtime, scope.signal, `taking down ${this.#what}`, (call) =>
@@ -51,6 +59,7 @@ export class Barrier {
   }
 
   async #wait(options: ScopeOptions): Promise<void> {
+    checkOptionsOf.wait(options);
     const { backend, runtime } = this.#options;
     const action = `waiting at ${this.#what}`;
     using scope = callScope(runtime, action, options);

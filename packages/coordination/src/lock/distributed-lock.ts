@@ -1,6 +1,7 @@
-import { assert, type CloseOptions, onceAborted, optionCheck, untilAborted } from '@flotilla/runtime';
+import { assert, type CloseOptions, onceAborted, untilAborted } from '@flotilla/runtime';
 import type { ScopeOptions } from '../call-scope.ts';
 import { ValidationError } from '../coordination-error.ts';
+import { optionCheck } from '../option-check.ts';
 import { HeldLock } from './held-lock.ts';
 import { HoldKeeper } from './hold-keeper.ts';
 import type { PlaceKind } from './line-layout.ts';
@@ -25,7 +26,7 @@ export interface AcquireOptions extends ScopeOptions {
 }
 
 const known = { ttlMs: true, owner: true, signal: true, timeoutMs: true } as const;
-const advice = 'To run a function under a lock, call locks.withLock(name, fn).';
+const advice = { forFunction: 'To run a function under a lock, call locks.withLock(name, fn).' };
 const checkOptionsOf = {
   acquire: optionCheck<AcquireOptions>('locks.acquire', known, advice),
   tryAcquire: optionCheck<AcquireOptions>('locks.tryAcquire', known, advice),
@@ -57,9 +58,9 @@ export class DistributedLock implements AsyncDisposable {
    *
    * @throws {TimeoutError} when its time was over, {CancelledError} when the signal aborted; nothing is left behind.
    */
-  acquire(key: string, options: AcquireOptions = {}): Promise<Lock> {
+  async acquire(key: string, options: AcquireOptions = {}): Promise<Lock> {
     checkOptionsOf.acquire(options);
-    return this.#acquire(key, 'exclusive', options);
+    return await this.#acquire(key, 'exclusive', options);
   }
 
   /**
@@ -88,21 +89,21 @@ export class DistributedLock implements AsyncDisposable {
   }
 
   /** Acquires a lock if it is free and nobody waits for it; otherwise `undefined`, at once. */
-  tryAcquire(key: string, options: AcquireOptions = {}): Promise<Lock | undefined> {
+  async tryAcquire(key: string, options: AcquireOptions = {}): Promise<Lock | undefined> {
     checkOptionsOf.tryAcquire(options);
-    return this.#stand(key, 'exclusive', options, true);
+    return await this.#stand(key, 'exclusive', options, true);
   }
 
   /** Acquires a lock together with other readers; waits for writers that came before, so that none of them starves. */
-  acquireReadLock(key: string, options: AcquireOptions = {}): Promise<Lock> {
+  async acquireReadLock(key: string, options: AcquireOptions = {}): Promise<Lock> {
     checkOptionsOf.acquireReadLock(options);
-    return this.#acquire(key, 'shared', options);
+    return await this.#acquire(key, 'shared', options);
   }
 
   /** Acquires an exclusive lock, waiting for readers and writers that came before: the same as `acquire`. */
-  acquireWriteLock(key: string, options: AcquireOptions = {}): Promise<Lock> {
+  async acquireWriteLock(key: string, options: AcquireOptions = {}): Promise<Lock> {
     checkOptionsOf.acquireWriteLock(options);
-    return this.#acquire(key, 'exclusive', options);
+    return await this.#acquire(key, 'exclusive', options);
   }
 
   /**

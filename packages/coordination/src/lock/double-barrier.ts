@@ -2,8 +2,9 @@ import { inspect } from 'node:util';
 import { namingCaller } from '@flotilla/client/internal';
 import { successorOf } from '@flotilla/region';
 import type { KeyValue } from '../backend/key-value.ts';
-import { callScope, type ScopeOptions } from '../call-scope.ts';
+import { callScope, type ScopeOptions, scopeOptions } from '../call-scope.ts';
 import { ConflictError, ValidationError } from '../coordination-error.ts';
+import { optionCheck } from '../option-check.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { openSessionWithin } from '../session/open-session.ts';
 import { type Session, SessionLostError } from '../session/session.ts';
@@ -25,6 +26,11 @@ export interface Participant extends AsyncDisposable {
   /** Leaves, and resolves once all others have left or are gone. Idempotent. Like `enter`, it has no time limit unless given one. */
   leave(options?: ScopeOptions): Promise<void>;
 }
+
+const checkOptionsOf = {
+  leave: optionCheck<ScopeOptions>('barrier.leave', scopeOptions),
+  enter: optionCheck<EnterOptions>('barrier.enter', { ...scopeOptions, ttlMs: true }),
+};
 
 /**
  * Lets a number of participants begin together and end together: all enter before any goes on, and all leave before any goes on. A
@@ -62,6 +68,7 @@ export class DoubleBarrier {
   }
 
   async #join(options: EnterOptions): Promise<Participant> {
+    checkOptionsOf.enter(options);
     const { backend, runtime, renewIntervalMs } = this.#options;
     const ttlMs = options.ttlMs ?? this.#options.defaultTtlMs ?? defaultTtlMs;
     using bounds = callScope(runtime, `entering ${this.#what}`, options);
@@ -208,6 +215,7 @@ class BarrierParticipant implements Participant {
   }
 
   async leave(options: ScopeOptions = {}): Promise<void> {
+    checkOptionsOf.leave(options);
     if (this.#isOut) return;
     await this.#leave(options);
     this.#isOut = true;

@@ -1,7 +1,8 @@
-import { assert, type CloseOptions, optionCheck, utf8TextOf } from '@flotilla/runtime';
+import { assert, type CloseOptions, utf8TextOf } from '@flotilla/runtime';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { ScopeOptions } from '../call-scope.ts';
 import { ValidationError } from '../coordination-error.ts';
+import { optionCheck } from '../option-check.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { awaitChange, eventsOf } from './await-change.ts';
 import { HoldKeeper } from './hold-keeper.ts';

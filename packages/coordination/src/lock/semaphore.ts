@@ -1,8 +1,9 @@
 import { inspect } from 'node:util';
 import { assert, type CloseOptions } from '@flotilla/runtime';
 import type { CallOptions } from '../backend/coordination-backend.ts';
-import type { ScopeOptions } from '../call-scope.ts';
+import { type ScopeOptions, scopeOptions } from '../call-scope.ts';
 import { ValidationError } from '../coordination-error.ts';
+import { optionCheck } from '../option-check.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { SessionLostError } from '../session/session.ts';
 import { awaitChange } from './await-change.ts';
@@ -19,6 +20,13 @@ export interface PermitOptions extends ScopeOptions {
   /** Stored with the permit, for people to read; `host:pid` unless given. */
   readonly owner?: string | undefined;
 }
+
+const permitOptions = { ...scopeOptions, ttlMs: true, owner: true } as const;
+const checkOptionsOf = {
+  held: optionCheck<ScopeOptions>('semaphore.held', scopeOptions),
+  acquire: optionCheck<PermitOptions>('semaphore.acquire', permitOptions),
+  tryAcquire: optionCheck<PermitOptions>('semaphore.tryAcquire', permitOptions),
+};
 
 /** A permit of a semaphore; kept until it is released or lost. */
 export class Permit extends SessionHold {
@@ -59,18 +67,21 @@ export class Semaphore implements AsyncDisposable {
 
   /** Acquires a permit, waiting behind earlier requests. @throws as `DistributedLock.acquire`. */
   async acquire(options: PermitOptions = {}): Promise<Permit> {
+    checkOptionsOf.acquire(options);
     const permit = await this.#stand(options, false);
     assert(permit !== undefined, 'a wait ends with a permit or with an error');
     return permit;
   }
 
   /** Acquires a permit if one is free and nobody waits; otherwise `undefined`, at once. */
-  tryAcquire(options: PermitOptions = {}): Promise<Permit | undefined> {
+  async tryAcquire(options: PermitOptions = {}): Promise<Permit | undefined> {
+    checkOptionsOf.tryAcquire(options);
     return this.#stand(options, true);
   }
 
   /** How many permits are held now. */
   async held(options: ScopeOptions = {}): Promise<number> {
+    checkOptionsOf.held(options);
     using scope = this.#keeper.scope('counting permits', options);
     return (await this.#count(scope.signal)).count;
   }

@@ -1,10 +1,11 @@
 import { inspect } from 'node:util';
-import { assert, type CloseOptions, optionCheck, type Runtime, whenAborted } from '@flotilla/runtime';
+import { assert, type CloseOptions, type Runtime, whenAborted } from '@flotilla/runtime';
 import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Compare, Operation, TransactionRequest, TransactionResult } from '../backend/transaction.ts';
 import { callScope } from '../call-scope.ts';
 import { ValidationError, withCoordinationErrors } from '../coordination-error.ts';
+import { optionCheck } from '../option-check.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { openSession } from '../session/open-session.ts';
 import { inBackground, type Session } from '../session/session.ts';

@@ -3,8 +3,9 @@ import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { Operation, RangeResult, TransactionRequest } from '../backend/transaction.ts';
-import { callScope, callsWithin, type ScopeOptions } from '../call-scope.ts';
+import { callScope, callsWithin, type ScopeOptions, scopeOptions } from '../call-scope.ts';
 import { ConflictError, callerError, withCoordinationErrors } from '../coordination-error.ts';
+import { optionCheck } from '../option-check.ts';
 import { pauseAfterConflict } from '../persistent-call.ts';
 
 /** The keys, as the body of a software transaction reads and writes them. Reads see the transaction's own writes. */
@@ -23,6 +24,11 @@ export interface SoftwareTransactionOptions extends ScopeOptions {
 }
 
 type Write = { readonly value: Uint8Array; readonly leaseId: bigint | undefined } | 'delete';
+
+const checkOptionsOf = {
+  run: optionCheck<SoftwareTransactionOptions>('runTransaction', { ...scopeOptions, runtime: true, maxAttempts: true }),
+  put: optionCheck<{ leaseId: bigint }>('put', { leaseId: true }),
+};
 
 /** Thrown inside an attempt whose snapshot is gone. */
 class SnapshotLost extends Error {}
@@ -52,6 +58,7 @@ class Attempt implements TransactionBody {
   }
 
   put(key: string | Uint8Array, value: string | Uint8Array, options: { readonly leaseId?: bigint } = {}): void {
+    checkOptionsOf.put(options);
     const bytes = Buffer.from(value as Uint8Array);
     this.writes.set(nameOf(key), { value: bytes, leaseId: options.leaseId });
   }
@@ -106,6 +113,7 @@ export async function runTransaction<T>(
   body: (transaction: TransactionBody) => Promise<T> | T,
   options: SoftwareTransactionOptions,
 ): Promise<T> {
+  checkOptionsOf.run(options);
   const { runtime, maxAttempts = Number.POSITIVE_INFINITY } = options;
   using scope = callScope(runtime, 'running a transaction', options);
   const { signal } = scope;

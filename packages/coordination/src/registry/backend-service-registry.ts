@@ -1,5 +1,5 @@
-import { type CloseOptions, optionCheck, type Runtime } from '@flotilla/runtime';
-import { type Closing, closeOptionCheck, SingleClose } from '@flotilla/runtime/internal';
+import type { CloseOptions, Runtime } from '@flotilla/runtime';
+import { type Closing, SingleClose } from '@flotilla/runtime/internal';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { throwIfCancelled } from '../cancellation.ts';
@@ -18,6 +18,7 @@ import { networkProber } from './network-prober.ts';
 import { readPagedRange } from './paged-range.ts';
 import { RecordStore } from './record-store.ts';
 import type { Registration } from './registration.ts';
+import { checkOptionsOf } from './registry-checks.ts';
 import type {
   ConnectionOptions,
   DiscoverOptions,
@@ -56,42 +57,6 @@ export function createServiceRegistry(options: ServiceRegistryOptions): ServiceR
   return new BackendServiceRegistry(options);
 }
 
-const call = { signal: true } as const;
-const query = { ...call, metadata: true, where: true, includeUnhealthy: true } as const;
-const checkOptionsOf = {
-  close: closeOptionCheck('services.close'),
-  register: optionCheck<RegisterOptions>('services.register', { ...call, onConflict: true, check: true, ttlMs: true }),
-  registration: optionCheck<ServiceRegistration>('services.register', {
-    name: true,
-    instanceId: true,
-    address: true,
-    metadata: true,
-    health: true,
-  }),
-  deregister: optionCheck<RegistryCallOptions>('services.deregister', call),
-  updateHealth: optionCheck<RegistryCallOptions>('services.updateHealth', call),
-  setDraining: optionCheck<RegistryCallOptions>('services.setDraining', call),
-  get: optionCheck<RegistryCallOptions>('services.get', call),
-  lastHeartbeatOf: optionCheck<RegistryCallOptions>('services.lastHeartbeatOf', call),
-  names: optionCheck<RegistryCallOptions>('services.names', call),
-  discover: optionCheck<DiscoverOptions>('services.discover', { ...query, maxAgeMs: true }),
-  watch: optionCheck<ServiceWatchOptions>(
-    'services.watch',
-    query,
-    'A watch calls no function: read its lists with for await.',
-  ),
-  monitor: optionCheck<MonitorOptions>('services.monitor', { check: true, report: true }),
-  getConnection: optionCheck<ConnectionOptions>('services.getConnection', {
-    ...call,
-    credentials: true,
-    channelOptions: true,
-    query: true,
-    zone: true,
-    stickyHeader: true,
-    outliers: true,
-  }),
-};
-
 class BackendServiceRegistry implements ServiceRegistry {
   readonly #backend: CoordinationBackend;
   readonly #runtime: Runtime;
@@ -126,6 +91,7 @@ class BackendServiceRegistry implements ServiceRegistry {
     this.#checkOpen();
     checkRegistration(registration);
     checkOptionsOf.registration(registration);
+    if (typeof check === 'object') checkOptionsOf.check(check);
     throwIfCancelled(signal, 'registering an instance');
     const isChecked = this.#config.enableHealthCheck && check !== 'none';
     const kept: KeptRegistration = new KeptRegistration({
@@ -256,6 +222,7 @@ class BackendServiceRegistry implements ServiceRegistry {
 
   monitor(name: string, options: MonitorOptions): HealthMonitor {
     checkOptionsOf.monitor(options);
+    if (typeof options?.check === 'object') checkOptionsOf.check(options.check);
     this.#checkOpen();
     checkNames('monitoring a service', name);
     const write = ({ instanceId }: ServiceInfo, health: HealthStatus, signal: AbortSignal): Promise<void> =>

@@ -1,10 +1,11 @@
-import { backoffMs, type CloseOptions, Deadline, optionCheck, type Runtime } from '@flotilla/runtime';
+import { backoffMs, type CloseOptions, Deadline, type Runtime } from '@flotilla/runtime';
 import { Closing, closeOptionCheck } from '@flotilla/runtime/internal';
 import { type Observable, Subject } from 'rxjs';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { throwIfCancelled } from '../cancellation.ts';
 import { withCoordinationErrors } from '../coordination-error.ts';
+import { optionCheck } from '../option-check.ts';
 import { sessionsOf } from '../session/backend-sessions.ts';
 import { inBackground, type Session } from '../session/session.ts';
 import type { ServiceRegistryConfig } from './config.ts';

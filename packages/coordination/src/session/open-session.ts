@@ -9,6 +9,7 @@ import {
   ValidationError,
   withCoordinationErrors,
 } from '../coordination-error.ts';
+import { optionCheck } from '../option-check.ts';
 import { sessionsOf } from './backend-sessions.ts';
 import { type Moment, momentOf } from './lease-expiry.ts';
 import { LeaseSession } from './lease-session.ts';
@@ -29,6 +30,15 @@ export interface SessionOptions {
   /** What the lease holds, for messages: `the lock "a"`. */
   readonly what?: string | undefined;
 }
+
+const checkOptions = optionCheck<SessionOptions>('openSession', {
+  ttlMs: true,
+  renewIntervalMs: true,
+  runtime: true,
+  signal: true,
+  timeoutMs: true,
+  what: true,
+});
 
 /** Whoever asks for a session's lease. */
 type Grantor = { grantLease(request: LeaseRequest, options: CallOptions): Promise<LeaseGrant> };
@@ -54,8 +64,9 @@ function marginOf(ttlMs: number): number {
  * @throws {ValidationError} for a ttl or an interval that cannot be.
  * @throws {CoordinationError} when no lease was granted; one whose grant has an unknown outcome runs out by itself.
  */
-export function openSession(backend: CoordinationBackend, options: SessionOptions): Promise<Session> {
-  return openSessionBy(backend, backend, options);
+export async function openSession(backend: CoordinationBackend, options: SessionOptions): Promise<Session> {
+  checkOptions(options);
+  return await openSessionBy(backend, backend, options);
 }
 
 async function openSessionBy(

@@ -3,6 +3,7 @@ import {
   ClosedError,
   ConnectionError,
   type ConnectionOptions,
+  checkRegistryOptionsOf,
   createMemberPicker,
   type DiscoverOptions,
   FeedWatch,
@@ -11,6 +12,7 @@ import {
   LoadBalanceStrategy,
   type Member,
   type MemberPicker,
+  optionCheck,
   type RegistryCallOptions,
   type ServiceChannel,
   ServiceChannels,
@@ -84,7 +86,31 @@ interface Chooser {
   release(): void;
 }
 
-const checkCloseOptions = closeOptionCheck('close');
+const checkOptionsOf = {
+  ...checkRegistryOptionsOf,
+  close: closeOptionCheck('close'),
+  client: optionCheck<DiscoveryClientOptions>('createDiscoveryClient', {
+    nodes: true,
+    env: true,
+    zone: true,
+    region: true,
+    hostname: true,
+    renewMs: true,
+    runtime: true,
+    network: true,
+  }),
+  register: optionCheck<RegistryCallOptions>('register', { signal: true }),
+  registration: optionCheck<AppRegistration>('register', {
+    name: true,
+    instanceId: true,
+    address: true,
+    metadata: true,
+    health: true,
+    addrs: true,
+    version: true,
+  }),
+  choose: optionCheck<RegistryCallOptions>('choose', { signal: true }),
+};
 
 class HttpDiscoveryClient implements DiscoveryClient {
   readonly #options: Readonly<Record<'env' | 'zone' | 'region', string>> & { readonly renewMs: number };
@@ -104,6 +130,7 @@ class HttpDiscoveryClient implements DiscoveryClient {
   readonly #closed = new AbortController();
 
   constructor(options: DiscoveryClientOptions) {
+    checkOptionsOf.client(options);
     const { env = 'dev', zone = 'zone01', region = '', renewMs = standardDurations.renewMs } = options;
     if (options.nodes.length === 0) throw new ValidationError('nodes: name at least one node of the registry');
     this.#options = { env, zone, region, renewMs };
@@ -122,7 +149,9 @@ class HttpDiscoveryClient implements DiscoveryClient {
     );
   }
 
-  async register(registration: AppRegistration, { signal }: RegistryCallOptions = {}): Promise<KeptAppInstance> {
+  async register(registration: AppRegistration, options: RegistryCallOptions = {}): Promise<KeptAppInstance> {
+    checkOptionsOf.registration(registration);
+    checkOptionsOf.register(options);
     this.#checkOpen();
     const { name, instanceId, address, addrs = [`grpc://${address}`], version = '', metadata = {} } = registration;
     const { env, zone, region, renewMs } = this.#options;
@@ -152,7 +181,7 @@ class HttpDiscoveryClient implements DiscoveryClient {
       closeWaits: this.#closeWaits,
       clientClosed: this.#closed.signal,
     });
-    const opening = kept.open(signal).then(() => this.#kept.add(kept));
+    const opening = kept.open(options.signal).then(() => this.#kept.add(kept));
     this.#opening.add(opening);
     await opening.finally(() => this.#opening.delete(opening));
     // The close has not waited for this registration.
@@ -162,6 +191,7 @@ class HttpDiscoveryClient implements DiscoveryClient {
   }
 
   async discover(name: string, options: DiscoverOptions = {}): Promise<ServiceList> {
+    checkOptionsOf.discover(options);
     this.#checkOpen();
     const { feed, release } = this.#feeds.use(name);
     try {
@@ -173,6 +203,7 @@ class HttpDiscoveryClient implements DiscoveryClient {
   }
 
   watch(name: string, options: ServiceWatchOptions = {}): ServiceWatch {
+    checkOptionsOf.watch(options);
     this.#checkOpen();
     const { feed, release } = this.#feeds.use(name);
     let watch: FeedWatch | undefined;
@@ -185,7 +216,8 @@ class HttpDiscoveryClient implements DiscoveryClient {
     return watch;
   }
 
-  async choose(name: string, { signal }: RegistryCallOptions = {}): Promise<DiscoveredInstance | undefined> {
+  async choose(name: string, options: RegistryCallOptions = {}): Promise<DiscoveredInstance | undefined> {
+    checkOptionsOf.choose(options);
     this.#checkOpen();
     let chooser = this.#choosers.get(name);
     if (chooser === undefined) {
@@ -193,7 +225,7 @@ class HttpDiscoveryClient implements DiscoveryClient {
       this.#choosers.set(name, chooser);
     }
     const { feed, picker } = chooser;
-    await this.#load(feed, signal);
+    await this.#load(feed, options.signal);
     const members = feed.instances.filter(isServing).map((instance) => ({ instance, outstanding: 0 }));
     return members.length === 0 ? undefined : (picker.pick(members, undefined) as (typeof members)[number]).instance;
   }
@@ -203,6 +235,7 @@ class HttpDiscoveryClient implements DiscoveryClient {
     strategy: LoadBalanceStrategy,
     options: ConnectionOptions = {},
   ): Promise<ServiceChannel> {
+    checkOptionsOf.getConnection(options);
     this.#checkOpen();
     // Weights know the zones already; all other strategies prefer the own one.
     const zone = options.zone ?? (strategy === LoadBalanceStrategy.Weighted ? undefined : this.#options.zone);
@@ -210,7 +243,7 @@ class HttpDiscoveryClient implements DiscoveryClient {
   }
 
   async close(options?: CloseOptions): Promise<void> {
-    checkCloseOptions(options);
+    checkOptionsOf.close(options);
     await this.#singleClose.run(options, (closing) => this.#end(closing));
   }
 

@@ -22,7 +22,8 @@ test('a range is deleted over several regions, also when a leader is lost meanwh
   const { cluster, left, raw } = await start();
   const leader = await cluster.awaitLeader();
   await splitAt(cluster, 'rjob/130');
-  await expect(raw.deleteRange({ start: bytes('') })).rejects.toMatchObject({ code: 'invalidArgument' });
+  for (const slip of [{ start: bytes('') }, { start: bytes('a'), end: undefined }])
+    await expect(raw.deleteRange(slip)).rejects.toMatchObject({ code: 'invalidArgument' });
   const onProgress = (deleted: number) => {
     if (deleted === 8) cluster.crash(leader);
   };

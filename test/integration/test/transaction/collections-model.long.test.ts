@@ -78,7 +78,10 @@ test.each(process.env['FLOTILLA_SOAK'] === '0' ? [1] : [1, 2, 3])(
         model.delete(other);
         model.set(key, { value: -1, step: until });
       } else if (dice < 14) {
-        expect(await items.clear(range)).toBe(within.length);
+        const bounds = Object.entries(range).filter(([, bound]) => bound !== undefined);
+        expect(await (bounds.length === 0 ? items.clear() : items.clear(Object.fromEntries(bounds)))).toBe(
+          within.length,
+        );
         for (const [each] of within) model.delete(each);
       } else {
         const [reverse, limit] = [random.fraction() < 0.5, random.integer(1, 30)];

@@ -71,7 +71,9 @@ function tupleBoundsOf({ end, start }: KeyRange, isPrefix: boolean): object {
     if (tupleTextOf(bound) !== undefined) return decodeTuple(bound);
     throw new CommandError('--group-by key:N is for tuple keys, and a bound of the range is no tuple', exitCode.usage);
   };
-  return isPrefix ? { prefix: tupleOf(start) } : { start: tupleOf(start), end: tupleOf(end) };
+  const first = tupleOf(start);
+  if (!isPrefix) return { start: first, end: tupleOf(end) };
+  return first?.length ? { prefix: first } : {};
 }
 
 async function printTotals(

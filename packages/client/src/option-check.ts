@@ -1,0 +1,5 @@
+import { optionChecksWith } from '@flotilla/runtime/internal';
+import { InvalidArgumentError } from './client-error.ts';
+
+/** Makes the check of the options of a call that rejects with a `ClientError`. */
+export const optionCheck = optionChecksWith((message) => new InvalidArgumentError(message));

@@ -1,0 +1,47 @@
+// A bound that is missing by mistake must not make `clear` delete everybody's entries.
+import { unknownOption } from '@flotilla/runtime/internal';
+import { callOptions, checkRange, invalid, shown } from '../call-options.ts';
+import { whereOption } from '../rows/where.ts';
+import { boundOptions } from './collection-shape.ts';
+import { equalParts } from './part-bounds.ts';
+
+const clearOptions = { ...callOptions, ...boundOptions, ...whereOption };
+
+/**
+ * Checks the argument of a `clear` that has one. `{ signal }` and `{ timeoutMs }` stand for all entries, as no argument does. `noun` is what errors
+ * call a part.
+ *
+ * @throws {TransactionError} with code `invalidArgument`.
+ */
+export function checkClearRange(range: unknown, noun: 'field' | 'part'): void {
+  if (range === undefined) refuseEmpty('the range undefined');
+  checkRange('clear', range, clearOptions);
+  equalParts(range as object, noun);
+  const given = Object.entries(range as object);
+  if (given.length === 0) refuseEmpty('an empty range');
+  for (const [name, bound] of given) {
+    // Other calls pass over an unknown name whose value is `undefined`.
+    if (!Object.hasOwn(clearOptions, name)) throw invalid(`clear: ${unknownOption(name, clearOptions)}`);
+    // `equals` cannot widen a range, since it stands for whole parts.
+    if (name !== 'equals' && Object.hasOwn(boundOptions, name) && isEmptyBound(bound))
+      refuseEmpty(`${name}: ${shown(bound)}`);
+  }
+}
+
+/** Whether a bound is `undefined`, or a text, a tuple or bytes of no length. */
+export function isEmptyBound(bound: unknown): boolean {
+  const hasLength = typeof bound === 'string' || Array.isArray(bound) || ArrayBuffer.isView(bound);
+  return bound === undefined || (hasLength && (bound as ArrayLike<unknown>).length === 0);
+}
+
+/** Refuses a `clear` that has got `what`. */
+export function refuseEmpty(what: string): never {
+  throw invalid(
+    `clear: got ${what}, which may delete more than was meant; leave an open bound out, and write clear() for all entries`,
+  );
+}
+
+/** Refuses a `clear` with a bound of which a read would warn. */
+export function refuseBound(text: string): never {
+  throw invalid(`clear: ${text}`);
+}
