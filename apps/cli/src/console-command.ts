@@ -9,10 +9,11 @@ import { openDirectory } from './open-directory.ts';
 export interface ConsoleArguments {
   readonly port?: number | undefined;
   readonly readOnly?: boolean | undefined;
+  readonly insecure?: boolean | undefined;
 }
 
 /** `console --data-dir DIR`: serves the console and the metrics of a directory until Ctrl-C. */
-export const serveConsole: Command<ConsoleArguments> = async (context, { port = 0, readOnly = false }) => {
+export const serveConsole: Command<ConsoleArguments> = async (context, { insecure, port = 0, readOnly = false }) => {
   const { interrupt, options, runtime } = context;
   // The pages and their HTTP server are those of a node, and stay outside the command's bundle.
   const load = createRequire(import.meta.url);
@@ -20,7 +21,7 @@ export const serveConsole: Command<ConsoleArguments> = async (context, { port = 
   const directory = await openDirectory(context, openSharedDirectory);
   const keeper = keepProcessAlive(runtime.timers);
   try {
-    const serving = startConsole(directory, { port, isEditable: !readOnly, timeoutMs: options.timeoutMs });
+    const serving = startConsole(directory, { insecure, port, isEditable: !readOnly, timeoutMs: options.timeoutMs });
     await using served = await serving.catch(explainListening);
     await printResult(context, { url: served.url }, `${served.url}\n`);
     if (!interrupt.aborted) await once(interrupt, 'abort');

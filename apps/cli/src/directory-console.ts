@@ -16,6 +16,8 @@ export interface DirectoryConsoleOptions {
   /** 0 lets the system choose. */
   readonly port: number;
   readonly isEditable: boolean;
+  /** Whether the machine's other users are served. */
+  readonly insecure?: boolean | undefined;
   /** The longest that a scrape waits for the holder. */
   readonly timeoutMs: number;
 }
@@ -23,7 +25,7 @@ export interface DirectoryConsoleOptions {
 /** Serves the console and `/metrics` on loopback, until the result is disposed of. @throws {ServerError} */
 export async function startConsole(
   directory: OpenedDirectory,
-  { isEditable, port, timeoutMs }: DirectoryConsoleOptions,
+  { insecure, isEditable, port, timeoutMs }: DirectoryConsoleOptions,
 ): Promise<AsyncDisposable & { readonly url: string }> {
   const { localStore, runtime, schedulerClient } = directory.reach;
   const cluster: ConsoleCluster = {
@@ -55,7 +57,7 @@ export async function startConsole(
     status: () => ({ clusterId: cluster.clusterId, storeId: cluster.storeId }),
     addRoutes: (app) => pages.addRoutes(app),
     allowsSchemas: false,
-    runtime,
+    runtime: { ...runtime, insecure },
   }).catch(async (error: unknown) => {
     await closeClients();
     throw error;

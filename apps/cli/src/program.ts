@@ -349,6 +349,7 @@ function addConsole(program: Command, run: Run): void {
     .addOption(directoryOption('the directory of open(), shared or closed').makeOptionMandatory())
     .option('--port <port>', 'default: any free port', wholeNumber(0, 65_535))
     .option('--read-only', 'change neither keys nor configuration')
+    .option('--insecure', 'let other users of this machine connect')
     .action(runs(run, async () => (await import('./console-command.ts')).serveConsole));
 }
 
@@ -360,6 +361,7 @@ function addPlayground(program: Command, run: Run): void {
     .option('--base-port <port>', "the scheduler's port; node n listens 10 n above", wholeNumber(1, 65_000), 7400)
     .option('--nodes <number>', 'number of storage nodes', wholeNumber(1, 9), 3)
     .option('--logs', 'show what the processes log here, rather than keep it in files')
+    .option('--insecure', 'let other users of this machine connect')
     .addOption(
       new Option('--log-level <level>', 'log level of the nodes')
         .default('info')

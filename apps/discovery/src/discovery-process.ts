@@ -32,7 +32,7 @@ export async function startDiscovery(
   const schedules = config.schedules === undefined ? undefined : await readSchedules(config.schedules);
   if (config.insecure) world.logger.warn(insecureWarning);
   const certificates = await openOwnCertificates(config, world);
-  const runtime = { ...world, certificates };
+  const runtime = { ...world, certificates, insecure: config.insecure };
   const host = hostOf(config.listen);
   const port = portOf(config.listen);
   let node: DiscoveryNode | undefined;

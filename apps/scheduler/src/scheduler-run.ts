@@ -160,7 +160,7 @@ async function protect(
   opened: { close(): Promise<unknown> }[],
 ): Promise<Runtime> {
   if (config.insecure) world.logger.warn(insecureWarning);
-  if (config.certs === undefined) return world;
+  if (config.certs === undefined) return { ...world, insecure: config.insecure };
   const certificates = await CertificateFiles.open({ directory: config.certs, name: 'node' }, world);
   opened.push({ close: async () => certificates.close() });
   return { ...world, certificates };

@@ -154,11 +154,12 @@ const openClientsWarning = "other machines can reach the ports of etcd's clients
 /** The runtime with the node's certificates, if it has any. */
 async function protect(config: StorageNodeConfig, runtime: Runtime, cleanup: CleanupStack): Promise<Runtime> {
   const place = certificatePlaceOf(config);
-  if (config.insecure) runtime.logger.warn(place === undefined ? insecureWarning : openClientsWarning);
-  if (place === undefined) return runtime;
+  const { insecure } = config;
+  if (insecure) runtime.logger.warn(place === undefined ? insecureWarning : openClientsWarning);
+  if (place === undefined) return { ...runtime, insecure };
   const certificates = await CertificateFiles.open({ ...place, limits: tlsLimitsOf(config) }, runtime);
   cleanup.push('the certificates', async () => certificates.close());
-  return { ...runtime, certificates };
+  return { ...runtime, certificates, insecure };
 }
 
 /** The configuration with the ports that the system has chosen. */

@@ -124,6 +124,7 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
     servesPath: (path) => paths.some((start) => path.startsWith(start)),
     serveHttp2: (socket, identity) => grpc.accept(socket, { identity }),
     serveHttp1: (socket, identity) => http.accept(socket, { identity }),
+    serveOtherUser: (socket, protocol) => (protocol === 'http2' ? grpc : http).accept(socket, { isOtherUser: true }),
     async close() {
       closing.abort();
       keyRenewal.cancel();

@@ -17,7 +17,7 @@ export interface NodeOptions {
   readonly join?: string | readonly string[] | undefined;
   /** The directory of the node's certificates: `ca.crt`, `node.crt` and `node.key`. */
   readonly certs?: string | undefined;
-  /** Lets other machines connect without certificates. */
+  /** Lets other users and other machines connect without certificates. Otherwise only this process's user and root are served. */
   readonly insecure?: boolean | undefined;
   /** Where health checks, metrics and the console are served, as `host:port`. Without it they are not. */
   readonly http?: string | undefined;

@@ -8,7 +8,7 @@ import type { OptionViolation } from './options-config-error.ts';
 export interface Protection {
   /** Directory of its certificates; with them all connections are encrypted, and callers have to show who they are. */
   readonly certs?: string | undefined;
-  /** Whether the program may be reached from other machines without certificates. */
+  /** Whether the program serves other users and other machines without certificates. */
   readonly insecure?: boolean | undefined;
 }
 
@@ -26,7 +26,12 @@ export const protectionRows: readonly OptionRow<keyof Protection>[] = [
     type: 'text',
     description: 'directory of the certificates that encrypt all connections',
   },
-  { key: 'insecure', argument: '', type: 'flag', description: 'let other machines connect without certificates' },
+  {
+    key: 'insecure',
+    argument: '',
+    type: 'flag',
+    description: 'let other users and other machines connect without certificates',
+  },
 ];
 
 /** The warning that `--insecure` logs at each start. */

@@ -22,6 +22,8 @@ export interface Runtime {
   readonly cpuMicros?: (() => number) | undefined;
   /** With certificates, every connection of the cluster uses mutual TLS; without them, none is encrypted. */
   readonly certificates?: Certificates | undefined;
+  /** Whether ports without certificates serve whoever reaches them. Otherwise they serve only this process's user and root. */
+  readonly insecure?: boolean | undefined;
   /** With links, a connection goes through another node while the direct way is silent. Without them a scheduler's client makes its own. */
   readonly links?: Links | undefined;
 }

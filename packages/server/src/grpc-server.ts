@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import { wholeCallOpening } from '@flotilla/protocol/internal';
 import { type ListenAddress, parseListenAddress } from '@flotilla/rpc';
 import type { GrpcService, PortProtocol } from '@flotilla/rpc/server';
@@ -87,6 +88,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       if (front.neighbour === undefined) socket.destroy();
       else front.neighbour.serveHttp1(socket, identity);
     },
+    servedToOtherUsers: () => probesOf(front.neighbour),
     runtime,
   });
   let closing: Promise<'ended' | 'cutOff'> | undefined;
@@ -107,5 +109,15 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       })();
       return closing;
     },
+  };
+}
+
+/** The probes and metrics of a port are its neighbour's. */
+function probesOf(neighbour: PortNeighbour | undefined) {
+  const serve = neighbour?.serveOtherUser?.bind(neighbour);
+  if (serve === undefined) return undefined;
+  return {
+    protocols: [{ name: 'HTTP/2', opening: http2Preface, serve: (socket: Socket) => serve(socket, 'http2') }],
+    serveOther: (socket: Socket) => serve(socket, 'http1'),
   };
 }

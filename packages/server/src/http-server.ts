@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { types } from 'node:util';
 import { createHttp1Server, type ListenAddress, parseListenAddress } from '@flotilla/rpc';
+import { otherUserRefusal } from '@flotilla/rpc/internal/server';
 import { openListeningPort } from '@flotilla/rpc/server';
 import type { Certificates, Runtime } from '@flotilla/runtime';
 import { AccessList, Audit, type Demand, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
@@ -56,11 +57,12 @@ function refuseSchemas(): never {
 }
 
 /** Paths that need no certificate, since health probes have none. */
-const openPaths: readonly string[] = ['/livez', '/readyz'];
+const probePaths: readonly string[] = ['/livez', '/readyz'];
 
 /**
  * Serves `/livez` (the process runs), `/readyz` (it can serve; 503 with the reasons otherwise), `/metrics` (Prometheus text)
  * and `/status` (JSON). Where there are certificates, the first two alone are open to clients without one, and the others to monitors.
+ * Where there are none, the first three are open to the machine's other users.
  *
  * @throws {ServerError} with code `invalidAddress`, `addressInUse`, `addressNotAvailable`, `permissionDenied` or `listenFailed`.
  */
@@ -81,6 +83,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     },
   });
   const refusals = new WeakMap<Socket, string>();
+  const openPaths = certificates === undefined ? [...probePaths, '/metrics'] : probePaths;
   const audit = new Audit(runtime.logger);
   const visitors = new Visitors(options.access ?? new AccessList(), audit);
   const monitorRefusalOf = (request: FastifyRequest, reply: FastifyReply): string | undefined => {
@@ -117,7 +120,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   });
   app.setErrorHandler(async (error: Error & { readonly statusCode?: number }, request, reply) => {
     const statusCode = error.statusCode ?? 500;
-    if (statusCode >= 500) runtime.logger.error('an HTTP request failed', { url: request.url, error });
+    if (statusCode >= 500) runtime.logger.error('an HTTP request failed', { url: request.url.split('?', 1)[0], error });
     // Only a route that knows why it cannot answer gives 503. The message of any other failure may tell of the server's inside.
     const isExplained = statusCode < 500 || statusCode === 503;
     return reply.code(statusCode).send({ error: isExplained ? error.message : 'internal error' });
@@ -131,12 +134,13 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     socket.once('close', () => sockets.delete(socket));
     app.server.emit('connection', socket);
   };
+  const serveStranger = (socket: Socket, refusal: string): void => {
+    refusals.set(socket, refusal);
+    serve(socket);
+  };
   const port = await openListeningPort({
-    ...{ address: wanted, protocols: [], serveOther: serve, runtime },
-    serveStranger: (socket, refusal) => {
-      refusals.set(socket, refusal);
-      serve(socket);
-    },
+    ...{ address: wanted, protocols: [], serveOther: serve, serveStranger, runtime },
+    servedToOtherUsers: () => ({ protocols: [], serveOther: (socket) => serveStranger(socket, otherUserRefusal) }),
   });
   return {
     address: port.address,

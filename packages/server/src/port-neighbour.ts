@@ -10,6 +10,11 @@ export interface PortNeighbour {
   serveHttp2(socket: Socket, identity?: Identity): void;
   /** Takes connections that are neither HTTP/2 nor one of the port's other protocols. */
   serveHttp1(socket: Socket, identity?: Identity): void;
+  /**
+   * Takes a connection of another user of the machine, on a port without certificates, and answers only probes and `/metrics` there.
+   * Without this the port refuses such a connection.
+   */
+  serveOtherUser?(socket: Socket, protocol: 'http1' | 'http2'): void;
   /** Ends what it serves; resolves once that is done. */
   close(): Promise<void>;
 }

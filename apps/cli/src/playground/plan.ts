@@ -17,6 +17,8 @@ export interface PlaygroundOptions {
   readonly logLevel: string;
   /** Shows the log lines rather than keep them in files. */
   readonly logs?: boolean | undefined;
+  /** Whether the processes serve the machine's other users. */
+  readonly insecure?: boolean | undefined;
 }
 
 /** One process of a playground. */
@@ -56,6 +58,7 @@ export function planPlayground(options: PlaygroundOptions, hasSchedulerData = fa
   const plan = (name: string, command: string, port: number, way: readonly string[]): ProcessPlan => {
     const [listen, http] = [`127.0.0.1:${port}`, `127.0.0.1:${port + 1}`];
     const args = ['--data-dir', join(dataDir, name), '--listen', listen, '--http', http, ...way, ...logs];
+    if (options.insecure === true) args.push('--insecure');
     return {
       name,
       args: [findCommand(command), ...args],

@@ -91,7 +91,8 @@ const nodes = [0, 1, 2].map((index) => {
 async function startNode(node) {
   const { index, http, listen, scheduler } = node;
   const args = ['--data-dir', join(directory, `node-${index}`), '--listen', listen, '--http', http];
-  args.push('--scheduler-listen', scheduler, ...(index === 0 ? [] : ['--join', nodes[0].listen]));
+  // Patroni may run as the user postgres.
+  args.push('--insecure', '--scheduler-listen', scheduler, ...(index === 0 ? [] : ['--join', nodes[0].listen]));
   node.child = start(`node ${index}`, process.execPath, [nodeProgram, ...args]);
   await until(`node ${index} to be ready`, async () => (await fetch(`http://${http}/readyz`)).ok);
   await until(`node ${index} to serve etcd's clients`, async () => (await fetch(`http://${listen}/health`)).ok);

@@ -3,6 +3,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from 'node:net';
 import { types } from 'node:util';
 import { createHttp1Server, descriptorBudget } from '@flotilla/rpc';
+import { otherUserRefusal, screenUser } from '@flotilla/rpc/internal/server';
 import type { Runtime } from '@flotilla/runtime';
 import { SecureConnections } from '@flotilla/security';
 import type { DiscoveryNode } from '../node/discovery-node.ts';
@@ -23,8 +24,8 @@ export type OtherRequests = (request: IncomingMessage, response: ServerResponse)
 export interface DiscoveryServerOptions {
   readonly host: string;
   readonly port: number;
-  /** With certificates, all connections use mutual TLS. */
-  readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'logger'>;
+  /** With certificates, all connections use mutual TLS. Without them only this process's user and root are served, unless `insecure` is set. */
+  readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'insecure' | 'logger'>;
   readonly handleOther: OtherRequests;
 }
 
@@ -51,8 +52,10 @@ export class DiscoveryServer {
   readonly #options: DiscoveryServerOptions;
   readonly #server: NetServer;
   readonly #secure: SecureConnections | undefined;
-  /** The reason for refusing each unauthenticated connection, which gets only the health endpoints. */
+  /** The reason for refusing each unauthenticated connection, which gets only the open paths. */
   readonly #refusals = new WeakMap<Socket, string>();
+  /** Probes have no certificate. Where nobody has one, the metrics are open too. */
+  readonly #openPaths: readonly string[];
   readonly #general: Server;
   readonly #encoder: AnswerEncoder;
   readonly #sockets = new Set<Socket>();
@@ -67,6 +70,7 @@ export class DiscoveryServer {
       maxHeaderSize: maxHeaderBytes,
     });
     const { certificates, logger } = options.runtime;
+    this.#openPaths = ['/livez', '/readyz', ...(certificates === undefined ? ['/metrics'] : [])];
     this.#secure =
       certificates === undefined
         ? undefined
@@ -79,7 +83,7 @@ export class DiscoveryServer {
           });
     this.#server = createServer({ noDelay: true }, (socket) => {
       if (!descriptorBudget().admit(socket, options.runtime.logger, options.runtime.clock)) return;
-      if (this.#secure === undefined) this.#accept(socket);
+      if (this.#secure === undefined) this.#screen(socket);
       else this.#secure.accept(socket);
     });
   }
@@ -107,6 +111,14 @@ export class DiscoveryServer {
   /** Destroys the remaining connections. */
   closeAllConnections(): void {
     for (const socket of this.#sockets) socket.destroy();
+  }
+
+  #screen(socket: Socket): void {
+    screenUser(socket, this.#options.runtime, (isOtherUser) => {
+      if (!this.#server.listening) socket.destroy();
+      else if (isOtherUser) this.#serveStranger(socket, otherUserRefusal);
+      else this.#accept(socket);
+    });
   }
 
   #accept(socket: Socket): void {
@@ -149,8 +161,7 @@ export class DiscoveryServer {
   #handle(request: IncomingMessage, response: ServerResponse): void {
     const { url = '', method = '' } = request;
     const refusal = this.#refusals.get(request.socket);
-    // Probes have no certificate.
-    if (refusal !== undefined && url !== '/livez' && url !== '/readyz') {
+    if (refusal !== undefined && !this.#openPaths.includes(url.split('?', 1)[0] ?? '')) {
       // Only a new connection shows whether the certificates have been mended.
       response.writeHead(403, { 'content-type': 'text/plain; charset=utf-8', connection: 'close' }).end(`${refusal}\n`);
       return;

@@ -26,10 +26,11 @@ import { type Runtime, TransientMap } from '@flotilla/runtime';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
 import { pullPieces } from '../pulled-response.ts';
 import type { CallMeter } from './call-meter.ts';
-import type { ConnectedClient } from './connected-client.ts';
+import { type ConnectedClient, refuseOtherUser } from './connected-client.ts';
 import { callerGone, GrpcCall } from './grpc-call.ts';
 import type { LeaderGuard } from './leader-guard.ts';
 import { MessageQueue } from './message-queue.ts';
+import { healthCheckPath } from './method-access.ts';
 
 /** The largest request that is read: what etcd refuses as too large, and some more, so that the refusal is etcd's own. */
 const maxMessageBytes = 2 * 1024 * 1024;
@@ -74,7 +75,9 @@ export class GrpcFront {
       const served = this.#methods.get(path);
       const encoding = stream.headers.get('grpc-encoding') ?? 'identity';
       const refusal = place?.refusal();
-      if (refusal !== undefined) session.turnAway(stream, refusal);
+      if (client.isOtherUser === true && path !== healthCheckPath)
+        stream.finish({ code: grpcCode.unauthenticated, message: refuseOtherUser(this.#runtime.logger, path) });
+      else if (refusal !== undefined) session.turnAway(stream, refusal);
       else if (served === undefined) refuseUnknown(stream, path);
       else if (encoding !== 'identity') refuse(stream, unknownEncoding(encoding));
       else this.#serveMethod(stream, served, client);

@@ -9,7 +9,7 @@ import { type AccessList, type Identity, siteRefusalOf, type TrustedSites } from
 import { EtcdError, etcdError, type GrpcCode, grpcCode } from '../etcd-error.ts';
 import { allPieces } from '../pulled-response.ts';
 import type { CallMeter } from './call-meter.ts';
-import type { ConnectedClient } from './connected-client.ts';
+import { type ConnectedClient, refuseOtherUser } from './connected-client.ts';
 import { methodPathOf } from './gateway-routes.ts';
 import { fromJson, JsonMessageError } from './json-message.ts';
 import type { Pages, ServedPage } from './page.ts';
@@ -104,6 +104,7 @@ export class HttpFront {
     // The connection has closed, and its requests must not run as nobody's.
     if (client === undefined) return;
     if (page !== undefined) return this.#showPage(request, response, page, client.identity);
+    if (client.isOtherUser === true) return sendText(response, 403, `${refuseOtherUser(this.#runtime.logger, path)}\n`);
     const served = this.#methods.get(methodPathOf(path) ?? '');
     // Two of etcd's parts answer here, each with its own words.
     const missing = path.startsWith('/v3') ? 'Not Found\n' : '404 page not found\n';

@@ -6,7 +6,7 @@ export interface Page {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** A page at its path. */
+/** A page at its path. It holds no data, so on a port without certificates every user of the machine may ask for it. */
 export interface ServedPage {
   /** Whether the page says nothing of the cluster but how it is, so that probes may ask without a permission and under any name. */
   readonly isOpen: boolean;

@@ -77,12 +77,19 @@ export class ClientPorts {
       if (front === undefined || this.#fronts === undefined) socket.destroy();
       else this.#fronts[front](socket, client);
     };
-    const serveHttp2: Serve = (socket, client) => handTo(http2Front, socket, client);
-    const serveHttp1: Serve = (socket, client) => handTo(http1Front, socket, client);
+    const servedTo = (user: ConnectedClient) => {
+      const serveHttp2: Serve = (socket, client) => handTo(http2Front, socket, { ...client, ...user });
+      const serveHttp1: Serve = (socket, client) => handTo(http1Front, socket, { ...client, ...user });
+      return scheme === 'https' ? this.#secure(url, serveHttp2, serveHttp1) : inClear(serveHttp2, serveHttp1);
+    };
+    // A client's user does not matter where a certificate lets the client in, or where there are no data.
+    const isForAllUsers = http1Front === 'metrics' || (scheme === 'https' && this.#tls?.verifiesClients === true);
+    const otherUsers = isForAllUsers ? undefined : servedTo({ isOtherUser: true });
     const port = await openListeningPort({
       address: parseListenAddress(address),
-      runtime: this.#runtime,
-      ...(scheme === 'https' ? this.#secure(url, serveHttp2, serveHttp1) : inClear(serveHttp2, serveHttp1)),
+      runtime: isForAllUsers ? { ...this.#runtime, insecure: true } : this.#runtime,
+      ...servedTo({}),
+      servedToOtherUsers: () => otherUsers,
     });
     this.#ports.push(port);
     return `${scheme}://${formatListenAddress(port.address)}`;

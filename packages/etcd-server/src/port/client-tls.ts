@@ -64,6 +64,11 @@ export class ClientTls {
     return new ClientTls(files, current, world);
   }
 
+  /** Whether every client has to show a certificate. */
+  get verifiesClients(): boolean {
+    return this.#files.trustedCaFile !== undefined;
+  }
+
   /** Returns the function that takes over connections, from their first byte on. `serve` gets those whose handshake succeeds. */
   acceptor(serve: (socket: TLSSocket, client: ConnectedClient) => void): (socket: Socket) => void {
     const { clientCertAuth = false, limits, trustedCaFile } = this.#files;

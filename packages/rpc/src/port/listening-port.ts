@@ -14,6 +14,7 @@ import { http2Preface } from '../http2/http2-frame.ts';
 import { firstRequestMs } from '../limits.ts';
 import { descriptorBudget, endsOf } from './descriptor-budget.ts';
 import { formatListenAddress, type ListenAddress } from './listen-address.ts';
+import { otherUserRefusal, screenUser } from './other-users.ts';
 import { type PortProtocol, recognise } from './port-protocol.ts';
 import { refuseHttp2 } from './refuse-http2.ts';
 import { relayedOpening } from './relay-protocol.ts';
@@ -28,7 +29,7 @@ interface Served {
 
 /**
  * The options of `openListeningPort`. With `runtime.certificates`, all traffic is encrypted and clients must present a
- * certificate.
+ * certificate. Without them the port serves only its own user and root, unless `runtime.insecure` is set.
  */
 export interface ListeningPortOptions extends Served {
   readonly address: ListenAddress;
@@ -38,6 +39,11 @@ export interface ListeningPortOptions extends Served {
    * the reason and closed.
    */
   readonly serveStranger?: ((socket: Socket, refusal: string) => void) | undefined;
+  /**
+   * What takes the connections of the machine's other users, on a port without certificates. It has to refuse everything but probes and
+   * metrics. By default they are sent the reason and closed.
+   */
+  readonly servedToOtherUsers?: (() => Served | undefined) | undefined;
 }
 
 /** A port that listens. */
@@ -134,13 +140,26 @@ class Reception {
   }
 
   accept(socket: Socket): void {
-    const { clock, logger } = this.#options.runtime;
-    if (!descriptorBudget().admit(socket, logger, clock)) return;
-    const outside = this.#outside;
+    const { runtime, servedToOtherUsers } = this.#options;
+    if (!descriptorBudget().admit(socket, runtime.logger, runtime.clock)) return;
+    if (this.#secure !== undefined) {
+      this.#receive(socket, this.#outside);
+      return;
+    }
+    const leave = (): boolean => this.#undecided.delete(socket);
+    this.#undecided.add(socket.once('close', leave));
+    screenUser(socket, runtime, (isOtherUser) => {
+      socket.off('close', leave);
+      this.#receive(socket, isOtherUser ? (servedToOtherUsers?.() ?? this.#refusing(otherUserRefusal)) : this.#outside);
+    });
+  }
+
+  /** Greets a connection that may come from a relay. */
+  #receive(socket: Socket, outside: Served): void {
     const relayed: PortProtocol = {
       name: 'relayed',
       opening: relayedOpening,
-      serve: () => this.#acceptRelayed(socket),
+      serve: () => this.#acceptRelayed(socket, outside),
     };
     this.#greet(socket, {
       // Protocols may be added while a connection is still silent.
@@ -152,12 +171,12 @@ class Reception {
   }
 
   /** Answers a relay, and then treats the connection as a new one of the relay's caller. */
-  #acceptRelayed(socket: Socket): void {
+  #acceptRelayed(socket: Socket, outside: Served): void {
     const ends = endsOf(socket);
     this.#relayed.add(ends);
     socket.once('close', () => this.#relayed.delete(ends));
     socket.read(relayedOpening.length);
-    this.#greet(socket, this.#outside);
+    this.#greet(socket, outside);
     socket.write(relayedOpening);
   }
 
