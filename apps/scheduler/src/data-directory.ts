@@ -1,7 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { isDatabaseFile } from '@flotilla/engine';
-import { keepPrivate, makeWritable, reasonOf } from '@flotilla/program';
+import { makeWritable, reasonOf } from '@flotilla/program';
+import { keepPrivate } from '@flotilla/runtime/internal';
 import { StartError } from './start-error.ts';
 
 /** The file of the `RunRecord`. Earlier releases refuse a directory with a name that they do not know, but accept this one. */
@@ -24,7 +25,7 @@ export async function openDataDirectory(dataDir: string): Promise<string> {
   const names = await namesIn(path);
   const stranger = names.find((name) => !isDatabaseFile(name) && !ownFile.test(name) && !desktopFile.test(name));
   if (stranger === undefined) {
-    await keepPrivate(path);
+    await keepPrivate(path, () => true);
     return path;
   }
   const what = names.includes('FLOTILLA') ? "a storage node's directory" : `it holds ${stranger}`;

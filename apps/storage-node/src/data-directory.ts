@@ -1,8 +1,8 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { hasFormerMarker, unfinishedRestoreOf } from '@flotilla/engine';
-import { keepPrivate, makeWritable } from '@flotilla/program';
+import { hasFormerMarker, keepNodeDirectoryPrivate, unfinishedRestoreOf } from '@flotilla/engine';
+import { makeWritable } from '@flotilla/program';
 import { removeDrafts } from '@flotilla/runtime/internal';
 import { type DirectoryIdentity, formatVersion, type Marker, readMarker, updateMarker } from './marker.ts';
 import { NodeError } from './node-error.ts';
@@ -53,7 +53,7 @@ export interface DataDirectory {
  */
 export async function openDataDirectory(dataDir: string): Promise<DataDirectory> {
   const directory = await findDataDirectory(dataDir, writeFirstMarker);
-  await keepPrivate(directory.path);
+  await keepNodeDirectoryPrivate(directory.path);
   await removeDrafts(directory.path);
   return directory;
 }

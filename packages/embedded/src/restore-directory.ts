@@ -20,7 +20,7 @@ import {
   resumedSource,
   type SourceOptions,
 } from '@flotilla/archive';
-import { lockDirectory, nodeFormats, restoreNames, type Unlock } from '@flotilla/engine';
+import { keepNodeDirectoryPrivate, lockDirectory, nodeFormats, restoreNames, type Unlock } from '@flotilla/engine';
 import {
   createSystemRuntime,
   hasCode,
@@ -96,7 +96,7 @@ export async function restoreDirectory(
   const workplace = exists ? join(path, restoreNames.workplace) : path + restoreNames.workplace;
   const database = join(workplace, 'db');
   const parents = absentFolders(dirname(workplace));
-  await makeDirectoryDurably(workplace, 0o700).catch((cause: Error) => {
+  await makeDirectoryDurably(workplace).catch((cause: Error) => {
     throw new BackupError('restoreRefused', `cannot restore into ${path}: ${cause.message}`, { cause });
   });
   const unlock = await lock(workplace, `another restore into ${path} is under way`);
@@ -244,6 +244,7 @@ async function moveUp(workplace: string, path: string, options: DirectoryOptions
     unlock?.();
   }
   await removeAll(path, databaseNames);
+  await keepNodeDirectoryPrivate(path);
   const database = join(workplace, 'db');
   for (const name of databaseNames.filter((one) => existsSync(join(database, one)))) {
     await renameDurably(join(database, name), join(path, name));

@@ -27,7 +27,7 @@ export function gateCalls(database: { readonly location: string }): void {
   const { _chainedBatch: chainedBatch, _open: open } = level;
   level._chainedBatch = () => gate(chainedBatch.call(level), '_write');
   level._open = async (options) => {
-    if (options.createIfMissing) await mkdir(level.location, { recursive: true });
+    if (options.createIfMissing) await mkdir(level.location, { recursive: true, mode: 0o700 });
     return callAddon(() => open.call(level, withoutMkdir(options)));
   };
 }

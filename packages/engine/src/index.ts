@@ -90,6 +90,7 @@ export type { LogDisk, SegmentFile, SegmentFiles } from './log/segment-files.ts'
 export { performSegmentTask, type SegmentTask, type SegmentWorker } from './log/segment-work.ts';
 export { MemoryDisk, type MemoryDiskFaults, type MemoryDiskStep } from './memory-disk.ts';
 export { MemoryEngine } from './memory-engine.ts';
+export { keepNodeDirectoryPrivate } from './private-node-directory.ts';
 export { type RaftLogExtent, RaftLogStore } from './raft-log-store.ts';
 export type { ReclaimOptions, Space, SpaceStats, WatchedDisk } from './reclaim/space.ts';
 export {

@@ -44,4 +44,4 @@ export {
 export { type SiteOptions, siteRows, siteSchema, trustedSitesOf } from './trusted-sites.ts';
 export { undecodedArgument } from './undecoded-argument.ts';
 export { variableValue } from './variable-value.ts';
-export { keepPrivate, makeWritable, type RefuseDirectory } from './writable-directory.ts';
+export { makeWritable, type RefuseDirectory } from './writable-directory.ts';

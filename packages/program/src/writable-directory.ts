@@ -1,4 +1,4 @@
-import { chmod, open, stat, unlink } from 'node:fs/promises';
+import { open, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makeDirectoryDurably } from '@flotilla/runtime';
 import { cureOf } from './file-failure.ts';
@@ -16,22 +16,11 @@ export type RefuseDirectory = (message: string, options: ErrorOptions) => Error;
 export async function makeWritable(path: string, refuse: RefuseDirectory): Promise<void> {
   const probe = join(path, `.write-probe-${process.pid}`);
   try {
-    await makeDirectoryDurably(path, 0o700);
+    await makeDirectoryDurably(path);
     const file = await open(probe, 'w');
     await file.close();
     await unlink(probe);
   } catch (cause) {
     throw refuse(`cannot write to the data directory ${path}: ${reasonOf(cause)}${cureOf(cause)}`, { cause });
-  }
-}
-
-/** Keeps other users of the machine out of a data directory that was there before; for one that is known to be the program's. */
-export async function keepPrivate(path: string): Promise<void> {
-  try {
-    const { mode } = await stat(path);
-    const isShared = (mode & 0o1000) !== 0;
-    if ((mode & 0o077) !== 0 && !isShared) await chmod(path, 0o700);
-  } catch {
-    // Another user's, as a mounted volume may be: that user decides.
   }
 }

@@ -1,8 +1,8 @@
-import { chmod, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { keepPrivate, makeWritable } from '../src/writable-directory.ts';
+import { makeWritable } from '../src/writable-directory.ts';
 
 let root: string;
 beforeEach(async () => {
@@ -28,17 +28,7 @@ test('refuses in words of the program', async () => {
   });
 });
 
-test('a directory is its owner’s alone, also one that was there before, unless all share it', async () => {
-  const path = join(root, 'data');
-  const modeOf = async (): Promise<number> => (await stat(path)).mode & 0o7777;
-  await makeWritable(path, refuse);
-  expect(await modeOf()).toBe(0o700);
-  await chmod(path, 0o755);
-  await makeWritable(path, refuse);
-  expect(await modeOf()).toBe(0o755);
-  await keepPrivate(path);
-  expect(await modeOf()).toBe(0o700);
-  await chmod(path, 0o1777);
-  await keepPrivate(path);
-  expect(await modeOf()).toBe(0o1777);
+test('a directory that is made is its owner’s alone', async () => {
+  await makeWritable(join(root, 'data'), refuse);
+  expect((await stat(join(root, 'data'))).mode & 0o7777).toBe(0o700);
 });

@@ -46,8 +46,8 @@ export async function syncDirectory(path: string): Promise<void> {
   }
 }
 
-/** Makes a directory and its missing parents, if need be, and makes the name of each durable. `mode` applies to those that are new. */
-export async function makeDirectoryDurably(path: string, mode?: number): Promise<void> {
+/** Makes a directory and its missing parents, if need be, and makes the name of each durable. Those that are new are private, unless `mode` differs. */
+export async function makeDirectoryDurably(path: string, mode = 0o700): Promise<void> {
   const directory = resolve(path);
   const parents = [dirname(directory)];
   for (let at = dirname(directory); !existsSync(at) && at !== dirname(at); at = dirname(at)) parents.push(dirname(at));
@@ -85,9 +85,10 @@ export async function renameFile(from: string, to: string): Promise<void> {
 
 /**
  * Creates or replaces a file so that a power cut leaves either the old content or the new, and the new once this has resolved. The
- * content is written to `PATH.RANDOM.tmp` first; a failure removes that file, and after a crash `removeDrafts` does.
+ * content is written to `PATH.RANDOM.tmp` first; a failure removes that file, and after a crash `removeDrafts` does. The file is
+ * private, unless `mode` differs.
  */
-export async function replaceFileDurably(path: string, content: string | Uint8Array, mode?: number): Promise<void> {
+export async function replaceFileDurably(path: string, content: string | Uint8Array, mode = 0o600): Promise<void> {
   while (!(await replaceByDraft(path, content, mode)));
   await syncDirectory(dirname(path));
 }
@@ -103,7 +104,7 @@ export async function removeDrafts(directory: string, ending: RegExp = draftEndi
 }
 
 /** Resolves with false if somebody has removed the draft. If the directory is gone too, the next attempt fails. */
-async function replaceByDraft(path: string, content: string | Uint8Array, mode: number | undefined): Promise<boolean> {
+async function replaceByDraft(path: string, content: string | Uint8Array, mode: number): Promise<boolean> {
   const temporary = `${path}.${crypto.randomUUID().slice(0, 8)}.tmp`;
   const file = await open(temporary, 'wx', mode);
   try {

@@ -55,7 +55,7 @@ export class CertificateDirectory {
   async #put(file: string, text: string, mode: number, mayReplace = true): Promise<void> {
     const path = join(this.path, file);
     try {
-      await makeDirectoryDurably(this.path, 0o700);
+      await makeDirectoryDurably(this.path);
       await this.#checkCase(file);
       if (!mayReplace) await writeFile(path, '', { flag: 'wx', mode });
       const former = existsSync(path) ? await stat(path) : undefined;

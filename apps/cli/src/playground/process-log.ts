@@ -11,7 +11,7 @@ export class ProcessLog {
 
   constructor(path: string) {
     this.#path = path;
-    mkdirSync(dirname(path), { recursive: true });
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   }
 
   /** The last log lines of this run, shown when the process fails to start. */

@@ -50,7 +50,7 @@ export class DirectoryTarget implements ArchiveTarget {
           `the archive ${this.url} must be a directory, but a file is in its way`,
         );
       }
-      await makeDirectoryDurably(this.url, 0o700);
+      await makeDirectoryDurably(this.url);
       const folder = join(this.url, unfinishedFolder);
       for (const { name } of await this.#entriesOf(folder)) {
         const found = unfinishedName.test(name) ? await stat(join(folder, name)).catch(() => undefined) : undefined;

@@ -54,7 +54,7 @@ export class HistoryFile {
   async #append(sample: flotillapb.StoreHistoryResponse): Promise<void> {
     const atMs = timeOf(sample);
     const current = join(this.#directory, 'current');
-    if (this.#firstAtMs === undefined) await mkdir(this.#directory, { recursive: true });
+    if (this.#firstAtMs === undefined) await mkdir(this.#directory, { recursive: true, mode: 0o700 });
     else if (atMs - this.#firstAtMs >= this.#keptMs) {
       await renameFile(current, join(this.#directory, 'previous'));
       this.#firstAtMs = undefined;

@@ -95,7 +95,7 @@ export async function copyLevelDatabase(path: string, toPath: string): Promise<v
 }
 
 async function copyFiles(from: string, to: string, leftOut: string): Promise<void> {
-  await mkdir(to, { recursive: true });
+  await mkdir(to, { recursive: true, mode: 0o700 });
   for (const entry of await readdir(from, { withFileTypes: true })) {
     const [source, target] = [join(from, entry.name), join(to, entry.name)];
     // A cache would not know of what a repair of the copy gives up.

@@ -119,7 +119,7 @@ export class NodeLogDisk implements LogDisk {
   openFiles(): SegmentFiles {
     if (ownedPaths.has(this.path)) throw new EngineError('engineLocked', 'the log is already open', this.path);
     try {
-      mkdirSync(this.path, { recursive: true });
+      mkdirSync(this.path, { recursive: true, mode: 0o700 });
       const files = new NodeSegmentFiles(this.path, this.#clock, () => ownedPaths.delete(this.path));
       ownedPaths.add(this.path);
       return files;

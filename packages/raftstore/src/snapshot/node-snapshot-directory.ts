@@ -19,7 +19,7 @@ export class NodeSnapshotDirectory implements SnapshotDirectory {
   }
 
   async create(name: string): Promise<SnapshotFileWriter> {
-    await mkdir(this.#path, { recursive: true });
+    await mkdir(this.#path, { recursive: true, mode: 0o700 });
     const path = join(this.#path, name);
     const temporary = path + temporarySuffix;
     const file = await open(temporary, 'w');
@@ -98,7 +98,7 @@ export class NodeSnapshotDirectory implements SnapshotDirectory {
   }
 
   async #names(): Promise<string[]> {
-    await mkdir(this.#path, { recursive: true });
+    await mkdir(this.#path, { recursive: true, mode: 0o700 });
     return readdir(this.#path);
   }
 }

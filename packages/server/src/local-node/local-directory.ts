@@ -20,6 +20,7 @@ import {
   EngineError,
   embeddedMarkerFields,
   hasFormerMarker,
+  keepNodeDirectoryPrivate,
   LogEngine,
   NodeLogDisk,
   nodeFormats,
@@ -88,6 +89,7 @@ export async function openLocalDirectory(
   // Only now is the directory locked: another process may have created it in the meantime.
   const marker = await readMarker(path);
   const isNew = marker === undefined;
+  await keepNodeDirectoryPrivate(path);
   await checkDatabaseMark(kvEngine, 'kv', isNew);
   // The scheduler's database has records of its own that tell whether it was lost.
   const schedulerEngine = await openLevel('scheduler', isNew);
@@ -111,7 +113,7 @@ export async function openLocalDirectory(
 
 async function makeDirectory(directory: string): Promise<void> {
   try {
-    await makeDirectoryDurably(directory, 0o700);
+    await makeDirectoryDurably(directory);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     if (code !== 'EEXIST' && code !== 'ENOTDIR') throw cause;
