@@ -45,6 +45,13 @@ export function shown(value: unknown): string {
   return inspect(value, { depth: 1, maxArrayLength: 8, maxStringLength: 64, breakLength: Number.POSITIVE_INFINITY });
 }
 
+/** What an error message says of a value that was meant to be stored: only its kind. */
+export function shownKind(value: unknown): string {
+  if (value === null || value === undefined) return String(value);
+  if (typeof value !== 'object') return `a ${typeof value}`;
+  return Array.isArray(value) ? 'an array' : ArrayBuffer.isView(value) ? 'bytes' : 'an object';
+}
+
 /** A key as an error message shows it. The command opens every collection with keys of bytes, so those are shown as the text or tuple that they are. */
 export function shownOwnKey(key: unknown): string {
   if (!types.isUint8Array(key)) return shown(key);

@@ -41,7 +41,7 @@ test('each finds an entry by any of its elements, and gives it once', async () =
   expect([entries, await byTag.page({ cursor })]).toMatchObject([[{ key: 'b' }], { entries: [{ key: 'a' }] }]);
   await expect(issues.put('d', { lines: [{ sku: 'z' }, { sku: 'y' }] })).rejects.toMatchObject({
     keys: ['a', 'd'],
-    message: expect.stringContaining("would both have 'y'"),
+    message: expect.stringContaining('would have the same fields'),
   });
   await issues.update('a', (issue) => ({ ...issue, tags: ['db', 'ui'] }));
   expect([await keysOf(byTag.scan('bug')), await keysOf(byTag.scan('db'))]).toEqual(['b', 'b a']);

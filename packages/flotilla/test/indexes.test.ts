@@ -86,7 +86,8 @@ test('a unique index refuses every kind of write, and lets two entries swap', as
   ]) {
     await expect(write()).rejects.toMatchObject({
       ...{ code: 'duplicate', index: 'email', keys: ['ada', 'bob'] },
-      message: "index 'email' of collection 'unique' is unique, and the keys 'ada' and 'bob' would both have 'ada@x'",
+      message:
+        "index 'email' of collection 'unique' is unique, and the keys 'ada' and 'bob' would have the same fields in it",
     });
   }
   const twice = ['x', 'y'].map((key) => ({ type: 'put', key, value: { email: 'new' } }) as const);

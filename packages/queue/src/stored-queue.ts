@@ -97,11 +97,11 @@ export class StoredQueue<Value> implements Queue<Value> {
 
   async addMany(jobs: readonly NewJob<Value>[], options?: Options): Promise<string[]> {
     checkOptions('addMany', options, callOptions);
-    if (!Array.isArray(jobs)) throw invalid(`addMany: expected an array of jobs, got ${shown(jobs)}`);
+    if (!Array.isArray(jobs)) throw invalid(`addMany: expected an array of jobs, got ${typeof jobs}`);
     const check = async (job: NewJob<Value>, at: number): Promise<CheckedJob> => {
       try {
         if (typeof job !== 'object' || job === null || !('value' in job)) {
-          throw invalid(`expected { value, delayMs, id }, got ${shown(job)}`);
+          throw invalid('expected { value, delayMs, id }, and got a job without value');
         }
         checkOptions('job', job, known.newJob);
         const checked = checkedJob(this.#store.shape, job.value, job);

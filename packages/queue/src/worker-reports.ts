@@ -59,9 +59,11 @@ export class WorkerReports<Value> {
     return onError !== undefined;
   }
 
-  #warnOfFailure(id: string, { cause, message, name }: JobError): void {
-    // The error may quote the job's value, so its control characters are escaped.
-    const reason = JSON.stringify(`${name}: ${message || (cause?.message ?? '')}`);
+  #warnOfFailure(id: string, error: JobError): void {
+    // A handler's message may hold any text, so its control characters are escaped.
+    const reason = JSON.stringify(
+      `${error.name}: ${shownMessage(error.message === '' ? (error.cause ?? error) : error)}`,
+    );
     warn(`The job ${shown(id)} of the queue ${this.#queue} has failed for good: ${reason}`, 'FLOTILLA_JOB_FAILED');
   }
 
@@ -69,10 +71,15 @@ export class WorkerReports<Value> {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
     warn(
-      `A worker of the queue ${this.#queue} goes on after an error: ${jobErrorOf(error).message}`,
+      `A worker of the queue ${this.#queue} goes on after an error: ${shownMessage(jobErrorOf(error))}`,
       'FLOTILLA_WORKER_ERROR',
     );
   }
+}
+
+/** A parser's error quotes its input, which may be the job's value. */
+function shownMessage({ message, name }: JobError): string {
+  return name === 'SyntaxError' ? 'a text could not be parsed' : message;
 }
 
 function warn(text: string, code: string): void {

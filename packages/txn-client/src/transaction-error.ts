@@ -1,4 +1,5 @@
 import { ClientError } from '@flotilla/client';
+import { collectionOfIndexRange } from '@flotilla/region';
 import { copyBytes, FlotillaError } from '@flotilla/runtime';
 import { inheritOverload } from '@flotilla/runtime/internal';
 import { SchedulerError } from '@flotilla/scheduler-client';
@@ -78,8 +79,7 @@ export class TransactionError extends FlotillaError {
   readonly key: Uint8Array | undefined;
   readonly other: bigint | undefined;
   readonly waitedMs: number | undefined;
-  /** The issues with which a collection's schema has refused a value, as the schema gave them. */
-  declare readonly issues?: readonly SchemaIssue[];
+  readonly #issues: readonly SchemaIssue[] | undefined;
   /** Set with the code `unavailable` if the call was refused because the database has more work than it can do. */
   declare readonly reason?: 'overloaded';
   /** With `reason`: the least time after which the call should be made again, in milliseconds. */
@@ -95,8 +95,16 @@ export class TransactionError extends FlotillaError {
     this.key = facts.key && copyBytes(facts.key);
     this.other = facts.other;
     this.waitedMs = facts.waitedMs;
-    if (facts.issues !== undefined) this.issues = facts.issues;
+    this.#issues = facts.issues;
+    // The key of an index's row consists of an entry's fields, which a logged error must not show.
+    if (facts.key !== undefined && collectionOfIndexRange(facts.key, facts.key) !== undefined)
+      Object.defineProperty(this, 'key', { enumerable: false });
     if (code === 'unavailable') inheritOverload(this);
+  }
+
+  /** The issues with which a collection's schema has refused a value, as the schema gave them. A logged error does not show them. */
+  get issues(): readonly SchemaIssue[] | undefined {
+    return this.#issues;
   }
 
   /** Whether nothing was written and running the transaction again can succeed. */

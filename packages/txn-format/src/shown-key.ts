@@ -71,7 +71,7 @@ export function shownRowKey(key: Uint8Array, collection: string): string {
   return fields.length === 0 ? '' : `[${fields.join(', ')}]`;
 }
 
-/** A transactional key in a sentence, such as `the key ["room", 7] of the collection "bookings"`. A long key is cut off. */
+/** A transactional key in a sentence, such as `the key ["room", 7] of the collection "bookings"`. A long key is cut off, and an index's fields are not shown. */
 export function describedKey(key: Uint8Array): string {
   const cut = (text: string): string =>
     text.length > maxDescribedLength ? `${text.slice(0, maxDescribedLength)}…` : text;
@@ -86,11 +86,7 @@ export function describedKey(key: Uint8Array): string {
     return `the key ${shown} of the collection ${quoted(Buffer.from(entry.name))}`;
   }
   const indexed = collectionOfIndexRange(key, key);
-  if (indexed !== undefined) {
-    const fields = shownRowKey(key, indexed);
-    const place = `an index of the collection ${quoted(Buffer.from(indexed))}`;
-    return fields === '' ? place : `the value ${cut(fields)} in ${place}`;
-  }
+  if (indexed !== undefined) return `an index of the collection ${quoted(Buffer.from(indexed))}`;
   const lockName = lockNameOfFence(key);
   return lockName === undefined ? `the key ${quoted(key)}` : `the fence of the lock ${quoted(lockName)}`;
 }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { conditionOf } from '../src/indexes/field-condition.ts';
 import { plainField } from '../src/indexes/index-kind.ts';
 import { IndexRows } from '../src/indexes/index-rows.ts';
-import { describedKey } from '../src/shown-key.ts';
+import { describedKey, shownRowKey } from '../src/shown-key.ts';
 
 test('a field with half of a surrogate pair has the key that 0.4 gave it, and a spare key behind that', () => {
   const rows = new IndexRows('users', { id: '1', name: 'a', on: ['a'], unique: true, keys: 'text', isReady: true });
@@ -30,7 +30,7 @@ test('the bytes of index rows 3 stay as they are', () => {
   for (const other of [{ at: 1 }, { size: 2 }, { id: '\x01' }]) expect(keysOf({ ...value, ...other })).toEqual([]);
 });
 
-test('an error names a row by the values of its fields, whatever their types and their order', () => {
+test('a row is shown by its fields, whatever their types and their order, but not in an error', () => {
   const value = { a: 'r\0\u001b', b: new Date(86_400_000), c: -2.5, d: Uint8Array.of(0, 255), e: -7n, f: true };
   const on = Object.keys(value);
   const key = Buffer.concat([collectionPrefix('bookings'), Buffer.from('k')]);
@@ -38,8 +38,9 @@ test('an error names a row by the values of its fields, whatever their types and
     const kind = { fields: on.map(() => ({ ...plainField, descending })), where: [] };
     const rows = new IndexRows('bookings', { id: '1', name: 'a', on, unique, keys: 'text', isReady: true, kind });
     const [row] = rows.rowsOf({ key, value, expiresAtMs: undefined });
-    expect(describedKey(row!.key)).toBe(
-      'the value ["r\\u0000\\u001b", 1970-01-02T00:00:00.000Z, -2.5, 0x00ff, -7n, true] in an index of the collection "bookings"',
+    expect(describedKey(row!.key)).toBe('an index of the collection "bookings"');
+    expect(shownRowKey(row!.key, 'bookings')).toBe(
+      '["r\\u0000\\u001b", 1970-01-02T00:00:00.000Z, -2.5, 0x00ff, -7n, true]',
     );
   }
   expect(describedKey(rewriteKey('bookings', '\x06'))).toBe('an index of the collection "bookings"');

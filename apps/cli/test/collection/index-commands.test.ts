@@ -17,7 +17,9 @@ test('the commands create, keep, read, check and drop an index', async () => {
   };
   await run('put ada {"zip":"7","age":36}');
   await run('put bob {"zip":"7","age":9}');
-  expect(await run('index create zip --on zip --unique', 73)).toContain("the keys 'ada' and 'bob' would both have '7'");
+  expect(await run('index create zip --on zip --unique', 73)).toContain(
+    "the keys 'ada' and 'bob' would have the same fields",
+  );
   expect(await run('index create place --on zip,age --unique')).toBe('index place of users is ready\n');
   expect(await run('put cy {"zip":"7","age":9}', 73)).toContain("index 'place'");
   expect(await run('index list')).toMatch(/users.+place.+zip, age.+yes.+ready/);

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import type { BytePair, EntryAccess } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
-import { checkOptions, invalid, shown } from '../call-options.ts';
+import { checkOptions, invalid, shown, shownKind } from '../call-options.ts';
 import type { BatchWrite } from './batch-write.ts';
 import type { CollectionShape } from './collection-shape.ts';
 import { ConditionError } from './condition-error.ts';
@@ -27,7 +27,7 @@ export function storedWrites<Value, Key>(
   shape: CollectionShape<Value, Key>,
   writes: readonly BatchWrite<unknown, Key>[],
 ): Promise<StoredWrite[]> {
-  if (!Array.isArray(writes)) throw invalid(`batch: expected an array of writes, got ${shown(writes)}`);
+  if (!Array.isArray(writes)) throw invalid(`batch: expected an array of writes, got ${shownKind(writes)}`);
   let isLate = false;
   const stored = Array.from(writes, (write, at) => {
     try {
@@ -49,7 +49,9 @@ function storedWrite<Value, Key>(
   write: BatchWrite<unknown, Key>,
 ): StoredWrite | Promise<StoredWrite> {
   if (write?.type !== 'put' && write?.type !== 'delete')
-    throw invalid(`expected a write whose type is 'put' or 'delete', got ${shown(write)}`);
+    throw invalid(
+      `expected a write whose type is 'put' or 'delete', got the type ${shown((write as { type?: unknown } | undefined)?.type)}`,
+    );
   checkOptions(write.type, write, fieldsOf[write.type]);
   const { ifVersion } = write;
   if (ifVersion !== undefined && ifVersion !== null) parseVersion('ifVersion', ifVersion);

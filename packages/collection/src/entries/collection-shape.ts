@@ -325,6 +325,9 @@ export class CollectionShape<Value, Key> {
   }
 
   #unreadable(storedKey: Uint8Array, error: unknown): Error {
+    // A parser quotes its input, which is the stored value.
+    if ((error as Error)?.name === 'SyntaxError')
+      return invalid(`${this.describe(storedKey)}: the codec's decode has thrown a SyntaxError for the stored value`);
     const text = `${this.describe(storedKey)}: ${(error as Error).message}`;
     return new TransactionError('invalidArgument', text, error instanceof TransactionError ? {} : { cause: error });
   }

@@ -17,8 +17,7 @@ export const incrementOptions: object = { ...expiryOptions, min: true, max: true
 
 /** An increment or a patch whose sum would lie beyond `min` or `max`. Its code is `outOfBounds`, and nothing was written. */
 export class BoundsError extends TransactionError {
-  /** The number that the call has found; 0 for an absent key or field. */
-  readonly value: number;
+  readonly #value: number;
   /** The field of a patch. A plain number has none. */
   declare readonly path?: string;
 
@@ -32,10 +31,15 @@ export class BoundsError extends TransactionError {
   ) {
     const beyond = value + by < min ? `below the min of ${min}` : `above the max of ${max}`;
     const field = path === '' ? '' : `the field ${shown(path)} in `;
-    super('outOfBounds', `${call}: ${field}${place} is ${value}, and adding ${by} would leave it ${beyond}`);
+    super('outOfBounds', `${call}: adding ${by} would leave ${field}${place} ${beyond}`);
     this.name = 'BoundsError';
-    this.value = value;
+    this.#value = value;
     if (path !== '') this.path = path;
+  }
+
+  /** The number that the call has found; 0 for an absent key or field. A logged error does not show it. */
+  get value(): number {
+    return this.#value;
   }
 }
 

@@ -14,8 +14,8 @@ export class DuplicateError extends TransactionError {
   readonly keys: readonly [unknown, unknown];
   readonly #storedKeys: readonly [Uint8Array, Uint8Array];
 
-  /** For Flotilla's own use. `rows` are the `IndexRows`, whose type is no part of the interface, and `fields` are the fields as text. */
-  constructor(rows: object, storedKeys: readonly [Uint8Array, Uint8Array], fields: string) {
+  /** For Flotilla's own use. `rows` are the `IndexRows`, whose type is no part of the interface. */
+  constructor(rows: object, storedKeys: readonly [Uint8Array, Uint8Array]) {
     assert(rows instanceof IndexRows, 'only Flotilla makes this error');
     const { collection, index } = rows;
     const shape = shapeOf(rows);
@@ -29,7 +29,7 @@ export class DuplicateError extends TransactionError {
     };
     const keys = [keyOf(storedKeys[0]), keyOf(storedKeys[1])] as const;
     const place = `index ${shown(index.name)} of collection ${shown(collection)}`;
-    const text = `${place} is unique, and the keys ${keys.map(shownOwnKey).join(' and ')} would both have ${fields}`;
+    const text = `${place} is unique, and the keys ${keys.map(shownOwnKey).join(' and ')} would have the same fields in it`;
     super('duplicate', text, { key: bytesOf(storedKeys[1]) });
     this.name = 'DuplicateError';
     this.collection = collection;

@@ -257,8 +257,8 @@ function failureOf({ failures }: IndexCatalog, rows: IndexRows): TransactionErro
     return new TransactionError('cancelled', `index ${shown(name)} was dropped during its build`);
   if (failure.keys === undefined) return invalid(failure.message);
   const [first, second] = failure.keys;
-  const error = new DuplicateError(rows, [Buffer.from(first, 'base64'), Buffer.from(second, 'base64')], '');
-  error.message = `${failure.message}; the index was not created`;
+  const error = new DuplicateError(rows, [Buffer.from(first, 'base64'), Buffer.from(second, 'base64')]);
+  error.message = `${error.message}; the index was not created`;
   return error;
 }
 

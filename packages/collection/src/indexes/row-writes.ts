@@ -10,7 +10,6 @@ import {
   type Row,
   type RowChange,
 } from '@flotilla/txn-format';
-import { shown } from '../call-options.ts';
 import { DuplicateError } from './duplicate-error.ts';
 import { checkRows } from './index-row.ts';
 
@@ -186,7 +185,7 @@ async function holdersOf(
   );
 }
 
-function duplicateOf(rows: IndexRows, holder: Row, { parts, value }: Row): DuplicateError {
+function duplicateOf(rows: IndexRows, holder: Row, { value }: Row): DuplicateError {
   const keys = [rows.entryKeyOf(holder.value), rows.entryKeyOf(value)] as const;
-  return new DuplicateError(rows, keys, shown(parts.length === 1 ? parts[0] : parts));
+  return new DuplicateError(rows, keys);
 }

@@ -58,7 +58,7 @@ export function stateOf(collection: string, value: unknown): MigrationState {
   if (isRising && (lease === undefined || (typeof lease?.id === 'string' && lease.ms > 0)))
     return value as MigrationState;
   throw invalid(
-    `migrate: key 'state' of collection ${shown(collection)} should be like { "done": [1, 2] }, and is ${shown(value)}`,
+    `migrate: key 'state' of collection ${shown(collection)} should be like { "done": [1, 2] }, and is not`,
   );
 }
 

@@ -1,7 +1,7 @@
 // From the argument of `patch` to a patch as data.
 import { isPlainObject } from '@flotilla/runtime/internal';
 import { isPatchPath, type Patch, type Sum } from '@flotilla/txn-format/internal';
-import { checkOptions, invalid, shown } from '../call-options.ts';
+import { checkOptions, invalid, shown, shownKind } from '../call-options.ts';
 
 type Amount = number | bigint;
 
@@ -9,12 +9,13 @@ const known = { increment: true, set: true, remove: true, min: true, max: true, 
 
 /** The result shares only the values of `set` and `initial` with the argument. @throws {TransactionError} with code `invalidArgument`. */
 export function checkedPatch(given: unknown): Patch {
-  if (!isPlainObject(given)) throw invalid(`patch: expected an object such as { increment, set }, got ${shown(given)}`);
+  if (!isPlainObject(given))
+    throw invalid(`patch: expected an object such as { increment, set }, got ${shownKind(given)}`);
   checkOptions('patch', given, known);
   const { increment, initial, max, min, remove = [], set = {} } = given;
   if (increment === undefined && given['set'] === undefined && given['remove'] === undefined)
     throw invalid('patch: needs increment, set or remove');
-  if (!isPlainObject(set)) throw invalid(`set: expected an object of paths and values, got ${shown(set)}`);
+  if (!isPlainObject(set)) throw invalid(`set: expected an object of paths and values, got ${shownKind(set)}`);
   if (!Array.isArray(remove)) throw invalid(`remove: expected an array of paths, got ${shown(remove)}`);
   const amounts = amountsOf(increment);
   const fields = Object.entries(set);

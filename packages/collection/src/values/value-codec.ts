@@ -3,7 +3,7 @@ import { copyToBuffer } from '@flotilla/runtime';
 import { utf8TextFrom } from '@flotilla/runtime/internal';
 import { TransactionError, toBytes } from '@flotilla/txn-client';
 import { decodeStructured, isStructured } from '@flotilla/txn-format';
-import { invalid, shown } from '../call-options.ts';
+import { invalid, shown, shownKind } from '../call-options.ts';
 import { exactJson } from './exact-json.ts';
 import { encodeStructured } from './structured-value.ts';
 import { isSchema, type ValueSchema } from './value-schema.ts';
@@ -71,13 +71,17 @@ export function contentCodecOf(kind: ValueKind): ContentCodec {
 /** @throws {TransactionError} with code `invalidArgument` for what is no well-formed string. */
 export function bytesOfText(field: string, text: unknown): Uint8Array {
   if (typeof text === 'string') return toBytes(field, text);
-  throw invalid(`${field}: must be a string in this collection, got ${shown(text)}`);
+  throw invalid(
+    `${field}: must be a string in this collection, got ${field === 'value' ? shownKind(text) : shown(text)}`,
+  );
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for what is no Uint8Array. */
 export function checkedBytes(field: string, bytes: unknown): Uint8Array {
   if (types.isUint8Array(bytes)) return bytes;
-  throw invalid(`${field}: must be bytes in this collection, got ${shown(bytes)}`);
+  throw invalid(
+    `${field}: must be bytes in this collection, got ${field === 'value' ? shownKind(bytes) : shown(bytes)}`,
+  );
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for bytes that are no UTF-8. */
@@ -103,5 +107,5 @@ function encodeBy(codec: ValueCodec, value: unknown): Uint8Array {
   }
   if (typeof content === 'string') return toBytes('value', content);
   if (types.isUint8Array(content)) return content;
-  throw invalid(`values: encode must return a string or bytes, got ${shown(content)}`);
+  throw invalid(`values: encode must return a string or bytes, got ${shownKind(content)}`);
 }

@@ -34,8 +34,16 @@ export function isSchema(given: unknown): given is ValueSchema {
 export function outputOf(result: SchemaResult<unknown>, hint = ''): unknown {
   const { issues } = result;
   if (issues === undefined) return result.value;
-  const lines = issues.slice(0, 5).map((issue) => `value${pathOf(stepsOf(issue))}: ${issue.message}`);
+  const lines = issues.slice(0, 5).map((issue) => `value${pathOf(stepsOf(issue))}: ${withoutInput(issue.message)}`);
   throw new TransactionError('invalidArgument', lines.join('; ') + hint, { issues });
+}
+
+/** A schema's message without the quoted value, which valibot, ArkType and zod 3 add. A type, as in `received number`, stays. */
+function withoutInput(message: string): string {
+  return String(message)
+    .replace(/(:|,| but) received (["'\d-]|true$|false$).*/is, '')
+    .replace(/ \(was (?!missing\)|an? \w+\)).*/s, '')
+    .replace(/ ?\(["\d{[-].*\)(?= must be)/s, '');
 }
 
 /** The path of the part that an issue is about. */

@@ -67,7 +67,8 @@ export function parseConfigValue<T>(
 function jsonOf(key: string, value: string): unknown {
   try {
     return JSON.parse(value);
-  } catch (cause) {
-    throw new ValidationError(`configuration ${JSON.stringify(key)}: value: is not JSON`, { cause });
+  } catch {
+    // The parser's error is no cause, because it quotes the value.
+    throw new ValidationError(`configuration ${JSON.stringify(key)}: value: is not JSON`);
   }
 }

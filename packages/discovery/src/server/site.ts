@@ -58,7 +58,7 @@ export async function createSite(options: SiteOptions): Promise<OtherRequests> {
   app.get('/status', async () => options.node()?.status() ?? {});
   app.setErrorHandler(async (error: Error & { readonly statusCode?: number }, request, reply) => {
     const statusCode = error.statusCode ?? 500;
-    if (statusCode >= 500) logger.error('an HTTP request failed', { url: request.url, error });
+    if (statusCode >= 500) logger.error('an HTTP request failed', { url: request.url.split('?', 1)[0], error });
     return reply.code(statusCode).send({ error: statusCode >= 500 ? 'internal error' : error.message });
   });
   await app.ready();

@@ -75,7 +75,7 @@ test('a refusal rolls its transaction back, unless the function catches it', asy
     code: 'outOfBounds',
     isRetryable: false,
     attempts: 1,
-    message: "increment: key 'rope' of collection 'stock' is 2, and adding -3 would leave it below the min of 0",
+    message: "increment: adding -3 would leave key 'rope' of collection 'stock' below the min of 0",
   });
   expect(await cluster.run(stock.has('rope'))).toBe(false);
   await cluster.run(order(() => {}));

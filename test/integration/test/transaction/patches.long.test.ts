@@ -102,8 +102,7 @@ test.each(Object.entries<Way>(ways))('debits and their receipts commit together,
       }, way.isolation)
       .catch((error: unknown) => (error instanceof BoundsError ? error.message : error));
   const outcomes = await cluster.run(Promise.all(Array.from({ length: 16 }, (_, id) => debit(clients[id % 2]!, id))));
-  const refusal =
-    "patch: the field 'cents' in key 'a' of collection 'totals' is 0, and adding -1 would leave it below the min of 0";
+  const refusal = "patch: adding -1 would leave the field 'cents' in key 'a' of collection 'totals' below the min of 0";
   expect(outcomes.filter(Boolean)).toEqual(Array(4).fill(refusal));
   expect(runs).toBe(16);
   expect(await cluster.run(receiptsOf(db).getMany(outcomes.map((_, id) => `${id}`)))).toEqual(
