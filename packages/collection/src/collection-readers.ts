@@ -4,6 +4,7 @@ import { observed, observeMethods, subjectOf } from '@flotilla/client/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { FenceHolder, SnapshotReader } from '@flotilla/txn-client';
 import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
+import { invalid, shown } from './call-options.ts';
 import type { Collection } from './collection-calls.ts';
 import { CollectionView, TransactionCollection } from './collection-view.ts';
 import { type Home, shapeOf, uniquenessOf } from './entries/collection-home.ts';
@@ -12,6 +13,7 @@ import { writeFencesOf } from './entries/write-fence.ts';
 import type { DeclaredView, Declaring } from './indexes/declared-indexes.ts';
 import { keyCalls, keyReads } from './observed-calls.ts';
 import { PendingUpdates } from './pending-updates.ts';
+import { outsideClosures } from './running-closures.ts';
 
 /**
  * A collection with declared indexes, as `in` takes it. It has all names of `Collection`, so that a program's own `in` for collections fits.
@@ -128,6 +130,11 @@ export class DatabaseTransaction<Data> extends ClientTransaction<Data> implement
     );
     this.#views.set(target, observed(view, subjectOf(collection)));
     return view;
+  }
+
+  outside<Result>(work: () => Result): Result {
+    if (typeof work === 'function') return outsideClosures(work, this.#home);
+    throw invalid(`outside: expected a function, as in tx.outside(() => audit.add(record)), got ${shown(work)}`);
   }
 
   /** Counts from 0. With the start timestamp, the number names something that this transaction makes. */

@@ -39,16 +39,16 @@ export const scanOptions: object = { ...boundOptions, ...whereOption, limit: tru
 /** A collection in one snapshot. */
 export class CollectionView<Value, Key = string> {
   readonly #shape: CollectionShape<Value, Key>;
-  readonly #reader: (keys?: readonly Uint8Array[]) => PairReader | Promise<PairReader>;
+  readonly #reader: (of?: readonly Uint8Array[] | ByteRange) => PairReader | Promise<PairReader>;
 
   static {
     observeMethods(CollectionView.prototype, viewCalls satisfies CallPlans<CollectionView<unknown>, 'by'>);
   }
 
-  /** For `snapshot.in` and `tx.in`. `reader` is told the keys of a read that names them. */
+  /** For `snapshot.in` and `tx.in`. `reader` is told the keys or the range of a read, but nothing by a lookup. */
   constructor(
     shape: CollectionShape<Value, Key>,
-    reader: (keys?: readonly Uint8Array[]) => PairReader | Promise<PairReader>,
+    reader: (of?: readonly Uint8Array[] | ByteRange) => PairReader | Promise<PairReader>,
   ) {
     this.#shape = shape;
     this.#reader = reader;
@@ -145,7 +145,7 @@ export class CollectionView<Value, Key = string> {
     const stored = this.#shape.storedRange(range);
     const aggregation = new Aggregation(this.#shape, range);
     const check = checkOfKeys(this.#shape, range);
-    const coming = this.#reader();
+    const coming = this.#reader(stored);
     await aggregateRange(types.isPromise(coming) ? await coming : coming, stored, aggregation);
     if (check !== undefined) await check(aggregation.totals.count > 0);
     return aggregation;
@@ -180,13 +180,13 @@ export class CollectionView<Value, Key = string> {
 
 /** The only layer of a scan that hands out single entries. */
 export async function* itemsOf<Item>(
-  reader: () => PairReader | Promise<PairReader>,
+  reader: (range: ByteRange) => PairReader | Promise<PairReader>,
   range: ByteRange,
   selector: Selector | undefined,
   limit: number,
   itemOf: (pair: BytePair) => Item,
 ): AsyncGenerator<Item> {
-  const coming = reader();
+  const coming = reader(range);
   const runs = selectedRuns(types.isPromise(coming) ? await coming : coming, range, selector, limit);
   for await (const run of runs) for (const pair of run) yield itemOf(pair);
 }
@@ -215,7 +215,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     runtime: Runtime,
     noteValue?: () => void,
   ) {
-    super(shape, (keys) => writer.reader(keys ?? shape.prefix));
+    super(shape, (of) => writer.reader(of ?? shape.storedRange({})));
     this.#shape = shape;
     this.#writer = writer;
     this.#updates = updates;
@@ -286,7 +286,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   }
 
   /**
-   * Changes fields of the key's newest value when the transaction commits. This reads nothing, and so conflicts with no other write. A patch that is
+   * Changes fields of the key's newest value when the transaction commits. Unless the transaction also reads the key, this conflicts with no other write. A patch that is
    * refused makes the commit fail, for a bound with a `BoundsError`. `ttlMs` and `expiresAt` apply when the key is created.
    */
   patch<Same = Value>(key: Key, patch: Patch<NoInfer<Same>>, options?: ExpiryOptions): void {

@@ -1,6 +1,7 @@
 export type { DeclaredCollection, QueryableCollection } from './collection-calls.ts';
 export { DatabaseSnapshot, DatabaseTransaction, type DeclaredCalls, type DeclaredReads } from './collection-readers.ts';
 export { type CollectionSize, estimateSizes } from './collection-sizes.ts';
+export { homeOf } from './entries/collection-home.ts';
 export type { CollectionOptions } from './entries/collection-shape.ts';
 export { type KeyPage, readKeyPage } from './entries/key-page.ts';
 export type {
@@ -33,6 +34,7 @@ export {
   startsWith,
 } from './rows/operators.ts';
 export type { GroupBy, Where } from './rows/where-calls.ts';
+export { outsideClosures, refusalInClosure, refuseInClosures, runAsClosure } from './running-closures.ts';
 export { encodeStructured, textOfValue } from './values/structured-value.ts';
 export { hearRetries } from './watch/collection-watch.ts';
 export type { ChangeCalls, ChangeRange, ChangesOptions, Commit, CommitChange } from './watch/commit-calls.ts';

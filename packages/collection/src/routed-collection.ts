@@ -59,6 +59,7 @@ import { Aggregation, aggregateOptions } from './rows/aggregation.ts';
 import { checkedItems, checkKindsWith, checkOfKeys, misfitCheckOfKeys } from './rows/bound-kinds.ts';
 import { aggregateRange } from './rows/selected-reads.ts';
 import { selectorOf, whereOption } from './rows/where.ts';
+import { refuseInClosures } from './running-closures.ts';
 import type { ChangeWithPrevious, WatchOptions } from './watch/watch-calls.ts';
 import { watchOf } from './watch/watch-wording.ts';
 import { storedRangeOf } from './watch/watched-ranges.ts';
@@ -95,6 +96,21 @@ export class RoutedCollection<Value, Key> implements QueryableCollection<Value, 
   #lastIndex: { readonly name: string; readonly view: QueryableIndex<Value, Key> } | undefined;
 
   static {
+    refuseInClosures(RoutedCollection.prototype, (collection) => collection.#deps.home, {
+      put: 'tx.in(collection).put(…)',
+      add: 'tx.in(collection).add(…)',
+      delete: 'tx.in(collection).delete(…)',
+      update: 'tx.in(collection).update(…)',
+      increment: 'tx.in(collection).increment(…)',
+      patch: 'tx.in(collection).patch(…)',
+      touch: 'tx.in(collection).update(key, (value) => value, { ttlMs })',
+      batch: 'tx.in(collection).put(…) or delete(…) for each entry',
+      clear: 'tx.in(collection).delete(…) for each key',
+      rewrite: undefined,
+      createIndex: undefined,
+      ensureIndexes: undefined,
+      dropIndex: undefined,
+    });
     observeMethods(
       RoutedCollection.prototype,
       collectionCalls satisfies CallPlans<RoutedCollection<unknown, string>, 'by'>,

@@ -9,6 +9,7 @@ import {
   oneRow,
 } from '@flotilla/client/internal';
 import type { Clock } from '@flotilla/runtime';
+import { outsideClosures } from '@flotilla/transaction/internal';
 import type { ObserveOptions, SlowCall } from './observe-options.ts';
 
 /** The calls of a database's view as bytes. */
@@ -87,7 +88,7 @@ function harmless(listener: (call: SlowCall) => unknown): (call: SlowCall) => vo
   };
   return (call) => {
     try {
-      Promise.resolve(listener(call)).catch(warn);
+      Promise.resolve(outsideClosures(() => listener(call))).catch(warn);
     } catch (error) {
       warn(error);
     }

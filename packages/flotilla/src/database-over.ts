@@ -4,7 +4,7 @@ import { coordinatorOver } from '@flotilla/coordination';
 import type { SessionList } from '@flotilla/coordination/internal';
 import { CloseWaits } from '@flotilla/runtime/internal';
 import { createTransactionClient } from '@flotilla/transaction';
-import type { TransactionClient } from '@flotilla/transaction/internal';
+import { homeOf, refusalInClosure, type TransactionClient } from '@flotilla/transaction/internal';
 import { Database, type DatabaseParts } from './database.ts';
 import type { ObserveOptions } from './observe-options.ts';
 
@@ -45,6 +45,10 @@ export function databaseOver(
   if (schedulers !== undefined) prepareRoutes(routes, schedulerClient);
   const shared = { runtime, schedulerClient, routes };
   const closeWaits = new CloseWaits(runtime, warnOfClose);
+  const checkConfigWrite = (): void => {
+    const refusal = refusalInClosure(homeOf(shared), 'a write of db.config');
+    if (refusal !== undefined) throw refusal;
+  };
   return new Database({
     client: createRawClient({ ...shared, config }),
     transact(encoding) {
@@ -58,7 +62,8 @@ export function databaseOver(
       onTransact?.(client);
       return client;
     },
-    coordinate: () => coordinatorOver({ ...shared, closeWaits, maxWaitMs, schedulers, sessions, timeoutMs }),
+    coordinate: () =>
+      coordinatorOver({ ...shared, checkConfigWrite, closeWaits, maxWaitMs, schedulers, sessions, timeoutMs }),
     cluster: shared,
     closeWaits,
     observe,

@@ -34,6 +34,7 @@ import type {
   QueueFactory,
   TransactionClient,
 } from '@flotilla/transaction/internal';
+import { homeOf, refuseInClosures } from '@flotilla/transaction/internal';
 import { closeWaitsOf } from './adapted-database.ts';
 import { type BackupOptions, backUp } from './backup.ts';
 import type { ClusterAccess } from './cluster-access.ts';
@@ -164,6 +165,7 @@ export class Database implements AsyncDisposable {
       this.#transact().changes(ranges, options),
     )) as ChangeCalls['changes'];
   readonly #parts: DatabaseParts;
+  readonly #home: ReturnType<typeof homeOf>;
   readonly #observer: DatabaseObserver;
   readonly #closing = new AbortController();
   readonly #singleClose: SingleClose;
@@ -172,6 +174,12 @@ export class Database implements AsyncDisposable {
   #byteTransactions: TransactionClient<Uint8Array> | undefined;
 
   static {
+    // Raw keys take no part in transactions, and `tx.put` writes another set of keys.
+    refuseInClosures(Database.prototype, (db) => db.#home, {
+      put: undefined,
+      delete: undefined,
+      deletePrefix: undefined,
+    });
     observeMethods(Database.prototype, databaseCalls);
   }
 
@@ -179,6 +187,7 @@ export class Database implements AsyncDisposable {
   constructor(parts: DatabaseParts) {
     const observer = new DatabaseObserver(parts.cluster.runtime.clock, parts.observe, parts.address);
     this.#parts = parts;
+    this.#home = homeOf(parts.cluster);
     this.#observer = observer;
     this.#singleClose = new SingleClose(parts.cluster.runtime);
     if (parts.closeWaits) closeWaitsOf.set(this, { runtime: parts.cluster.runtime, waits: parts.closeWaits });

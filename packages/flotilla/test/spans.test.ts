@@ -167,7 +167,7 @@ test('a transaction has its runs, its commit, and its calls below it', async () 
   const traces = recordTraces();
   await db.transaction(async (tx) => {
     const value = (await tx.in(items).get('a')) ?? 0;
-    if (tx.attempt === 1) await items.increment('a');
+    if (tx.attempt === 1) await tx.outside(() => items.increment('a'));
     tx.in(items).put('a', value + 1);
   });
   const spans = traces.take();

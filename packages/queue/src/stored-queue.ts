@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import type { Home } from '@flotilla/collection';
 import {
   callOptions,
   checkOptions,
@@ -8,7 +9,7 @@ import {
   type CollectionCallOptions as Options,
   shown,
 } from '@flotilla/collection';
-import type { DatabaseTransaction } from '@flotilla/collection/internal';
+import { type DatabaseTransaction, outsideClosures, refuseInClosures } from '@flotilla/collection/internal';
 import { TransactionError } from '@flotilla/txn-client';
 import { type CallPlans, observeAs, observeMethods, subjectOf, WaitQueue } from '@flotilla/txn-client/internal';
 import { AddBatcher } from './add-batcher.ts';
@@ -64,8 +65,18 @@ export class StoredQueue<Value> implements Queue<Value> {
   readonly #reader: JobReader<Value>;
   readonly #activity: QueueActivity;
   readonly #batcher: AddBatcher;
+  readonly #home: Home;
 
   static {
+    refuseInClosures(StoredQueue.prototype, (queue) => queue.#home, {
+      add: 'tx.in(queue).add(…)',
+      addMany: 'tx.in(queue).add(…) for each job',
+      remove: 'tx.in(queue).remove(…)',
+      retry: undefined,
+      clear: undefined,
+      schedule: undefined,
+      unschedule: undefined,
+    });
     observeMethods(StoredQueue.prototype, queueCalls satisfies CallPlans<StoredQueue<unknown>, 'list' | 'work'>);
   }
 
@@ -74,6 +85,7 @@ export class StoredQueue<Value> implements Queue<Value> {
     this.#store = new QueueStore(name, options, deps);
     this.#reader = new JobReader(this.#store);
     this.#activity = deps.activity;
+    this.#home = deps.home;
     this.#batcher = new AddBatcher({
       addAll: (jobs) => this.#addAll(jobs),
       clock: deps.runtime.clock,
@@ -118,7 +130,9 @@ export class StoredQueue<Value> implements Queue<Value> {
   work(handler: (job: RunningJob<Value>) => unknown, options?: WorkOptions<Value>): QueueWorker {
     if (typeof handler !== 'function') throw invalid(`work: expected a function, got ${shown(handler)}`);
     const settings = workSettingsOf(options, this.#store.runtime.random);
-    return this.#activity.start(() => new LeasingWorker(this.#store, handler, settings, subjectOf(this)));
+    const start = () => new LeasingWorker(this.#store, handler, settings, subjectOf(this));
+    // Handlers are no part of a closure that has started their worker.
+    return this.#activity.start(() => outsideClosures(start));
   }
 
   async counts(options?: Options): Promise<QueueCounts> {

@@ -25,6 +25,10 @@ export type {
 } from '@flotilla/collection/internal';
 export {
   encodeStructured,
+  homeOf,
+  outsideClosures,
+  refusalInClosure,
+  refuseInClosures,
   textOfValue,
 } from '@flotilla/collection/internal';
 export type { FailedJob, Queue, QueueCalls, QueueFactory } from '@flotilla/queue/internal';

@@ -18,7 +18,13 @@ import {
   UpdateLines,
 } from '@flotilla/collection';
 import type { ChangeCalls, ChangesOptions, CollectionOptions, MigrationSteps } from '@flotilla/collection/internal';
-import { type CollectionSize, commitsOf, estimateSizes, removeRetiredRows } from '@flotilla/collection/internal';
+import {
+  type CollectionSize,
+  commitsOf,
+  estimateSizes,
+  refuseInClosures,
+  removeRetiredRows,
+} from '@flotilla/collection/internal';
 import type { QueueDependencies, QueueOptions } from '@flotilla/queue';
 import { QueueActivity, queueCollectionPrefix, StoredQueue } from '@flotilla/queue';
 import { type QueueCalls, type QueueFactory, queueDependencies } from '@flotilla/queue/internal';
@@ -124,6 +130,15 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
   readonly #schedulerClient: SchedulerClient;
   readonly #singleClose: SingleClose;
 
+  static {
+    const nested = 'these steps with the `tx` of the enclosing transaction';
+    refuseInClosures(RoutingTransactionClient.prototype, (client) => client.#transactions.home, {
+      transaction: nested,
+      begin: nested,
+      migrate: undefined,
+    });
+  }
+
   constructor(options: TransactionClientOptions, codec: DataCodec<Data>) {
     const { runtime, schedulerClient } = options;
     const indexes = new IndexKeeper(() => this.#transactions.deps);
@@ -148,6 +163,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
       indexes,
     };
     this.#queues = {
+      home: transactions.home,
       runtime,
       retryQueue,
       activity: new QueueActivity(),

@@ -3,7 +3,7 @@ import type { RawClientConfig, StoreChannels } from '@flotilla/client';
 import { currentCall, during } from '@flotilla/client/internal';
 import { type CallKind, type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import type { CollectionCalls, ConfinedDependencies, Home } from '@flotilla/collection';
-import { DatabaseSnapshot, DatabaseTransaction } from '@flotilla/collection/internal';
+import { DatabaseSnapshot, DatabaseTransaction, homeOf, runAsClosure } from '@flotilla/collection/internal';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
 import { backoffMs, type CloseOptions, TransientMap } from '@flotilla/runtime';
 import { CloseWaits, Closing } from '@flotilla/runtime/internal';
@@ -84,6 +84,11 @@ export interface SnapshotOptions {
 export type JoinCalls = CollectionCalls & {
   /** Adds jobs to a queue in this transaction. */
   in<Value, Input>(queue: Queue<Value, Input>): TransactionQueue<Input>;
+  /**
+   * Calls `work` at once, and returns its result. In it the database takes the writes and transactions that it refuses inside a closure. They
+   * are no part of this transaction: they outlast its rollback, and each run repeats them.
+   */
+  outside<Result>(work: () => Result): Result;
   /** As `getForUpdate` for a list, with one request for each region. The values have the order of the keys. */
   getManyForUpdate<Data>(
     this: ReadView<Data>,
@@ -96,7 +101,7 @@ export type JoinCalls = CollectionCalls & {
 export interface RunPlan {
   /** The weight with which the call waits for admission. Without one it is the client's own work, or a part of a call, and does not wait. */
   readonly weight?: number | undefined;
-  /** Whether the closure is the program's own. */
+  /** Whether the closure is the program's own. Any other has snapshot isolation. */
   readonly isOfProgram?: boolean;
   /** Whether the first run goes without a snapshot, where it can. */
   readonly beginsWithoutSnapshot?: boolean;
@@ -111,7 +116,10 @@ export const transactionWeight = 2;
 const opening: CallKind = { line: 'others', isRequestsOnly: true };
 
 /** What a transaction knows of the call that runs it. */
-type Run = Pick<Beginning, 'attempt' | 'isRepeatable' | 'mayPresume' | 'claim' | 'timeOfRuns' | 'isOfProgram'>;
+type Run = Pick<
+  Beginning,
+  'attempt' | 'isRepeatable' | 'mayPresume' | 'claim' | 'timeOfRuns' | 'isOfProgram' | 'isOfLibrary'
+>;
 
 const byHand: Run = { attempt: 1, isRepeatable: false };
 
@@ -160,10 +168,7 @@ export class TransactionRunner<Data> {
     this.#schedulerClient = schedulerClient;
     this.channels = routing.channels;
     this.closeWaits = options.closeWaits ?? new CloseWaits(runtime);
-    this.home = {
-      clusterId: schedulerClient.clusterId,
-      soleStore: options.localStore?.isAlone === true ? options.localStore : undefined,
-    };
+    this.home = homeOf(options);
     this.deps = {
       config,
       // Half of the time after which an attempt is given up.
@@ -241,6 +246,7 @@ export class TransactionRunner<Data> {
     const { clusterVersion, config, runtime } = this.deps;
     // A new client asks for the version beside its first timestamp, so that it knows after its first lost run.
     clusterVersion.allows('claims');
+    const { isOfProgram = false } = plan;
     let claim: Claim | undefined;
     let age: bigint | undefined;
     let hadSnapshot = false;
@@ -255,13 +261,21 @@ export class TransactionRunner<Data> {
           // A wrong presumption costs a run, and that happens once in a call.
           const mayPresume = isRepeatable && !hadSnapshot && claim === undefined;
           hadSnapshot = true;
-          const run = { attempt, isRepeatable, mayPresume, claim, timeOfRuns: time, isOfProgram: plan.isOfProgram };
+          const run = {
+            attempt,
+            isRepeatable,
+            mayPresume,
+            claim,
+            timeOfRuns: time,
+            isOfProgram,
+            isOfLibrary: !isOfProgram,
+          };
           tx = await this.#begin(options, run, call);
         }
         currentCall()?.noteRun();
         age ??= tx.snapshotVersion as bigint;
         try {
-          const result = await body(tx);
+          const result = await (isOfProgram ? runAsClosure(this.home, () => body(tx)) : body(tx));
           await tx.commit();
           return result;
         } catch (error) {
@@ -280,7 +294,7 @@ export class TransactionRunner<Data> {
           if (!isOurs || attempt >= attempts) throw error;
           // A wrong presumption is the only conflict that needs no other transaction.
           if (attempt >= config.lockAheadAfter && !(failure instanceof PresumptionError))
-            claim = (claim ?? new Claim(age, this.deps, plan.isOfProgram)).add(tx.usedKeys, runMs, failure.key);
+            claim = (claim ?? new Claim(age, this.deps, isOfProgram)).add(tx.usedKeys, runMs, failure.key);
           const lostAtMs = time.spentMs;
           const mayRun = await during('lock', this.#awaitRun(attempt, claim, time));
           time.heldUpBy(() => failure);
@@ -405,7 +419,7 @@ export class TransactionRunner<Data> {
     const id = this.deps.leaderTimestamps.takeWriteId();
     if (id === undefined) return undefined;
     const { start, startMs } = id;
-    const beginning = { start, startMs, hasNoSnapshot: true, attempt: 1, call, isRepeatable: false };
+    const beginning = { start, startMs, hasNoSnapshot: true, attempt: 1, call, isRepeatable: false, isOfLibrary: true };
     const transaction = new DatabaseTransaction(this.home, beginning, options, this.#codec, this.deps);
     return transaction as DatabaseTransaction<Data> & JoinCalls;
   }

@@ -5,8 +5,8 @@ import { TransactionError } from './transaction-error.ts';
 /** The options with which a transaction begins. */
 export interface BeginOptions {
   /**
-   * `snapshot` unless given. `serializable` also checks at the commit that nothing which was read has changed, which keeps
-   * transactions apart that read what the other writes.
+   * `serializable` unless given: the commit checks that nothing which was read has changed. `snapshot` checks only the keys that the
+   * transaction also writes or patches, and so allows write skew.
    */
   readonly isolation?: 'snapshot' | 'serializable' | undefined;
   /**
@@ -36,8 +36,8 @@ export function checkSignal(signal: AbortSignal | undefined): void {
   if (!isUsableSignal(signal)) throw new TransactionError('invalidArgument', 'signal: must be an AbortSignal');
 }
 
-/** @throws {TransactionError} with code `invalidArgument`: a misspelt isolation would be a weaker one. */
-export function checkBeginOptions({ isolation = 'snapshot', signal, timeoutMs }: BeginOptions): void {
+/** @throws {TransactionError} with code `invalidArgument`. */
+export function checkBeginOptions({ isolation = 'serializable', signal, timeoutMs }: BeginOptions): void {
   checkSignal(signal);
   checkMs('timeoutMs', timeoutMs);
   if (isolation === 'snapshot' || isolation === 'serializable') return;

@@ -9,7 +9,7 @@ export interface ReadRange {
   readonly end: Uint8Array | undefined;
 }
 
-/** The keys on which a run's commit depends. Only a serializable transaction, or one with a fence, depends on what it has read. */
+/** The keys on which a run's commit depends. Of its reads, those are the ones that its commit checks. */
 export interface UsedKeys {
   readonly written: readonly Uint8Array[];
   readonly read?: readonly Uint8Array[] | undefined;

@@ -1,6 +1,7 @@
 import type { kvrpcpb } from '@flotilla/protocol';
-import { hasPrefix, keyText } from '@flotilla/region';
+import { compareKeys, keyText } from '@flotilla/region';
 import { packPatches } from '@flotilla/txn-format/internal';
+import type { ReadRange } from './claimed-keys.ts';
 import type { TransactionConfig } from './config.ts';
 import type { TransactionError } from './transaction-error.ts';
 import { tooManyWrites, type WriteBuffer } from './write-buffer.ts';
@@ -14,6 +15,9 @@ export interface KeyPatch {
   /** The error for a leader's refusal. */
   errorOf(refusal: kvrpcpb.PatchRefusal): TransactionError;
 }
+
+/** The keys that a read is about. */
+export type KeysOrRange = readonly Uint8Array[] | ReadRange;
 
 /** The patches of one key, in their order. */
 export interface PatchedKey {
@@ -89,11 +93,14 @@ export class PatchBuffer {
     return (this.byKey.get(keyText(key))?.previewed ?? 0) > 0;
   }
 
-  /** The patched keys among some keys, or with a prefix, whose previews lack a patch. */
-  withoutPreview(of: readonly Uint8Array[] | Uint8Array): PatchedKey[] {
-    const chosen = Array.isArray(of)
-      ? [...new Set(of.flatMap((key) => this.byKey.get(keyText(key)) ?? []))]
-      : [...this.byKey.values()].filter(({ key }) => hasPrefix(key, of as Uint8Array));
+  /** The patched keys among some keys, or in a range, whose previews lack a patch. */
+  withoutPreview(of: KeysOrRange): PatchedKey[] {
+    const chosen =
+      'start' in of
+        ? [...this.byKey.values()].filter(
+            ({ key }) => compareKeys(of.start, key) <= 0 && (of.end === undefined || compareKeys(key, of.end) < 0),
+          )
+        : [...new Set(of.flatMap((key) => this.byKey.get(keyText(key)) ?? []))];
     return chosen.filter(({ patches, previewed }) => previewed < patches.length);
   }
 

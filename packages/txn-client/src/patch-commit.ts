@@ -3,7 +3,7 @@ import { keyText } from '@flotilla/region';
 import { batchLimitOf } from './batching.ts';
 import type { BytePair } from './byte-pair.ts';
 import type { CallTime } from './call-time.ts';
-import { checkedReadsOf, liesIn } from './checked-reads.ts';
+import { liesIn } from './checked-reads.ts';
 import type { CommitBasis } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import { KeyLocker, type LockingTransaction } from './key-locker.ts';
@@ -130,7 +130,8 @@ export class PatchCommit {
     if ((await requests.batchByRegion(keys, sizeOf, time, batchLimitOf(keys, clusterVersion))).length > 1) return false;
     const { checked } = this.#reads;
     const region = checked && requests.knownRegionOf((keys[0] as PlacedKey).clusterKey);
-    if (checked !== undefined && (region === undefined || !liesIn(checkedReadsOf(checked), region))) return false;
+    if (checked !== undefined && (region === undefined || !liesIn(this.#reads.forLeader(checked), region)))
+      return false;
     this.schemaVersions.clear();
     for (const { key, name } of this.buffer.byKey.values()) {
       const schemaVersion = indexes.versionForPatch?.(key, writes);

@@ -1,5 +1,5 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, keyText, successorOf } from '@flotilla/region';
+import { compareKeys, isReservedRange, keyText, successorOf } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
@@ -21,7 +21,10 @@ export interface ScanProgress {
 
 /** A transaction that checks its reads. */
 export interface Validator {
+  /** The snapshot of the reads. */
   readonly start: bigint;
+  /** The timestamp that the transaction's own locks have, if its snapshot has moved on from that. */
+  readonly ownLocks?: bigint | undefined;
   readonly commit: bigint;
   /** Whether it goes before the transaction with this start, which is about to write what was read. */
   readonly goesBefore: (other: bigint) => boolean;
@@ -30,22 +33,57 @@ export interface Validator {
   readonly claimId?: number | undefined;
   /** Whether scans may still go on, so that their ranges count as they were asked for. */
   readonly isMidway?: boolean;
+  /** Hears of the entry for whose expiry the check fails. */
+  readonly onExpired?: (key: Uint8Array) => void;
 }
 
 const maxRangesUnderWay = 32;
 
 const { Transactions } = flotillapb;
 
-/** The keys and ranges that a serializable transaction has read, to be checked when it commits. */
+/** Keys and ranges that a transaction has read, and the check that they are unchanged. */
 export class ReadSet {
-  /** The entry for whose expiry a check has failed. The next run claims it as if it wrote it, and so waits for the entry's other readers. */
-  expiredKey: Uint8Array | undefined;
-  readonly #keys = new Map<string, { readonly key: Uint8Array }>();
+  /** By `keyText`. */
+  readonly #keys = new Map<string, { readonly key: Uint8Array; isOverwritten: boolean }>();
   readonly #scans: ScanProgress[] = [];
 
   addKey(key: Uint8Array): this {
-    this.#keys.set(keyText(key), { key });
+    this.#keys.set(keyText(key), { key, isOverwritten: false });
     return this;
+  }
+
+  /** Takes in that the transaction puts or deletes the key with this `keyText`. */
+  noteOverwritten(name: string): void {
+    const read = this.#keys.get(name);
+    if (read !== undefined) read.isOverwritten = true;
+  }
+
+  /** A copy without the keys that were overwritten. */
+  withoutOverwritten(): ReadSet {
+    const rest = new ReadSet();
+    for (const [name, read] of this.#keys) if (!read.isOverwritten) rest.#keys.set(name, read);
+    for (const scan of this.#scans) rest.#scans.push(scan);
+    return rest;
+  }
+
+  /** Those of some keys of collections, given by their `keyText`, that were read, alone or as part of a range. */
+  among(keys: ReadonlyMap<string, Uint8Array>): ReadSet {
+    const found = new ReadSet();
+    // A scan of transactional keys jumps over those of collections.
+    const ranges = this.ranges
+      .flatMap(({ end = noKey, start }) => (isReservedRange(start, end) ? { start, end } : []))
+      .sort((one, other) => compareKeys(other.start, one.start));
+    /** The furthest end of the ranges that begin at or before the present key. */
+    let reach: Uint8Array = noKey;
+    for (const name of [...keys.keys()].sort()) {
+      const key = keys.get(name) as Uint8Array;
+      for (let next = ranges.at(-1); next !== undefined && compareKeys(next.start, key) <= 0; next = ranges.at(-1)) {
+        ranges.pop();
+        if (compareKeys(next.end, reach) > 0) reach = next.end;
+      }
+      if (this.#keys.has(name) || compareKeys(key, reach) < 0) found.addKey(key);
+    }
+    return found;
   }
 
   addScan(scan: ScanProgress): void {
@@ -91,13 +129,13 @@ export class ReadSet {
    * @throws {TransactionError} with code `conflict`.
    */
   async validateFor(validator: Validator, deps: ClientDependencies, time: CallTime): Promise<void> {
-    const { claimId, commit, givesWay, goesBefore, isMidway, start } = validator;
+    const { claimId, commit, givesWay, goesBefore, isMidway, onExpired, ownLocks, start } = validator;
     const { resolver } = deps;
-    const passLocks: bigint[] = [];
+    const passLocks = ownLocks === undefined ? [] : [ownLocks];
     const check = async (error: kvrpcpb.KeyError | undefined, step: CallTime): Promise<boolean> => {
       if (error === undefined) return true;
       const { locked, takenKey } = error;
-      this.expiredKey ??= takenKey;
+      if (takenKey !== undefined) onExpired?.(takenKey);
       if (locked === undefined) throw refusalOf(error);
       const { key, lockVersion: other } = locked;
       if (givesWay && !resolver.hasEnded(other)) throw lostTo(key, other);

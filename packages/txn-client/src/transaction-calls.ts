@@ -1,7 +1,7 @@
 import type { CloseOptions } from '@flotilla/runtime';
 import type { LockOptions } from './begin-options.ts';
 import type { DataInput } from './data-codec.ts';
-import type { KeyPatch } from './patch-buffer.ts';
+import type { KeyPatch, KeysOrRange } from './patch-buffer.ts';
 import type { ReadView, ViewReader } from './read-view.ts';
 
 /** The calls of a transaction between its begin and its end. */
@@ -25,8 +25,8 @@ export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPage' | 'r
 
 /** Reads, writes and locks the stored keys of collections in one transaction. */
 export interface EntryAccess {
-  /** A promise while values that were written before are still being checked. The reader shows the patches of the keys that are named, or have this prefix. */
-  readonly reader: (of?: readonly Uint8Array[] | Uint8Array) => PairReader | Promise<PairReader>;
+  /** A promise while values that were written before are still being checked. The reader shows the patches of the keys that are named, or lie in the range, and so reads those keys. */
+  readonly reader: (of?: KeysOrRange) => PairReader | Promise<PairReader>;
   /** `name` is the key's `keyText`, if the caller has that. */
   write(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined, name?: string): void;
   patch?(key: Uint8Array, patch: KeyPatch): void;

@@ -1,7 +1,6 @@
 import type { CloseOptions } from '@flotilla/runtime';
 import { Closing } from '@flotilla/runtime/internal';
 import type { CallTime } from './call-time.ts';
-import { checkedReadsOf } from './checked-reads.ts';
 import { CommitRows } from './commit-rows.ts';
 import { Committer } from './committer.ts';
 import { lostTo } from './contention-errors.ts';
@@ -9,7 +8,6 @@ import type { Fence } from './fences.ts';
 import { PatchCommit } from './patch-commit.ts';
 import { PatchesLeftError } from './patches-left.ts';
 import { PresumptionError } from './presumptions.ts';
-import { ReadSet } from './read-set.ts';
 import { requireFeature } from './required-feature.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
@@ -207,7 +205,7 @@ export class TransactionEnd {
     const raised = fence.raise(await new SnapshotReader(version, deps).get(fence.key, time));
     if (raised !== undefined) writes.set(fence.key, raised);
     // The holder's transactions only read the fence, so that they do not conflict with each other.
-    else this.#reads.checked = (this.#reads.checked ?? new ReadSet()).addKey(fence.key);
+    else this.#reads.checkFence(fence.key);
   }
 
   /** Fixes the writes for one try of the commit. */
@@ -222,13 +220,13 @@ export class TransactionEnd {
     // The leaders would say the same, but only after the transaction had locked keys in other regions.
     const taken = givesWay && earlierLocks === 'none' ? this.#firstClaimedKey() : undefined;
     if (taken !== undefined) throw lostTo(taken);
+    // A transaction without writes needs no validation: it is serialized at its snapshot.
+    const checked = run.hasWrites ? this.#reads.checked : undefined;
     const { mutations, primary } = locks.beginPrewrite(
       this.#rows.schemaVersions,
       this.#reads.presumptions,
       this.#patches,
     );
-    // A transaction without writes needs no validation: it is serialized at its snapshot.
-    const checked = run.hasWrites ? this.#reads.checked : undefined;
     const validate =
       checked === undefined && !this.#rows.areLate
         ? undefined
@@ -238,7 +236,7 @@ export class TransactionEnd {
       primary,
       mutations,
       restsOn: this.#reads.restsOn,
-      reads: checked === undefined || this.#rows.areLate ? undefined : checkedReadsOf(checked),
+      reads: checked === undefined || this.#rows.areLate ? undefined : this.#reads.forLeader(checked),
       patches: this.#patches,
       givesWay,
       hasTimeToGiveWay: () => run.hasTimeToGiveWay,

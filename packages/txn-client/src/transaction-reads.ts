@@ -1,4 +1,6 @@
+import type { kvrpcpb } from '@flotilla/protocol';
 import type { CallTime } from './call-time.ts';
+import { checkedReadsOf } from './checked-reads.ts';
 import type { CommitBasis } from './client-dependencies.ts';
 import { lostTo } from './contention-errors.ts';
 import type { DataCodec } from './data-codec.ts';
@@ -11,21 +13,32 @@ import { toTransactionError } from './transaction-error.ts';
 import type { TransactionRun } from './transaction-run.ts';
 
 /**
- * What a transaction has read, or has presumed in the place of a read.
+ * What a transaction has read, or has presumed in the place of a read, and which of its reads the commit has to check:
+ *
+ * | transaction  | checked, beside its fences                                                     |
+ * | ------------ | ------------------------------------------------------------------------------ |
+ * | serializable | all reads, but for the keys that it overwrites: their prewrite finds any change |
+ * | snapshot     | the keys that it has both read and patched                                     |
  *
  * Invariant: all reads see one snapshot. Its timestamp moves only to a time at which all that was read is still the same.
  */
 export class TransactionReads<Data> {
-  /** What the commit checks: all reads of a serializable transaction, and fences. */
-  checked: ReadSet | undefined;
+  /** The entry for whose expiry a check has failed. The next run claims it as if it wrote it, and so waits for the entry's other readers. */
+  expiredKey: Uint8Array | undefined;
   /** Made by `presumed`. */
   presumptions: Presumptions | undefined;
   /** As `Beginning.mayPresume`. */
   mayPresume: boolean;
   readonly #run: TransactionRun;
   readonly #codec: DataCodec<Data>;
-  /** Kept by a serializable transaction, and by a run under a claim, whose snapshot may have to catch up with a lock. */
+  readonly #isSerializable: boolean;
+  /** All reads. A transaction of the library keeps them only under a claim, where its snapshot may have to catch up with a lock. */
   readonly #noted: ReadSet | undefined;
+  /** Under snapshot isolation, the keys that were patched, by their `keyText`. */
+  #patched: Map<string, Uint8Array> | undefined;
+  readonly #fences: Uint8Array[] = [];
+  #checked: ReadSet | undefined;
+  #hasFailedToCatchUp = false;
   /** Made at the first read. */
   #view: ViewReader<Data> | undefined;
   /** The snapshot's timestamp, once that is later than the start. */
@@ -35,8 +48,54 @@ export class TransactionReads<Data> {
     this.#run = run;
     this.#codec = codec;
     this.mayPresume = run.begin.mayPresume === true;
-    this.checked = run.options.isolation === 'serializable' ? new ReadSet() : undefined;
-    this.#noted = this.checked ?? (run.begin.claim && new ReadSet());
+    const { claim, isOfLibrary = false } = run.begin;
+    this.#isSerializable = !isOfLibrary && run.options.isolation !== 'snapshot';
+    this.#noted = isOfLibrary && claim === undefined ? undefined : new ReadSet();
+  }
+
+  /**
+   * What the commit checks; `undefined` for nothing. Ask before the prewrite begins: from then on the answer stays, because each further try
+   * has to commit in the way that the locks tell others.
+   */
+  get checked(): ReadSet | undefined {
+    if (this.#run.locks.isOpen) this.#checked = this.#toCheck();
+    return this.#checked;
+  }
+
+  /** Checked reads as a prewrite takes them along; `undefined` if it cannot. A leader would check them from the transaction's start on. */
+  forLeader(checked: ReadSet): kvrpcpb.CheckedReads | undefined {
+    return this.#caughtUpTo === undefined ? checkedReadsOf(checked) : undefined;
+  }
+
+  /** The reads that the run after this one claims. */
+  get claimed(): ReadSet | undefined {
+    return this.#hasFailedToCatchUp ? this.#noted : this.#toCheck();
+  }
+
+  /** Has the commit check that a fence is unchanged. */
+  checkFence(key: Uint8Array): void {
+    this.#fences.push(key);
+  }
+
+  /** Takes in that the caller has put or deleted the key with this `keyText`. */
+  noteWritten(name: string): void {
+    this.#noted?.noteOverwritten(name);
+    this.#patched?.delete(name);
+  }
+
+  /** Takes in a patch that the commit will apply to the key's newest value. */
+  notePatched(key: Uint8Array, name: string): void {
+    if (this.#isSerializable) return;
+    this.#patched ??= new Map();
+    this.#patched.set(name, key);
+  }
+
+  #toCheck(): ReadSet | undefined {
+    let reads = this.#isSerializable
+      ? this.#noted?.withoutOverwritten()
+      : this.#patched && this.#noted?.among(this.#patched);
+    for (const key of this.#fences) reads = (reads ?? new ReadSet()).addKey(key);
+    return reads?.size ? reads : undefined;
   }
 
   /** The view, if the transaction has used its snapshot. */
@@ -95,7 +154,18 @@ export class TransactionReads<Data> {
     const { claim, isRepeatable } = this.#run.begin;
     const { start } = this.#run.locks;
     const goesBefore = (other: bigint): boolean => claim !== undefined || other > start;
-    return { start, commit, goesBefore, givesWay: isRepeatable && claim === undefined, claimId: claim?.id };
+    const onExpired = (key: Uint8Array): void => {
+      this.expiredKey ??= key;
+    };
+    const snapshot = this.#caughtUpTo === undefined ? { start } : { start: this.#caughtUpTo, ownLocks: start };
+    return {
+      ...snapshot,
+      commit,
+      goesBefore,
+      givesWay: isRepeatable && claim === undefined,
+      claimId: claim?.id,
+      onExpired,
+    };
   }
 
   /**
@@ -110,14 +180,13 @@ export class TransactionReads<Data> {
     try {
       const now = await time.timestamp(deps.timestamps);
       const size = noted?.size;
-      await noted?.validateFor({ ...this.validator(now), start, isMidway: true }, deps, time);
+      await noted?.validateFor({ ...this.validator(now), isMidway: true }, deps, time);
       const isChecked = noted === undefined ? this.#view === undefined : noted.size === size;
       if (!isChecked || now < newest) throw lostTo(key, newest);
       this.#caughtUpTo = now;
       this.#view?.moveTo(this.snapshotReader());
     } catch (cause) {
-      // The next run claims the reads too.
-      this.checked = noted;
+      this.#hasFailedToCatchUp = true;
       throw await this.#run.fail(time.explain(cause));
     }
   }

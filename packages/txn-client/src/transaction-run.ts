@@ -32,6 +32,11 @@ export interface Beginning {
   readonly timeOfRuns?: CallTime | undefined;
   /** Whether the closure is the program's, and so may have forgotten an await. */
   readonly isOfProgram?: boolean | undefined;
+  /**
+   * Whether the transaction is the library's own, as that of a queue, an index or a single write. Those are written for snapshot isolation:
+   * they write or lock every key on which they depend, and they patch nothing.
+   */
+  readonly isOfLibrary?: boolean | undefined;
   /** Whether the upkeep of indexes may presume what it would have to read. A further run has to follow a conflict then. */
   readonly mayPresume?: boolean | undefined;
   /** The claim under which the transaction runs again. */

@@ -11,7 +11,7 @@ import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts'
 import { type Fence, type FenceHolder, fenceOf } from './fences.ts';
 import { LockingReads } from './locking-reads.ts';
 import { optionCheck } from './option-check.ts';
-import type { KeyPatch } from './patch-buffer.ts';
+import type { KeyPatch, KeysOrRange } from './patch-buffer.ts';
 import { ownScanOptions, type Pair, type ScanOptions } from './read-view.ts';
 import type { EntryAccess, PairReader, Transaction } from './transaction-calls.ts';
 import { TransactionEnd } from './transaction-end.ts';
@@ -202,10 +202,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** What the next run has to have to itself, after this one has lost. */
   get usedKeys(): UsedKeys {
-    const { checked } = this.#reads;
-    const expired = checked?.expiredKey;
+    const { claimed, expiredKey: expired } = this.#reads;
     // A claim on a key that is only patched would hold up all its patchers. But two runs that have claimed it as read would keep each other out.
-    const claimsPatches = (checked?.size ?? 0) > 0 || this.#run.begin.claim !== undefined;
+    const claimsPatches = (claimed?.size ?? 0) > 0 || this.#run.begin.claim !== undefined;
     const written = [
       ...this.ownKeys,
       ...(claimsPatches ? Array.from(this.#run.patches.byKey.values(), ({ key }) => key) : []),
@@ -213,8 +212,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       ...(expired === undefined ? [] : [expired]),
     ];
     // A scan that stops early may stop elsewhere each time. If the part that was read did not suffice, the whole range is claimed.
-    const ranges = this.#run.begin.claim === undefined ? checked?.ranges : checked?.askedRanges;
-    const read = checked?.keys;
+    const ranges = this.#run.begin.claim === undefined ? claimed?.ranges : claimed?.askedRanges;
+    const read = claimed?.keys;
     return { written, read, ranges: this.#choice === undefined ? ranges : [...(ranges ?? []), this.#choice] };
   }
 
@@ -244,8 +243,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#set(key, value, name);
   }
 
-  #set(key: Uint8Array, value: Uint8Array | undefined, name?: string): void {
+  #set(key: Uint8Array, value: Uint8Array | undefined, name = keyText(key)): void {
     this.#run.writes.set(key, value, name);
+    this.#reads.noteWritten(name);
     if (this.#hasPatches) this.#run.patches.noteWritten(key);
   }
 
@@ -257,17 +257,21 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     open.noteWrite();
     this.#hasPatches = true;
     const name = keyText(key);
-    if (open.writing === undefined && !patches.isWritten(name)) patches.add(key, name, patch);
+    const add = (): void => {
+      patches.add(key, name, patch);
+      this.#reads.notePatched(key, name);
+    };
+    if (open.writing === undefined && !patches.isWritten(name)) add();
     else {
       open.writeInTurn(async () => {
         if (patches.isWritten(name)) writes.set(key, await patch.apply(writes.byKey.get(name)?.value, true), name);
-        else patches.add(key, name, patch);
+        else add();
       });
     }
   }
 
   /** The reader of entries, once the earlier writes are in place and the patched keys among `of` have their previews. */
-  #readerOf(of: readonly Uint8Array[] | Uint8Array | undefined): PairReader | Promise<PairReader> {
+  #readerOf(of: KeysOrRange | undefined): PairReader | Promise<PairReader> {
     const { open, patches } = this.#run;
     if (this.#hasPatches && of !== undefined) {
       const preview = async (): Promise<void> => {

@@ -24,8 +24,8 @@ test('the holder of a lock goes on beside 10,000 calls that wait for the lock', 
   let increments: Promise<number>[] = [];
   await db.transaction(async (tx) => {
     await tx.in(rows).getForUpdate('locked');
-    increments = times(10_000, () => rows.increment('locked', 1, patient));
-    await rows.put('free', 2);
+    increments = tx.outside(() => times(10_000, () => rows.increment('locked', 1, patient)));
+    await tx.outside(() => rows.put('free', 2));
     expect(await rows.get('free')).toBe(2);
     tx.in(rows).put('locked', 5);
   }, patient);

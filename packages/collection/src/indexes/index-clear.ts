@@ -7,13 +7,14 @@ import { compareKeys, keyOfText, keyText } from '@flotilla/region';
 import { admit, type BytePair } from '@flotilla/txn-client';
 import { type IndexRows, indexedEntry, type Row } from '@flotilla/txn-format';
 import { callOptions, checkOptions, type CollectionCallOptions as Options, type ReadOptions } from '../call-options.ts';
+import type { CollectionDependencies } from '../collection-dependencies.ts';
 import { checkClearRange, refuseBound } from '../entries/clear-range.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { indexWrites } from '../observed-calls.ts';
 import { checkOfRows, refuseMisfitOfRows } from '../rows/bound-kinds.ts';
+import { refuseInClosures } from '../running-closures.ts';
 import { Clearing, clearSelectorOf } from './clearing.ts';
 import type { CollectionIndex, WholeIndexRange, WholeIndexValue } from './index-calls.ts';
-import type { IndexDependencies } from './index-dependencies.ts';
 import { isRange, type RowRange, rowRange, wholeFieldsOf, withoutEquals } from './index-range.ts';
 import { IndexView, type LookupSource, pagesOf, readyIndex } from './index-view.ts';
 
@@ -33,13 +34,16 @@ export class ClearableIndexView<Value, Key>
 {
   readonly #shape: CollectionShape<unknown, Key>;
   readonly #name: string;
-  readonly #deps: IndexDependencies;
+  readonly #deps: CollectionDependencies;
 
   static {
+    refuseInClosures(ClearableIndexView.prototype, (index) => index.#deps.home, {
+      clear: 'tx.in(collection).delete(…) for each key',
+    });
     observeMethods(ClearableIndexView.prototype, indexWrites);
   }
 
-  constructor(shape: CollectionShape<Value, Key>, name: string, deps: IndexDependencies, source: LookupSource) {
+  constructor(shape: CollectionShape<Value, Key>, name: string, deps: CollectionDependencies, source: LookupSource) {
     super(shape, name, source);
     this.#shape = shape as CollectionShape<unknown, Key>;
     this.#name = name;

@@ -41,6 +41,8 @@ export interface ConfigCenterOptions {
   readonly schemas?: readonly ConfigSchemaRule[] | undefined;
   /** Encrypts values at rest: the first key encrypts, any decrypts. */
   readonly encryptionKeys?: readonly EncryptionKey[] | undefined;
+  /** Called before each write, and refuses it by throwing. */
+  readonly checkWrite?: (() => void) | undefined;
 }
 
 /** The most writes of one transaction: with their operations they fit into the 128 of a backend's transaction. */
@@ -49,6 +51,7 @@ export const maxConfigOperations = Math.floor(128 / operationsPerWrite);
 interface Parts extends WriteContext {
   readonly clock: Clock;
   readonly schemas: ConfigSchemas;
+  readonly checkWrite: ConfigCenterOptions['checkWrite'];
 }
 
 const call = { signal: true, timeoutMs: true } as const;
@@ -96,14 +99,14 @@ export class ConfigCenter {
 
   /** @throws {ConfigCenterConfigError} with code `invalidConfig`; {ValidationError} for invalid encryption keys. */
   static open(options: ConfigCenterOptions): ConfigCenter {
-    const { backend, clock, encryptionKeys } = options;
+    const { backend, checkWrite, clock, encryptionKeys } = options;
     const config = resolveConfigCenterConfig(options.config);
     const schemas = new ConfigSchemas();
     for (const rule of options.schemas ?? []) schemas.add(rule);
     const records = new ConfigRecords(encryptionKeys === undefined ? undefined : new ValueCipher(encryptionKeys));
     const layout = new ConfigLayout(config.keyPrefix);
     const now = (): Date => new Date(clock.wallMs());
-    return new ConfigCenter({ backend, clock, config, layout, records, schemas, now }, '');
+    return new ConfigCenter({ backend, checkWrite, clock, config, layout, records, schemas, now }, '');
   }
 
   /** A view of the keys that begin with `name/`, which are named without it. */
@@ -319,7 +322,8 @@ export class ConfigCenter {
   }
 
   #write(operations: readonly ConfigOperation[], options: ConfigCallOptions & WriteNote, next = this.#steps(options)) {
-    const { schemas, config } = this.#parts;
+    const { checkWrite, schemas, config } = this.#parts;
+    checkWrite?.();
     if (operations.length < 1 || operations.length > maxConfigOperations) {
       throw new ValidationError(`operations: must be 1 to ${maxConfigOperations}, got ${operations.length}`);
     }

@@ -23,6 +23,8 @@ export interface CoordinatedCluster {
   readonly timeoutMs?: number | undefined;
   /** The longest that a call waits for admission at a store. */
   readonly maxWaitMs?: number | undefined;
+  /** Called before each write of configuration, and refuses it by throwing. */
+  readonly checkConfigWrite?: (() => void) | undefined;
   /** Shared with the program's other clients, so that their closes wait for a silent cluster only once. */
   readonly closeWaits?: CloseWaits | undefined;
   /** The list of a directory that this process has alone. */
@@ -49,6 +51,7 @@ export function coordinatorOver(cluster: CoordinatedCluster): Coordinator {
     options: {},
     backend,
     isOwn: true,
+    checkConfigWrite: cluster.checkConfigWrite,
     closeWaits,
   });
 }

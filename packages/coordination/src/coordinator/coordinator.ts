@@ -61,6 +61,8 @@ interface CoordinatorParts {
   readonly backend: CoordinationBackend;
   /** Whether the backend is closed with the coordinator. */
   readonly isOwn: boolean;
+  /** Called before each write of configuration, and refuses it by throwing. */
+  readonly checkConfigWrite?: (() => void) | undefined;
   /** Shared with the program's other clients of the same cluster. */
   readonly closeWaits?: CloseWaits | undefined;
 }
@@ -149,6 +151,7 @@ export class Coordinator implements AsyncDisposable {
         config: this.config.configCenter,
         schemas,
         encryptionKeys,
+        checkWrite: this.#parts.checkConfigWrite,
       });
       const reads = ['get', 'list', 'getVersion', 'getHistory', 'getHistoryVersion', 'diff'] as const;
       const calls = [...reads, 'set', 'delete', 'transact', 'rollback'] as const;

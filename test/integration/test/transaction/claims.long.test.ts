@@ -34,7 +34,7 @@ async function claimedReport(workMs: number) {
   const body = async (tx: Tx) => {
     const count = await tx.in(db.collection('orders')).count();
     runs += 1;
-    if (runs === 1) await other.collection('orders').put('first', { n: 0 });
+    if (runs === 1) await tx.outside(() => other.collection('orders').put('first', { n: 0 }));
     await sleep(workMs);
     tx.put('report', String(count));
     return runs;
@@ -145,7 +145,8 @@ test('a claim waits for a commit that is under way inside its range', async () =
   const slow = clientOf(cluster, 'slow', { through, config: { onePhaseCommit: false, maxAsyncCommitKeys: 0 } });
   const counting = db.transaction(async (tx) => {
     const count = await tx.in(db.collection('orders')).count();
-    if (tx.attempt === 1) void slow.transaction(async (inner) => inner.in(slow.collection('orders')).put('a', 1));
+    if (tx.attempt === 1)
+      void tx.outside(() => slow.transaction(async (inner) => inner.in(slow.collection('orders')).put('a', 1)));
     await sleep(50);
     tx.put('report', String(count));
     return [tx.attempt, count];
@@ -160,7 +161,7 @@ test.each(['b', 'z'])(
     const holder = await cluster.run(other.begin());
     await cluster.run(holder.getForUpdate(key));
     const claiming = db.transaction(async (tx) => {
-      if (tx.attempt === 1) await other.transaction(async (inner) => inner.put('a', 'first'));
+      if (tx.attempt === 1) await tx.outside(() => other.transaction(async (inner) => inner.put('a', 'first')));
       for (const one of ['a', key]) tx.put(one, 'claimed');
       tx.put('a2', 'claimed');
       return tx.attempt;
@@ -194,7 +195,7 @@ describe('an entry that expires under a claim', () => {
     const confirming = db.transaction(async (tx) => {
       const isHeld = await tx.in(db.collection('holds')).has('seat');
       await sleep(1_000);
-      if (tx.attempt === 1) await other.transaction(async (inner) => inner.put('confirmed', 'no'));
+      if (tx.attempt === 1) await tx.outside(() => other.transaction(async (inner) => inner.put('confirmed', 'no')));
       tx.put('confirmed', isHeld ? 'yes' : 'no');
       return isHeld;
     }, serializable);
@@ -246,8 +247,8 @@ describe('locks', () => {
     let late: Promise<void> | undefined;
     const locking = db.transaction(async (tx) => {
       await tx.get('setting');
-      if (tx.attempt === 1) await setAll(keys, 'first');
-      else late = setAll(['d'], 'late');
+      if (tx.attempt === 1) await tx.outside(() => setAll(keys, 'first'));
+      else late = tx.outside(() => setAll(['d'], 'late'));
       await sleep(50);
       return Promise.all(keys.map((key) => tx.getForUpdate(key)));
     });
@@ -259,7 +260,7 @@ describe('locks', () => {
     const seen: unknown[] = [];
     const locking = db.transaction(async (tx) => {
       const read = await tx.get('read');
-      if (tx.attempt < 3) await setAll(tx.attempt === 1 ? ['a'] : ['read', 'b'], 'new');
+      if (tx.attempt < 3) await tx.outside(() => setAll(tx.attempt === 1 ? ['a'] : ['read', 'b'], 'new'));
       await tx.getForUpdate('a');
       seen.push([read, await tx.getForUpdate('b')]);
     });
@@ -270,7 +271,7 @@ describe('locks', () => {
   test('a fence before the first lock costs no run', async () => {
     const locking = db.transaction(async (tx) => {
       tx.fence({ key: 'leader', fencingToken: 1n });
-      if (tx.attempt === 1) await setAll(['a'], 'new');
+      if (tx.attempt === 1) await tx.outside(() => setAll(['a'], 'new'));
       return [await tx.getForUpdate('a'), tx.attempt];
     });
     expect(await cluster.run(locking)).toEqual(['new', 1]);
@@ -327,7 +328,9 @@ test('a claim whose region is split lets its waiting writers go on when its run 
   const body = async (tx: Tx) => {
     await tx.getMany(['y', 'z']);
     runs += 1;
-    await (runs === 1 ? other.transaction(async (rival) => rival.put('z', '1')).then(() => sleep(5_000)) : split);
+    await (runs === 1
+      ? tx.outside(() => other.transaction(async (rival) => rival.put('z', '1'))).then(() => sleep(5_000))
+      : split);
     tx.put('z', '2');
   };
   const ended = db.transaction(body, { ...serializable, timeoutMs: 100_000 });

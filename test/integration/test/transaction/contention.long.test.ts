@@ -108,7 +108,7 @@ describe.each([
   }
 
   test.each([
-    { workMs: 30, keys: 1, options: {} },
+    { workMs: 30, keys: 1, options: { isolation: 'snapshot' } as const },
     { workMs: 30, keys: 1, options: serializable },
     { workMs: 30, keys: 1_100, options: {} },
     { workMs: 1_500, keys: 1, options: {} },
@@ -136,7 +136,10 @@ test('readers do not keep a serializable transaction from its commit', async () 
   await using cluster = await threeRegions();
   const through = intercepting('KvValidateReads', (send) => cluster.clock.timers.sleep(300).then(send));
   const reader = clientOf(cluster, 'reader');
-  const written = clientOf(cluster, 'writer', { through }).transaction((tx) => count(tx, ['a', 'z']), serializable);
+  const written = clientOf(cluster, 'writer', { through }).transaction(async (tx) => {
+    // A key that is only read has to be checked.
+    await Promise.all([tx.get('k'), count(tx, ['a', 'z'])]);
+  }, serializable);
   const reads = Array.from({ length: 40 }, async (_, at) => {
     await cluster.clock.timers.sleep(50 * at);
     await reader.transaction((tx) => tx.get('a'));
@@ -167,8 +170,9 @@ test.each([1, 10])('a check of reads does not wait for a commit that waits for i
 function losingOnce(cluster: TestCluster, db: Client, keys: string[], second: () => Promise<unknown>) {
   return db.transaction(async (tx) => {
     await count(tx, keys);
-    if (tx.attempt === 1) await clientOf(cluster, 'winner').transaction((other) => count(other, keys.slice(0, 1)));
-    else if (tx.attempt === 2) await second();
+    if (tx.attempt === 1)
+      await tx.outside(() => clientOf(cluster, 'winner').transaction((other) => count(other, keys.slice(0, 1))));
+    else if (tx.attempt === 2) await tx.outside(second);
     return tx.attempt;
   });
 }
@@ -184,9 +188,12 @@ test('a closure that always writes its own key beside the transaction ends withi
   await using cluster = await TestCluster.start(1);
   const db = clientOf(cluster, 'client');
   const counters = db.collection<number>('c');
-  const calling = db.transaction(async (tx) => tx.in(counters).put('a', await counters.increment('a')), {
-    timeoutMs: 2_500,
-  });
+  const calling = db.transaction(
+    async (tx) => tx.in(counters).put('a', await tx.outside(() => counters.increment('a'))),
+    {
+      timeoutMs: 2_500,
+    },
+  );
   await expect(cluster.run(calling, 2_600)).rejects.toMatchObject({ code: 'conflict' });
 });
 

@@ -151,10 +151,10 @@ test.each([
   const { abortFirst, cluster, holder, values, writer } = await start();
   const [claimed, pause] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   let runs = 0;
-  const body = async (tx: Pick<Tx, 'in'>) => {
+  const body = async (tx: Pick<Tx, 'in' | 'outside'>) => {
     runs += 1;
     await tx.in(holder.orders).get('a');
-    if (runs === 1) await writer.orders.put('a', 5);
+    if (runs === 1) await tx.outside(() => writer.orders.put('a', 5));
     else claimed.resolve();
     if (runs > 1) await pause.promise;
     tx.in(holder.orders).put('a', 1);
@@ -200,7 +200,7 @@ test('a claim is listed with its waiter, and an abort ends it', async () => {
   const running = holder.db.transaction(
     async (tx) => {
       await tx.in(holder.orders).get('a');
-      if (tx.attempt === 1) await writer.orders.put('a', 5);
+      if (tx.attempt === 1) await tx.outside(() => writer.orders.put('a', 5));
       await cluster.sleep(4_000);
       tx.in(holder.orders).put('a', 1);
     },

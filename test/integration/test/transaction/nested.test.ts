@@ -6,7 +6,7 @@ test('a transaction that waits for the one around it is told of its own client',
   const db = cluster.createTransactionClient('client');
   const nested = db.transaction(async (tx) => {
     await tx.getForUpdate('account');
-    await db.transaction(async (inner) => inner.put('account', '1'), { timeoutMs: 500 });
+    await tx.outside(() => db.transaction(async (inner) => inner.put('account', '1'), { timeoutMs: 500 }));
   });
   await expect(cluster.run(nested)).rejects.toMatchObject({
     code: 'lockTimeout',

@@ -17,6 +17,7 @@ interface Total {
 type Client = ReturnType<TestCluster['createTransactionClient']>;
 
 const serializable = { isolation: 'serializable' } as const;
+const snapshot = { isolation: 'snapshot' } as const;
 const totalsOf = (db: Client) => db.collection<Total>('totals');
 const receiptsOf = (db: Client) => db.collection<number>('receipts');
 const splitAt = (cluster: TestCluster, key: Uint8Array) => cluster.orders.split(clusterKeyOf(key));
@@ -55,9 +56,9 @@ const ways = {
   'with a codec': { options: { values: codec } },
   'at a leader of release 0.7': { through: asRelease07 },
   'at a leader of release 0.7, with an index': { through: asRelease07, hasIndex: true, knowsIndex: true },
-  'when they are serializable': { isolation: serializable },
-  'when they are serializable and read a range': { isolation: serializable, scans: true },
-  'when they are serializable, in two regions': { isolation: serializable, cut: collectionPrefix('totals') },
+  'under snapshot isolation': { isolation: snapshot },
+  'when they read a range': { scans: true },
+  'under snapshot isolation, in two regions': { isolation: snapshot, cut: collectionPrefix('totals') },
 } as const;
 
 interface Way {
@@ -67,7 +68,7 @@ interface Way {
   readonly knowsIndex?: boolean;
   readonly options?: object;
   readonly through?: typeof asRelease07;
-  readonly isolation?: typeof serializable;
+  readonly isolation?: typeof snapshot;
   readonly scans?: boolean;
 }
 
@@ -139,7 +140,7 @@ test.each(['snapshot', 'serializable', 'indexed', 'single'] as const)(
               tx.in(receiptsOf(db)).add(1);
               tx.in(totalsOf(db)).patch('all', { increment: { cents: 1 } });
             },
-            kind === 'serializable' ? serializable : {},
+            kind === 'snapshot' ? snapshot : {},
           );
     await cluster.run(charge());
     const commands = new Set<number>();
@@ -311,12 +312,12 @@ describe.each(['one region', 'two regions'] as const)('in %s', (layout) => {
     return { begin, db, raise, total: async () => (await cluster.run(totalsOf(db).get('all')))?.cents };
   }
 
-  test('only a serializable read of a patched key conflicts, and so does a put', async () => {
+  test('a read of a patched key conflicts at both levels, and so does a put', async () => {
     await using cluster = await TestCluster.start(1);
     const { begin, raise, total } = await start(cluster);
     const [reader, blind, checked, checkedLater, writer] = [
       ...[
-        await begin(),
+        await begin(snapshot),
         await begin(serializable),
         await begin(serializable),
         await begin(serializable),
@@ -330,8 +331,8 @@ describe.each(['one region', 'two regions'] as const)('in %s', (layout) => {
     for (const one of [reader!, checkedLater!]) expect(await cluster.run(one.totals.get('all'))).toEqual({ cents: 11 });
     const outcomes: string[] = [];
     for (const one of [reader, blind, checked, checkedLater, writer]) outcomes.push(await one!.commit());
-    expect(outcomes).toEqual(['committed', 'committed', 'conflict', 'conflict', 'conflict']);
-    expect(await total()).toBe(112);
+    expect(outcomes).toEqual(['conflict', 'committed', 'conflict', 'conflict', 'conflict']);
+    expect(await total()).toBe(111);
   });
 
   test('patches, updates, locks and serializable reads of the same keys all get through soon', async () => {
@@ -352,7 +353,7 @@ describe.each(['one region', 'two regions'] as const)('in %s', (layout) => {
           if (id % 3 === 0) await receipts.increment('count');
           else receipts.patch('count', { increment: 1 });
         },
-        kind === 'read' || kind === 'scan' ? serializable : {},
+        kind === 'read' || kind === 'scan' ? serializable : snapshot,
       );
     };
     await cluster.run(Promise.all(Array.from({ length: 30 }, (_, id) => add(id))), 5_000);
@@ -368,7 +369,9 @@ describe.each(['one region', 'two regions'] as const)('in %s', (layout) => {
     const [covered, exceeded] = [await begin(), await begin()];
     covered.totals.patch('all', { increment: { cents: -50 }, min: { cents: 0 } });
     exceeded.totals.patch('all', { increment: { cents: 1 }, max: { cents: 20 } });
-    expect(await cluster.run(covered.totals.get('all'))).toEqual({ cents: -40 });
+    const previewed = await begin();
+    previewed.totals.patch('all', { increment: { cents: -50 }, min: { cents: 0 } });
+    expect(await cluster.run(previewed.totals.get('all'))).toEqual({ cents: -40 });
     await raise();
     expect([await covered.commit(), await exceeded.commit(), await total()]).toEqual(['committed', 'outOfBounds', 60]);
     await raise();

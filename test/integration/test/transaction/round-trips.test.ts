@@ -37,6 +37,16 @@ async function drain(entries: AsyncIterable<unknown>): Promise<void> {
 
 const raise = (value: { n: number } | undefined) => ({ n: (value?.n ?? 0) + 1 });
 
+const signUp = ({ db, newKey, notes, users }: Scene, isolation?: 'snapshot') =>
+  db.transaction(
+    async (tx) => {
+      await tx.in(notes).get('n4');
+      tx.in(users).put(newKey(), { email: newKey() });
+      tx.in(db.queue('mails')).add('welcome');
+    },
+    { isolation },
+  );
+
 const recent = { maxStaleMs: 5_000 };
 
 const rows: readonly Row[] = [
@@ -99,17 +109,8 @@ const rows: readonly Row[] = [
     worst: 3,
     call: ({ newKey, users }) => users.put(newKey(), { email: newKey() }),
   },
-  {
-    name: 'a transaction with a get, an indexed put and a job',
-    best: 5,
-    worst: 6,
-    call: ({ db, newKey, notes, users }) =>
-      db.transaction(async (tx) => {
-        await tx.in(notes).get('n4');
-        tx.in(users).put(newKey(), { email: newKey() });
-        tx.in(db.queue('mails')).add('welcome');
-      }),
-  },
+  { name: 'a transaction with a get, an indexed put and a job', best: 5, worst: 11, call: (scene) => signUp(scene) },
+  { name: 'the same under snapshot isolation', best: 5, worst: 6, call: (scene) => signUp(scene, 'snapshot') },
   {
     name: 'an indexed put that overwrites',
     best: 2,

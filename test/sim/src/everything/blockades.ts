@@ -67,7 +67,7 @@ async function whileLocked(caller: Caller, work: () => Promise<void>): Promise<v
     database.transaction(
       async (tx) => {
         await tx.in(database.collection<number>('aside')).getForUpdate(keyOf(held));
-        if (tx.attempt === 1) await work();
+        if (tx.attempt === 1) await tx.outside(work);
       },
       { timeoutMs: crowdTimeoutMs },
     ),
