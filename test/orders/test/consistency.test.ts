@@ -29,9 +29,10 @@ beforeAll(async () => {
   application = new FlotillaOrderEntry(client, size);
   await cluster.run(application.load());
   await cluster.run(Promise.all(requests.map((request) => serveRequest(application, request, served))));
-  for (const [name, table] of Object.entries(application.tables))
-    Object.assign(stored, { [name]: (await cluster.run<{ entries: unknown }>(table.page({ limit: 1_000 }))).entries });
-  stored.history = (await cluster.run(application.history.page())).entries.map(({ value }) => value);
+  const state = application.stateIn(await cluster.run(client.snapshot()));
+  for (const name of Object.keys(application.tables) as Table[])
+    Object.assign(stored, { [name]: await cluster.run(Array.fromAsync(state.rows(name))) });
+  stored.history = await cluster.run(Array.fromAsync(state.history()));
 });
 
 afterAll(() => cluster.close());
@@ -90,6 +91,16 @@ it('demands what was acknowledged, allows what is unknown, and refuses what has 
   ]);
   expect(await faultsBy(twice, 'unknown')).toEqual([]);
   expect(await faultsBy(requests, 'failed')).toHaveLength(2);
+});
+
+it('runs no transaction twice for the total of a warehouse or a district', async () => {
+  const payments = [1, 3, 4].map((c) => ({ type: 'payment', w: 1, d: 1, cw: 1, customer: { c }, amount: c }) as const);
+  const ledger = new OrdersLedger();
+  const before = application.runs;
+  await cluster.run(
+    Promise.all([...payments, requests[0]!].map((request) => serveRequest(application, request, ledger))),
+  );
+  expect([ledger.counts.acknowledged, application.runs - before]).toEqual([4, 4]);
 });
 
 it('draws the five transactions in their mix', () => {
