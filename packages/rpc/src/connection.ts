@@ -15,6 +15,7 @@ import { CallChannel } from './frame/call-channel.ts';
 import { type FramedConnection, type FramedConnectionEvents, openFrames } from './frame/framed-connection.ts';
 import { clusterIdHeader } from './grpc/cluster-name.ts';
 import { type CalledMethod, GrpcClient } from './grpc/grpc-client.ts';
+import { Keepalive } from './grpc/keepalive.ts';
 import { openGrpc } from './grpc/open-grpc.ts';
 import { maxReceivedBytes } from './limits.ts';
 import type { LinkedOptions } from './linked-connection.ts';
@@ -62,6 +63,7 @@ export class Connection {
   readonly #grpc = new Redialled(() => this.#openGrpc());
   /** What is open, also if it takes nothing new. */
   readonly #open = new Set<{ retire(): void; close(): void }>();
+  #keepalive: Keepalive | undefined;
 
   constructor(options: ConnectionOptions) {
     this.#options = options;
@@ -262,8 +264,13 @@ export class Connection {
       ...(clusterId === undefined ? {} : { [clusterIdHeader]: String(clusterId) }),
       ...(this.#login === undefined ? {} : { [tokenHeader]: this.#login }),
     };
-    const probes = { everyMs: keepaliveTimeMs, patienceMs: keepaliveTimeoutMs };
-    const grpc = await openGrpc({ ...this.#linked, headers, maxMessageBytes: maxReceivedBytes, probes });
+    this.#keepalive ??= new Keepalive({ everyMs: keepaliveTimeMs, patienceMs: keepaliveTimeoutMs });
+    const grpc = await openGrpc({
+      ...this.#linked,
+      headers,
+      maxMessageBytes: maxReceivedBytes,
+      keepalive: this.#keepalive,
+    });
     this.#keep(
       grpc,
       () => grpc.retire(),

@@ -10,5 +10,6 @@ export {
 export { type BatchStream, Connection, type ConnectionOptions } from './connection.ts';
 export { firstAnswer } from './first-answer.ts';
 export { type CalledMethod, type GrpcCallOptions, GrpcClient } from './grpc/grpc-client.ts';
+export { Keepalive } from './grpc/keepalive.ts';
 export { openGrpc } from './grpc/open-grpc.ts';
 export { Redialled } from './redialled.ts';

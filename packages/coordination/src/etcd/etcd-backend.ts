@@ -1,5 +1,5 @@
 import { etcdserverpb, type MethodDefinition } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import { BackendError, isBackendError } from '../backend/backend-error.ts';
 import type {
   BackendLocation,
@@ -38,7 +38,7 @@ import { type CallTraits, keepAliveCall, unaryCall } from './etcd-call.ts';
 import { EtcdConnection } from './etcd-connection.ts';
 import { type EtcdBackendOptions, type EtcdLocation, etcdSettings } from './etcd-options.ts';
 import { EtcdWatch } from './etcd-watch.ts';
-import { EtcdWatchStream } from './etcd-watch-stream.ts';
+import { EtcdWatchStreams } from './etcd-watch-streams.ts';
 
 const { KV, Lease } = etcdserverpb;
 const once = { repeatable: false } as const;
@@ -60,6 +60,7 @@ class EtcdBackend implements CoordinationBackend {
   readonly name: string;
   readonly #location: EtcdLocation;
   readonly #connection: EtcdConnection;
+  readonly #streams: EtcdWatchStreams;
   readonly #watches = new Set<EtcdWatch>();
 
   constructor(location: EtcdLocation, runtime: Runtime) {
@@ -67,6 +68,7 @@ class EtcdBackend implements CoordinationBackend {
     this.name = `etcd ${settings.addresses.join(',')}`;
     this.#location = location;
     this.#connection = new EtcdConnection(settings, runtime);
+    this.#streams = new EtcdWatchStreams(this.#connection);
   }
 
   /** Holds the password; on the prototype, so that whoever logs the backend does not log it. */
@@ -137,7 +139,7 @@ class EtcdBackend implements CoordinationBackend {
   }
 
   watch(request: WatchRequest, options?: { readonly signal?: AbortSignal | undefined }): Watch {
-    const watch = new EtcdWatch(this.#connection, request, options?.signal, (signal) =>
+    const watch = new EtcdWatch(this.#connection, this.#streams, request, options?.signal, (signal) =>
       this.#currentRevision(request.key, signal),
     );
     this.#watches.add(watch);
@@ -189,17 +191,17 @@ class EtcdBackend implements CoordinationBackend {
   }
 
   async #compactRevision(key: Uint8Array): Promise<bigint | undefined> {
-    const opened = await this.#connection.openStream();
-    const stream = new EtcdWatchStream(opened, this.#connection.runtime);
+    const { closing, runtime, settings } = this.#connection;
+    using deadline = new Deadline(runtime, { signal: closing, timeoutMs: settings.requestTimeoutMs });
+    const subscription = await this.#streams.subscribe(toWireWatch({ key }, 1n), deadline.signal);
     try {
-      stream.send({ createRequest: toWireWatch({ key }, 1n) });
       for (;;) {
-        const received = await stream.receive(this.#connection.settings.requestTimeoutMs, this.#connection.closing);
-        if (typeof received === 'string') return undefined;
-        if (received.canceled) return received.compactRevision > 0n ? received.compactRevision : undefined;
+        const delivery = await untilAborted(subscription.take(), deadline.signal);
+        if (delivery.type !== 'response') return undefined;
+        if (delivery.response.compactRevision > 0n) return delivery.response.compactRevision;
       }
     } finally {
-      stream.close();
+      subscription.leave();
     }
   }
 }

@@ -49,12 +49,13 @@ export function keepAliveCall(leaseId: bigint): EtcdCall<etcdserverpb.LeaseKeepA
   };
 }
 
-/** Opens the stream of a watch. */
-export type OpenWatch = (events: StreamEvents<etcdserverpb.WatchResponse>) => OpenStream<etcdserverpb.WatchRequest>;
-
-/** The way to open the stream of a watch on a connection. */
-export function watchCall(client: GrpcClient, options: GrpcCallOptions): OpenWatch {
-  return (events) => client.open(withCopies(etcdserverpb.Watch.watch), events, options);
+/** Opens a stream for watches. @throws if the connection takes no more calls. */
+export function openWatchCall(
+  client: GrpcClient,
+  headers: GrpcCallOptions['headers'],
+  events: StreamEvents<etcdserverpb.WatchResponse>,
+): OpenStream<etcdserverpb.WatchRequest> {
+  return client.open(withCopies(etcdserverpb.Watch.watch), events, { headers });
 }
 
 /** Keys and values are copied out, so that one which the caller keeps does not keep the memory of the whole message. */

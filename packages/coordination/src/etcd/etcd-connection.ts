@@ -2,15 +2,15 @@ import type { GrpcClient } from '@flotilla/rpc/internal';
 import { Deadline, pauseAfter, type Runtime, retryPolicies, untilAborted } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
-import { callHeaders, type EtcdCall, type OpenWatch, watchCall } from './etcd-call.ts';
+import { callHeaders, type EtcdCall } from './etcd-call.ts';
 import { EndpointError, EtcdEndpoint } from './etcd-endpoint.ts';
 import { type EtcdFailure, etcdFailure } from './etcd-failure.ts';
 import type { EtcdSettings } from './etcd-options.ts';
 import { EtcdTokens } from './etcd-tokens.ts';
 
-/** An endpoint that is connected for a watch's stream. */
-export interface EtcdStream {
-  readonly open: OpenWatch;
+/** An endpoint that is connected, and the token for a stream to it. */
+export interface EtcdRoute {
+  readonly client: GrpcClient;
   readonly endpoint: EtcdEndpoint;
   readonly token: string | undefined;
 }
@@ -53,17 +53,17 @@ export class EtcdConnection {
   }
 
   /**
-   * Opens a watch's stream on the endpoint that seems best, in one attempt.
+   * Connects to the endpoint that seems best, in one attempt.
    *
-   * @throws {BackendError} `unavailable` when it cannot be reached; errors of the server arrive on the stream.
+   * @throws {BackendError} `unavailable` when it cannot be reached.
    */
-  async openStream(options: CallOptions = {}): Promise<EtcdStream> {
+  async route(options: CallOptions): Promise<EtcdRoute> {
     using scope = this.#scope(options);
     const endpoint = this.#pick();
     try {
       const token = await untilAborted(this.#tokens.get(), scope.signal);
       const client = await endpoint.connect(this.settings.dialTimeoutMs, scope.signal);
-      return { open: watchCall(client, { headers: callHeaders(token) }), endpoint, token };
+      return { client, endpoint, token };
     } catch (error) {
       if (scope.endedBy === 'timeout') endpoint.unanswered();
       if (scope.endedBy !== undefined) throw endError(scope, error);
@@ -112,6 +112,8 @@ export class EtcdConnection {
       const endpoint = this.#pick();
       const attempt = await this.#attempt(call, endpoint, scope, tokenOf);
       if (attempt.type === 'answered') return attempt.response;
+      // A call that has only waited for a token has made no attempt of its own.
+      if (endpoint.dialFailure !== undefined) last ??= unreachable(endpoint.dialFailure);
       if (attempt.type === 'over') throw attempt.error ?? endOf(scope, last);
       if (attempt.type === 'refused') throw attempt.error;
       last = attempt.error;

@@ -1,6 +1,7 @@
 import { grpcStatus } from '@flotilla/rpc';
-import { type GrpcClient, openGrpc, Redialled } from '@flotilla/rpc/internal';
+import { type GrpcClient, Keepalive, openGrpc, Redialled } from '@flotilla/rpc/internal';
 import { createElapsedClock, Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
+import { dialFailureText } from './dial-failure.ts';
 import type { EtcdSettings } from './etcd-options.ts';
 
 /** An endpoint that could not be reached; nothing was sent. */
@@ -21,6 +22,9 @@ export class EtcdEndpoint {
   readonly address: string;
   /** When it last failed, by the monotonic clock; 0 when it did not, or has worked since. */
   failedAtMs = 0;
+  /** Why the last attempt to connect has failed, if it has. */
+  dialFailure: EndpointError | undefined;
+  readonly #keepalive = new Keepalive(probes);
   readonly #clients = new Redialled(() => this.#dial());
   readonly #closing = new AbortController();
   readonly #runtime: Runtime;
@@ -94,7 +98,11 @@ export class EtcdEndpoint {
     } catch (cause) {
       signal.throwIfAborted();
       if (this.#closing.signal.aborted) throw new EndpointError(`the connection to ${this.address} is closed`);
-      if (dialing.endedBy !== 'timeout') throw new EndpointError(`${this.address} cannot be reached`, { cause });
+      if (dialing.endedBy !== 'timeout') {
+        const why = dialFailureText(cause, this.#settings.tls !== undefined);
+        this.dialFailure = new EndpointError(`${this.address} cannot be reached: ${why}`, { cause });
+        throw this.dialFailure;
+      }
       this.markFailed();
       throw new EndpointError(`${this.address} did not accept the connection within ${Math.round(timeoutMs)} ms`);
     }
@@ -109,9 +117,15 @@ export class EtcdEndpoint {
     const { dialTimeoutMs: connectTimeoutMs, tls } = this.#settings;
     // etcd is no part of the cluster whose certificates and links the runtime may have.
     const runtime = { clock: this.#runtime.clock, timers: this.#runtime.timers };
-    const limits = { connectTimeoutMs, maxMessageBytes: 2 ** 31 - 1, probes, signal: this.#closing.signal };
+    const limits = {
+      connectTimeoutMs,
+      maxMessageBytes: 2 ** 31 - 1,
+      keepalive: this.#keepalive,
+      signal: this.#closing.signal,
+    };
     const client = await openGrpc({ address: this.address, tls, ...limits, runtime });
     if (this.#closing.signal.aborted) client.close();
+    this.dialFailure = undefined;
     this.#heardAtMs = runtime.clock.monotonicMs();
     this.#trust();
     return client;

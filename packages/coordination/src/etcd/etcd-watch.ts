@@ -4,35 +4,33 @@ import { BackendError } from '../backend/backend-error.ts';
 import type { Watch, WatchEvent, WatchRequest, WatchUpdate } from '../backend/watch.ts';
 import { fromWireEvent, revisionOf, toWireWatch } from '../backend/wire-message.ts';
 import { ClosableIterator } from '../closable-iterator.ts';
-import type { EtcdConnection, EtcdStream } from './etcd-connection.ts';
-import { EndpointError } from './etcd-endpoint.ts';
+import type { EtcdConnection, EtcdRoute } from './etcd-connection.ts';
 import { etcdFailure, watchRefusal } from './etcd-failure.ts';
-import { EtcdWatchStream } from './etcd-watch-stream.ts';
-import { ProgressRounds, requestsPerRound } from './progress-rounds.ts';
+import type { Subscription } from './etcd-watch-stream.ts';
+import type { EtcdWatchStreams } from './etcd-watch-streams.ts';
 import { UpdateQueue } from './update-queue.ts';
 
-/** After this long without a response the server is asked for a sign of life; each answer is one. */
-const silenceMs = 5000;
-
-/** The outcome of a stream. */
+/** The outcome of a subscription. */
 type StreamEnd = 'again' | 'over';
 
 /**
- * A watch on a stream of its own, opened again wherever it breaks.
+ * A watch on a shared stream, created anew whenever it loses its place there.
  *
- * Invariant: `#next` is the first revision that the reader has not been told about; a stream that takes over begins there.
+ * Invariant: `#next` is the first revision that the reader has not been told about; a subscription that takes over begins there.
  */
 export class EtcdWatch extends ClosableIterator<WatchUpdate> implements Watch {
   readonly #connection: EtcdConnection;
+  readonly #streams: EtcdWatchStreams;
   readonly #request: WatchRequest;
   readonly #currentRevision: (signal: AbortSignal) => Promise<bigint>;
   readonly #stopping = new AbortController();
   readonly #updates = new UpdateQueue();
-  readonly #progress: ProgressRounds;
   readonly #unlisten: readonly (() => void)[];
   readonly #running: Promise<void>;
   #next: bigint | undefined;
-  #stream: EtcdWatchStream | undefined;
+  #subscription: Subscription | undefined;
+  /** The revision up to which the reader has asked for progress, and not got it yet. */
+  #wanted: bigint | undefined;
   /** Whether the reader knows that the watch is established. */
   #announced = false;
   /** The store's revision, where the watch was found to start ahead of it. */
@@ -43,16 +41,17 @@ export class EtcdWatch extends ClosableIterator<WatchUpdate> implements Watch {
   /** @param currentRevision Reads the store's revision from a quorum. */
   constructor(
     connection: EtcdConnection,
+    streams: EtcdWatchStreams,
     request: WatchRequest,
     signal: AbortSignal | undefined,
     currentRevision: (signal: AbortSignal) => Promise<bigint>,
   ) {
     super();
     this.#connection = connection;
+    this.#streams = streams;
     this.#request = withOwnBytes(request);
     this.#next = request.startRevision === undefined || request.startRevision <= 0n ? undefined : request.startRevision;
     this.#currentRevision = currentRevision;
-    this.#progress = new ProgressRounds(connection.runtime.clock.monotonicMs());
     const stop = (): void => this.#stopping.abort();
     this.#unlisten = [whenAborted(signal, stop), whenAborted(connection.closing, stop)];
     this.#running = this.#run();
@@ -95,84 +94,70 @@ export class EtcdWatch extends ClosableIterator<WatchUpdate> implements Watch {
     }
   }
 
-  /** Follows one stream to its end. Rejects on a permanent failure. */
+  /** Follows one subscription to its end. Rejects on a permanent failure. */
   async #follow(): Promise<StreamEnd> {
-    let opened: EtcdStream;
     const { signal } = this.#stopping;
+    const start = this.#startRevision();
+    let subscription: Subscription;
     try {
-      opened = await this.#connection.openStream({ signal });
+      subscription = await this.#streams.subscribe(toWireWatch(this.#request, start ?? 0n), signal);
     } catch (error) {
       if (!(error instanceof BackendError) || error.code === 'unavailable' || error.code === 'timeout') return 'again';
       throw error;
     }
-    const stream = new EtcdWatchStream(opened, this.#connection.runtime);
-    this.#stream = stream;
-    this.#progress.restart(this.#nowMs());
+    this.#subscription = subscription;
+    const unlisten = whenAborted(signal, subscription.leave);
+    if (this.#wanted !== undefined) subscription.wantProgress(this.#wanted);
     try {
-      return await this.#read(stream, opened);
-    } catch (error) {
-      return await this.#broken(error, opened);
+      return await this.#read(subscription, start);
     } finally {
-      this.#stream = undefined;
-      stream.close();
+      this.#subscription = undefined;
+      unlisten();
+      subscription.leave();
     }
   }
 
-  async #broken(error: unknown, opened: EtcdStream): Promise<StreamEnd> {
-    if (this.#stopping.signal.aborted) return 'over';
+  async #broken(error: unknown, route: EtcdRoute): Promise<StreamEnd> {
     const failure = etcdFailure(error);
-    this.#connection.runtime.logger.debug('a watch stream of etcd broke', { endpoint: opened.endpoint.address, error });
     if (failure.type === 'refused') throw failure.error;
-    if (failure.type === 'token') return await this.#renewToken(opened, failure.error);
-    if (error instanceof EndpointError) opened.endpoint.unanswered();
-    else opened.endpoint.markFailed();
-    return 'again';
+    return failure.type === 'token' ? await this.#renewToken(route, failure.error) : 'again';
   }
 
-  async #renewToken(opened: EtcdStream, refusal: BackendError): Promise<StreamEnd> {
-    if (this.#tokenRenewed || !(await this.#connection.renewToken(opened.token))) throw refusal;
+  async #renewToken(route: EtcdRoute, refusal: BackendError): Promise<StreamEnd> {
+    if (this.#tokenRenewed || !(await this.#connection.renewToken(route.token))) throw refusal;
     this.#tokenRenewed = true;
     return 'again';
   }
 
-  async #read(stream: EtcdWatchStream, opened: EtcdStream): Promise<StreamEnd> {
+  async #read({ route, take }: Subscription, start: bigint | undefined): Promise<StreamEnd> {
     const { signal } = this.#stopping;
-    const start = this.#startRevision();
-    stream.send({ createRequest: toWireWatch(this.#request, start ?? 0n) });
     let fragments: WatchEvent[] = [];
-    let asked = false;
     for (;;) {
       await this.#updates.room(signal);
-      const due = this.#announced ? this.#progress.dueInMs(this.#nowMs()) : undefined;
-      if (due === 0) this.#beginRound(stream);
-      const limitMs = asked || !this.#announced ? this.#connection.settings.requestTimeoutMs : silenceMs;
-      const received = await stream.receive(Math.min(limitMs, due === undefined || due === 0 ? limitMs : due), signal);
-      if (received === 'woken') continue;
-      if (received === 'nothing') {
-        if (due !== undefined && due > 0) continue;
-        if (asked || !this.#announced) throw new EndpointError('the stream is silent');
-        stream.send({ progressRequest: {} });
-        asked = true;
+      const delivery = await take();
+      if (signal.aborted) return 'over';
+      if (delivery.type === 'end')
+        return delivery.error === undefined ? 'again' : await this.#broken(delivery.error, route);
+      if (delivery.type === 'progress') {
+        this.#sawProgress(delivery.revision);
         continue;
       }
-      asked = false;
-      opened.endpoint.heard();
-      if (received.canceled) return await this.#canceled(received, opened);
-      if (received.created) {
-        if (this.#startsAhead(received, start)) return 'again';
-        this.#created(received, start);
+      const { response } = delivery;
+      if (response.canceled) return await this.#canceled(response, route);
+      if (response.created) {
+        if (this.#startsAhead(response, start)) return 'again';
+        this.#created(response, start);
         continue;
       }
-      fragments.push(...received.events.map(fromWireEvent));
-      if (received.fragment) continue;
-      if (fragments.length > 0) this.#sawEvents(fragments);
-      else this.#sawProgress(revisionOf(received));
+      for (const event of response.events) fragments.push(fromWireEvent(event));
+      if (response.fragment) continue;
+      this.#sawEvents(fragments);
       fragments = [];
     }
   }
 
   /**
-   * Where a stream starts: one revision before the first of interest; what it repeats is left out. A compaction drops the deletions
+   * Where a subscription starts: one revision before the first of interest; what it repeats is left out. A compaction drops the deletions
    * of its very revision without a word to watches that start there, and newer members leave requests for progress unanswered while a
    * watch starts ahead of the store.
    */
@@ -203,7 +188,7 @@ export class EtcdWatch extends ClosableIterator<WatchUpdate> implements Watch {
     this.#updates.push({ type: 'progress', revision: before < revision ? before : revision });
   }
 
-  async #canceled(response: etcdserverpb.WatchResponse, opened: EtcdStream): Promise<StreamEnd> {
+  async #canceled(response: etcdserverpb.WatchResponse, route: EtcdRoute): Promise<StreamEnd> {
     const { compactRevision, cancelReason } = response;
     if (compactRevision > 0n) {
       this.#updates.push({ type: 'compacted', compactRevision });
@@ -212,10 +197,10 @@ export class EtcdWatch extends ClosableIterator<WatchUpdate> implements Watch {
     const refusal = watchRefusal(cancelReason);
     // A token that has run out looks like a lack of rights here.
     if (refusal.type === 'token' || refusal.error.code === 'permissionDenied') {
-      return await this.#renewToken(opened, refusal.error);
+      return await this.#renewToken(route, refusal.error);
     }
     if (refusal.type === 'refused') throw refusal.error;
-    opened.endpoint.markFailed();
+    route.endpoint.markFailed();
     return 'again';
   }
 
@@ -227,36 +212,26 @@ export class EtcdWatch extends ClosableIterator<WatchUpdate> implements Watch {
     const revision = last.kv.modRevision;
     this.#next = revision + 1n;
     this.#updates.push({ type: 'events', revision, events });
-    if (this.#progress.sawEvents(revision, this.#nowMs())) this.#updates.push({ type: 'progress', revision });
   }
 
-  #sawProgress(revision: bigint): void {
-    const seen = this.#progress.answered(revision, this.#nowMs());
-    if (seen === undefined) return;
+  #sawProgress(seen: bigint): void {
+    if (this.#wanted !== undefined && seen >= this.#wanted) this.#wanted = undefined;
     const next = this.#next as bigint;
     if (seen >= next) this.#next = seen + 1n;
     this.#updates.push({ type: 'progress', revision: seen });
-  }
-
-  #beginRound(stream: EtcdWatchStream): void {
-    this.#progress.begin(this.#nowMs());
-    for (let request = 0; request < requestsPerRound; request += 1) stream.send({ progressRequest: {} });
   }
 
   async #wantProgress(): Promise<void> {
     const { signal } = this.#stopping;
     for (let failures = 1; !signal.aborted; failures += 1) {
       try {
-        this.#progress.want(await this.#currentRevision(signal));
-        this.#stream?.wake();
+        const revision = await this.#currentRevision(signal);
+        if (this.#wanted === undefined || revision > this.#wanted) this.#wanted = revision;
+        this.#subscription?.wantProgress(this.#wanted);
         return;
       } catch {
         await this.#connection.pause(failures, signal).catch(() => undefined);
       }
     }
-  }
-
-  #nowMs(): number {
-    return this.#connection.runtime.clock.monotonicMs();
   }
 }

@@ -4,7 +4,7 @@
  * waiting event the chance halves.
  */
 export const requestsPerRound = 16;
-/** How long a watch has to be quiet before a round: members bring watches that start in the past up to date every 100 ms. */
+/** How long a stream has to be quiet before a round: members bring watches that start in the past up to date every 100 ms. */
 const settleMs = 250;
 /**
  * After so long without an answer a round is given up for a new one: members from 3.4.25, 3.5.8 and 3.5.22 on drop requests while a
@@ -12,10 +12,11 @@ const settleMs = 250;
  */
 const giveUpMs = 500;
 
-/** Finds out up to which revision a watch has seen everything. */
+/**
+ * Finds out up to which revision the watches of a stream have seen everything. A member keeps one queue for all events of a stream, so
+ * an event of any watch may have others behind it, and spoils the round for all.
+ */
 export class ProgressRounds {
-  #wanted = false;
-  #target = 0n;
   #answersLeft = 0;
   #candidate = 0n;
   #disturbed = false;
@@ -27,17 +28,9 @@ export class ProgressRounds {
     this.#quietSinceMs = nowMs;
   }
 
-  /** Asks for progress up to `revision` at least. */
-  want(revision: bigint): void {
-    this.#wanted = true;
-    if (revision > this.#target) this.#target = revision;
-  }
-
-  /** How long to wait until a round should start, after one that is not answered too: 0 for now, `undefined` while none is wanted. */
-  dueInMs(nowMs: number): number | undefined {
-    if (!this.#wanted) return undefined;
-    if (this.#answersLeft > 0) return Math.max(0, this.#answeredAtMs + giveUpMs - nowMs);
-    return Math.max(0, this.#quietSinceMs + settleMs - nowMs);
+  /** When the next round may start, also after one that is not answered. */
+  get dueAtMs(): number {
+    return Math.max(this.#quietSinceMs + settleMs, this.#answersLeft > 0 ? this.#answeredAtMs + giveUpMs : 0);
   }
 
   /** A round has begun: `requestsPerRound` requests are on their way. */
@@ -54,26 +47,14 @@ export class ProgressRounds {
     this.#answersLeft -= 1;
     this.#answeredAtMs = nowMs;
     if (this.#answersLeft > 0) return undefined;
-    if (this.#disturbed || this.#candidate < this.#target) {
-      this.#quietSinceMs = Math.max(this.#quietSinceMs, nowMs - settleMs / 2);
-      return undefined;
-    }
-    this.#wanted = false;
-    return this.#candidate;
+    // A member that lags behind the wanted revision is not asked again at once.
+    this.#quietSinceMs = Math.max(this.#quietSinceMs, nowMs - settleMs / 2);
+    return this.#disturbed ? undefined : this.#candidate;
   }
 
-  /** Events up to `revision` were seen; whether they already answer what is wanted. */
-  sawEvents(revision: bigint, nowMs: number): boolean {
+  /** The stream has brought events, or has got a new watch. */
+  disturb(nowMs: number): void {
     this.#quietSinceMs = nowMs;
     this.#disturbed = true;
-    if (!this.#wanted || revision < this.#target) return false;
-    this.#wanted = false;
-    return true;
-  }
-
-  /** The stream has broken: answers of a round under way will not come. */
-  restart(nowMs: number): void {
-    this.#answersLeft = 0;
-    this.#quietSinceMs = nowMs;
   }
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { Etcd3 } from 'etcd3';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { eventually } from '../../../test-harness/test/until.ts';
 import { type CoordinationBackend, type EtcdLocation, openEtcdBackend } from '../../src/index.ts';
 import { type EtcdProcess, isEtcdInstalled, startEtcd } from './etcd-process.ts';
 
@@ -78,6 +79,25 @@ describe.skipIf(!isEtcdInstalled())('an etcd with users', () => {
     expect((await watch.next()).value).toMatchObject({ type: 'events', revision: again.revision });
   });
 
+  test('keeps its watches on a few streams, however often the token changes and watches are refused', async () => {
+    const etcd = await startGuarded();
+    const guest = open({ endpoints: [etcd.endpoint], username: 'guest', password: 'guest-secret' });
+    const root = new Etcd3({ hosts: etcd.endpoint, auth: { username: 'root', password: 'root-secret' } });
+    onTestFinished(() => root.close());
+    const watches = [];
+    for (let round = 0; round < 6; round += 1) {
+      const watch = guest.watch({ key: utf8('guest/a') });
+      await watch.next();
+      watches.push(watch);
+      // A refusal makes the client fetch a token, and a new password makes the server forget the old ones.
+      if (round % 2 === 0) await root.auth.userChangePassword({ name: 'guest', password: 'guest-secret' });
+      else await expect(guest.watch({ key: utf8('a') }).next()).rejects.toMatchObject({ code: 'permissionDenied' });
+    }
+    const { revision } = await guest.put({ key: utf8('guest/a'), value: utf8('1') });
+    for (const watch of watches) expect((await watch.next()).value).toMatchObject({ type: 'events', revision });
+    await eventually(async () => expect((await etcd.watchCounts()).streams).toBeLessThanOrEqual(4));
+  });
+
   test('is served where it asks for no password', async () => {
     const etcd = await startEtcd();
     onTestFinished(() => etcd.stop());
@@ -98,17 +118,29 @@ describe.skipIf(!isEtcdInstalled() || !hasOpenssl)('an etcd behind TLS', () => {
     const args = ['--cert-file', cert, '--key-file', key, '--trusted-ca-file', cert, '--client-cert-auth'];
     const etcd = await startEtcd({ args, scheme: 'https', untilHealthy: false });
     onTestFinished(() => etcd.stop());
+    const plain = await startEtcd();
+    onTestFinished(() => plain.stop());
     const own = { cert: readFileSync(cert, 'utf8'), key: readFileSync(key, 'utf8') };
     const backend = open({ endpoints: [`https://${etcd.endpoint}`], tls: { ca: own.cert, ...own } });
     await backend.ping({ timeoutMs: 20_000 });
     await backend.put({ key: utf8('a'), value: utf8('1') });
     const named = open({ endpoints: [etcd.endpoint], tls: { ca: own.cert, ...own, serverName: 'etcd.test' } });
     expect((await named.range({ key: utf8('a') })).count).toBe(1);
-    for (const tls of [{}, { ca: own.cert, ...own, serverName: 'other.test' }, { ca: own.cert }, undefined]) {
-      const refused = open({ endpoints: [etcd.endpoint], tls, requestTimeoutMs: 1000 });
-      await expect(refused.ping(), JSON.stringify(Object.keys(tls ?? {}))).rejects.toMatchObject({
-        code: expect.stringMatching('unavailable|timeout'),
+    const slips = [
+      [{ tls: {} }, 'as tls.ca'],
+      [{ tls: {}, username: 'guest', password: 'guest-secret' }, 'as tls.ca'],
+      [{ tls: { ca: own.cert, ...own, serverName: 'other.test' } }, 'as tls.serverName'],
+      [{ tls: { ca: own.cert } }, 'a client certificate'],
+      [{}, 'begin the endpoint with https://'],
+      [{ endpoints: [`https://${plain.endpoint}`] }, /speaks? TLS/],
+    ] as const;
+    const refuse = async ([options, advice]: (typeof slips)[number]) => {
+      const refused = open({ endpoints: [etcd.endpoint], requestTimeoutMs: 3000, ...options });
+      await expect(refused.ping()).rejects.toMatchObject({
+        code: 'unavailable',
+        message: expect.stringMatching(advice),
       });
-    }
+    };
+    await Promise.all(slips.map(refuse));
   });
 });

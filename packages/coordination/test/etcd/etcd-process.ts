@@ -80,6 +80,13 @@ export class EtcdProcess {
     });
   }
 
+  /** How many streams for watches it serves, and how many watches are on them. */
+  async watchCounts(): Promise<{ readonly streams: number; readonly watches: number }> {
+    const metrics = await (await fetch(`http://${this.endpoint}/metrics`)).text();
+    const gauge = (name: string) => Number(new RegExp(`^etcd_debugging_mvcc_${name} (.*)`, 'm').exec(metrics)?.[1]);
+    return { streams: gauge('watch_stream_total'), watches: gauge('watcher_total') };
+  }
+
   /**
    * SIGSTOP: its sockets stay open and nothing answers. Resolves when every thread has stopped. The system gives the signal to one thread,
    * and the others go on serving until that one gets a processor.

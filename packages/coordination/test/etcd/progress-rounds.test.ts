@@ -3,15 +3,19 @@ import { ProgressRounds, requestsPerRound } from '../../src/etcd/progress-rounds
 
 test('gives up a round that is not answered, and asks again', () => {
   const rounds = new ProgressRounds(0);
-  rounds.want(7n);
-  expect(rounds.dueInMs(0)).toBe(250);
-  expect(rounds.dueInMs(250)).toBe(0);
+  expect(rounds.dueAtMs).toBe(250);
   rounds.begin(250);
-  expect(rounds.dueInMs(300)).toBe(450);
-  // The member had no answer for a watch that was catching up.
-  expect(rounds.dueInMs(750)).toBe(0);
+  // The member has no answer while a watch is catching up.
+  expect(rounds.dueAtMs).toBe(750);
   rounds.begin(750);
   for (let answer = 1; answer < requestsPerRound; answer += 1) expect(rounds.answered(7n, 800)).toBeUndefined();
   expect(rounds.answered(7n, 800)).toBe(7n);
-  expect(rounds.dueInMs(9_000)).toBeUndefined();
+});
+
+test('believes no round during which the stream has brought events, and waits for quiet before the next', () => {
+  const rounds = new ProgressRounds(0);
+  rounds.begin(250);
+  rounds.disturb(260);
+  for (let answer = 1; answer <= requestsPerRound; answer += 1) expect(rounds.answered(7n, 270)).toBeUndefined();
+  expect(rounds.dueAtMs).toBe(510);
 });

@@ -9,7 +9,7 @@ import {
   type StreamEvents,
   statusError,
 } from '../call-outcome.ts';
-import { endWhenGone, type ProbeTimes } from '../http2/end-when-gone.ts';
+import { endWhenGone } from '../http2/end-when-gone.ts';
 import { type HeaderFields, literals } from '../http2/hpack-writer.ts';
 import { type ClientStream, Http2Client } from '../http2/http2-client.ts';
 import { http2Error } from '../http2/http2-frame.ts';
@@ -17,6 +17,7 @@ import { failureOf } from './answer-status.ts';
 import { FrameError, FrameReader, frameOf } from './grpc-message.ts';
 import { grpcStatus } from './grpc-status.ts';
 import { timeoutHeaderOf } from './grpc-timeout.ts';
+import type { Keepalive } from './keepalive.ts';
 
 /** What a client needs to know of a method. */
 export type CalledMethod<Request, Response> = Pick<
@@ -33,7 +34,7 @@ export interface GrpcClientOptions {
   /** The longest message that is taken in. */
   readonly maxMessageBytes: number;
   /** When the server is probed while calls are under way. */
-  readonly probes?: ProbeTimes | undefined;
+  readonly keepalive?: Keepalive | undefined;
   readonly timers: Pick<Timers, 'after' | 'defer' | 'every'>;
 }
 
@@ -58,14 +59,19 @@ export class GrpcClient {
 
   /** `socket` is connected, and encrypted if it is to be. */
   constructor(socket: Socket, options: GrpcClientOptions) {
-    const { probes, timers } = options;
+    const { keepalive, timers } = options;
     this.#options = options;
     this.#scheme = 'encrypted' in socket ? 'https' : 'http';
     let onReady!: () => void;
     const connection = new Http2Client(socket, {
       timers,
       onReady: () => onReady(),
-      onGoAway: () => this.retire(),
+      onGoAway: (code, reason) => {
+        if (code !== http2Error.none)
+          this.#lostBy ??= new Error(`the server has sent GOAWAY with code ${code}${reason && ` (${reason})`}`);
+        keepalive?.takeGoAway(code, reason);
+        this.retire();
+      },
       onError: (error) => {
         this.#lostBy ??= error;
       },
@@ -73,9 +79,9 @@ export class GrpcClient {
     this.#connection = connection;
     this.ready = new Promise((resolve, reject) => {
       onReady = resolve;
-      connection.whenClosed(() => reject(this.#lostBy ?? new Error('the server has ended the connection')));
+      connection.whenClosed(() => reject(this.#lostBy ?? hungUp()));
     });
-    if (probes !== undefined) endWhenGone(connection, timers, probes, () => !connection.isIdle);
+    if (keepalive !== undefined) endWhenGone(connection, timers, keepalive.times, () => !connection.isIdle);
   }
 
   /** Whether the connection takes calls. */
@@ -225,6 +231,11 @@ export class GrpcClient {
     this.#blocks.set(path, block);
     return block;
   }
+}
+
+/** With the code that Node gives to a connection which ends in the middle of a handshake. */
+function hungUp(): Error {
+  return Object.assign(new Error('the server has ended the connection'), { code: 'ECONNRESET' });
 }
 
 function unreadable(cause: unknown, maxBytes: number): CallFailure {

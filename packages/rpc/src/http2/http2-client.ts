@@ -10,8 +10,8 @@ import { type FlowConnection, StreamFlow } from './stream-flow.ts';
 export interface Http2ClientOptions extends EndpointOptions {
   /** Called at the server's first settings, which show that it speaks HTTP/2. */
   readonly onReady: () => void;
-  /** Called when the server has said that it takes no more requests. */
-  readonly onGoAway: () => void;
+  /** Called when the server has said that it takes no more requests, with HTTP/2's error code and the server's own words. */
+  readonly onGoAway: (code: number, reason: string) => void;
 }
 
 /** Bytes of an answer that may be under way. A reader that has paused is sent no more than this. */
@@ -148,10 +148,10 @@ export class Http2Client extends Http2Endpoint<ClientStream> {
     this.#options.onReady();
   }
 
-  protected takeGoAway(lastStream: number, _code: number, reason: string): void {
+  protected takeGoAway(lastStream: number, code: number, reason: string): void {
     const because = reason === '' ? 'the server is closing the connection' : reason;
     this.#isEnding = true;
-    this.#options.onGoAway();
+    this.#options.onGoAway(code, reason);
     this.#refuseWaiting(because);
     for (const stream of this.streams.values()) {
       if (stream.id <= lastStream) continue;

@@ -1,6 +1,6 @@
 import { deepStrictEqual, equal } from 'node:assert';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { GrpcClient, type OpenStream } from '@flotilla/rpc/internal';
+import { GrpcClient, Keepalive, type OpenStream } from '@flotilla/rpc/internal';
 import { GrpcSession, refuseUnknown, serveBoundMethod, serveByHandler } from '@flotilla/rpc/internal/server';
 import { silentLogger } from '@flotilla/runtime';
 import { grpcHeaders, hpackFields, http2Frame, http2Opening } from '../http2-bytes.ts';
@@ -183,8 +183,8 @@ export const grpcClient: Target = {
   ],
   async run(input) {
     const peer = new ScriptedPeer(24);
-    const probes = { everyMs: 1, patienceMs: 1 };
-    const client = new GrpcClient(peer.socket, { authority: 'a:1', maxMessageBytes, probes, timers: peer.timers });
+    const keepalive = new Keepalive({ everyMs: 1, patienceMs: 1 });
+    const client = new GrpcClient(peer.socket, { authority: 'a:1', maxMessageBytes, keepalive, timers: peer.timers });
     peer.socket.push(http2Frame(4, 0, 0));
     await client.ready;
     const method = { path: '/each', ...codecs };
