@@ -45,7 +45,8 @@ export interface Operation {
 
 /** The code of an error, or the name of one without. Messages may hold keys. */
 export function errorTypeOf(error: unknown): string {
-  if (!Error.isError(error)) return 'unknown';
-  const { code } = error as { readonly code?: unknown };
-  return typeof code === 'string' ? code : error.name;
+  const { code, name, stack } = Object(error) as NodeJS.ErrnoException;
+  // Some libraries build their errors on `Error.prototype`, and those are no native errors.
+  if (!Error.isError(error) && typeof stack !== 'string') return 'unknown';
+  return typeof code === 'string' ? code : name;
 }

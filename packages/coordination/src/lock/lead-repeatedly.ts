@@ -55,7 +55,8 @@ async function serveTerm<Hold extends SessionHold>(
 /** Whether an error only says that work has ended because of the aborted signal, or of the close behind it. */
 function isAbort(error: unknown, signal: AbortSignal): boolean {
   if (error === signal.reason || hasCode(error, 'cancelled', 'closed')) return true;
-  return Error.isError(error) && error.name === 'AbortError';
+  // The DOMException of jsdom is no native error.
+  return (error as Error | undefined)?.name === 'AbortError';
 }
 
 /** Every term has to cope with what an interrupted one has left, so a write of unknown outcome is no reason to give up. */

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { findFreePorts } from '../../../test-harness/src/processes/free-ports.ts';
 import { eventually } from '../../../test-harness/test/until.ts';
+import { callsAcrossRealms } from '../realm-program.ts';
 import { InstalledProject } from './installed-project.ts';
 import { callsUnderFakeTimers } from './ordinary-programs.ts';
 
@@ -11,6 +12,8 @@ import { callsUnderFakeTimers } from './ordinary-programs.ts';
 
 const tools = [
   'jest@30',
+  'jest-environment-jsdom@30',
+  'jsdom',
   'vitest@4',
   'next@16',
   'react@19',
@@ -93,6 +96,19 @@ test('Vitest runs tests with fake timers', async ({ skip }) => {
   }
   const { code, output } = await project.run('vitest', 'run', '--globals', '--dir', 'vitest');
   expect(code, output).toBe(0);
+}, 300_000);
+
+test('Jest and Vitest run tests under jsdom', async ({ skip }) => {
+  if (obstacle !== undefined) skip(obstacle);
+  const [port] = await findFreePorts(1);
+  const testOf = (load: string, folder: string) =>
+    `test('calls', async () => { ${callsAcrossRealms(load, folder, port as number)} }, 120_000);`;
+  await project.write('jest-dom/calls.test.js', testOf('require', 'jest-dom'));
+  await project.write('vitest-dom/calls.test.mjs', testOf('await import', 'vitest-dom'));
+  const jest = await project.run('jest', '--runInBand', '--env', 'jsdom', '--roots', 'jest-dom');
+  expect(jest.code, jest.output).toBe(0);
+  const vitest = await project.run('vitest', 'run', '--globals', '--environment', 'jsdom', '--dir', 'vitest-dom');
+  expect(vitest.code, vitest.output).toBe(0);
 }, 300_000);
 
 test.for(['commonjs', 'module'])('tsx runs a program of the type %s', async (type, { skip }) => {
