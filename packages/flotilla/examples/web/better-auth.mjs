@@ -1,5 +1,6 @@
 // An adapter for Better Auth. Copy it into your project; ../../docs/web.md shows its use.
 // Each model is a collection of structured values, with the id as its key.
+import { randomUUID } from 'node:crypto';
 import { createAdapterFactory } from 'better-auth/adapters';
 import { getAuthTables } from 'better-auth/db';
 import { allOf, gt, gte, lt, lte, not, oneOf, startsWith } from 'flotilla';
@@ -185,7 +186,9 @@ function adapterOf(db, options, indexes, joined) {
     const replaceOne = async (query, next) => (await replace(query, query.where.length > 0 ? 1 : 0, next))[0] ?? null;
 
     return {
-      create: ({ model, data }) => writing((tx) => insert(model, tx.in(collectionOf(db, model)), data)),
+      // With `generateId: false`, or a function that returns `false`, the database has to make the id.
+      create: ({ model, data }) =>
+        writing((tx) => insert(model, tx.in(collectionOf(db, model)), { ...data, id: data.id || randomUUID() })),
       findOne: async (query) => (await rowsOf(reads(query), 1))[0] ?? null,
       async findMany({ limit, offset = 0, sortBy, select, ...query }) {
         const nameOf = (field) => getFieldName({ model: query.model, field });

@@ -30,6 +30,17 @@ test('of concurrent users with one address or one id, one is stored', async () =
   expect(await adapter.count({ model: 'user' })).toBe(2);
 });
 
+test.each([false, () => false] as const)('the adapter makes the ids with generateId: %s', async (generateId) => {
+  await using db = await open(':memory:');
+  const adapter = flotillaAdapter(db)({ advanced: { database: { generateId } } });
+  for (const name of ['ada', 'bob']) {
+    const data = { name, email: `${name}@example.org` };
+    const { id } = await adapter.create<typeof data, { id: string }>({ model: 'user', data });
+    expect(id).toMatch(/^[0-9a-f-]{36}$/);
+    expect(await adapter.findOne({ model: 'user', where: [{ field: 'id', value: id }] })).toMatchObject({ name });
+  }
+});
+
 test('a row is consumed once', async () => {
   const { adapter, addUser } = await start();
   await addUser('ada');
