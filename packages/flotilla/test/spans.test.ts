@@ -95,6 +95,9 @@ describe.each([databases[0], databases[2]] as typeof databases)('%s', (_name, ma
       expect(ofAttempt.map(({ links }) => links[0]?.context.traceId).sort()).toEqual(expected.sort());
       expect(ofAttempt[0]?.attributes['error.type']).toBe(attempt === 1 ? 'RangeError' : undefined);
     }
+    const attributeOf = (some: typeof spans, name: string) => new Set(some.map(({ attributes }) => attributes[name]));
+    expect(attributeOf(jobs, 'server.address')).toEqual(attributeOf(producers, 'server.address'));
+    expect(attributeOf([...producers, ...jobs], 'db.response.returned_rows')).toEqual(new Set([undefined]));
     const idsOf = (some: typeof spans) => some.map((span) => span.spanContext().spanId);
     for (const job of jobs) {
       expect([job.kind, job.parentSpanContext]).toEqual([SpanKind.CONSUMER, undefined]);

@@ -77,7 +77,7 @@ export class CallObserver {
   job(queue: string, factsOf: () => JobFacts, handle: () => unknown): unknown {
     const tracer = this.#tracers?.tracer;
     if (tracer === undefined) return handle();
-    const { name, ...start } = jobSpan(queue, factsOf(), this.#recorded !== 'none');
+    const { name, ...start } = jobSpan(queue, factsOf(), this.#recorded !== 'none', this.#options.spans?.server);
     return tracer.startActiveSpan(name, start, async (span) => {
       try {
         await handle();
@@ -211,7 +211,7 @@ export class CallObserver {
     const facts =
       record && (span !== undefined || isSlow) && factsOf(detail, record, durationMs, returnedRows, failure);
     if (plan.kind !== 'buffered') operation.meter.record(durationMs, failure);
-    if (facts && spans?.end !== undefined) span?.setAttributes(spans.end(facts, plan));
+    if (facts && spans?.end !== undefined) span?.setAttributes(spans.end(facts, plan, operation));
     if (span !== undefined) endSpan(span, failure, this.#recorded === 'values');
     if (facts && isSlow) slow.report({ ...facts, stack: awaitingFrames(handler).join('\n') });
   }

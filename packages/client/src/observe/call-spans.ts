@@ -23,9 +23,11 @@ export interface SpanStart extends SpanOptions {
 export interface SpanStyle {
   /** The name of the tracer. */
   readonly scope: string;
+  /** Names the server in the spans of jobs, which `start` does not describe. */
+  readonly server?: Attributes;
   start(operation: Operation, plan: CallPlan, args: readonly unknown[]): SpanStart;
   /** Without this, a span tells only of its error. */
-  end?(facts: CallFacts, plan: CallPlan): Attributes;
+  end?(facts: CallFacts, plan: CallPlan, operation: Operation): Attributes;
 }
 
 /** Finds the tracer of a scope, however late the program registers its provider. */
@@ -59,6 +61,7 @@ export function databaseSpans(address: string | undefined): SpanStyle {
   const server = host === undefined ? {} : { 'server.address': host, 'server.port': Number(port) };
   return {
     scope: 'flotilla',
+    server,
     start({ name, place: { collection, index, queue } }, plan, [first]) {
       const size = plan.isBatch && Array.isArray(first) ? first.length : undefined;
       const attributes: Attributes = { ...server };
@@ -83,13 +86,14 @@ function messagingAttributes(name: string, queue: string): Attributes {
   return { 'messaging.system': 'flotilla', 'messaging.operation.name': name, 'messaging.destination.name': queue };
 }
 
-function endAttributes(facts: CallFacts, plan: CallPlan): Attributes {
+function endAttributes(facts: CallFacts, plan: CallPlan, { place }: Operation): Attributes {
   const attributes: Attributes = {};
   if (facts.key !== undefined) attributes['db.query.parameter.key'] = facts.key;
   if (facts.value !== undefined) attributes['db.query.parameter.value'] = facts.value;
   if (plan.kind === 'buffered') return attributes;
   if (facts.collections !== undefined) attributes['flotilla.collections'] = [...facts.collections];
-  attributes['db.response.returned_rows'] = facts.returnedRows;
+  // The conventions for messaging have no name for this.
+  attributes[place.queue === undefined ? 'db.response.returned_rows' : 'flotilla.returned_rows'] = facts.returnedRows;
   attributes['flotilla.examined_rows'] = facts.examinedRows;
   attributes['flotilla.runs'] = facts.runs;
   attributes['flotilla.time.admission_ms'] = facts.admissionMs;
@@ -111,8 +115,8 @@ export interface JobFacts {
 }
 
 /** The span of a handler. It begins a trace, since a job may run days after its request, and many times. */
-export function jobSpan(queue: string, job: JobFacts, showsKeys: boolean): SpanStart {
-  const attributes = messagingAttributes('process', queue);
+export function jobSpan(queue: string, job: JobFacts, showsKeys: boolean, server?: Attributes): SpanStart {
+  const attributes = { ...server, ...messagingAttributes('process', queue) };
   attributes['messaging.operation.type'] = 'process';
   attributes['flotilla.job.attempt'] = job.attempt;
   if (showsKeys || !job.hasOwnId) attributes['messaging.message.id'] = job.id;

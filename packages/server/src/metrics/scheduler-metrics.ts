@@ -36,10 +36,7 @@ export function registerSchedulerMetrics(registry: Registry, statusOf: () => Mea
   };
   const gauge = (name: string, help: string, read: (status: MeasuredStatus) => number): void =>
     metrics.gauge(name, help, samplesOf(read));
-  const counter: typeof gauge = (name, help, read) => {
-    metrics.counter(`${name}_total`, help, samplesOf(read));
-    metrics.counter(name, `The former name of flotilla_scheduler_${name}_total.`, samplesOf(read));
-  };
+  const counter: typeof gauge = (name, help, read) => metrics.counter(name, help, samplesOf(read));
   gauge('healthy', '1 while the storage works, 0 once it has failed.', (status) => Number(status.isHealthy));
   gauge('leading', '1 on the member that leads. The other members report 0 in all series but healthy.', (status) => {
     return Number(status.isLeading ?? false);
@@ -52,10 +49,14 @@ export function registerSchedulerMetrics(registry: Registry, statusOf: () => Mea
     'Regions whose leaders are refused again and again.',
     (status) => status.refusedRegionCount ?? 0,
   );
-  counter('region_heartbeats_accepted', 'Region heartbeats taken in since the start.', (status) => {
+  counter('region_heartbeats_accepted_total', 'Region heartbeats taken in since the start.', (status) => {
     return status.heartbeatsAccepted;
   });
-  counter('region_heartbeats_refused', 'Region heartbeats refused as stale or malformed since the start.', (status) => {
-    return status.heartbeatsRefused;
-  });
+  counter(
+    'region_heartbeats_refused_total',
+    'Region heartbeats refused as stale or malformed since the start.',
+    (status) => {
+      return status.heartbeatsRefused;
+    },
+  );
 }
