@@ -123,10 +123,10 @@ class RoutingRawClient implements RawClient {
     options: RawCallOptions | undefined,
   ): Promise<Uint8Array | undefined> {
     try {
-      if (options !== undefined) checkOptionsOf[name](options);
+      checkOptionsOf[name](options ?? undefined);
       const key = this.#inner(userKey);
       const own = name === 'put' ? this.#ownValue(value as Uint8Array) : undefined;
-      return this.#send(new KeyRequest(name, key, options?.columnFamily, own), options);
+      return this.#send(new KeyRequest(name, key, options?.columnFamily, own), options ?? undefined);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -144,9 +144,9 @@ class RoutingRawClient implements RawClient {
   scanPages(range?: ScanRange, options: ScanOptions = {}): AsyncGenerator<Pair[]> {
     const flaw = rangeFlawOf(range, scanBounds);
     if (flaw !== undefined) throw new InvalidArgumentError(`scan: ${flaw}`);
-    checkOptionsOf.scan(options);
+    checkOptionsOf.scan(options ?? undefined);
     const { start, end, limit, reverse } = range ?? {};
-    return this.#pages(withOwnBytes({ start, end, limit, reverse }), options);
+    return this.#pages(withOwnBytes({ start, end, limit, reverse }), options ?? {});
   }
 
   async *#pages(range: ScanRange, options: ScanOptions): AsyncGenerator<Pair[]> {

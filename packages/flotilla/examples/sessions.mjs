@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { open } from 'flotilla';
 
 const idleMs = 30 * 60_000;
-const db = await open(process.argv[2]);
+const db = await open(process.argv[2] ?? ':memory:');
 const sessions = db.collection('sessions', { values: 'structured' });
 const say = (line) => process.stdout.write(`${line}\n`);
 

@@ -19,7 +19,7 @@ function checkerFor(kind: string) {
     const mistakes = [
       [{ ...options, surprise: 1 }, "unknown option 'surprise'"],
       ['acme/', 'expected an object of options'],
-      [null, 'expected an object of options'],
+      [[], 'expected an object of options'],
       [Promise.resolve(options), 'a promise'],
       [new Map(Object.entries(options)), 'an instance of Map'],
     ] as const;

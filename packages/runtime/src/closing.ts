@@ -38,7 +38,7 @@ export function closeOptionCheck(call: string): OptionCheck {
   const checkNames = optionCheck<CloseOptions>(call, { timeoutMs: true, signal: true });
   return (options) => {
     if (options instanceof Closing) return;
-    checkNames(options);
+    checkNames(options ?? undefined);
     const { signal, timeoutMs } = (options ?? {}) as CloseOptions;
     if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs >= 0)) {
       throw new TypeError(`${call}: timeoutMs must be a number of milliseconds, 0 or more; got ${String(timeoutMs)}`);

@@ -212,17 +212,17 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data>, QueueCa
 
   transaction<Result>(
     body: (tx: TransactionBody<Data> & JoinCalls) => Promise<Result>,
-    options: TransactionOptions = {},
+    options?: TransactionOptions,
   ): Promise<Result> {
-    return this.#transactions.run(body, options, ofProgram);
+    return this.#transactions.run(body, options ?? {}, ofProgram);
   }
 
   begin(options?: BeginOptions): Promise<Transaction<Data> & JoinCalls> {
-    return this.#transactions.begin(options);
+    return this.#transactions.begin(options ?? {});
   }
 
   snapshot(options?: SnapshotOptions): Promise<Snapshot<Data> & AsyncDisposable> {
-    return this.#transactions.admittedSnapshot(options);
+    return this.#transactions.admittedSnapshot(options ?? {});
   }
 
   collect(lifetimeMs: number, signal?: AbortSignal, spreadMs?: number): Promise<GarbageCollectionResult> {

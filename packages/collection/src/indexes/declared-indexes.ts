@@ -140,8 +140,12 @@ export interface DeclaredIndex<Value, Key, Fields extends Parts>
   /** Deletes the entries that have these first fields, or lie in a range, piece by piece, and resolves with their number. */
   clear(fields: First<Fields>, options?: CollectionCallOptions): Promise<number>;
   clear<Same = Value>(
-    range?: DeclaredRange<Fields, Key> & WhereOption<Same> & CollectionCallOptions,
-    options?: CollectionCallOptions,
+    ...args:
+      | []
+      | [
+          range: DeclaredRange<Fields, Key> & WhereOption<Same> & CollectionCallOptions,
+          options?: CollectionCallOptions | undefined,
+        ]
   ): Promise<number>;
 }
 

@@ -174,8 +174,12 @@ export interface CollectionIndex<Value = unknown, Key = string> extends Index<Va
    * leaves the range before its turn stays. After a failure another call deletes the rest. An empty or `undefined` bound is refused.
    */
   clear(
-    range?: WholeIndexValue | (WholeIndexRange<Key> & CollectionCallOptions),
-    options?: CollectionCallOptions,
+    ...args:
+      | []
+      | [
+          range: WholeIndexValue | (WholeIndexRange<Key> & CollectionCallOptions),
+          options?: CollectionCallOptions | undefined,
+        ]
   ): Promise<number>;
 }
 
@@ -212,8 +216,12 @@ export interface ClearableIndexes<Value, Key> {
 /** The `clear` of an index with `where`. */
 export interface IndexClearWhere<Value, Key> {
   clear<Same = Value>(
-    range?: WholeIndexRange<Key> & WhereOption<Same> & CollectionCallOptions,
-    options?: CollectionCallOptions,
+    ...args:
+      | []
+      | [
+          range: WholeIndexRange<Key> & WhereOption<Same> & CollectionCallOptions,
+          options?: CollectionCallOptions | undefined,
+        ]
   ): Promise<number>;
 }
 

@@ -51,7 +51,7 @@ export class ClearableIndexView<Value, Key>
   }
 
   override async clear(
-    ...args: [range?: WholeIndexValue | (WholeIndexRange<Key> & Options), options?: Options]
+    ...args: [range?: WholeIndexValue | (WholeIndexRange<Key> & Options), options?: Options | undefined]
   ): Promise<number> {
     const bounds = args.length === 0 ? {} : checkedBounds<Key>(args[0]);
     checkOptions('clear', args[1], callOptions);

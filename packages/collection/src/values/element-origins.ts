@@ -1,7 +1,8 @@
 // Elements have no names, and a function may move, add, drop or rebuild them. What an element inherits from the stored value depends on
 // which stored element it stands for.
+
 import { inspect } from 'node:util';
-import { isPlainObject } from './value-flaw.ts';
+import { isPlainObject } from '@flotilla/runtime/internal';
 
 /**
  * For each element of `after`, the position of its origin in `before`; `undefined` for a new element, and for one that is in doubt.

@@ -1,8 +1,9 @@
 // A program reads a stored number as the nearest JavaScript number. Where a change has left that number alone, its stored digits stay.
+import { isPlainObject } from '@flotilla/runtime/internal';
 import { isNumberText, isRounded, type NumberText, numberTextOf, roundingReason } from '@flotilla/txn-format/internal';
 import { invalid } from '../call-options.ts';
 import { originsOf } from './element-origins.ts';
-import { isPlainArray, isPlainObject, pathOf, strayKeyOf } from './value-flaw.ts';
+import { isPlainArray, pathOf, strayKeyOf } from './value-flaw.ts';
 import { fieldOf, type Path } from './value-parts.ts';
 
 /** A JSON value with the text of its numbers, as `parseKeepingNumbers` gives it. */

@@ -1,10 +1,12 @@
 // Most schemas strip the fields that they do not know. In a stored value such fields are those of another release, and a change keeps them.
 //
 // Invariant: a field that the schema has not checked is stored only with a value that the entry has in that field already.
+
 import { isDeepStrictEqual } from 'node:util';
+import { isPlainObject } from '@flotilla/runtime/internal';
 import { invalid } from '../call-options.ts';
 import { originsOf } from './element-origins.ts';
-import { isPlainObject, pathOf } from './value-flaw.ts';
+import { pathOf } from './value-flaw.ts';
 import { copyOf, elementsOf, fieldOf, type Path, withElements } from './value-parts.ts';
 import type { ValueSchema } from './value-schema.ts';
 

@@ -4,8 +4,6 @@ import { isDeepStrictEqual, types } from 'node:util';
 import { isBuiltInError, isPlainObject } from '@flotilla/runtime/internal';
 import { invalid } from '../call-options.ts';
 
-export { isPlainObject };
-
 /** What a format keeps beside plain objects and arrays. */
 export interface ValueFormat {
   /** Ends the sentence "… cannot be stored". */

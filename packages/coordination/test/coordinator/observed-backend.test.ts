@@ -58,7 +58,7 @@ function codeOf(promise: Promise<unknown>): { code: string } {
 
 test.each(['put', 'range'] as const)('a %s that reached nobody is tried again', async (method) => {
   const { world, backend, scripted } = observed(['unavailable', 'unavailable', 'ok']);
-  const outcome = codeOf(method === 'put' ? backend.put(put) : backend.range(put));
+  const outcome = codeOf(method === 'put' ? backend.put(put) : backend.range({ key: put.key }));
   await world.runUntilIdle();
   expect(outcome.code).toBe('ok');
   expect(scripted.calls.map((call) => call.method)).toEqual([method, method, method]);
@@ -106,7 +106,7 @@ test('two coordinators can count into one registry', async () => {
 
 test('each call is a span, which tells of a failure', async () => {
   const { world, backend, spans } = observed(['ok', 'noSpace']);
-  codeOf(backend.range(put));
+  codeOf(backend.range({ key: put.key }));
   await world.runUntilIdle();
   codeOf(backend.put(put));
   await world.runUntilIdle();
