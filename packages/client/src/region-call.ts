@@ -1,6 +1,6 @@
 import { kvrpcpb, type metapb } from '@flotilla/protocol';
 import { keepProcessAlive, type Runtime } from '@flotilla/runtime';
-import { isOverloaded } from '@flotilla/runtime/internal';
+import { isOverloaded, lacksDescriptors } from '@flotilla/runtime/internal';
 import { Admission, type CallKind } from './admission/admission.ts';
 import type { AdmissionErrors } from './admission/wait-queue.ts';
 import { type AttemptLimits, toMaxWaitField, toWaitField } from './attempt-limits.ts';
@@ -391,6 +391,12 @@ export class RegionCaller {
           // It would be as large from any other replica.
           const text = `${request.name}: ${(outcome.cause as Error).message}`;
           return { type: 'failed', error: new RejectedError(text, { cause: outcome.cause }) };
+        }
+        if (!mayWrite(request) && lacksDescriptors(outcome.cause)) {
+          // The store is alive and goes on leading, so only a short shortage is worth a wait.
+          const text = `${request.name}: store ${storeId} cannot read its data, because its process has too many open files`;
+          const error = new UnavailableError(text, { cause: outcome.cause });
+          return deadline.spentMs < this.#options.config.attemptTimeoutMs ? later(error) : { type: 'failed', error };
         }
         if (!this.#isMerelySlow(asked, deadline)) this.#avoid(asked);
         else if (!asked.isReplica) void this.#avoidIfReplaced(asked);

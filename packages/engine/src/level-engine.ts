@@ -4,7 +4,6 @@ import type { KeyRange, WriteBatch, WriteOptions } from './engine.ts';
 import { checkKey, EngineError } from './engine-error.ts';
 import { defaultEngineLimits, type EngineLimits } from './engine-limits.ts';
 import type { DebtMeter } from './flow/debt-meter.ts';
-import { DamageError } from './integrity/damage.ts';
 import type { Integrity } from './integrity/integrity.ts';
 import type { ValueKeeper } from './kept-values.ts';
 import type { Level, LevelFiles } from './level.ts';
@@ -182,12 +181,13 @@ export class LevelEngine extends ViewEngine {
 
   /** Gives the value of each key to the keepers at the same position. */
   async #keep(keys: Uint8Array[], keepers: readonly (readonly ValueKeeper[])[]): Promise<void> {
-    // Damage ends the snapshots that needed the damaged value. It must not end the write, which may be the repair.
-    const values = await this.#reader.getMany(keys).catch(onlyDamage);
+    // A value that cannot be read ends the snapshots that needed it. The write goes on: it may be the repair of damage, and after a failed
+    // write the engine would take no other.
+    const values = await this.#reader.getMany(keys).catch(failureOfRead);
     for (const [position, key] of keys.entries()) {
-      const value = Array.isArray(values) ? values[position] : await this.#reader.get(key).catch(onlyDamage);
+      const value = Array.isArray(values) ? values[position] : await this.#reader.get(key).catch(failureOfRead);
       for (const keeper of keepers[position] ?? []) {
-        if (value instanceof DamageError) keeper.lose?.(value);
+        if (value instanceof EngineError) keeper.lose?.(value);
         else keeper.keep(key, value);
       }
     }
@@ -200,8 +200,8 @@ export class LevelEngine extends ViewEngine {
   }
 }
 
-function onlyDamage(error: unknown): DamageError {
-  if (error instanceof DamageError) return error;
+function failureOfRead(error: unknown): EngineError {
+  if (error instanceof EngineError && error.code !== 'engineClosed') return error;
   throw error;
 }
 

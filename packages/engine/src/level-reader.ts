@@ -1,8 +1,9 @@
 import { successorOf } from '@flotilla/region';
 import { hasEnd } from './byte-order.ts';
 import { DiskWork } from './disk-work.ts';
-import type { Level, LevelIteratorOptions } from './level.ts';
+import type { Level } from './level.ts';
 import { toEngineError } from './level-failure.ts';
+import type { PageOptions } from './level-page.ts';
 import type { CurrentReader, Slice, SliceLimit, SliceOptions } from './level-view.ts';
 import type { OverwrittenKeys } from './overwritten-keys.ts';
 import type { SnapshotEpochs } from './snapshot-epochs.ts';
@@ -86,13 +87,8 @@ export class LevelReader implements CurrentReader {
     const operation = this.#diskWork.beginRead();
     const epoch = this.#epochs.enter();
     try {
-      const iterator = this.#level.iterator(iteratorOptionsOf(options, limit));
-      try {
-        const pairs = (await iterator.nextv(limit.pairs)).map(({ 0: key, 1: value }) => ({ key, value }));
-        return { pairs, isLast: pairs.length === 0 || iterator.isAtEnd === true };
-      } finally {
-        await iterator.close();
-      }
+      const { isLast, pairs } = await this.#level.readPage(pageOptionsOf(options, limit), limit.pairs);
+      return { pairs: pairs.map(({ 0: key, 1: value }) => ({ key, value })), isLast };
     } catch (error) {
       throw toEngineError(error, 'reading a range', this.path);
     } finally {
@@ -102,8 +98,8 @@ export class LevelReader implements CurrentReader {
   }
 }
 
-function iteratorOptionsOf({ end, keysOnly, reverse, start }: SliceOptions, limit: SliceLimit): LevelIteratorOptions {
-  const options: Mutable<LevelIteratorOptions> = {
+function pageOptionsOf({ end, keysOnly, reverse, start }: SliceOptions, limit: SliceLimit): PageOptions {
+  const options: Mutable<PageOptions> = {
     gte: start,
     reverse: reverse === true,
     values: keysOnly !== true,

@@ -8,6 +8,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readIfThereSync, replaceFileDurably } from '@flotilla/runtime';
 import type { ClassicLevel } from 'classic-level';
+import { readPage } from './level-page.ts';
 
 const markFile = 'LAST-SAFE-MANIFEST';
 
@@ -53,7 +54,8 @@ async function compactAll(level: ClassicLevel<Uint8Array, Uint8Array>): Promise<
   await level.compactRange(none, lastKey);
   const batch = level.batch();
   for (const reverse of [false, true]) {
-    for await (const [key, value] of level.iterator({ limit: 1, reverse })) batch.put(key, value);
+    const { pairs } = await readPage(level, { reverse, highWaterMarkBytes: 0 }, 1);
+    for (const [key, value] of pairs) batch.put(key, value);
   }
   await batch.write();
   await level.compactRange(none, lastKey);

@@ -7,6 +7,7 @@
 //
 // The queue's bound is its callers': each write is awaited by whoever made it, and every maker has a bounded mailbox.
 import { createSystemTimers, nextTurn } from '@flotilla/runtime';
+import { lacksDescriptors } from '@flotilla/runtime/internal';
 import type { DiskWork } from './disk-work.ts';
 import type { WriteOptions } from './engine.ts';
 import { EngineError } from './engine-error.ts';
@@ -23,6 +24,8 @@ const gatheredBytes = 1024 * 1024;
 /** A group of more operations is handed to LevelDB in several turns of the event loop. */
 const manyOperations = 16_384;
 const turnOperations = 2_048;
+/** The pause after a sync has found no free file descriptor. */
+const descriptorWaitMs = 50;
 /** Deleted by a batch that is written only for its sync. No real key is empty, so this changes nothing. */
 const noKey = new Uint8Array(0);
 
@@ -143,7 +146,7 @@ export class LevelWriteQueue {
     if (sync && this.#hasUnsynced) await this.#syncEarlierWrites();
     await this.#writeBatches(batches, sync);
     this.#files.noteWritten?.(batches.reduce((sum, { byteLength }) => sum + byteLength, 0));
-    if (sync) await this.#files.flushDiskCache?.();
+    if (sync && this.#files.flushDiskCache !== undefined) await this.#withDescriptor(this.#files.flushDiskCache);
     else this.#hasUnsynced = true;
     if (sync) await this.#files.noteSynced?.();
   }
@@ -151,10 +154,24 @@ export class LevelWriteQueue {
   async #syncEarlierWrites(emptyBatches: readonly OperationBatch[] = []): Promise<void> {
     // This write may itself begin a new log file, so the older files come second.
     await this.#writeBatches(emptyBatches, true);
-    await this.#files.syncOlderLogs();
-    await this.#files.flushDiskCache?.();
+    await this.#withDescriptor(async () => {
+      await this.#files.syncOlderLogs();
+      await this.#files.flushDiskCache?.();
+    });
     await this.#files.noteSynced?.();
     this.#hasUnsynced = false;
+  }
+
+  /** Repeats a sync until its file can be opened, or the engine closes. Unlike a sync that has failed, one that has not begun has lost nothing. */
+  async #withDescriptor(sync: () => Promise<void>): Promise<void> {
+    for (;;) {
+      try {
+        return await sync();
+      } catch (error) {
+        if (this.#isDraining || !lacksDescriptors(error)) throw error;
+      }
+      await createSystemTimers().sleep(descriptorWaitMs);
+    }
   }
 
   async #writeBatches(batches: readonly OperationBatch[], sync: boolean): Promise<void> {

@@ -1,22 +1,4 @@
-/** Which pairs an iterator of LevelDB passes; see `IteratorOptions` of classic-level. */
-export interface LevelIteratorOptions {
-  readonly gte?: Uint8Array;
-  readonly lt?: Uint8Array;
-  readonly reverse: boolean;
-  /** False to read keys alone. They come with empty values, and are not checked for damage. */
-  readonly values?: boolean;
-  /** Bytes after which one call of `nextv` returns what it has. */
-  readonly highWaterMarkBytes: number;
-}
-
-/** Reads pairs in order. */
-export interface LevelIterator {
-  /** Whether the last page is known to have reached the end of the range. */
-  readonly isAtEnd?: boolean;
-  /** The next pairs; none at the end. */
-  nextv(size: number): Promise<[Uint8Array, Uint8Array][]>;
-  close(): Promise<void>;
-}
+import type { Page, PageOptions } from './level-page.ts';
 
 /** Operations that are written together. */
 export interface LevelBatch {
@@ -29,15 +11,14 @@ export interface LevelBatch {
 /**
  * The methods of a LevelDB database that an engine uses. `CheckedLevel` has them, and so has the simulated twin.
  *
- * `getMany` and an iterator hold a snapshot of LevelDB, from the call until the promise is settled or the iterator is closed;
- * `getSync` holds none.
+ * `getMany` and `readPage` hold a snapshot of LevelDB, from the call until the promise is settled; `getSync` holds none.
  */
 export interface Level {
   /** Its directory; `undefined` on a simulated disk. */
   readonly location: string | undefined;
   getSync(key: Uint8Array): Uint8Array | undefined;
   getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
-  iterator(options: LevelIteratorOptions): LevelIterator;
+  readPage(options: PageOptions, size: number): Promise<Page>;
   batch(): LevelBatch;
   approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
   /** Writes the memory table to a file, then merges the tables of the range, both ends included, down to its lowest level. */

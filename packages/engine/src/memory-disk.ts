@@ -12,6 +12,11 @@ export interface MemoryDiskFaults {
   readonly write?: (() => EngineErrorCode | undefined) | undefined;
   /** Before some pairs are read; it may only wait. */
   readonly read?: (() => Promise<void>) | undefined;
+  /**
+   * Whether the key lies in a table that cannot be opened now, as when the process has no free descriptor. Only `SimulatedEngine` asks. A
+   * read of the key fails, and an iterator steps over the key and notes that in its status.
+   */
+  readonly isUnreadable?: ((key: Uint8Array) => boolean) | undefined;
   /** Before a sync; it may also wait, as a slow disk does. */
   readonly sync?: (() => Promise<EngineErrorCode | undefined> | EngineErrorCode | undefined) | undefined;
 }

@@ -4,9 +4,11 @@ import type { EngineSnapshot, IterateOptions, KeyRange, KeyValue, ScanOptions } 
 import { EngineError } from './engine-error.ts';
 import { defaultEngineLimits, type EngineLimits } from './engine-limits.ts';
 import { MemoryIntegrity } from './integrity/memory-integrity.ts';
-import type { Level, LevelBatch, LevelIteratorOptions } from './level.ts';
+import type { Level, LevelBatch } from './level.ts';
 import { LevelEngine } from './level-engine.ts';
+import { type LevelIterator, type Page, type PageOptions, readPage, type StopSignal } from './level-page.ts';
 import type { MemoryDisk, PairTree } from './memory-disk.ts';
+import { SimulatedIterator, unreadableTableError } from './simulated-iterator.ts';
 import { OperationBatch } from './write-batch.ts';
 
 /** Writes after which a compaction has merged the versions of a key that had changed places. */
@@ -15,9 +17,10 @@ const mergedAfterWrites = 200;
 const writesPerLog = 5;
 
 /**
- * LevelDB on a simulated disk, as far as an engine can tell, with the real one's two faults. A full log file is left un-synced, and a
+ * LevelDB on a simulated disk, as far as an engine can tell, with the real one's three faults. A full log file is left un-synced, and a
  * sync covers only the current one. And where a write begins although a snapshot from before the end of the write before it is open,
  * the keys that were written since that snapshot read as they were then, until they are written again or a compaction merges them.
+ * The third is that of {@link SimulatedIterator}.
  */
 class SimulatedLevel implements Level {
   readonly location = undefined;
@@ -38,6 +41,7 @@ class SimulatedLevel implements Level {
 
   getSync(key: Uint8Array): Uint8Array | undefined {
     this.#checkAttached();
+    if (this.#disk.faults.isUnreadable?.(key) === true) throw unreadableTableError();
     const older = this.#older.get(key);
     return older === undefined ? this.#disk.pairs.get(key) : older.value;
   }
@@ -50,37 +54,18 @@ class SimulatedLevel implements Level {
     });
   }
 
-  iterator({ gte, lt, reverse }: LevelIteratorOptions): ReturnType<Level['iterator']> {
+  readPage(options: PageOptions, size: number): Promise<Page> {
+    return readPage(this, options, size);
+  }
+
+  iterator(options: PageOptions & { readonly signal: StopSignal }): LevelIterator {
     this.#checkAttached();
-    const pairs = this.#pairs();
-    const entries = reverse
-      ? lt === undefined
-        ? pairs.entriesReversed()
-        : pairs.entriesReversed(lt, undefined, true)
-      : pairs.entries(gte);
-    const release = this.#takeSnapshot();
-    const iterator = {
-      isAtEnd: false,
-      nextv: async (size: number) => {
-        await this.#disk.faults.read?.();
-        this.#checkAttached();
-        const found: [Uint8Array, Uint8Array][] = [];
-        while (found.length < size) {
-          const next = entries.next();
-          if (next.done === true) break;
-          const [key, value] = next.value;
-          const isPast = reverse
-            ? gte !== undefined && Buffer.compare(key, gte) < 0
-            : lt !== undefined && Buffer.compare(key, lt) >= 0;
-          if (isPast) break;
-          found.push([key, value]);
-        }
-        iterator.isAtEnd = found.length < size;
-        return found;
-      },
-      close: async () => release(),
-    };
-    return iterator;
+    const checkOpen = () => this.#checkAttached();
+    return new SimulatedIterator(this.#pairs(), options, {
+      disk: this.#disk,
+      checkOpen,
+      release: this.#takeSnapshot(),
+    });
   }
 
   batch(): LevelBatch {

@@ -5,6 +5,7 @@ import { hasEnd } from './byte-order.ts';
 import type { KeyRange } from './engine.ts';
 import { EngineError } from './engine-error.ts';
 import type { KeptPair } from './kept-values.ts';
+import { readPage } from './level-page.ts';
 import { type ByteLevel, openLevel } from './open-level.ts';
 
 /** The folder, inside a database's, with the spills of its views. Nothing in it outlives the process that wrote it. */
@@ -45,13 +46,9 @@ export class ValueSpill {
 
   /** The first pairs of a range, about a mebibyte of them; none only if the range has none. */
   async read({ end, start }: KeyRange): Promise<KeptPair[]> {
-    const iterator = this.#level.iterator({
-      gte: start,
-      ...(hasEnd(end) ? { lt: end } : {}),
-      highWaterMarkBytes: sliceBytes,
-    });
-    const records = await iterator.nextv(4_096).finally(() => iterator.close());
-    return records.map(([key, bytes]) => {
+    const options = { gte: start, ...(hasEnd(end) ? { lt: end } : {}), highWaterMarkBytes: sliceBytes };
+    const { pairs } = await readPage(this.#level, options, 4_096);
+    return pairs.map(([key, bytes]) => {
       const record = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
       if (record.length < headerBytes || record.readUInt32BE() !== crc32(record.subarray(4), crc32(key))) {
         throw new EngineError(

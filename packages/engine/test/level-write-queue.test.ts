@@ -99,6 +99,22 @@ test("where LevelDB's sync stops at the disk's cache, that is emptied before a s
   ]);
 });
 
+test('a synced write waits while no file can be opened, and later writes go on', async () => {
+  const level = new ManualLevel();
+  let attempts = 0;
+  const syncOlderLogs = async () => {
+    if (++attempts === 1) throw new Error('EMFILE: too many open files, scandir');
+  };
+  const queue = new LevelWriteQueue(level as unknown as Level, { syncOlderLogs });
+  void queue.write(batchOf('a'), { sync: false });
+  await level.end();
+  const synced = queue.write(new OperationBatch(), { sync: true });
+  await level.end();
+  await synced;
+  expect(attempts).toBe(2);
+  expect(() => queue.checkFailure()).not.toThrow();
+});
+
 test('a group takes no batch more once it is large', async () => {
   const { level, queue } = setUp();
   for (const key of ['a', 'b', 'c', 'd']) void queue.write(batchOf(key, 2 * 1024 * 1024), { sync: false });

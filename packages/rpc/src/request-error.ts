@@ -1,4 +1,5 @@
 import { FlotillaError, hasCode } from '@flotilla/runtime';
+import { lacksDescriptors } from '@flotilla/runtime/internal';
 import type { Metadata } from '@grpc/grpc-js';
 import { grpcStatus as status } from './grpc/grpc-status.ts';
 
@@ -63,6 +64,7 @@ export function statusOf(error: unknown): CallStatus {
   }
   if (Error.isError(error) && hasCode(error, 'engineCorrupted'))
     return { code: status.DATA_LOSS, details: error.message };
+  if (lacksDescriptors(error)) return { code: status.INTERNAL, details: 'internal error: too many open files' };
   const code = (error as { readonly code?: unknown } | null)?.code;
   return { code: status.INTERNAL, details: typeof code === 'string' ? `internal error: ${code}` : 'internal error' };
 }

@@ -4,6 +4,7 @@ export { boundedClient, type ClientInfo, clientOf, clientText, noteClient, unkno
 export { CloseWaits, type GiveUpReason } from './close-waits.ts';
 export { Closing, type ClosingStep, closeOptionCheck, defaultCloseMs, SingleClose } from './closing.ts';
 export { DelayLimit, type LimitBounds } from './delay-limit.ts';
+export { lacksDescriptors } from './descriptor-shortage.ts';
 export { removeDrafts } from './durable-files.ts';
 export { LateTicks } from './late-ticks.ts';
 export { Line, type Link } from './line.ts';

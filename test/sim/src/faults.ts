@@ -2,6 +2,7 @@ import type { Random } from '@flotilla/runtime';
 import { calmNetwork, cancelOrders, cutAtRandom, orderAnyChange, orderTransfer } from '@flotilla/test-harness';
 import { crash, crashes, powerCuts, start } from './crashes.ts';
 import { damage } from './damage.ts';
+import { descriptors } from './descriptors.ts';
 import { type Fault, type FaultContext, randomNode } from './fault-context.ts';
 import { pass } from './faulty-cluster.ts';
 import { nonsense } from './nonsense.ts';
@@ -111,6 +112,7 @@ const faults: Partial<Record<Disturbance, Fault>> = {
   stops,
   powerCuts,
   damage,
+  descriptors,
   nonsense,
   taskDeaths,
 

@@ -29,6 +29,7 @@ export const disturbances = [
   'nonsense',
   'stops',
   'floods',
+  'descriptors',
 ] as const;
 
 /** One kind of fault or change. */
@@ -42,7 +43,7 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   storm: disturbances,
   network: ['loss', 'clientLoss', 'partitions', 'rivals'],
   crash: ['crashes', 'powerCuts', 'diskFailures', 'slowDisk', 'rivals'],
-  disks: ['crashes', 'damage', 'diskFailures', 'members', 'shortLogs', 'taskDeaths', 'rivals'],
+  disks: ['crashes', 'damage', 'diskFailures', 'descriptors', 'members', 'shortLogs', 'taskDeaths', 'rivals'],
   regions: ['members', 'transfers', 'splits', 'merges', 'shortLogs', 'rivals'],
   /** Faults at the worst moment. */
   ambush: ['ambushes', 'rivals', 'smallMessages', 'slowDisk'],
@@ -130,7 +131,7 @@ export interface SimulationPlan {
 }
 
 /** A seed whose other draws were changed by one kind more would show something else. */
-const withOwnStream: ReadonlySet<Disturbance> = new Set(['nonsense', 'stops', 'floods']);
+const withOwnStream: ReadonlySet<Disturbance> = new Set(['nonsense', 'stops', 'floods', 'descriptors']);
 
 /** Draws a plan. A profile's own kinds are on, others with a chance that differs from seed to seed, unless it is `without` them. */
 export function drawPlan(

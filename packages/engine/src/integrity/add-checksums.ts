@@ -1,7 +1,9 @@
 // Gives every value of a database its checksum, in the order of the keys. Each synced batch also holds the last key that is done, under
 // the empty key, which no user has. So an interrupted conversion goes on where it was. At the end the file CHECKSUMS is made.
 import { existsSync } from 'node:fs';
+import { successorOf } from '@flotilla/region';
 import { type Logger, replaceFileDurably } from '@flotilla/runtime';
+import { readPage } from '../level-page.ts';
 import type { ByteLevel } from '../open-level.ts';
 import { keySpaceEnd } from '../view-engine.ts';
 import { DamageError } from './damage.ts';
@@ -36,7 +38,7 @@ export async function addChecksums(
 ): Promise<boolean> {
   const progress = level.getSync(progressKey);
   if (!hasChecksums(paths)) {
-    const [first] = await level.iterator({ limit: 1 }).all();
+    const [first] = (await readPage(level, { highWaterMarkBytes: batchBytes }, 1)).pairs;
     // A second conversion would make the first checksum a part of each value.
     const isFileLost = progress === undefined && first !== undefined && withoutChecksum(...first) !== undefined;
     const key = wanted?.onlyWithKey;
@@ -62,9 +64,7 @@ async function convert(level: ByteLevel, after: Uint8Array, { logger, signal }: 
   let toldPercent = Number.NEGATIVE_INFINITY;
   for (let last = after; ;) {
     signal?.throwIfAborted();
-    // The iterator is closed before the write, as `snapshot-epochs.ts` demands.
-    const iterator = level.iterator({ gt: last, highWaterMarkBytes: batchBytes });
-    const pairs = await iterator.nextv(batchPairs).finally(() => iterator.close());
+    const { pairs } = await readPage(level, { gte: successorOf(last), highWaterMarkBytes: batchBytes }, batchPairs);
     if (pairs.length === 0) return;
     const batch = level.batch();
     for (const [key, value] of pairs) {

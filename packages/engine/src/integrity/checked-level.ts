@@ -3,9 +3,9 @@ import { hasCode, systemClock } from '@flotilla/runtime';
 import { BlockCacheUse } from '../block-cache-use.ts';
 import { rangeOfKey } from '../key-layout.ts';
 import type { KeyRange } from '../key-range.ts';
-import type { Level, LevelBatch, LevelIterator, LevelIteratorOptions } from '../level.ts';
+import type { Level, LevelBatch } from '../level.ts';
+import { type Page, type PageOptions, readPage, type StoredPair } from '../level-page.ts';
 import type { ByteLevel } from '../open-level.ts';
-import { PageIterator, type StoredPair } from '../page-iterator.ts';
 import { ReusedBatches } from '../reused-batches.ts';
 import { DamageError } from './damage.ts';
 import { damagedValue, removeChecksums, withChecksum, withoutChecksum } from './value-checksums.ts';
@@ -73,18 +73,16 @@ export class CheckedLevel implements Level {
     return stored.map((bytes, position) => bytes && this.#valueOf(keys[position] as Uint8Array, bytes));
   }
 
-  iterator(options: LevelIteratorOptions): LevelIterator {
+  async readPage(options: PageOptions, size: number): Promise<Page> {
     const whole = { start: options.gte ?? noBytes, end: options.lt };
-    return new PageIterator(this.#level.iterator(options), options.highWaterMarkBytes, {
-      failed: (error) => this.#explain([whole], error),
-      checked: (pairs, isAtEnd) => {
-        if (options.values === false) return pairs.map(([key]): StoredPair => [key, noBytes]);
-        if (this.#guard.isWary) this.#guard.check(isAtEnd ? whole : passedPart(whole, options.reverse, pairs.at(-1)));
-        const wrong = this.#hasChecksums ? removeChecksums(pairs) : undefined;
-        if (wrong !== undefined) throw this.#guard.wrongValue(wrong, passedPart(whole, options.reverse, pairs.at(-1)));
-        return pairs;
-      },
-    });
+    const page = await readPage(this.#level, options, size).catch((error) => this.#explain([whole], error));
+    const { isLast, pairs } = page;
+    if (options.values === false) return { pairs: pairs.map(([key]): StoredPair => [key, noBytes]), isLast };
+    const passed = () => passedPart(whole, options.reverse === true, pairs.at(-1));
+    if (this.#guard.isWary) this.#guard.check(isLast ? whole : passed());
+    const wrong = this.#hasChecksums ? removeChecksums(pairs) : undefined;
+    if (wrong !== undefined) throw this.#guard.wrongValue(wrong, passed());
+    return page;
   }
 
   batch(): LevelBatch {

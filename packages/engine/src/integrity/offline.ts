@@ -3,11 +3,13 @@
 import { constants } from 'node:fs';
 import { copyFile, link, mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { successorOf } from '@flotilla/region';
 import { hasCode } from '@flotilla/runtime';
 import { ClassicLevel } from 'classic-level';
 import { lockDirectory } from '../directory-lock.ts';
 import { toEngineError } from '../level-failure.ts';
 import { fileNumbers, type Manifest } from '../level-format/manifest.ts';
+import { type Page, readPage } from '../level-page.ts';
 import { currentManifest, forgetUnfinishedCreation, repairVersions } from '../level-repair.ts';
 import { openLevel } from '../open-level.ts';
 import { hasChecksums } from './add-checksums.ts';
@@ -155,8 +157,7 @@ async function dropWrongValues(paths: DatabasePaths, lost: DamageList, { signal 
     await repairVersions(level, before);
     for (let last: Uint8Array | undefined = new Uint8Array(0); last !== undefined && hasChecksums(paths);) {
       signal?.throwIfAborted();
-      const iterator = level.iterator({ gt: last, highWaterMarkBytes: sliceBytes });
-      const pairs: [Uint8Array, Uint8Array][] = await iterator.nextv(10_000).finally(() => iterator.close());
+      const { pairs }: Page = await readPage(level, { gte: successorOf(last), highWaterMarkBytes: sliceBytes }, 10_000);
       for (const [key, stored] of pairs) {
         if (withoutChecksum(key, stored) !== undefined) continue;
         lost.add(damagedValue(paths.directory, key));

@@ -1,6 +1,7 @@
 import { DamageError, dataKey, type Engine } from '@flotilla/engine';
 import { type metapb, raft_cmdpb } from '@flotilla/protocol';
 import type { RegionTree } from '@flotilla/region';
+import { lacksDescriptors } from '@flotilla/runtime/internal';
 import type { CommandResult, RegionSnapshot } from '../command-result.ts';
 import { callResponse } from '../machine/call-answer.ts';
 import type { MachineLeadership } from '../machine/region-machine.ts';
@@ -47,38 +48,33 @@ export function runRead(
   if (replica.merge !== undefined) return failed(mergeUnderWay(), term);
   let snapshot: RegionSnapshot | undefined;
   const responses: raft_cmdpb.Response[] = [];
-  for (const operation of operations) {
-    if (operation.type === 'get') {
-      const value = readKey(store.kvEngine, dataKey(operation.family, operation.key));
-      if (value instanceof DamageError) {
-        void snapshot?.close();
-        return failed(dataDamaged(value, region), term);
+  try {
+    for (const operation of operations) {
+      if (operation.type === 'get') {
+        const value = store.kvEngine.getSync(dataKey(operation.family, operation.key));
+        flow.noteRead(operation.key.length + (value?.length ?? 0), 1);
+        responses.push(getResponse(value));
+      } else if (operation.type === 'snap') {
+        snapshot ??= store.regionSnapshots.open(region, flow, operation.startKey, operation.endKey);
+        if (snapshot === undefined) return failed(serverIsBusy('too many region snapshots are open'), term);
+        responses.push(snapResponse(region));
+      } else {
+        const machine = store.machines.get(region.id);
+        if (machine?.isReady !== true) return failed(serverIsBusy('the machine of the region is being loaded'), term);
+        const answer = machine.read(operation.payload, replica.leadership);
+        flow.noteRead(answer.length, 1);
+        responses.push(callResponse(answer));
       }
-      flow.noteRead(operation.key.length + (value?.length ?? 0), 1);
-      responses.push(getResponse(value));
-    } else if (operation.type === 'snap') {
-      snapshot ??= store.regionSnapshots.open(region, flow, operation.startKey, operation.endKey);
-      if (snapshot === undefined) return failed(serverIsBusy('too many region snapshots are open'), term);
-      responses.push(snapResponse(region));
-    } else {
-      const machine = store.machines.get(region.id);
-      if (machine?.isReady !== true) return failed(serverIsBusy('the machine of the region is being loaded'), term);
-      const answer = machine.read(operation.payload, replica.leadership);
-      flow.noteRead(answer.length, 1);
-      responses.push(callResponse(answer));
     }
+  } catch (error) {
+    void snapshot?.close();
+    if (lacksDescriptors(error)) return failed(serverIsBusy('the store has too many open files'), term);
+    // Any other failure stops the store, and so does damage of a machine's records.
+    if (!(error instanceof DamageError) || operations[responses.length]?.type !== 'get') throw error;
+    return failed(dataDamaged(error, region), term);
   }
   const header = raft_cmdpb.RaftResponseHeader.create({ currentTerm: term });
   return { response: raft_cmdpb.RaftCmdResponse.create({ header, responses }), snapshot };
-}
-
-function readKey(engine: Engine, key: Uint8Array): Uint8Array | DamageError | undefined {
-  try {
-    return engine.getSync(key);
-  } catch (error) {
-    if (error instanceof DamageError) return error;
-    throw error;
-  }
 }
 
 /** An absent key has no `get` in its response, so that an empty value stays a value. */

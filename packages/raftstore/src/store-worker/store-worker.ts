@@ -3,6 +3,7 @@ import { type Engine, readRegionState } from '@flotilla/engine';
 import { eraftpb, type metapb, raft_serverpb } from '@flotilla/protocol';
 import { epochOf, findPeer, findPeerOnStore, isEpochStale, type RegionTree } from '@flotilla/region';
 import { type Logger, unreachable } from '@flotilla/runtime';
+import { lacksDescriptors } from '@flotilla/runtime/internal';
 import type { DiskWatch } from '../disk/disk-watch.ts';
 import { isVoteRequest } from '../peer/incoming-message.ts';
 import { tombstoneNotice } from '../peer/tombstone-notice.ts';
@@ -47,7 +48,15 @@ export class StoreWorker implements ActorHandler<StoreMessage> {
   }
 
   async handleBatch(messages: readonly StoreMessage[]): Promise<void> {
-    for (const message of messages) await this.#handle(message);
+    for (const message of messages) {
+      try {
+        await this.#handle(message);
+      } catch (error) {
+        // Raft repeats its messages, and the next tick does the work of this one.
+        if (!lacksDescriptors(error)) throw error;
+        this.#options.logger.warn('the process has too many open files', { error });
+      }
+    }
   }
 
   async #handle(message: StoreMessage): Promise<void> {

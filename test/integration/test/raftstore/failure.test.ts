@@ -1,8 +1,8 @@
 import { applyStateKey, LogEngine, logEntryKey, RaftLogStore, raftStateKey, regionStateKey } from '@flotilla/engine';
 import { eraftpb, raft_serverpb } from '@flotilla/protocol';
 import type { StoreHealth } from '@flotilla/raftstore';
-import { errorOf, headerOf, putCommand, TestCluster, type TestNode } from '@flotilla/test-harness';
-import { describe, expect, it } from 'vitest';
+import { errorOf, getCommand, headerOf, putCommand, TestCluster, type TestNode } from '@flotilla/test-harness';
+import { describe, expect, it, vi } from 'vitest';
 import { expectWhole, withLaggard } from './laggard.ts';
 
 describe('a disk that refuses a write', () => {
@@ -48,6 +48,38 @@ describe('a disk that refuses a write', () => {
       await cluster.close();
     });
   }
+});
+
+describe('a store without a free file descriptor', () => {
+  it('refuses the reads that need a file, and serves them afterwards', async () => {
+    const cluster = await TestCluster.start(1);
+    const node = cluster.nodes[0]!;
+    const client = cluster.createTransactionClient('reader');
+    const rows = client.collection<number>('rows');
+    const puts = Array.from({ length: 60 }, (_, at) => ({ type: 'put', key: `row ${10 + at}`, value: at }) as const);
+    await cluster.run(rows.batch(puts));
+    await cluster.put('row 1', 'raw');
+    await cluster.stop(node);
+    await cluster.restart(node);
+    await cluster.run(rows.get('row 69'));
+    const { faults } = node.kvDisk;
+    const names = [...node.kvDisk.pairs.keys()].map((key) => Buffer.from(key).toString('latin1'));
+    const table = [...names.filter((name) => name.startsWith('write_')).slice(-58, -50), 'default_row 1'];
+    node.kvDisk.faults = { ...faults, isUnreadable: (key) => table.includes(Buffer.from(key).toString('latin1')) };
+    const list = vi.spyOn(node.snapshots, 'list').mockRejectedValue(new Error('EMFILE: too many open files'));
+    const refusal = { code: 'unavailable', message: expect.stringContaining('too many open files') };
+    await expect(cluster.run(Array.fromAsync(rows.scan({ limit: 5 })))).rejects.toMatchObject(refusal);
+    await expect(cluster.run(rows.count())).rejects.toMatchObject(refusal);
+    const get = await cluster.execute(node, getCommand(headerOf(cluster.regionOn(node)), 'row 1'));
+    expect(errorOf(get)?.serverIsBusy?.reason).toBe('the store has too many open files');
+    await cluster.until('snapshots were to be collected', () => list.mock.calls.length > 0, 60_000);
+    list.mockRestore();
+    node.kvDisk.faults = faults;
+    expect(await cluster.run(rows.count())).toBe(60);
+    expect(await cluster.get('row 1')).toBe('raw');
+    expect([node.fatal, node.kvDisk.damage.all]).toEqual([undefined, []]);
+    await cluster.close();
+  });
 });
 
 describe('a damaged raft log', () => {

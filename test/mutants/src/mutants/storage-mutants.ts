@@ -10,6 +10,13 @@ export const storageMutants: readonly Mutant[] = [
     edits: [{ module: 'engine/level-engine', find: 'await this.epochs.settled();', replace: '' }],
   },
   {
+    id: 'full-page-without-status',
+    description:
+      "a page that a limit has ended is returned without the iterator's status, and lacks the keys of a table",
+    profile: 'disks',
+    edits: [{ module: 'engine/level-page', find: "if (!hasCode(error, 'LEVEL_ABORTED'))", replace: 'if (false)' }],
+  },
+  {
     id: 'claim-before-older-log',
     description:
       "a synced write begins before LevelDB's previous log file is synced, so that a power cut keeps it alone",

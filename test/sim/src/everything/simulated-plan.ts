@@ -63,7 +63,7 @@ export function drawSimulatedPlan(seed: number): SimulatedPlan {
       'diskFailures',
       'merges',
       'floods',
-      ...(workload.hasFaults ? [] : (['stops'] as const)),
+      ...(workload.hasFaults ? [] : (['stops', 'descriptors'] as const)),
     ],
     1,
   );

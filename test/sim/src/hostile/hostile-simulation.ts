@@ -37,7 +37,7 @@ const ownNames = ['cart', 'shop', `${queueCollectionPrefix}own`];
 /** The plan of a seed of the profile `hostile`: that of `collections`, shorter and with fewer faults. */
 export function drawHostilePlan(seed: number): SimulationPlan {
   // Only the collection's own operator splits regions, because a split among the hostile user's locks would block the last probes.
-  const plan = drawCollectionsPlan(seed, drawPlan(seed, 'hostile', ['splits'], 1));
+  const plan = drawCollectionsPlan(seed, drawPlan(seed, 'hostile', ['splits', 'descriptors'], 1));
   return { ...plan, stores: 4, busyMs: createSeededRandom(seed).fork('hostile').integer(2_500, 4_000) };
 }
 

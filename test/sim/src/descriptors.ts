@@ -1,0 +1,30 @@
+import { crc32 } from 'node:zlib';
+import { crash, isDamageError } from './crashes.ts';
+import { type Fault, randomNode } from './fault-context.ts';
+import { pass } from './faulty-cluster.ts';
+import { ViolationError } from './violation-error.ts';
+
+/**
+ * A store has no free file descriptor for a while, so the tables that hold some of its keys cannot be opened. Reads may fail, and the store
+ * may stop if it cannot apply its log. No read may lack a key, and nothing may count as damaged.
+ */
+export const descriptors: Fault = async (context, random) => {
+  const node = randomNode(context, random);
+  if (node === undefined) return;
+  const { excused, plan, trace } = context;
+  const disk = node.kvDisk;
+  const { faults: before } = disk;
+  const [salt, tables] = [random.integer(0, 2 ** 30), random.integer(2, 12)];
+  excused.add(node);
+  trace.note(`${node.name} cannot open one of ${tables} tables`);
+  disk.faults = { ...before, isUnreadable: (key) => (crc32(key, salt) % 1009) % tables === 0 };
+  await pass(context, random.integer(100, plan.gapMs / plan.timeScale));
+  disk.faults = { ...disk.faults, isUnreadable: undefined };
+  trace.note(`${node.name} can open its tables again`);
+  const { fatal } = node;
+  if (fatal !== undefined && isDamageError(fatal) && !context.losses.isDamaged(node)) {
+    throw new ViolationError(`${node.name} takes a lack of descriptors for damage: ${fatal.message}`);
+  }
+  if (fatal !== undefined) await crash(context, node, random);
+  excused.delete(node);
+};
