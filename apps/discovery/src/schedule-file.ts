@@ -30,7 +30,7 @@ export interface ScheduleFile {
 
 /** @throws {StartError} when the file cannot be read, or is wrong. */
 export async function readSchedules(path: string): Promise<ScheduleFile> {
-  const text = await readFile(path, 'utf8').catch((cause: Error) => refuse(path, cause.message));
+  const text = await readText(path).catch((cause: Error) => refuse(path, cause.message));
   return { path, text, schedules: parseSchedules(text, path) };
 }
 
@@ -46,7 +46,7 @@ export function followSchedules(
   const { path } = first;
   let { text } = first;
   const look = async (): Promise<void> => {
-    const now = await readFile(path, 'utf8');
+    const now = await readText(path);
     if (now === text) return;
     text = now;
     node.schedule(parseSchedules(now, path));
@@ -56,6 +56,11 @@ export function followSchedules(
   return timers.every(lookEveryMs, () => {
     look().catch((error: Error) => logger.warn('callers spread over zones as before', { reason: error.message }));
   });
+}
+
+/** The decoder drops a byte order mark. */
+async function readText(path: string): Promise<string> {
+  return new TextDecoder('utf-8', { fatal: true }).decode(await readFile(path));
 }
 
 function parseSchedules(text: string, path: string): readonly AppSchedule[] {

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
+import { hasCode } from '@flotilla/runtime';
 import { Command, Option } from 'commander';
-import { configFromSources, OptionsError } from './option-sources.ts';
+import { configFromSources, notUtf8, OptionsError } from './option-sources.ts';
 import type { ProgramDescription } from './program-description.ts';
 import { undecodedArgument } from './undecoded-argument.ts';
 
@@ -71,8 +72,9 @@ function inGroup(group: string | undefined, option: Option): Option {
 
 function readFileContent(path: string): string {
   try {
-    return readFileSync(path, 'utf8');
+    return new TextDecoder('utf-8', { fatal: true }).decode(readFileSync(path));
   } catch (error) {
+    if (hasCode(error, 'ERR_ENCODING_INVALID_ENCODED_DATA')) throw new OptionsError([`${path}: ${notUtf8}`]);
     throw new OptionsError([`--config ${path}: cannot be read: ${(error as Error).message}`]);
   }
 }

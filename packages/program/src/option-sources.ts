@@ -14,6 +14,9 @@ export interface OptionSources {
   readonly file?: { readonly path: string; readonly content: string } | undefined;
 }
 
+/** Why a configuration file in another encoding is refused. */
+export const notUtf8 = 'not UTF-8; the file may be in UTF-16 or Latin-1, so save it as UTF-8';
+
 /** The options cannot be used; `lines` says for each violation which option, which value and from where. */
 export class OptionsError extends Error {
   readonly code = 'invalidOptions';
@@ -67,15 +70,29 @@ interface FileValues {
 
 function readFileValues(file: OptionSources['file']): FileValues {
   if (file === undefined) return { values: {}, violations: [] };
+  // No JSON has this character, and UTF-16 has it beside each letter of ASCII.
+  if (file.content.includes('\0')) return { values: {}, violations: [`${file.path}: ${notUtf8}`] };
   try {
     const parsed: unknown = JSON.parse(file.content);
     if (typeof parsed === 'object' && parsed !== null && !Array.isArray(parsed)) {
-      return { values: parsed as FileValues['values'], violations: [] };
+      const violations = repeatedNames(file.content).map(
+        (name) => `${name} in ${file.path} is given more than once; remove all but one`,
+      );
+      return { values: parsed as FileValues['values'], violations };
     }
     return { values: {}, violations: [`${file.path}: expected one JSON object of options`] };
   } catch (error) {
     return { values: {}, violations: [`${file.path}: not valid JSON: ${(error as Error).message}`] };
   }
+}
+
+/** The names that occur more than once in valid JSON. `JSON.parse` takes the last value of each without a word. */
+function repeatedNames(json: string): string[] {
+  const strings = json.matchAll(/("(?:[^"\\]|\\.)*")(\s*:)?/g);
+  const names = [...strings].flatMap(([, text = '', colon]) =>
+    colon === undefined ? [] : (JSON.parse(text) as string),
+  );
+  return [...new Set(names.filter((name, at) => names.indexOf(name) !== at))];
 }
 
 /** Text that is not a number stays text, so that the complaint shows what was typed. */

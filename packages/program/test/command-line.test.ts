@@ -1,3 +1,6 @@
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { CommanderError } from 'commander';
 import { expect, test } from 'vitest';
 import { readCommandLine } from '../src/command-line.ts';
@@ -48,4 +51,24 @@ test('names the file that cannot be read', () => {
     code: 'invalidOptions',
     lines: [expect.stringMatching(/^--config \/absent\/echo\.json: cannot be read: ENOENT/)],
   });
+});
+
+function readFile(content: string | Buffer): unknown {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'flotilla-config-'));
+  const path = join(directory.path, 'echo.json');
+  writeFileSync(path, content);
+  return read(['--config', path]).answer;
+}
+
+test('reads a file with a byte order mark', () => {
+  expect(readFile('\ufeff{ "keepMs": 5 }\r\n')).toMatchObject({ config: { keepMs: 5 } });
+});
+
+test.each([
+  ['UTF-16', Buffer.from('\ufeff{"keepMs":5}', 'utf16le'), /echo\.json: not UTF-8.*save it as UTF-8/],
+  ['UTF-16 without a mark', Buffer.from('{"keepMs":5}', 'utf16le'), /echo\.json: not UTF-8/],
+  ['Latin-1', Buffer.from('{"listen":"café:1"}', 'latin1'), /echo\.json: not UTF-8/],
+  ['a key that occurs twice', '{"keepMs":5,"keep\\u004ds" :6}', /^keepMs in .*echo\.json is given more than once/],
+])('refuses a file with %s', (_, content, line) => {
+  expect(readFile(content)).toMatchObject({ code: 'invalidOptions', lines: [expect.stringMatching(line)] });
 });
